@@ -36,7 +36,7 @@ let package = Package(
   name: "grapevine",
   platforms: [.macOS(.v26)],
   products: [
-    .library(name: "Grapevine", type: libraryType, targets: ["Grapevine"]),
+    .library(name: "Grapevine", type: libraryType, targets: ["Grapevine", "GrapevineServer"]),
     .library(name: "GrapevineStore", targets: ["GrapevineStore"]),
     .library(name: "GrapevineSecurity", targets: ["GrapevineSecurity"]),
     .library(name: "GrapevineCompression", targets: ["GrapevineCompression"]),
@@ -75,6 +75,8 @@ let package = Package(
     .target(
       name: "Grapevine", dependencies: ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
+    // The same library without names that clash with those of SwiftNIO and of applications.
+    .target(name: "GrapevineServer", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"]),
     .systemLibrary(
       name: "CGrapevineSQLite", path: "Sources/CSQLite", pkgConfig: config("sqlite3"),
       providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite3"])]),
@@ -209,6 +211,7 @@ let package = Package(
     .executableTarget(name: "Chat", dependencies: ["Grapevine"], path: "Examples/Chat"),
     .executableTarget(name: "Services", dependencies: ["Grapevine"], path: "Examples/Services"),
     .executableTarget(name: "Settings", dependencies: ["Grapevine"], path: "Examples/Settings"),
+    .executableTarget(name: "CacheServer", dependencies: ["GrapevineServer"], path: "Examples/CacheServer"),
     .executableTarget(name: "OwnLoop", dependencies: ["Grapevine"], path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.

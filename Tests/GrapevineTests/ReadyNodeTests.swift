@@ -22,7 +22,7 @@ struct ReadyNodeTests {
       let member = try #require(await next.members.member(named: "first"))
       let answers = try await next.ask("there?", of: .members([member.id]))
       var texts: [String] = []
-      for await answer in answers { texts.append(answer.text ?? "") }
+      for await answer in answers { texts.append(answer.text) }
       #expect(texts == ["yes"])
       await next.leave()
     }

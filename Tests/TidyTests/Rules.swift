@@ -230,6 +230,7 @@ let importsAllowed: [String: Set<String>] = [
   "GrapevinePlatform": [],
   "GrapevineTransport": ["GrapevinePlatform", "GrapevineCore", "CGrapevineLinux"],
   "Grapevine": ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
+  "GrapevineServer": ["Grapevine", "GrapevineCore", "GrapevineTransport"],
   "GrapevineStore": ["GrapevinePlatform", "Grapevine", "GrapevineCore", "CGrapevineSQLite"],
   "GrapevineSecurity": [
     "GrapevinePlatform", "GrapevineCore", "GrapevineTransport", "CGrapevineSodium", "CGrapevineCipher",

@@ -26,3 +26,35 @@ public struct MemberWatch: Sendable {
   /// A reader that falls 1,024 behind loses the oldest, which `GossipNode.Statistics.eventsLost` counts.
   public let events: AsyncStream<MemberEvent>
 }
+
+extension MemberWatch: AsyncSequence {
+  /// What a loop over a watch receives, as from `Tuples.watch`: the present members, `upToDate`, and then changes.
+  public enum Element: Sendable, Equatable {
+    /// A member that was known when the watch began.
+    case present(Member)
+    /// All present members have come.
+    case upToDate
+    /// A later change.
+    case changed(MemberEvent)
+  }
+
+  /// Creates an iterator, which reads ``events``.
+  public func makeAsyncIterator() -> Iterator {
+    Iterator(first: (present.map(Element.present) + [.upToDate])[...], events: events.makeAsyncIterator())
+  }
+
+  /// Returns the present members, and then waits for changes.
+  public struct Iterator: AsyncIteratorProtocol {
+    fileprivate var first: ArraySlice<Element>
+    fileprivate var events: AsyncStream<MemberEvent>.Iterator
+
+    /// Returns the next element; nil when the node has left or the task is cancelled.
+    public mutating func next() async -> Element? { await next(isolation: #isolation) }
+
+    /// Returns the next element; nil when the node has left or the task is cancelled.
+    public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
+      if let element = first.popFirst() { return element }
+      return await events.next(isolation: isolation).map(Element.changed)
+    }
+  }
+}

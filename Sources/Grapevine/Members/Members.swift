@@ -7,6 +7,12 @@ extension GossipNode {
   public nonisolated var members: Members { Members(node: self) }
 }
 
+extension Actor where Self == GossipNode {
+  /// `members.all`, where a sequence is expected: `for member in await node.members`.
+  @_disfavoredOverload
+  public var members: [Member] { Member.sorted(self.client.driver.node.members) }
+}
+
 /// The members that a node knows: lists, look-ups and a sequence of changes.
 ///
 /// Nodes learn of each other by gossip, so two of them may disagree for a moment. With `Configuration.membership` nil

@@ -36,6 +36,9 @@ struct Claim: Sendable, Equatable {
   /// Those in this topic; nil for all.
   var topic: [UInt8]?
 
+  /// Whether it asks for copies of all messages, and leaves them to other readers too.
+  var isForAll: Bool { tag == nil && topic == nil }
+
   /// Whether it asks for a message.
   func covers(_ message: ClaimedMessage) -> Bool {
     if let topic, topic != message.topic { return false }

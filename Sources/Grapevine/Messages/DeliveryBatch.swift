@@ -23,6 +23,8 @@ final class DeliveryBatch: @unchecked Sendable {
   @exclusivity(unchecked) var isSmall = false
   /// Indices of messages that went to a reader of their tag or topic, ascending.
   @exclusivity(unchecked) var claimed: [Int] = []
+  /// Whether a reader of `allMessages` has copies of the messages.
+  @exclusivity(unchecked) var isCopied = false
   /// How far readers are. It has an address of its own, so that a reader reaches it without counting references to the batch.
   let progress = UnsafeMutablePointer<ReadingProgress>.allocate(capacity: 1)
 
@@ -69,6 +71,7 @@ final class DeliveryBatch: @unchecked Sendable {
     progress.pointee.next.store(0, ordering: .relaxed)
     progress.pointee.handled.store(0, ordering: .relaxed)
     claimed.removeAll(keepingCapacity: true)
+    isCopied = false
   }
 }
 

@@ -58,13 +58,14 @@ final class Inbox: Sendable {
 
   /// Whether readers have taken all messages; the last of them may still be at work.
   var isEmpty: Bool {
-    mailbox.isEmpty && state.withLock { state in state.claims.allSatisfy { $0.mailbox.isEmpty } }
+    (mailbox.isEmpty || !mailbox.wasRead && !mailbox.waiting.contains(where: isAwaited))
+      && state.withLock { state in state.claims.allSatisfy { $0.mailbox.isEmpty } }
   }
 
   /// Messages that wait to be read.
   var waitingCount: Int {
     state.withLock { state in
-      state.open.reduce(0) { $0 + $1.unreadCount }
+      state.open.reduce(0) { $0 + (isAwaited($1) ? $1.unreadCount : 0) }
         + state.claims.reduce(0) { $0 + $1.mailbox.waiting.count }
     }
   }
@@ -116,11 +117,16 @@ extension Inbox {
       state.open.append(batch)
       guard let displaced = mailbox.push(batch) else { return nil }
       state.open.removeAll { $0 === displaced }
-      unreadMessages.wrappingAdd(UInt64(displaced.unreadCount), ordering: .relaxed)
+      if isAwaited(displaced) {
+        unreadMessages.wrappingAdd(UInt64(displaced.unreadCount), ordering: .relaxed)
+      }
       return displaced
     }
     if let displaced { recycle(displaced) }
   }
+
+  /// Whether a batch's unread messages count as unread. They do not in a program that reads `allMessages` alone.
+  private func isAwaited(_ batch: DeliveryBatch) -> Bool { !batch.isCopied || mailbox.wasRead }
 
   /// The reliable messages that were handed over and not taken by a reader.
   ///
@@ -128,7 +134,7 @@ extension Inbox {
   func unread(atWork: Bool) -> [MessageID] {
     state.withLock { state in
       var names: [MessageID] = []
-      for batch in state.open {
+      for batch in state.open where isAwaited(batch) {
         batch.forEachUnread(atWork: atWork) { if $0.level == .reliable { names.append($0.id) } }
       }
       for entry in state.claims + state.left {
@@ -147,7 +153,9 @@ extension Inbox {
   func withdraw() -> [MessageID] {
     state.withLock { state in
       var names: [MessageID] = []
-      for batch in state.open { batch.withdraw { if $0.level == .reliable { names.append($0.id) } } }
+      for batch in state.open where isAwaited(batch) {
+        batch.withdraw { if $0.level == .reliable { names.append($0.id) } }
+      }
       for entry in state.claims + state.left {
         while let message = entry.mailbox.take() {
           if message.level == .reliable { names.append(message.id) }
@@ -166,14 +174,15 @@ extension Inbox {
     missed: inout MissedMessages?
   ) {
     let wantsPlain = claims.contains { $0.claim.tag == nil }
+    batch.isCopied = claims.contains { $0.claim.isForAll }
     for index in 0..<batch.buffer.count {
       let record = batch.buffer.record(index)
-      guard record.isTagged || wantsPlain && record.topicLength > 0,
+      guard batch.isCopied || record.isTagged || wantsPlain && record.topicLength > 0,
         let message = ClaimedMessage(
           index, of: batch, if: { one in claims.contains { $0.claim.covers(one) } })
       else { continue }
-      batch.claimed.append(index)
       for entry in claims where entry.claim.covers(message) {
+        if !entry.claim.isForAll, batch.claimed.last != index { batch.claimed.append(index) }
         if missed != nil, entry.mailbox.isFull {
           missed?.note(record)
         } else {
@@ -225,6 +234,7 @@ extension Inbox {
 extension DeliveryBatch {
   /// Copies the messages that a claim covers and no reader has taken to its mailbox.
   fileprivate func move(to mailbox: Mailbox<ClaimedMessage>, _ claim: Claim) {
+    guard !claim.isForAll else { return copy(to: mailbox) }
     let taken = Set(claimed)
     let first = buffer.count - unreadCount
     for index in first..<buffer.count where !taken.contains(index) {
@@ -233,6 +243,15 @@ extension DeliveryBatch {
       claimed.append(index)
     }
     claimed.sort()
+  }
+
+  /// Copies the messages that wait for a reader to a mailbox of `allMessages`, unless another one has had them.
+  private func copy(to mailbox: Mailbox<ClaimedMessage>) {
+    guard !isCopied else { return }
+    isCopied = true
+    for index in (buffer.count - unreadCount)..<buffer.count {
+      if let message = ClaimedMessage(index, of: self, if: { _ in true }) { _ = mailbox.push(message) }
+    }
   }
 }
 

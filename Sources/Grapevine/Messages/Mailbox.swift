@@ -15,6 +15,7 @@ final class Mailbox<Element: Sendable>: Sendable {
     var waiters = Waiters<Element?>()
     var isFinished = false
     var readers = 0
+    var wasRead = false
     /// The weight of all elements in the queue.
     var weight = 0
     /// Told when a full queue has room again.
@@ -115,9 +116,13 @@ final class Mailbox<Element: Sendable>: Sendable {
   /// Whether there is a reader.
   var isRead: Bool { state.withLock { $0.readers > 0 } }
 
+  /// Whether there has ever been a reader.
+  var wasRead: Bool { state.withLock { $0.wasRead } }
+
   func addReader() {
     let onRoom = state.withLock { state in
       state.readers += 1
+      state.wasRead = true
       return state.onRoom
     }
     onRoom?()

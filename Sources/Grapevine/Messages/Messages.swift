@@ -4,8 +4,8 @@ import GrapevineCore
 
 /// The messages that a node delivers, in the order of delivery.
 ///
-/// Each message goes to one iterator; with several, they share the messages. The sequence ends when the node
-/// has left or is gone. A consumer that falls behind makes the node, and then its neighbours, wait. Before
+/// Each message goes to one iterator; with several, they share the messages. In `GossipNode.allMessages`, every reader
+/// gets every message. The sequence ends when the node has left or is gone. A consumer that falls behind makes the node, and then its neighbours, wait. Before
 /// the first iterator exists, nothing waits, and only the latest few thousand messages are kept.
 public struct Messages: AsyncSequence, Sendable {
   /// The element.

@@ -73,6 +73,51 @@ public struct Topic: Sendable {
   }
 }
 
+extension Topic: AsyncSequence {
+  /// Creates an iterator over ``messages`` that subscribes to the topic with its first call.
+  ///
+  /// The subscription outlasts the loop. When it fails, the loop ends and the node reports a notice; call
+  /// ``subscribe()`` first to get the error.
+  public func makeAsyncIterator() -> Iterator {
+    Iterator(unsubscribed: self, messages: messages.makeAsyncIterator())
+  }
+
+  /// Subscribes, and then waits for messages.
+  public struct Iterator: AsyncIteratorProtocol {
+    fileprivate var unsubscribed: Topic?
+    fileprivate var messages: TopicMessages.Iterator
+
+    /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    public mutating func next() async -> TopicMessages.Element? { await next(isolation: #isolation) }
+
+    /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    public mutating func next(isolation: isolated (any Actor)?) async -> TopicMessages.Element? {
+      guard await unsubscribed?.trySubscribing() != false else { return nil }
+      unsubscribed = nil
+      return await messages.next(isolation: isolation)
+    }
+  }
+
+  /// Subscribes, or reports why it cannot.
+  private func trySubscribing() async -> Bool {
+    do { try await subscribe() } catch {
+      node.client.notices.tell(Notice(.topicRefused, name: "\"\(name.prefix(80))\": \(error)"))
+      return false
+    }
+    return true
+  }
+}
+
+extension TopicError: CustomStringConvertible {
+  /// The cause, and the remedy.
+  public var description: String {
+    switch self {
+    case .invalidLength: "a topic has 1 to 255 bytes of UTF-8"
+    case .tooMany(let limit): "the node is subscribed to \(limit) topics, its limit: unsubscribe from one"
+    }
+  }
+}
+
 /// The messages of one topic that a node delivers, in the order of delivery.
 public struct TopicMessages: AsyncSequence, Sendable {
   /// A message of the topic.
@@ -91,6 +136,22 @@ public struct TopicMessages: AsyncSequence, Sendable {
     public let sentTime: CoarseTime
     /// Whether it is history, or may be a repetition.
     public let traits: DeliveryTraits
+    /// The topic it was sent in; nil when it was sent to all members.
+    public let topic: String?
+
+    init(_ message: ClaimedMessage) {
+      (sender, sequence, level) = (message.sender, message.sequence, message.level)
+      (isTagged, payload) = (message.isTagged, message.bytes)
+      (sentTime, traits) = (message.arrival.sentAt, message.arrival.traits)
+      topic = message.topic.isEmpty ? nil : String(decoding: message.topic, as: UTF8.self)
+    }
+
+    /// Returns the value of a typed message of this type; nil for any other message.
+    ///
+    /// - Throws: `CodingFailure` when the tag is this type's and the body does not fit it.
+    public func decode<Value: GossipMessage>(_ type: Value.Type) throws(CodingFailure) -> Value? {
+      isTagged ? try MessageEnvelope.decode(type, from: payload) : nil
+    }
   }
 
   let inbox: Inbox
@@ -114,10 +175,7 @@ public struct TopicMessages: AsyncSequence, Sendable {
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      guard let message = await reading.mailbox.next() else { return nil }
-      return Element(
-        sender: message.sender, sequence: message.sequence, level: message.level, isTagged: message.isTagged,
-        payload: message.bytes, sentTime: message.arrival.sentAt, traits: message.arrival.traits)
+      await reading.mailbox.next().map(Element.init)
     }
   }
 }

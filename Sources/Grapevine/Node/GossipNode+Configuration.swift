@@ -58,6 +58,21 @@ extension GossipNode {
     /// Default: none, so that members believe all statements about themselves and others; chosen here.
     public var signer: (any FactAuthority)?
 
+    /// The members that `join()` and `run()` contact, written as for `join`.
+    ///
+    /// Default: none, so that the node founds a cluster or returns to the members in its data directory; chosen here.
+    public var contacts: [String] = []
+
+    /// An in-memory network in place of sockets, for tests. Of `bind`, only the port counts there.
+    ///
+    /// Default: none, chosen here.
+    public var network: MemoryNetwork?
+
+    /// Receives the node's log.
+    ///
+    /// Default: none, so that nothing is logged; chosen here.
+    public var logger: Logger?
+
     /// The transport of a node's datagrams. Members of one cluster may choose different ones, as long as any two that
     /// meet have one in common.
     public enum Transport: Sendable, Equatable {
@@ -88,6 +103,41 @@ extension GossipNode {
       self.init(bind: bind)
       core.membership?.name = name
       core.membership?.tags = tags
+    }
+
+    /// Creates a configuration with all that a service usually sets.
+    ///
+    /// - Parameters:
+    ///   - bind: The address to bind to; see `bind`.
+    ///   - advertise: The address at which others reach the node, where it differs from the bound one.
+    ///   - name: Up to `Member.nameLimit` bytes; no two living members may have the same.
+    ///   - tags: Up to `Member.tagLimit` bytes together.
+    ///   - clusterName: Members with different cluster names ignore each other.
+    ///   - keys: `ClusterKeys` of `GrapevineSecurity`, which encrypt all traffic. It becomes `layer`.
+    ///   - dataDirectory: The directory for the known members and the handled messages.
+    ///   - tupleStorage: The store for tuples, such as `SQLiteTupleStorage` of `GrapevineStore`.
+    ///   - contacts: The members that `join()` and `run()` contact.
+    ///   - joinTimeout: The time after which joining fails; `.seconds(Int64.max)` for never.
+    ///   - network: An in-memory network in place of sockets.
+    ///   - core: Limits and times. The other arguments replace their values in it.
+    ///   - logger: Receives the node's log.
+    @_disfavoredOverload
+    public init(
+      bind: String = "0.0.0.0:0", advertise: String? = nil, name: String? = nil,
+      tags: [String: String]? = nil,
+      clusterName: String? = nil, keys: (any DatagramLayer)? = nil, dataDirectory: String? = nil,
+      tupleStorage: (any TupleStorage)? = nil, contacts: [String] = [], joinTimeout: Duration? = nil,
+      network: MemoryNetwork? = nil, core: GrapevineCore.Configuration = .init(), logger: Logger? = nil
+    ) {
+      self.init(bind: bind, core: core)
+      if let name { self.core.membership?.name = name }
+      if let tags { self.core.membership?.tags = tags }
+      if let clusterName { self.core.clusterName = clusterName }
+      if let joinTimeout { self.core.joinTimeout = joinTimeout }
+      (self.advertise, layer, self.dataDirectory) = (advertise, keys, dataDirectory)
+      (self.tupleStorage, self.contacts, self.network, self.logger) = (
+        tupleStorage, contacts, network, logger
+      )
     }
   }
 }

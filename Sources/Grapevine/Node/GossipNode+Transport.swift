@@ -6,6 +6,7 @@ import GrapevineTransport
 extension GossipNode.Configuration {
   /// Opens the node's transport, without losses or layers.
   func openTransport() throws(TransportError) -> any DatagramTransport {
+    if let network { return try network.bind(port: (try? Endpoint(bind))?.port ?? 0) }
     guard
       UnixAddress.isWritten(bind) == (transport == .unix) || UnixAddress.isWritten(bind) && transport == .udp
     else { throw .address(.otherKind(text: bind)) }

@@ -7,7 +7,12 @@ import GrapevineTransport
 ///
 /// The node runs on a thread of its own, which is also the executor of this actor. It ends with `leave`,
 /// which first sends neighbours the messages they lack, or when the last reference goes. Both free its thread and its
-/// descriptors.
+/// descriptors. In a server, ``run()`` joins, serves and leaves.
+///
+/// | sequence | with two loops over it |
+/// |---|---|
+/// | ``messages``, ``directMessages``, ``questions`` | each element goes to one loop, as in a work queue |
+/// | ``allMessages-swift.property``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each loop gets every element |
 ///
 /// ## Topics
 ///
@@ -15,10 +20,15 @@ import GrapevineTransport
 ///
 /// - ``init(_:)``
 /// - ``init(on:port:core:dataDirectory:tupleStorage:layer:signer:)``
+/// - ``init(on:name:tags:)``
 /// - ``Configuration``
+/// - ``run()``
+/// - ``run(until:)``
 /// - ``join(_:)``
+/// - ``join(_:_:)``
 /// - ``join(endpoints:)``
 /// - ``leave()``
+/// - ``shutdown()``
 /// - ``lifecycle``
 /// - ``isReady``
 /// - ``waitUntilReady()``
@@ -28,6 +38,8 @@ import GrapevineTransport
 ///
 /// - ``broadcast(_:topic:order:level:)``
 /// - ``messages``
+/// - ``allMessages-swift.property``
+/// - ``AllMessages-swift.struct``
 /// - ``messages(of:)``
 /// - ``broadcastCounting(_:within:)``
 /// - ``tryBroadcast(_:level:)``
@@ -65,6 +77,11 @@ import GrapevineTransport
 ///
 /// - ``events()``
 /// - ``notices``
+/// - ``logger-swift.property``
+/// - ``Logger-swift.typealias``
+/// - ``LogEntry``
+/// - ``metrics-swift.property``
+/// - ``Metrics-swift.struct``
 /// - ``statistics-swift.property``
 /// - ``Statistics-swift.struct``
 /// - ``identity``
@@ -98,7 +115,7 @@ public actor GossipNode {
     public var missed: UInt64 = 0
     /// Typed messages with a value that could not be decoded.
     public var undecodable: UInt64
-    /// Events that a reader of `events()` or `members` lost by falling behind.
+    /// Events that a reader of `events()` or `members`, or the logger, lost by falling behind.
     public var eventsLost: UInt64
     /// Times the members were written to the data directory.
     public var snapshotsWritten: UInt64
@@ -141,7 +158,11 @@ public actor GossipNode {
   public nonisolated let tupleRecovery: TupleRecovery
   /// Findings of the store of tuples when it was opened, such as damaged records.
   public nonisolated let tupleStoreFindings: TupleStoreFindings
+  /// The closure that receives the node's log; nil without one. It is ``Configuration/logger``.
+  public nonisolated let logger: Logger?
 
+  /// The contacts of the configuration.
+  nonisolated let contacts: [String]
   nonisolated let startedAt = MonotonicClock.now()
   nonisolated let loop: EventLoop
   nonisolated let client: NodeClient
@@ -178,9 +199,8 @@ public actor GossipNode {
       try Endpoint.advertised($0, bound: transport.localEndpoint)
     }
     try self.init(
-      configuration.core, transport: carrier, advertised: advertised,
-      dataDirectory: configuration.dataDirectory, tupleKeeper: try await .open(configuration.tupleStorage),
-      signer: configuration.signer, seat: (transport as? StreamTransport)?.seat)
+      configuration, transport: carrier, advertised: advertised,
+      tupleKeeper: try await .open(configuration.tupleStorage), seat: (transport as? StreamTransport)?.seat)
     client.socket = transport as? UDPTransport
     client.usesStreamsAlone = transport is StreamTransport
     watchFiles(of: transport)
@@ -196,23 +216,32 @@ public actor GossipNode {
     dataDirectory: String? = nil, tupleStorage: (any TupleStorage)? = nil,
     layer: (any DatagramLayer)? = nil, signer: (any FactAuthority)? = nil
   ) async throws {
-    let transport = try network.bind(port: port)
-    try self.init(
-      core, transport: layer?.wrap(transport) ?? transport, advertised: nil, dataDirectory: dataDirectory,
-      tupleKeeper: try await .open(tupleStorage), signer: signer)
+    var configuration = Configuration(
+      bind: "0.0.0.0:\(port)", keys: layer, dataDirectory: dataDirectory, tupleStorage: tupleStorage,
+      network: network, core: core)
+    configuration.signer = signer
+    try await self.init(configuration)
+  }
+
+  /// Creates a node with a name and tags on an in-memory network. ``Configuration/network`` has all other options.
+  ///
+  /// - Throws: As ``init(_:)``.
+  public init(on network: MemoryNetwork, name: String, tags: [String: String] = [:]) async throws {
+    try await self.init(Configuration(name: name, tags: tags, network: network))
   }
 
   private init(
-    _ core: GrapevineCore.Configuration, transport: any DatagramTransport, advertised: Endpoint?,
-    dataDirectory: String?, tupleKeeper: TupleKeeper?, signer: (any FactAuthority)?, seat: UnixSeat? = nil
+    _ configuration: Configuration, transport: any DatagramTransport, advertised: Endpoint?,
+    tupleKeeper: TupleKeeper?, seat: UnixSeat?
   ) throws {
-    self.seat = seat
+    let core = configuration.core
+    (self.seat, contacts, logger) = (seat, configuration.contacts, configuration.logger)
     loop = try EventLoop()
-    let keeper = try SnapshotKeeper(directory: dataDirectory, for: core)
+    let keeper = try SnapshotKeeper(directory: configuration.dataDirectory, for: core)
     snapshotRecovery = keeper?.recovery ?? .none
     client = try NodeClient(
       configuration: core, transport: transport, advertised: advertised, keeper: keeper,
-      tupleKeeper: tupleKeeper, signer: signer)
+      tupleKeeper: tupleKeeper, signer: configuration.signer, log: configuration.logger.map(NodeLog.init))
     tupleWriter = tupleKeeper?.writer
     tupleRecovery = tupleKeeper?.recovery ?? .none
     tupleStoreFindings = tupleKeeper?.findings ?? .init()
@@ -231,6 +260,7 @@ public actor GossipNode {
     client.directInbox.inquiries.setOnRoom { [weak loop] in loop?.wake() }
     client.directInbox.node = WeakNode(node: self)
     watchDisk(keeper)
+    logStart()
     try loop.watch(transport.fileDescriptor)
     loop.attach(client)
   }
@@ -290,8 +320,9 @@ extension GossipNode {
 
   private func wakeReadinessWaiters() { client.wakeReadinessWaiters() }
 
-  /// Joins a cluster through the first member that answers; without an address, founds one. Returns when the node knows
-  /// the other members.
+  /// Joins a cluster through the first member that answers. Returns when the node knows the other members.
+  ///
+  /// Without an address, it uses ``Configuration/contacts``; without those, it founds a cluster.
   ///
   /// With no address and members in the data directory, joins through those of them that answer; when none does
   /// within `joinTimeout`, founds the cluster anew, and goes on looking for them.
@@ -306,15 +337,22 @@ extension GossipNode {
   /// - Throws: `AddressError` when no contact has an address, `JoinError` when none answers within `joinTimeout` or
   ///   another member has the node's name, or `TransportError` when the local network cannot be asked.
   public nonisolated func join(_ addresses: [String] = []) async throws {
+    let addresses = addresses.isEmpty ? contacts : addresses
     guard !addresses.isEmpty else { return try await join(endpoints: []) }
     try await join(named: addresses)
+  }
+
+  /// Joins a cluster through one contact, or the first of several that answers; see ``join(_:)``.
+  public nonisolated func join(_ address: String, _ others: String...) async throws {
+    try await join([address] + others)
   }
 
   private func join(named addresses: [String]) async throws {
     try await join([], through: try contactSearch(addresses))
   }
 
-  /// Joins a cluster through whichever member answers first; with no endpoint, does as `join` with no address.
+  /// Joins a cluster through whichever member answers first; with no endpoint, founds a cluster or returns to the
+  /// members in the data directory.
   ///
   /// - Throws: `JoinError` when no contact answers within `joinTimeout` or another member has the node's name;
   ///   `CancellationError` when the task is cancelled before a contact answers.
@@ -326,20 +364,24 @@ extension GossipNode {
   func join(_ contacts: [Endpoint], through search: ContactSearch?) async throws {
     guard !client.hasLeft else { throw JoinError.hasLeft }
     guard lifecycle == .initialized || lifecycle == .disconnected else { throw JoinError.alreadyJoined }
+    let diagnosis = client.log.map { _ in Task { await logObstacle(through: contacts) } }
+    defer { diagnosis?.cancel() }
     let outcome = await withTaskCancellationHandler {
       await withCheckedContinuation { client.join(contacts, through: search, $0) }
     } onCancel: {
       Task { await self.giveUpJoining() }
     }
     guard !outcome.isConnected else { return }
-    if let holder = outcome.nameHolder {
-      throw JoinError.nameTaken(name: client.name ?? localEndpoint.text, by: holder.text)
-    }
+    if let holder = outcome.nameHolder { throw nameTaken(by: holder) }
     try Task.checkCancellation()
     // Told to leave while it joined.
     guard !client.hasLeft else { throw JoinError.hasLeft }
     if let failure = search?.failure { throw failure }
-    throw JoinError.noContactAnswered(search?.labels ?? contacts.map(\.text))
+    throw JoinError(unanswered: search?.labels ?? contacts.map(\.text), refusals: client.refusals)
+  }
+
+  func nameTaken(by holder: Endpoint) -> JoinError {
+    .nameTaken(name: client.name ?? localEndpoint.text, by: holder.text)
   }
 
   private func giveUpJoining() { client.giveUpJoining() }
@@ -347,9 +389,10 @@ extension GossipNode {
   /// Leaves the cluster. First sends the messages that were broadcast and those that neighbours lack, each within
   /// `leaveTimeout`. Tuples that no neighbour has are handed over within `TupleRules.handoverTimeout`.
   ///
-  /// Ends `messages`, `events()` and the sequences of `members` and `tuples`. When it returns, the data directory and
-  /// the store of tuples are written and free for another node.
+  /// Ends all sequences of the node. When it returns, the port, the data directory and the store of tuples are free for
+  /// another node. It also works in a task that is cancelled.
   public func leave() async {
+    client.warnOfLastTuples()
     await withCheckedContinuation { client.leave($0) }
     if let keeper = client.driver.keeper {
       await client.waitForReaders()
@@ -358,7 +401,10 @@ extension GossipNode {
       }
     }
     await tupleWriter?.finish()
+    await loop.stopAndWait()
+    client.closeTransport()
     seat?.release()
+    await finishLog()
   }
 
   /// The present neighbours.
@@ -377,7 +423,8 @@ extension GossipNode {
       core: client.driver.node.counters, transport: client.driver.transport.counters,
       unread: client.inbox.unreadCount &+ client.directInbox.unread, missed: client.missedCount,
       undecodable: client.inbox.undecodableCount,
-      eventsLost: client.eventsLost &+ client.members.lostCount &+ client.transfers.lostCount,
+      eventsLost: client.eventsLost &+ client.members.lostCount &+ client.transfers.lostCount
+        &+ (client.log?.lostCount ?? 0),
       snapshotsWritten: snapshots.written,
       snapshotFailures: snapshots.failures, snapshotFailure: snapshots.lastFailure,
       tupleStore: client.driver.tupleKeeper?.record)
@@ -403,7 +450,11 @@ extension GossipNode {
 
 // Messages.
 extension GossipNode {
-  /// The messages that other members broadcast. Ends when the node leaves.
+  /// The messages that other members broadcast. Several loops share them: each message goes to one. Ends when the node
+  /// leaves.
+  ///
+  /// Use ``allMessages-swift.property`` for a loop that must see every message. A message counts as handled when its reader asks for
+  /// the next one.
   public nonisolated var messages: Messages { Messages(inbox: client.inbox) }
 
   /// The typed messages of one kind that other members broadcast.

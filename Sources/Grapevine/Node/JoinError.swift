@@ -1,8 +1,11 @@
 // Errors of joining, with texts that tell people the way out.
 
+import GrapevineCore
+
 /// Why a node could not join.
 public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// None of the contacts answered in time.
+  /// No contact let the node join in time. The list has the contacts, and after them a sentence for each that refused
+  /// the node; `causes` has those alone.
   case noContactAnswered([String])
   /// Another living member, at the address `by`, has the node's name.
   case nameTaken(name: String, by: String)
@@ -11,9 +14,22 @@ public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The node has left; its sequences have ended.
   case hasLeft
 
+  /// The reasons for which contacts refused the node, such as other keys; empty when none is known.
+  public var causes: [String] {
+    guard case .noContactAnswered(let entries) = self else { return [] }
+    // Addresses have no spaces.
+    return entries.filter { $0.contains(" ") }
+  }
+
+  init(unanswered contacts: [String], refusals: [Notice]) {
+    self = .noContactAnswered(contacts + refusals.filter { contacts.contains($0.label) }.map(\.description))
+  }
+
   /// The cause, and the way out.
   public var description: String {
     switch self {
+    case .noContactAnswered where !causes.isEmpty:
+      "no contact let this node join: " + causes.joined(separator: "; ")
     case .noContactAnswered(let contacts):
       "no contact answered (\(contacts.joined(separator: ", "))): check the addresses, that a node runs there and is "
         + "not bound to 127.0.0.1, that it has the same transport, cluster name and keys, and that no firewall blocks "

@@ -39,7 +39,11 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// The readers of news about large messages.
   let transfers = TransferFeed()
   /// The readers of notices.
-  let notices = NoticeFeed()
+  let notices: NoticeFeed
+  /// The queue of the application's logger; nil without one.
+  let log: NodeLog?
+  /// The reasons for which contacts refused this node: one for each of at most 16 addresses.
+  var refusals: [Notice] = []
   /// Writers of tuples, senders of large messages and senders of direct messages that wait for room.
   let room = BackPressure()
   /// Tuples written since the last step.
@@ -58,7 +62,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// The search that looks contacts up again and again; nil when all are addresses.
   var search: ContactSearch?
   /// The member that was found to have this node's name, since the node was last told to join.
-  private var nameHolder: Endpoint?
+  private(set) var nameHolder: Endpoint?
   private var nextReader = 0
   /// Whether the driver's buffer for deliveries holds fewer messages than usual, because readers are slow.
   private var hasSmallBuffer = false
@@ -73,8 +77,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
   init(
     configuration: Configuration, transport: any DatagramTransport, advertised: Endpoint?,
-    keeper: SnapshotKeeper?, tupleKeeper: TupleKeeper?, signer: (any FactAuthority)?
+    keeper: SnapshotKeeper?, tupleKeeper: TupleKeeper?, signer: (any FactAuthority)?, log: NodeLog?
   ) throws(ConfigurationError) {
+    (self.log, notices) = (log, NoticeFeed(log: log))
     driver = try NodeDriver(
       configuration: configuration, transport: transport, advertised: advertised, keeper: keeper,
       tupleKeeper: tupleKeeper, signer: signer)
@@ -246,6 +251,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   private func tell(_ event: Event) {
+    log?.add(entry(for: event))
     for reader in eventReaders {
       if case .dropped = reader.continuation.yield(event) { eventsLost += 1 }
     }
@@ -404,10 +410,22 @@ extension NodeClient {
   /// Pauses of 10 ms in which nothing is taken, after which a reader has stopped. Chosen here: above a busy machine's.
   private static var pausesOfReaders: Int { 25 }
 
+  /// Adds a reader of events. After the end of the node, it only receives the last one.
   func addEventReader(_ continuation: AsyncStream<Event>.Continuation) -> Int {
     nextReader += 1
-    eventReaders.append((nextReader, continuation))
+    if driver.node.lifecycle == .destroyed {
+      continuation.yield(.lifecycle(.destroyed))
+      continuation.finish()
+    } else {
+      eventReaders.append((nextReader, continuation))
+    }
     return nextReader
+  }
+
+  /// Closes the descriptors of the transport. Call it after the loop has stopped watching them.
+  func closeTransport() {
+    (socket, search) = (nil, nil)
+    driver.closeTransport()
   }
 
   func removeEventReader(_ id: Int) {

@@ -11,8 +11,8 @@ import GrapevineTransport
 /// One thread at a time uses it, and nothing it calls comes back to it, so runtime exclusivity checks, a
 /// tenth of the way of a lone message, would find nothing.
 final class NodeDriver {
-  let transport: any DatagramTransport
-  private let trains: (any TrainTransport)?
+  @exclusivity(unchecked) private(set) var transport: any DatagramTransport
+  @exclusivity(unchecked) private var trains: (any TrainTransport)?
   @exclusivity(unchecked) var node: Node
   @exclusivity(unchecked) var effects: Effects
   /// Datagrams at the head of `effects` that have left already.
@@ -73,6 +73,7 @@ final class NodeDriver {
   ///
   /// - Returns: The number of datagrams taken; 0 when none waited.
   func receive() -> Int {
+    let transport = transport
     if !isInBatch { arrived = (transport.receive(), 0) }
     guard isInBatch else { return 0 }
     let now = MonotonicClock.now()
@@ -183,6 +184,11 @@ final class NodeDriver {
   func destroy() {
     if node.lifecycle != .destroyed { tupleKeeper?.part(history: node.tupleHistory) }
     node.destroy(into: &effects)
+  }
+
+  /// Releases the transport, which closes its descriptors. Its address and its counters stay readable.
+  func closeTransport() {
+    (transport, trains, arrived) = (ClosedTransport(after: transport), nil, (0, 0))
   }
 
   func resumeDelivery() {

@@ -13,7 +13,17 @@ extension GossipNode {
 extension NodeClient {
   /// Hands notices to their readers.
   func tellNotices() {
-    for notice in driver.takeNotices() { notices.tell(notice) }
+    for notice in driver.takeNotices() {
+      if notice.isRefusal { refusals = refusals.filter { $0.name != notice.name }.suffix(15) + [notice] }
+      notices.tell(notice)
+    }
+  }
+}
+
+extension Notice {
+  /// Whether it is the reason for which a contact does not let this node join.
+  package var isRefusal: Bool {
+    [.otherCluster, .keysNeeded, .otherKeys, .keysUnknown, .otherVersion].contains(kind)
   }
 }
 

@@ -12,9 +12,13 @@ final class NoticeFeed: Sendable {
   private let readers = ReaderRegistry<AsyncStream<Notice>.Continuation>()
   /// Notices from before the first reader: nothing says them again.
   private let unread = Mutex<[Notice]>([])
+  private let log: NodeLog?
 
-  /// Tells every reader; without one, keeps the notice for the first.
+  init(log: NodeLog? = nil) { self.log = log }
+
+  /// Logs a notice and sends it to every reader; without one, keeps it for the first.
   func tell(_ notice: Notice) {
+    log?.add(notice.logEntry)
     unread.withLock { unread in
       guard readers.isEmpty else { return readers.all.forEach { $0.yield(notice) } }
       if unread.count < Self.limit { unread.append(notice) }

@@ -130,6 +130,9 @@ extension NodeClient {
 
   /// Tells readers about large messages.
   func tellTransfers() {
-    for update in driver.takeTransferUpdates() { transfers.tell(update) }
+    for update in driver.takeTransferUpdates() {
+      log?.add(update.logEntry)
+      transfers.tell(update)
+    }
   }
 }

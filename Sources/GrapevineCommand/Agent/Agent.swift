@@ -95,7 +95,6 @@ actor Agent {
       let memberEvents = options.printsMembers ? node.members.events : nil
       let events = await node.events()
       let transfers = node.transfers
-      // A reader that starts after the node has left waits for ever.
       guard !isEnding else { return }
       // The preference keeps the tasks on this thread where they wait: no pool of threads is started for
       // them.
@@ -144,18 +143,15 @@ actor Agent {
     return others ?? contacts
   }
 
-  /// Time after which people are told why nobody answers. Chosen here: joining takes less than a second where it works.
-  private static var patience: Duration { .seconds(5) }
-
   /// Says why nobody answers, while the agent goes on trying.
   private func tellObstacle(_ node: GossipNode) async {
-    guard options.node.core.joinTimeout > Self.patience else { return }
-    try? await Task.sleep(for: Self.patience)
+    guard options.node.core.joinTimeout > JoinDiagnosis.delay else { return }
+    try? await Task.sleep(for: JoinDiagnosis.delay)
     let contacts = await node.contactLabels
     guard !Task.isCancelled, !hasJoined, refusal == nil,
       let obstacle = await JoinObstacle.found(by: node, at: contacts)
     else { return }
-    log.complain("no contact has answered yet (\(contacts.joined(separator: ", "))): \(obstacle)")
+    log.complain(JoinDiagnosis.text(obstacle, at: contacts))
   }
 
   /// Why the agent ends, with the cause of its own that only this machine or a contact knows.
@@ -272,10 +268,8 @@ actor Agent {
 
   /// The warning when tuples end with a node: it is the last of its cluster and has no store.
   nonisolated private static func loss(with node: GossipNode) async -> String? {
-    let (count, hasStore) = (await node.tuples.count, await node.statistics.tupleStore != nil)
-    guard count > 0, !hasStore, await node.lifecycle == .connected, await node.neighbours.isEmpty else {
-      return nil
-    }
+    let count = await node.tuplesAtRisk
+    guard count > 0 else { return nil }
     return
       "\(count) tuples end with this agent, which is the last of its cluster and has no store: start it with --data to "
       + "keep them"
@@ -296,12 +290,7 @@ actor Agent {
         code = exitCode(of: failure)
       }
       let statistics = await node.statistics
-      if let reason = statistics.snapshotFailure {
-        log.complain("the members were not always kept in the data directory: \(reason)")
-      }
-      if let reason = statistics.tupleStore?.lastFailure {
-        log.complain("the last tuples were not kept in the data directory: \(reason)")
-      }
+      statistics.diskFailures.forEach(log.complain)
       if options.isJSON { Report.counters(statistics, &output) }
     }
     flush()

@@ -48,13 +48,9 @@ extension Agent {
     for await notice in notices {
       if options.isJSON, log.level >= .warning { write { notice.write(to: &$0) } }
       log.complain(Terminal.printable(notice.description))
-      if Self.refusals.contains(notice.kind) { refusal = notice }
+      if notice.isRefusal { refusal = notice }
     }
   }
-
-  private static let refusals: [Notice.Kind] = [
-    .otherCluster, .keysNeeded, .otherKeys, .keysUnknown, .otherVersion,
-  ]
 
   /// Prints all events in their order; those of members with all that is known of the member.
   func printEvents(_ events: AsyncStream<Event>, _ memberEvents: AsyncStream<MemberEvent>?) async {
@@ -78,15 +74,9 @@ extension Agent {
   func printSnapshot(_ recovery: SnapshotRecovery) {
     guard options.node.dataDirectory != nil else { return }
     if options.isJSON { write { Report.snapshot(recovery, &$0) } }
-    switch recovery {
-    case .none: break
-    case .loaded(let members):
-      guard !options.isJSON else { break }
-      log.write(.info, "the data directory remembers \(counted(members, "member")) of the last run")
-    case .damaged(let reason, let setAside):
-      log.complain(
-        "the file of the members of the last run is damaged (\(reason)); it is called \(setAside) now")
-    }
+    guard let entry = recovery.logEntry else { return }
+    if entry.level == .warning { return log.complain(entry.message) }
+    if !options.isJSON { log.write(.info, entry.message) }
   }
 
   /// Prints how many tuples were in the data directory, if there is one; losses on standard error in any case.

@@ -66,33 +66,13 @@ enum Report {
 
   /// How loading the tuples of the last run ended, for people; nil when there were none.
   static func text(_ recovery: TupleRecovery, count: Int) -> String? {
-    switch recovery {
-    case .none: nil
-    case .loaded(_, let refused):
-      "\(counted(count, "tuple")) of the last run \(count == 1 ? "is" : "are") remembered"
-        + (refused > 0
-          ? "; \(refused) were set aside: their time is over, or they are beyond this agent's limits" : "")
-    case .damaged(let reason, let setAside):
-      "grapevine agent: the file of the tuples of the last run is damaged (\(reason)); it is called \(setAside) "
-        + "now. \(count) tuples could be read. Other members bring back the rest; without any, restore a backup"
-    }
+    recovery.logEntry(count: count).map { ($0.level == .warning ? AgentLog.prefix : "") + $0.message }
   }
 
   /// The findings of a store when it was opened, for people.
   static func texts(_ findings: TupleStoreFindings) -> [String] {
-    var texts: [String] = []
-    if let version = findings.upgradedFrom {
-      texts.append(
-        "the file of tuples was brought from format \(version) to the present one, which earlier versions of this "
-          + "program cannot read")
-    }
-    guard findings.damaged > 0 else { return texts }
-    let keys = findings.damagedKeys.prefix(10).map { quoted(TupleRecord.shown(key: $0, isHex: false)) }
-    let rest = findings.damaged - keys.count
-    texts.append(
-      "grapevine agent: \(findings.damaged) tuples on this disk are damaged and were left out; other members have them, "
-        + "but an agent that is alone has lost them: \(keys.joined(separator: ", "))"
-        + (rest > 0 ? " and \(rest) more" : ""))
+    var texts = findings.logEntries { quoted(TupleRecord.shown(key: $0, isHex: false)) }.map(\.message)
+    if findings.damaged > 0 { texts[texts.count - 1] = AgentLog.prefix + texts[texts.count - 1] }
     return texts
   }
 
@@ -219,41 +199,6 @@ enum Report {
   ///
   /// - Parameter name: Finds a member's name; nil for one without a name, or with a name that is not known yet.
   static func text(_ event: Event, name: (MemberID) -> String?) -> String? {
-    func who(_ run: MemberID) -> String { name(run) ?? String(run.description.prefix(8)) }
-    func who(_ run: MemberID, _ endpoint: Endpoint) -> String {
-      name(run).map { "\($0) at \(endpoint.text)" } ?? endpoint.text
-    }
-    return switch event {
-    case .lifecycle(.destroyed): "ended"
-    case .lifecycle(let state): "\(state)"
-    case .neighbourUp(let member, let endpoint):
-      "neighbour up: \(who(member, endpoint))"
-    case .neighbourDown(let member, let endpoint, let loss):
-      "neighbour down: \(who(member, endpoint)) (\(words(loss)))"
-    case .joinFailed: nil
-    case .versionMismatch(let endpoint):
-      "\(endpoint.text) speaks another version of the protocol"
-    case .gap(let origin, let first, let last, let missing):
-      "gap: \(missing) messages of \(who(origin)) from \(first) to \(last) are lost"
-    case .orderGap(let origin, let sequence, let missing, let missingSequence)
-    where origin == missing && sequence == missingSequence:
-      "order: what comes after large message \(sequence) of \(who(origin)) goes on without it"
-    case .orderGap(let origin, let sequence, let missing, let missingSequence):
-      "order: message \(sequence) of \(who(origin)) goes on without message \(missingSequence) of "
-        + "\(who(missing))"
-    case .member(let change, _, let run, let endpoint):
-      "member \(change): \(who(run, endpoint))"
-    case .nameConflict(let endpoint):
-      "name conflict: the member at \(endpoint.text) has this one's name"
-    }
-  }
-
-  private static func words(_ loss: LinkLoss) -> String {
-    switch loss {
-    case .timedOut: "timed out"
-    case .closedByPeer: "said goodbye"
-    case .closedHere: "closed here"
-    case .replaced: "started anew"
-    }
+    event == .joinFailed ? nil : event.text(name: name)
   }
 }

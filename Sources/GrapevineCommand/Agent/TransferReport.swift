@@ -1,5 +1,6 @@
 // An agent's reports about large messages that do not arrive.
 
+import Grapevine
 import GrapevineConsole
 import GrapevineCore
 import GrapevineTransport
@@ -9,6 +10,8 @@ struct TransferReport {
   let id: TransferID
   /// Why it was given up; nil when it was cancelled.
   let failure: TransferFailure?
+  /// The report for people.
+  let text: String
 
   /// Takes an update; nil when there is nothing to say: it goes on, or is complete.
   init?(_ update: TransferUpdate) {
@@ -17,6 +20,7 @@ struct TransferReport {
     case .cancelled(let id): (self.id, failure) = (id, nil)
     case .failed(let id, let reason): (self.id, failure) = (id, reason)
     }
+    text = update.logEntry?.message ?? ""
   }
 
   private var state: String { failure == nil ? "cancelled" : "failed" }
@@ -30,11 +34,5 @@ struct TransferReport {
       if let failure { object.field("reason", "\(failure)") }
       object.moment()
     }
-  }
-
-  /// The same for people.
-  var text: String {
-    "large message \(id.sequence) of \(id.origin.description.prefix(8)) \(failure == nil ? "was cancelled" : "failed")"
-      + (failure.map { " (\($0))" } ?? "")
   }
 }

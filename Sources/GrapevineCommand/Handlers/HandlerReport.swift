@@ -1,6 +1,7 @@
 // Reports of a handler for the log.
 
 import GrapevineConsole
+import GrapevineCore
 import GrapevineTransport
 
 /// A line of a handler for the log.

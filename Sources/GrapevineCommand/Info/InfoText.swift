@@ -1,6 +1,7 @@
 // The state of an agent, as text for people.
 
 import GrapevineConsole
+import GrapevineCore
 import GrapevineTransport
 
 /// The text of `grapevine info`.

@@ -1,6 +1,7 @@
 // How a failure was noticed: who missed the member first, and when the others knew.
 
 import GrapevineConsole
+import GrapevineCore
 import GrapevineTransport
 
 /// A request for the failures that all members saw. The agent asks the members for them.

@@ -1,6 +1,7 @@
 // The state of an agent and its cluster at one time, and the lines about the agent itself.
 
 import GrapevineConsole
+import GrapevineCore
 
 /// A snapshot of a cluster.
 struct TopLook {

@@ -2,6 +2,7 @@
 
 import Grapevine
 import GrapevineConsole
+import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 

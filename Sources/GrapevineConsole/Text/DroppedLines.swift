@@ -3,6 +3,7 @@
 // Logs are often files. A program that runs until it is ended has more to do than to print, so it goes on without the
 // lines, counts them, and reports once when that begins and once when it ends.
 
+import GrapevineCore
 import GrapevinePlatform
 import Synchronization
 

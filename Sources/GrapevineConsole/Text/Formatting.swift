@@ -1,5 +1,7 @@
 // Numbers and tables for people.
 
+import GrapevineCore
+
 /// Numbers with a fixed count of decimals.
 package enum Fixed {
   /// The number with `decimals` digits behind the point; a dash for infinity and for no number.
@@ -41,39 +43,13 @@ package func quoted(_ text: String) -> String {
 /// Text for terminals.
 package enum Terminal {
   /// The text with everything shown as `\xNN` that a terminal may take for a command.
-  package static func printable(_ text: String) -> String {
-    guard text.unicodeScalars.contains(where: { $0.isControl && $0 != "\t" }) else { return text }
-    var shown = ""
-    for scalar in text.unicodeScalars {
-      if scalar.isControl && scalar != "\t" {
-        let digits = String(scalar.value, radix: 16)
-        shown += "\\x" + (digits.count < 2 ? "0" : "") + digits
-      } else {
-        shown.unicodeScalars.append(scalar)
-      }
-    }
-    return shown
-  }
-}
-
-extension Unicode.Scalar {
-  /// Whether a terminal may take it for a command, or turn the text behind it around (UAX #9: U+202A to U+202E, U+2066 to
-  /// U+2069).
-  package var isControl: Bool {
-    value < 0x20 || (0x7f...0x9f).contains(value) || (0x202a...0x202e).contains(value)
-      || (0x2066...0x2069).contains(value)
-  }
+  package static func printable(_ text: String) -> String { text.printable }
 }
 
 /// Rows of a name and a value, aligned.
 package func table(_ rows: [(name: String, value: String)]) -> String {
   let width = (rows.map(\.name.cells).max() ?? 0) + 2
   return rows.map { "  " + padded($0.name, width) + $0.value + "\n" }.joined()
-}
-
-/// A number of things, such as "1 tuple" and "2 tuples".
-package func counted(_ count: some BinaryInteger, _ thing: String) -> String {
-  "\(count) \(thing)\(count == 1 ? "" : "s")"
 }
 
 /// The median: the middle number, or the mean of the two in the middle; nil of none.

@@ -1,5 +1,7 @@
 // Text inside HTML and SVG.
 
+import GrapevineCore
+
 /// Escaping for pages that are well-formed as XML too.
 package enum Markup {
   /// The text with everything escaped that would be read as markup, in elements and in quoted attributes;

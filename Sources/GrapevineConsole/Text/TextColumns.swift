@@ -1,5 +1,7 @@
 // Tables with columns of words, wrapped where a cell is too long.
 
+import GrapevineCore
+
 /// A table with a header, for a terminal.
 package struct TextColumns {
   package var header: [String]

@@ -68,7 +68,7 @@ struct Repair: BitwiseCopyable {
 
 /// Why a message cannot be broadcast now.
 public enum BroadcastError: Error, Equatable, Sendable {
-  /// The outbox is full: neighbours have not taken the earlier messages. Try again after the next step.
+  /// The outbox is full: neighbours have not taken the earlier messages. Try again later.
   case wouldBlock
   /// The payload is longer than `limit` bytes.
   case tooLarge(limit: Int)

@@ -110,7 +110,7 @@ public enum DirectFailure: UInt8, Error, Sendable {
 
 /// Why nothing can be said to a member, asked or answered now.
 public enum DirectError: Error, Equatable, Sendable {
-  /// Too much waits for being confirmed. Try again after the next step.
+  /// Too much waits for being confirmed. Try again later.
   case wouldBlock
   /// The payload is longer than `limit` bytes, or a question names more than `limit` members: ask these by a tag.
   case tooLarge(limit: Int)

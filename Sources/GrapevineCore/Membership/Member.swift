@@ -7,7 +7,7 @@ public struct StableID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomS
   /// The 64 bits; never 0.
   public let value: UInt64
 
-  init(_ value: UInt64) { self.value = value == 0 ? 1 : value }
+  package init(_ value: UInt64) { self.value = value == 0 ? 1 : value }
 
   /// The id of the member of the given name.
   public init(name: String) {

@@ -13,7 +13,7 @@ public enum ForgetError: Error, Equatable, Sendable {
   case living
   /// The node is not a member of a cluster.
   case notConnected
-  /// There is no room for the news now. Try again after the next step.
+  /// There is no room for the news now. Try again later.
   case wouldBlock
 }
 

@@ -88,7 +88,7 @@ public enum TupleError: Error, Equatable, Sendable {
   case lifetimeOutOfRange
   /// The map holds as many tuples or bytes as its limits allow.
   case full
-  /// The outbox is full: neighbours have not taken the earlier messages. Try again after the next step.
+  /// The outbox is full: neighbours have not taken the earlier messages. Try again later.
   case wouldBlock
   /// The condition does not hold: the key's present version, nil when it has none.
   case conditionFailed(present: TupleVersion?)

@@ -41,6 +41,27 @@ public final class ClusterKeys: DatagramLayer {
     try self.init(keyring, policy, file: nil, senders: senders)
   }
 
+  /// One key from 32 bytes, such as a secret from a vault; in memory only. The caller must zero its own copy.
+  ///
+  /// - Throws: `badKey` for another number of bytes, or when all are zero.
+  public convenience init(secret: RawSpan, policy: PlaintextPolicy = .sealedOnly) throws(SecurityError) {
+    var keyring = try Keyring()
+    try keyring.install(ClusterKey(bytes: secret))
+    try self.init(keyring: keyring, policy: policy)
+  }
+
+  /// One key from 32 bytes in an array or in `Data`; in memory only. The caller must zero its own copy.
+  ///
+  /// - Throws: `badKey` for another number of bytes, or when all are zero.
+  public convenience init(secret: some Collection<UInt8>, policy: PlaintextPolicy = .sealedOnly)
+    throws(SecurityError)
+  {
+    let copy = try SecretMemory(count: max(1, secret.count))
+    copy.bytes.copyBytes(from: secret)
+    try self.init(secret: UnsafeRawBufferPointer(rebasing: copy.bytes[..<secret.count]).bytes, policy: policy)
+    withExtendedLifetime(copy) {}
+  }
+
   /// The keys of a file, which is changed with them.
   ///
   /// - Throws: As `KeyFile.read`.

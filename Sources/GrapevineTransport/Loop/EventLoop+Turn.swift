@@ -31,6 +31,8 @@ final class LoopState: @unchecked Sendable {
     var jobs: [LoopJob] = []
     weak var client: (any EventLoopClient)?
     var phase = Phase.running
+    /// Tasks that wait until the descriptors are closed; nil once they are.
+    var closeWaiters: [CheckedContinuation<Void, Never>]? = []
   }
 
   let name: String
@@ -55,6 +57,17 @@ final class LoopState: @unchecked Sendable {
   func requestStop() {
     queue.withLock { if $0.phase == .running { $0.phase = .stopping } }
     wake()
+  }
+
+  /// Resumes a task once the descriptors are closed.
+  func whenClosed(_ waiter: CheckedContinuation<Void, Never>) {
+    if queue.withLock({ $0.closeWaiters?.append(waiter) }) == nil { waiter.resume() }
+  }
+
+  /// Closes the descriptors, and resumes the tasks that wait for it.
+  func close() {
+    poller.close()
+    for waiter in queue.withLock({ $0.closeWaiters.take() }) ?? [] { waiter.resume() }
   }
 }
 
@@ -87,7 +100,7 @@ final class LoopThread: @unchecked Sendable {
   private func turn(_ ready: Poller.Ready) -> Bool {
     guard let loop else {
       // The loop was released, so there are no jobs either.
-      state.poller.close()
+      state.close()
       state.owner.store(0, ordering: .relaxed)
       return false
     }
@@ -173,7 +186,7 @@ extension EventLoop {
   /// Runs the jobs that are queued after the stop, until none is left; then the thread ends.
   func finish() {
     state.owner.store(currentThread(), ordering: .relaxed)
-    state.poller.close()
+    state.close()
     var jobs: [LoopJob] = []
     while true {
       let isEmpty = state.queue.withLock { queue in

@@ -116,6 +116,14 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   /// the loop's own; returns at once, and calling it again does nothing.
   public func stop() { state.requestStop() }
 
+  /// Stops the loop, and returns when its descriptors are closed.
+  package func stopAndWait() async {
+    await withCheckedContinuation { continuation in
+      stop()
+      state.whenClosed(continuation)
+    }
+  }
+
   /// Whether the caller runs on the loop's thread.
   public var isCurrent: Bool { state.owner.load(ordering: .relaxed) == currentThread() }
 

@@ -1,0 +1,81 @@
+import Foundation
+import Grapevine
+import TestSupport
+import Testing
+
+@Suite("What leave releases", .timeLimit(.minutes(5)))
+struct LeaveTests {
+  /// An address that no other test uses: all of 127.0.0.0/8 is loopback on Linux (RFC 1122, 3.2.1.3).
+  private static func address(_ number: Int) -> String {
+    #if os(Linux)
+      "127.40.0.\(number):0"
+    #else
+      "127.0.0.1:0"
+    #endif
+  }
+
+  @Test(arguments: zip(1..., [GossipNode.Configuration.Transport.udp, .tcp, .udpOrTCP]).map { ($0, $1) })
+  func `a new node takes the port of one that has just left`(
+    number: Int, kind: GossipNode.Configuration.Transport
+  )
+    async throws
+  {
+    var configuration = GossipNode.Configuration(bind: Self.address(number))
+    configuration.transport = kind
+    var node = try await GossipNode(configuration)
+    configuration.bind = node.localEndpoint.text
+    for _ in 0..<60 {
+      try await node.join()
+      await node.leave()
+      node = try await GossipNode(configuration)
+    }
+  }
+
+  @Test func `the port of a node that was dropped is free soon`() async throws {
+    let address = try await GossipNode(.init(bind: Self.address(4))).localEndpoint.text
+    #expect(await eventually { (try? await GossipNode(.init(bind: address))) != nil })
+  }
+
+  #if os(Linux)
+    @Test func `a node that has left holds no descriptor`() async {
+      await #expect(processExitsWith: .success) {
+        func descriptors() throws -> Int {
+          try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").count
+        }
+        var configuration = GossipNode.Configuration(bind: "127.0.0.1:0")
+        configuration.transport = .udpOrTCP
+        // The runtime opens descriptors of its own for its first timer.
+        try await Task.sleep(for: .milliseconds(1))
+        let before = try descriptors()
+        let node = try await GossipNode(configuration)
+        try await node.join()
+        await node.leave()
+        #expect(try descriptors() == before)
+        #expect(await node.lifecycle == .destroyed)
+      }
+    }
+  #endif
+
+  @Test func `every sequence that is requested after leave ends`() async throws {
+    let node = try await SmallCluster().founder
+    await node.leave()
+    #expect(await node.events().reduce([]) { $0 + [$1] } == [.lifecycle(.destroyed)])
+    #expect(await count(node.messages) + count(node.allMessages) + count(node.topic("news")) == 0)
+    #expect(await count(node.directMessages) + count(node.questions) + count(node.transfers) == 0)
+    #expect(await count(node.members.events) + count(node.notices) + count(node.tuples.changes) == 0)
+    #expect(await count(node.members.watch().events) == 0)
+  }
+
+  @Test func `the counters of a node stay readable after leave`() async throws {
+    let cluster = try await SmallCluster()
+    let node = try await cluster.member("web")
+    async let first: Void = node.leave()
+    await node.leave()
+    await first
+    #expect(await node.statistics.transport.datagramsSent > 0)
+  }
+
+  private func count(_ sequence: some AsyncSequence<some Any, Never>) async -> Int {
+    await sequence.reduce(0) { count, _ in count + 1 }
+  }
+}

@@ -1,0 +1,85 @@
+import Grapevine
+import TestSupport
+import Testing
+
+@Suite("GossipNode as a service", .timeLimit(.minutes(5)))
+struct RunTests {
+  @Test func `run joins through the contacts, and leaves when it is cancelled`() async throws {
+    let cluster = try await SmallCluster()
+    let node = try await cluster.node("web")
+    let running = Task { try await node.run() }
+    #expect(await node.waitUntilReady())
+    try await node.broadcast("last words")
+    running.cancel()
+    try await running.value
+    #expect(await node.lifecycle == .destroyed)
+    #expect(await cluster.founder.messages.first { _ in true }?.text == "last words")
+    #expect(await eventually { await cluster.status(of: "web") == .left })
+  }
+
+  @Test func `run leaves when its shutdown begins`() async throws {
+    let cluster = try await SmallCluster()
+    let node = try await cluster.node("web")
+    try await node.run { _ = await eventually { await cluster.status(of: "web") == .alive } }
+    #expect(await node.lifecycle == .destroyed)
+    #expect(await eventually { await cluster.status(of: "web") == .left })
+  }
+
+  @Test func `run returns when another task leaves, also after an earlier join`() async throws {
+    let node = try await SmallCluster().founder
+    async let running: Void = node.run { try await Task.sleep(for: .seconds(1_000)) }
+    await node.shutdown()
+    try await running
+    try await node.run()
+  }
+
+  @Test func `a shutdown ends a join that would go on for ever`() async throws {
+    let node = try await GossipNode(
+      .init(contacts: ["[100::]:9"], joinTimeout: .seconds(Int64.max), network: MemoryNetwork()))
+    try await node.run { _ = await eventually { await node.lifecycle == .joining } }
+    #expect(await node.lifecycle == .destroyed)
+    #expect(await !node.waitUntilReady())
+  }
+
+  @Test func `run throws and logs the error of joining, and ends all sequences`() async throws {
+    let log = CollectedLog()
+    let node = try await GossipNode(
+      .init(
+        contacts: ["[100::]:9"], joinTimeout: .milliseconds(50), network: MemoryNetwork(), logger: log.logger)
+    )
+    await #expect(throws: JoinError.noContactAnswered(["[100::]:9"])) { try await node.run() }
+    #expect(log.first("no contact answered ([100::]:9)")?.level == .error)
+    #expect(await node.messages.first { _ in true } == nil)
+  }
+
+  @Test func `run throws when another member has the name`() async throws {
+    let cluster = try await SmallCluster()
+    let twin = try await cluster.node("founder")
+    let taken = JoinError.nameTaken(name: "founder", by: cluster.founder.localEndpoint.text)
+    await #expect(throws: taken) { try await twin.run() }
+  }
+
+  @Test func `the error of join has the reason for which a contact refused the node`() async throws {
+    let cluster = try await SmallCluster()
+    let contact = cluster.founder.localEndpoint.text
+    let node = try await GossipNode(
+      .init(clusterName: "other", joinTimeout: .seconds(3), network: cluster.network))
+    let error = try #require(await #expect(throws: JoinError.self) { try await node.join(contact) })
+    #expect(error.causes.count == 1)
+    #expect("\(error)".contains("\(contact) belongs to a cluster with another name"))
+    await #expect(throws: JoinError.noContactAnswered(["[100::]:9"])) { try await node.join("[100::]:9") }
+  }
+
+  @Test func `one configuration has the name, the tags, the cluster and the limits`() async throws {
+    var core = Configuration()
+    core.membership?.tags = ["zone": "a"]
+    let network = MemoryNetwork()
+    let first = try await GossipNode(.init(bind: "0.0.0.0:7946", name: "one", network: network, core: core))
+    let second = try await GossipNode(on: network, name: "two", tags: ["role": "web"])
+    try await first.join()
+    try await second.join("[100::]:7946")
+    var tags: [String: [String: String]] = [:]
+    for member in await second.members { tags[member.label] = member.tags }
+    #expect(tags == ["one": ["zone": "a"], "two": ["role": "web"]])
+  }
+}
