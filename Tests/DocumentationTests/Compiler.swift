@@ -16,12 +16,13 @@ enum Compiler {
     let folder = try TemporaryDirectory()
     let files = try sources.enumerated().map { try folder.write($1, to: "sample\($0).swift") }
     let build = RunningProgram.grapevine.deletingLastPathComponent()
+    try Ecosystem.build(into: folder, cache: build.appending(path: "ModuleCache").path)
     var arguments = ["swiftc", "-emit-sil", "-o", "/dev/null", "-wmo", "-parse-as-library"]
     arguments += ["-module-name", "Samples", "-swift-version", "6", "-suppress-warnings"]
     arguments += [
       "-diagnostic-style", "llvm", "-module-cache-path", build.appending(path: "ModuleCache").path,
     ]
-    arguments += ["-I", build.appending(path: "Modules").path]
+    arguments += ["-I", build.appending(path: "Modules").path, "-I", folder.path]
     for module in ["CGrapevineLinux", "CGrapevineCipher", "CGrapevineZstd"] {
       arguments += ["-Xcc", "-fmodule-map-file=\(build.path)/\(module).build/module.modulemap"]
     }

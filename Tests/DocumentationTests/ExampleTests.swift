@@ -80,6 +80,16 @@ import Testing
       web.end()
     }
 
+    @Test("a server logs, and leaves in order at SIGTERM")
+    func server() throws {
+      let first = try Example("CacheServer", "one")
+      let second = try Example("CacheServer", "two", try first.address())
+      first.shows("two invalidates prices")
+      #expect(second.program.terminate().code == 0)
+      #expect(first.program.line(with: "info: member left: two at ") != nil)
+      #expect(first.program.terminate().output.hasSuffix("info: ended\n"))
+    }
+
     @Test("settings that one member changes count everywhere, and newcomers have them")
     func settings() throws {
       let first = try Example("Settings")

@@ -25,10 +25,14 @@ struct ReleaseTests {
     #expect(try output("Scripts/pittacus-pc", "/usr").contains("\nVersion: \(version)\n"))
   }
 
-  @Test("the changelog begins with it")
+  @Test("the changelog begins with it, or with what is unreleased since an earlier version")
   func changes() throws {
     let changes = try String(contentsOf: Repository.root.appending(path: "CHANGELOG.md"), encoding: .utf8)
-    #expect(changes.firstMatch(of: /\n## \[(.*?)\]/)?.1 == Release.version[...])
+    let sections = changes.matches(of: /\n## \[(.*?)\](.*)/).map { (name: String($0.1), rest: $0.2) }
+    let released = sections.drop { $0.name == "Unreleased" }
+    #expect(released.allSatisfy { $0.rest.wholeMatch(of: #/ - \d{4}-\d\d-\d\d/#) != nil })
+    if released.count == sections.count { return #expect(sections.first?.name == Release.version) }
+    #expect(released.first?.name.compare(Release.version, options: .numeric) == .orderedAscending)
   }
 
   @Test("a commit with a tag has that version")

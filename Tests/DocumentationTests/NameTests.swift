@@ -1,0 +1,46 @@
+// Whether programs can use the library beside modules that declare the same names.
+
+import Testing
+
+#if os(Linux)
+  @Suite("Package: names beside SwiftNIO")
+  struct NameTests {
+    private static let names = [
+      "any EventLoop", "Event", "Message", "Member", "Node", "Configuration", "Topic", "Endpoint",
+    ]
+
+    /// A file that uses the names of the other module, and a node.
+    private func file(_ function: String, imports: String, more: String = "") -> String {
+      """
+      \(imports)
+      import NIOCore
+      func \(function)(node: GossipNode, \(Self.names.map { "_: \($0)" }.joined(separator: ", "))) async throws {
+        for await message in node.messages { print(message.text, await node.members.all.map(\\.label)) }
+        \(more)
+      }
+      """
+    }
+
+    @Test func `GrapevineServer and scoped imports leave everyday names to other modules`() throws {
+      let prefixed =
+        "let _: ([GossipMember], GossipEndpoint, GossipTopic) = (await node.members.all, node.localEndpoint, "
+      let service = """
+        import ServiceLifecycle
+        import GrapevineServer
+        extension GossipNode: @retroactive Service {}
+        """
+      let files = [
+        file("server", imports: "import GrapevineServer", more: prefixed + "node.topic(\"news\"))"),
+        file("scoped", imports: "import class Grapevine.GossipNode"), service,
+      ]
+      #expect(try Compiler.errors(in: files) == [])
+    }
+
+    @Test func `import Grapevine gives the error that the manual quotes`() throws {
+      let quoted = "'EventLoop' is ambiguous for type lookup in this context"
+      let errors = try Compiler.errors(in: [file("plain", imports: "import Grapevine")])
+      #expect(errors.contains { $0.hasSuffix(quoted) })
+      #expect(Page.all.contains { $0.path == "Docs/server.md" && $0.text.contains(quoted) })
+    }
+  }
+#endif
