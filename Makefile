@@ -36,7 +36,7 @@ NEEDS_grapevine-zgossip := $(ZGOSSIP_PACKAGES)
 NEEDS_grapevine-bench := $(AGENT_PACKAGES) $(ZGOSSIP_PACKAGES)
 PROGRAMS = $(filter $(COMMANDS),$(PARTS))
 SIMULATE := $(RELEASE_BIN)/grapevine-simulate
-EXAMPLES := Hello Chat Services Settings OwnLoop
+EXAMPLES := Hello Chat Services Settings CacheServer OwnLoop
 
 # Warnings as errors changes the compiler's flags, so these builds have a directory of their own.
 STRICT := -Xswiftc -warnings-as-errors --scratch-path .build/strict
@@ -48,7 +48,7 @@ RELEASED_AGENTS := $(RELEASED:%=.build/released-%/.build/release/grapevine)
 
 LIBRARY := swift build -c release --scratch-path .build/library --product Grapevine
 LIBRARY_BIN := .build/library/release
-LIBRARY_MODULES := GrapevinePlatform GrapevineCore GrapevineTransport Grapevine
+LIBRARY_MODULES := GrapevinePlatform GrapevineCore GrapevineTransport Grapevine GrapevineServer
 
 # The fuzz program's modules are built for it once more, with what libFuzzer and AddressSanitizer need.
 FUZZ_TARGETS := node dialects pittacus zgossip sealed
@@ -99,11 +99,15 @@ web-readers:
 	-@Scripts/unpack .build/prometheus prometheus
 	-@Scripts/unpack .build/proxies nginx caddy haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
 
-bench: all-packages $(if $(LINUX),libpittacus zgossip-peers)  ## Measure, beside plain C programs (BENCH_ARGUMENTS="...")
+bench: all-packages $(if $(LINUX),libpittacus zgossip-peers brokers)  ## Measure, beside C programs and brokers (BENCH_ARGUMENTS="...")
 	$(RELEASE)
 	$(if $(LINUX),$(MAKE) -C Laboratory/Benchmarks/floor)
 	$(if $(LINUX),$(MAKE) .build/pittacus/rate)
 	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS)
+
+# The brokers that `bench` measures fan-out beside. Their packages would start servers, so they are only unpacked.
+brokers:
+	-@Scripts/unpack .build/brokers nats-server redis-server redis-tools libjemalloc2 liblzf1 libatomic1
 
 # What `bench` measures libpittacus with, between two processes: it is told which library file to load.
 .build/pittacus/rate: Laboratory/Benchmarks/pittacus/rate.c
@@ -259,4 +263,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: help run web examples test picture bench check lint api upgrade released deb release fuzz fuzz-short campaign tuples order model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: help run web examples test picture bench check lint api upgrade released deb release fuzz fuzz-short campaign tuples order model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages

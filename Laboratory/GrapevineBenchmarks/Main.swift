@@ -19,11 +19,12 @@ struct Main {
     Measures Grapevine on this machine and prints a row per figure: value, range of the runs, what is to be reached,
     whether it holds. Ratios are measured side by side with plain C programs in the same run. Takes a few minutes.
 
-      --only GROUP   only this group: core, sealed, large, streams, pittacus, zgossip; or a part of one, such as core.flood
+      --only GROUP   only this group: core, fanout, sealed, large, streams, pittacus, zgossip; or a part of one, such as core.flood
       --json         one JSON object a line per row: id, value, unit, low, high, reach, holds, note
 
     Environment: PITTACUS_ORIGINAL, the file of another libpittacus.so that pittacus.processes measures in turn with ours;
-    GRAPEVINE_HOSTILE, how many hostile datagrams sealed.hostile sends, 400,000 by default.
+    GRAPEVINE_HOSTILE, how many hostile datagrams sealed.hostile sends, 400,000 by default;
+    GRAPEVINE_COUNTERS, if set, makes fanout print the counters of each process.
 
     Exit codes: 0 every figure holds, 2 some fall short, 1 a benchmark could not run, 64 usage.
     """
@@ -60,28 +61,29 @@ struct Main {
   }
 
   /// The parts of the suite, by the beginning of their rows' names.
-  private static let parts: [(name: String, run: @Sendable (inout Report) throws -> Void)] = [
-    ("core.codec", CodecBenchmark.report), ("core.path", CodecBenchmark.paths),
-    ("core.flood", FloodBenchmark.report),
-    ("core.roundTrip", RoundTripBenchmark.report), ("core.cluster", ClusterBenchmark.report),
-    ("core.members", MembersBenchmark.report), ("core.memory", MemoryBenchmark.report),
-    ("core.simulator", SimulatorBenchmark.report),
-    ("core.tuples.sketch", ReconciliationBenchmark.report),
-    ("core.tuples.core", TupleCoreBenchmark.report), ("core.tuples.compare", TupleCompareBenchmark.report),
-    ("core.tuples.rate", TupleRateBenchmark.report), ("core.tuples.newcomer", TupleRateBenchmark.newcomers),
-    ("core.tuples.mesh", TupleMeshBenchmark.report), ("core.tuples.memory", TupleMemoryBenchmark.report),
-    ("core.tuples.store", TupleStoreBenchmark.report),
-    ("sealed.cost", SealedCostBenchmark.report), ("sealed.rate", SealedRateBenchmark.report),
-    ("sealed.rotation", SealedRotationBenchmark.report), ("sealed.hostile", HostileBenchmark.report),
-    ("large", LargeBenchmark.report), ("streams.rate", StreamBenchmark.rate),
-    ("streams.cluster", StreamBenchmark.cluster),
-    ("pittacus.codec", PittacusBenchmark.codec), ("pittacus.spread", PittacusBenchmark.spread),
-    ("pittacus.rate", PittacusBenchmark.rate), ("pittacus.processes", PittacusProcesses.report),
-    ("zgossip.rate", ZGossipRateBenchmark.report), ("zgossip.newcomer", ZGossipRateBenchmark.newcomers),
-    ("zgossip.mesh", ZGossipMeshBenchmark.report), ("zgossip.mixed", ZGossipMixedBenchmark.report),
-    ("zgossip.trouble", ZGossipMixedBenchmark.trouble),
-    ("zgossip.malformed", ZGossipMalformed.report),
-  ]
+  private static let parts: [(name: String, run: @Sendable (inout Report) throws -> Void)] =
+    [
+      ("core.codec", CodecBenchmark.report), ("core.path", CodecBenchmark.paths),
+      ("core.flood", FloodBenchmark.report),
+      ("core.roundTrip", RoundTripBenchmark.report), ("core.cluster", ClusterBenchmark.report),
+      ("core.members", MembersBenchmark.report), ("core.memory", MemoryBenchmark.report),
+      ("core.simulator", SimulatorBenchmark.report),
+      ("core.tuples.sketch", ReconciliationBenchmark.report),
+      ("core.tuples.core", TupleCoreBenchmark.report), ("core.tuples.compare", TupleCompareBenchmark.report),
+      ("core.tuples.rate", TupleRateBenchmark.report), ("core.tuples.newcomer", TupleRateBenchmark.newcomers),
+      ("core.tuples.mesh", TupleMeshBenchmark.report), ("core.tuples.memory", TupleMemoryBenchmark.report),
+      ("core.tuples.store", TupleStoreBenchmark.report),
+      ("sealed.cost", SealedCostBenchmark.report), ("sealed.rate", SealedRateBenchmark.report),
+      ("sealed.rotation", SealedRotationBenchmark.report), ("sealed.hostile", HostileBenchmark.report),
+      ("large", LargeBenchmark.report), ("streams.rate", StreamBenchmark.rate),
+      ("streams.cluster", StreamBenchmark.cluster),
+      ("pittacus.codec", PittacusBenchmark.codec), ("pittacus.spread", PittacusBenchmark.spread),
+      ("pittacus.rate", PittacusBenchmark.rate), ("pittacus.processes", PittacusProcesses.report),
+      ("zgossip.rate", ZGossipRateBenchmark.report), ("zgossip.newcomer", ZGossipRateBenchmark.newcomers),
+      ("zgossip.mesh", ZGossipMeshBenchmark.report), ("zgossip.mixed", ZGossipMixedBenchmark.report),
+      ("zgossip.trouble", ZGossipMixedBenchmark.trouble),
+      ("zgossip.malformed", ZGossipMalformed.report),
+    ] + FanOutBenchmark.parts
 
   private static func measure(only: String, json: Bool) throws -> Int32 {
     var report = Report(json: json)
@@ -139,6 +141,9 @@ struct Main {
       }
       try await RoundTripRoles.pingAsync(address, rounds: rounds)
     case "role-large": try await LargeRoles.play(joining: words.first)
+    case "role-fanout":
+      guard let role = FanOutRole(words) else { throw usage }
+      try await role.play()
     case "role-many": try await MemoryBenchmark.many()
     case _ where role.hasPrefix("role-sealed-"):
       guard try await SealedRoles.play(role, words) else { throw usage }

@@ -5,11 +5,13 @@ CFLAGS := -std=c11 -O2 -Wall -Wextra -Werror
 ROOT := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
 OUT := $(abspath $(ROOT)../../..)/out/floor
 
-all: $(OUT)/flood $(OUT)/pingpong $(OUT)/relay
+all: $(OUT)/flood $(OUT)/pingpong $(OUT)/relay $(OUT)/fanout
+
+$(OUT)/fanout: LDLIBS := -lzmq -pthread
 
 $(OUT)/%: $(ROOT)%.c $(ROOT)floor.c $(ROOT)floor.h $(ROOT)Makefile
 	@mkdir -p $(OUT)
-	$(CC) $(CFLAGS) -o $@ $< $(ROOT)floor.c
+	$(CC) $(CFLAGS) -o $@ $< $(ROOT)floor.c $(LDLIBS)
 
 clean:
 	rm -rf $(OUT)

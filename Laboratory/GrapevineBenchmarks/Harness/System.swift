@@ -113,13 +113,16 @@ enum System {
 
   /// The output of a plain C program of Laboratory/Benchmarks/floor.
   static func floor(_ program: String, _ arguments: [String]) throws -> String {
-    for folder in [
-      "out/floor/", executableFolder + "../../out/floor/", executableFolder + "../../../out/floor/",
-    ]
-    where access(folder + program, X_OK) == 0 {
-      return try Child.lastLine(folder + program, arguments)
+    try Child.lastLine(path(of: "out/floor/" + program), arguments)
+  }
+
+  /// Finds a file that `make bench` builds or unpacks, by its path from the root of the repository.
+  static func path(of file: String) throws -> String {
+    let roots = ["", executableFolder + "../../", executableFolder + "../../../"]
+    guard let root = roots.first(where: { access($0 + file, X_OK) == 0 }) else {
+      throw BenchmarkError("\(file) is missing: run `make bench`")
     }
-    throw BenchmarkError("the C programs are missing: build them with `make -C Laboratory/Benchmarks/floor`")
+    return root + file
   }
 }
 
