@@ -168,6 +168,7 @@ extension Broadcasts {
     guard streams[place].level == .reliable else { return }
     if run.hasNew { pace.didTake(now: now) }
     markDirty(place, now: now)
+    if volume.isFull(log) { announcePortion(now: now) }
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !streams[place].isIncomplete {
       becomeIncomplete(place, seenBy: slot, now: now)

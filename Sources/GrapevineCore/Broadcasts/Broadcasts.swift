@@ -92,6 +92,7 @@ struct Broadcasts: ~Copyable {
   let messagesPerDatagram: Int
   let digestDelay: Nanoseconds
   var pace: DigestPace
+  var volume: DigestVolume
   let reorderGrace: Nanoseconds
   let repairTimeout: Nanoseconds
   let gapPatience: Nanoseconds
@@ -165,6 +166,7 @@ struct Broadcasts: ~Copyable {
     let settling = configuration.rumourSettling
     digestDelay = max(configuration.digestDelay.asNanoseconds, settling / 4)
     pace = DigestPace(usual: digestDelay, mayHasten: configuration.rumourRules == nil)
+    volume = DigestVolume(configuration)
     requestGrace = max(configuration.reorderGrace.asNanoseconds, settling)
     reorderGrace = configuration.reorderGrace.asNanoseconds
     repairTimeout = configuration.repairTimeout.asNanoseconds

@@ -30,7 +30,8 @@ struct MessageLog: ~Copyable {
   private let bytes: FixedTable<UInt8>
   private let mask: UInt64
   private let bytesMask: UInt64
-  private var bytesHead: UInt64 = 0
+  /// Where the next payload begins at the earliest.
+  private(set) var bytesHead: UInt64 = 0
   /// Where the payload of the oldest entry begins.
   private var bytesTail: UInt64 = 0
 
