@@ -37,7 +37,15 @@ extension TupleMap {
     // The history in the store still holds while this run has met nobody.
     let since = sharedSince.bits == 0 && agreedAt.bits == 0 ? recalledSince : sharedSince
     return TupleHistory(
-      sharedAt: max(sharedAt, agreedAt), sharedSince: since, doubt: max(marks.doubt, marks.nextDoubt))
+      sharedAt: rightDate(of: max(sharedAt, agreedAt)), sharedSince: rightDate(of: since),
+      doubt: max(marks.doubt, marks.nextDoubt))
+  }
+
+  /// A reading of this node's clock without the time by which the neighbours' clocks say that it was ahead. The next run
+  /// would not know for how long it was away.
+  private func rightDate(of reading: TupleClock) -> TupleClock {
+    guard watch.lead > 0, reading.milliseconds > watch.rightUntil else { return reading }
+    return TupleClock(milliseconds: reading.milliseconds - min(reading.milliseconds, watch.lead))
   }
 
   /// Continues the history of an earlier run.

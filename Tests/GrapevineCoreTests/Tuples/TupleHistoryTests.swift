@@ -59,6 +59,24 @@ struct TupleHistoryTests {
     }
   }
 
+  @Test func `a member that stopped while its clock was ahead brings no removed tuple back`() throws {
+    let members = try cluster(4)
+    try world.publish("removed", [1], by: members[0])
+    try world.publish("kept", [1], by: members[1])
+    world.run(90_000)
+    members[3].clockError = 3_600_000
+    world.run(90_000)
+    let away = world.stop(members[3])
+    #expect(away.history.sharedAt.milliseconds <= world.timeOfDay(members[0]))
+    try world.remove("removed", by: members[0])
+    world.run(UInt64(Self.horizon) * 1_250)
+    let returned = try world.start(4, id: 104, with: away, configuration)
+    world.run(60_000)
+    for member in members[..<3] + [returned] {
+      #expect(member.text("removed") == nil && member.text("kept") != nil)
+    }
+  }
+
   @Test(
     "a write counts that only a member has which was away for long, though others were there all the time")
   func lostStore() throws {
