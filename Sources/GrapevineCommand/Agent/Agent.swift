@@ -42,7 +42,7 @@ actor Agent {
   var nameHolder: Endpoint?
   /// The state of a member for the service manager; nil before it has joined.
   private nonisolated let known = Mutex<String?>(nil)
-  private nonisolated let parting = Mutex<Task<Bool, Never>?>(nil)
+  private nonisolated let parting = Mutex<Task<Farewell, Never>?>(nil)
   /// Whether the agent has a limit of what it sends.
   nonisolated let isLimited: Mutex<Bool>
   /// The control socket, which must not stay behind however the process ends.
@@ -248,18 +248,18 @@ actor Agent {
   }
 
   /// Waits for running commands, sends the messages that wait for limits, and leaves. Later calls wait for the first.
-  ///
-  /// - Returns: Whether neighbours have them all.
-  nonisolated func part(_ node: GossipNode) -> Task<Bool, Never> {
+  nonisolated func part(_ node: GossipNode) -> Task<Farewell, Never> {
     parting.withLock { task in
       if let task { return task }
       let new = Task(executorPreference: node.executor) { [log, handlers] in
         await handlers.stop()
-        let isHandedOver = await AgentInput.waitForLimits(of: node, longest: Self.longestHandover)
-        if !isHandedOver { log.complain(Self.lackOfMessages) }
-        if let loss = await Self.loss(with: node) { log.complain(loss) }
-        await node.leave()
-        return isHandedOver
+        var farewell = Farewell()
+        farewell.isHandedOver = await AgentInput.waitForLimits(of: node, longest: Self.longestHandover)
+        if !farewell.isHandedOver { farewell.warnings.append(Self.lackOfMessages) }
+        if let loss = await Self.loss(with: node) { farewell.warnings.append(loss) }
+        farewell.warnings.forEach(log.complain)
+        await farewell.leave(node)
+        return farewell
       }
       task = new
       return new

@@ -14,6 +14,7 @@ extension ControlRequest {
     let usage = "tuple-backup FILE [replace]"
     return ControlRequest(name: "tuple-backup", usage: usage) { words, answer in
       let (path, replaces) = try file(words, option: "replace", usage)
+      try await awaitWholeMap(node, for: "write a backup")
       try await reporting(answer, node) {
         let records = await node.tuples.records()
         try await onDisk { () throws(TupleStoreError) in

@@ -11,7 +11,7 @@ extension ControlRequest {
   static func all(
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
     keys: ClusterKeys? = nil, tags: AgentTags? = nil, listeners: Listeners,
-    part: @escaping @Sendable () async -> Bool = { true }, end: @escaping @Sendable () -> Void = {}
+    part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
     return [members(node), watch(node), Self.tags(node, tags), health(node)] + tuples(of: node, rules: rules)

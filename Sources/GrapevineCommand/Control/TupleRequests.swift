@@ -41,6 +41,7 @@ extension ControlRequest {
       },
       answer: { call, answer in
         let write = try TupleWrite(put: call.words)
+        if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
         try await reporting(answer, node) {
           let version = try await node.tuples.publish(
             write.key, call.value, lifetime: write.lifetime, if: write.condition,
@@ -53,6 +54,7 @@ extension ControlRequest {
   private static func tupleRemove(_ node: GossipNode) -> ControlRequest {
     .ofBytes("tuple-remove", usage: TupleWrite.removeUsage) { call, answer in
       let write = try TupleWrite(remove: call.words)
+      if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
       try await reporting(answer, node) {
         let version = try await node.tuples.remove(
           write.key, if: write.condition, acknowledged: write.acknowledgement)
@@ -151,6 +153,24 @@ extension ControlRequest {
       }
     }
   }
+
+  /// Waits while the cluster's tuples are arriving, and refuses the request when that takes long.
+  static func awaitWholeMap(_ node: GossipNode, for purpose: String) async throws {
+    let end = ContinuousClock.now + syncWait
+    while let progress = await node.tupleProgress,
+      progress.present < progress.expected || ContinuousClock.now < end
+    {
+      guard ContinuousClock.now < end else {
+        throw ControlFailure(
+          "the agent has \(progress.present) of \(progress.expected) tuples, too few to \(purpose): wait until "
+            + "'grapevine health' succeeds")
+      }
+      try await Task.sleep(for: .milliseconds(10))
+    }
+  }
+
+  /// The longest wait for the tuples. Chosen here: a full map of 64 MiB arrives sooner on a local network.
+  private static var syncWait: Duration { .seconds(3) }
 
   /// Sends the last line; in a watch, the line after the present tuples.
   static func end(_ answer: ControlAnswer, _ fields: (inout JSONWriter) -> Void) async throws {

@@ -39,7 +39,7 @@ struct EventVariables: Sendable {
       "GRAPEVINE_EVENT": event, "GRAPEVINE_SENDER": sender ?? "", "GRAPEVINE_NAME": name ?? "",
       "GRAPEVINE_ADDRESS": address ?? "", "GRAPEVINE_TOPIC": topic ?? "",
       "GRAPEVINE_DIRECT": isDirect ? "1" : "", "GRAPEVINE_TIME": "\(time ?? WallClock.milliseconds())",
-      "GRAPEVINE_KEY": key ?? "", "GRAPEVINE_CHANGE": change ?? "",
+      "GRAPEVINE_KEY": key.flatMap { $0.utf8.contains(0) ? nil : $0 } ?? "", "GRAPEVINE_CHANGE": change ?? "",
       "GRAPEVINE_REPEATED": isRepeated ? "1" : "",
     ]
   }
@@ -58,7 +58,7 @@ struct EventVariables: Sendable {
 
   /// The other variables of an agent's handlers.
   static let ofOthers: [(name: String, value: String)] = [
-    ("GRAPEVINE_KEY", "the key of a tuple"),
+    ("GRAPEVINE_KEY", "the key of a tuple; empty for a key with a NUL byte, which no variable can hold"),
     ("GRAPEVINE_CHANGE", "what became of it, such as published or removed"),
   ]
 

@@ -52,7 +52,10 @@ enum LeaveCommand {
     exitCodes: [
       (ExitCode.success, "the agent has left"),
       (ExitCode.failure, "no agent, several agents, or no answer"),
-      (ExitCode.broken, "the agent has left, and neighbours lack messages that waited for its limits"),
+      (
+        ExitCode.broken,
+        "the agent has left, and neighbours lack its tuples, or messages that waited for its limits"
+      ),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: "grapevine leave --agent 7946")
@@ -63,9 +66,11 @@ enum LeaveCommand {
   static func main(_ list: [String]) throws(UsageError) -> Int32 {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     return DirectCall("leave", arguments).run(("leave", []), patience: patience) { line, _ in
-      guard line["handedOver"] == .bool(false) else { return (nil, ExitCode.success) }
-      Standard.error("grapevine leave: \(Agent.lackOfMessages)\n")
-      return (nil, ExitCode.broken)
+      let isBroken = line["handedOver"] == .bool(false)
+      // Agents of 0.2.0 send no text.
+      let warning = line["warning"]?.text ?? (isBroken ? Agent.lackOfMessages : nil)
+      if let warning { Standard.error("grapevine leave: \(Terminal.printable(warning))\n") }
+      return (nil, isBroken ? ExitCode.broken : ExitCode.success)
     }
   }
 }

@@ -8,7 +8,7 @@ import GrapevineTransport
 extension ControlRequest {
   /// The requests that change the cluster. Docs/control.md describes them.
   static func membership(
-    of node: GossipNode, tags: AgentTags, part: @escaping @Sendable () async -> Bool,
+    of node: GossipNode, tags: AgentTags, part: @escaping @Sendable () async -> Farewell,
     end: @escaping @Sendable () -> Void
   ) -> [ControlRequest] {
     [join(node), leave(part, end), forget(node), setTags(node, tags), removeTags(node, tags)]
@@ -29,16 +29,17 @@ extension ControlRequest {
 
   /// Leaves the cluster, says so, and has the process end.
   private static func leave(
-    _ part: @escaping @Sendable () async -> Bool, _ end: @escaping @Sendable () -> Void
+    _ part: @escaping @Sendable () async -> Farewell, _ end: @escaping @Sendable () -> Void
   ) -> ControlRequest {
     ControlRequest(name: "leave", usage: "leave") { words, answer in
       try Self.check(words, of: "leave")
-      let isHandedOver = await part()
+      let farewell = await part()
       defer { end() }
       try await answer.post { writer in
         writer.object { object in
           object.field("end", true)
-          object.field("handedOver", isHandedOver)
+          object.field("handedOver", farewell.isHandedOver)
+          if !farewell.warnings.isEmpty { object.field("warning", farewell.warnings.joined(separator: "; ")) }
         }
       }
       try await answer.room()

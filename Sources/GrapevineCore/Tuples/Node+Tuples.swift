@@ -197,6 +197,7 @@ extension Node {
     tuples.settleMarks(membership.table, now: now)
     tuples.advance(up: links.up, now: now, counters: &counters, into: &effects.changes)
     tuples.tellClocks(membership.table, now: now, into: &effects)
+    tuples.reportGaps(counters: counters, into: &effects)
     tuples.didAdvance(up: links.up)
   }
 

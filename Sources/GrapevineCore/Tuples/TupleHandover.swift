@@ -57,6 +57,6 @@ extension Notice.Kind {
   /// This node left before a neighbour had `count` of its tuples.
   public static let tuplesNotHandedOver = Notice.Kind("tuplesNotHandedOver") { notice in
     "\(notice.count ?? 0) tuples may be lost: no neighbour took them before this node left. Give it more time "
-      + "with the handover timeout of tuples, or a store"
+      + "with tuples.handoverTimeout (--tuple-handover of agents), or a store"
   }
 }

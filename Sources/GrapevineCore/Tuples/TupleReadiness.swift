@@ -12,6 +12,10 @@ struct TupleReadiness {
   var decideAt = Instant.never
   /// The most tuples that a neighbour has told of.
   var expected: UInt64 = 0
+  /// The tuples that had not come when the last neighbour with them went, until that is reported.
+  var missing = 0
+  /// Whether it was reported that the map refuses tuples.
+  var isFullReported = false
 
   /// Time without a ready neighbour after which the node needs none. Chosen here: several comparisons.
   static var patience: Nanoseconds { 5_000_000_000 }
@@ -71,7 +75,22 @@ extension TupleMap {
       readiness.decideAt = now + TupleReadiness.patience
       return
     }
+    let missing = Int(clamping: readiness.expected) - table.count
+    // A few may have expired, or have been tombstones that are released.
+    if missing > table.count / 100, counters.tuplesRefusedFull == 0 { readiness.missing = missing }
     becomeReady(now: now)
+  }
+
+  /// Reports once that the map is full, and that the node is ready without some tuples.
+  mutating func reportGaps(counters: borrowing Counters, into effects: inout Effects) {
+    if counters.tuplesRefusedFull > 0, !readiness.isFullReported {
+      readiness.isFullReported = true
+      effects.add(Notice(.tuplesRefused))
+    }
+    guard readiness.missing > 0 else { return }
+    var notice = Notice(.tuplesMissing)
+    (notice.count, readiness.missing) = (readiness.missing, 0)
+    effects.add(notice)
   }
 
   /// Notes that this node has the cluster's tuples, and tells neighbours that wait for one that has.
@@ -81,6 +100,20 @@ extension TupleMap {
     for slot in 0..<links.count where links[slot].peer != 0 && !links[slot].isReady {
       askSummary(slot, at: now)
     }
+  }
+}
+
+extension Notice.Kind {
+  /// This node's map is full, so it refuses tuples of other members.
+  public static let tuplesRefused = Notice.Kind("tuplesRefused") { _ in
+    "the map of tuples is full, so this member lacks tuples of others: give all members the same limits "
+      + "(--tuple-limit and --tuple-bytes of agents)"
+  }
+
+  /// This node is ready without `count` tuples, because no neighbour has them any more.
+  public static let tuplesMissing = Notice.Kind("tuplesMissing") { notice in
+    "this member is ready without \(counted(notice.count ?? 0, "tuple")) that a neighbour had announced and no "
+      + "neighbour has now: start the member that had them, or restore a backup"
   }
 }
 

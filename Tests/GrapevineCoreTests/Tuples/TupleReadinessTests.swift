@@ -26,6 +26,28 @@ struct TupleReadinessTests {
     #expect(newcomer.node.tupleCount == count)
   }
 
+  @Test func `a newcomer whose only neighbour crashes meanwhile reports the tuples that it lacks`() throws {
+    let member = try founder(3_000)
+    let newcomer = try world.add(2, configuration: World.tuples)
+    world.join(newcomer, [member.endpoint])
+    world.isLost = { [unowned newcomer] _ in newcomer.node.tupleCount > 0 }
+    #expect(world.run(3_000) { newcomer.node.tupleCount > 0 })
+    world.crash(member)
+    #expect(world.run(60_000) { newcomer.node.isReady })
+    let counts = newcomer.notices.filter { $0.kind == .tuplesMissing }.map(\.count)
+    #expect(counts == [3_000 - newcomer.node.tupleCount])
+  }
+
+  @Test func `a newcomer with too small a map reports it once`() throws {
+    let member = try founder(500)
+    var small = World.tuples
+    small.tuples?.capacity = 128
+    let newcomer = try world.add(2, configuration: small)
+    world.join(newcomer, [member.endpoint])
+    world.run(30_000)
+    #expect(newcomer.notices.map(\.kind) == [.tuplesRefused])
+  }
+
   @Test("steady writes do not keep a newcomer from being ready")
   func steadyWrites() throws {
     let member = try founder(2_000)

@@ -1,0 +1,22 @@
+// What an agent could not hand over when it left.
+
+import Grapevine
+import GrapevineCore
+
+/// The outcome of leaving.
+struct Farewell: Sendable {
+  /// Whether neighbours have all messages and tuples.
+  var isHandedOver = true
+  /// What may be lost, for people.
+  var warnings: [String] = []
+
+  /// Makes a node leave, and notes the tuples that it could not hand over.
+  mutating func leave(_ node: GossipNode) async {
+    let notices = node.notices
+    await node.leave()
+    for await notice in notices where notice.kind == .tuplesNotHandedOver {
+      isHandedOver = false
+      warnings.append(notice.description)
+    }
+  }
+}
