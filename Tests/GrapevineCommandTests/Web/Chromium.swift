@@ -99,10 +99,15 @@ final class Chromium {
     try blockUntil { try self.text("document.querySelector('\(selector)')?.innerText").contains(text) }
   }
 
-  /// The page as a PNG file, as in a window of this size.
-  func picture(width: Int, height: Int) throws -> Data {
+  /// Sets the size of the window.
+  func resize(width: Int, height: Int) throws {
     let size = #"{"width":\#(width),"height":\#(height),"deviceScaleFactor":1,"mobile":false}"#
     try ask("Emulation.setDeviceMetricsOverride", size)
+  }
+
+  /// The page as a PNG file, as in a window of this size.
+  func picture(width: Int, height: Int) throws -> Data {
+    try resize(width: width, height: height)
     // The picture of the cluster takes its new place first, and round trips are measured.
     Thread.sleep(forTimeInterval: 30)
     let picture = try ask("Page.captureScreenshot", "{}")["data"]?.text

@@ -66,6 +66,7 @@ final class PlayedPage {
 
   func run(_ script: String) throws { _ = try page.text(script) }
   func text(_ script: String) throws -> String { try page.text(script) }
+  func resize(width: Int, height: Int) throws { try page.resize(width: width, height: height) }
 
   /// Waits until a part of the page shows a text.
   func shows(_ text: String, in selector: String) throws -> Bool { try page.shows(text, in: selector) }
