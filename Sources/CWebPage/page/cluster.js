@@ -84,8 +84,10 @@ export class Cluster {
     if (change && member.since) this.note(member, data, BEFORE[change]);
   }
 
+  /** Updates a member; returns whether more than its round trip has changed. */
   member(data) {
     const member = this.members.get(data.id) ?? this.newMember(data.id);
+    const before = facts(member);
     if (data.change) this.note(member, data, member.status);
     Object.assign(member, { run: data.member, name: data.name || data.address || data.id, address: data.address });
     Object.assign(member, { tags: data.tags ?? {}, isSelf: Boolean(data.self) });
@@ -95,6 +97,7 @@ export class Cluster {
     this.runs.set(data.member, member);
     if (this.isPresent && this.time === null) member.shown = member.status;
     this.version += 1;
+    return Boolean(data.change) || facts(member) !== before;
   }
 
   /** Lets go of members that were forgotten before the timeline begins. */
@@ -135,15 +138,16 @@ export class Cluster {
     return this.note(member, data, data.before === undefined ? BEFORE[data.change] : data.before);
   }
 
+  /** Replaces the links; returns whether more than their times has changed. */
   setLinks(data) {
+    const before = this.links?.shape;
     this.links = readLinks(data, this.members, this.links);
     this.oldLinks.push(this.links);
     let total = this.oldLinks.reduce((sum, links) => sum + links.list.length, 0);
     while (total > MOST_OLD_LINKS) total -= this.oldLinks.shift().list.length;
     this.correct(Object.values(this.links.failures).flat());
-    if (this.time !== null) return;
-    this.shownLinks = this.links;
-    this.version += 1;
+    if (this.time === null) Object.assign(this, { shownLinks: this.links, version: this.version + 1 });
+    return this.links.shape !== before;
   }
 
   /** An agent that was restarted counts failures from then on. Others remember when they were. */
@@ -251,6 +255,8 @@ export class Cluster {
     return this.lostSince ?? this.silentSince;
   }
 }
+
+const facts = ({ status, run, name, address, tags, isSelf }) => JSON.stringify([status, run, name, address, tags, isSelf]);
 
 /** Whether a message that the server remembers is one that the page had before it connected again. */
 const isSame = (message, data) =>

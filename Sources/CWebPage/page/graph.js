@@ -72,6 +72,15 @@ export class Graph {
     this.wake();
   }
 
+  /** Whether a round trip is far from the one that was drawn: by a factor of 1.5, and by 1 ms. */
+  hasOldTimes() {
+    const drawn = new Map(this.drawnLinks?.list.map(({ a, b, roundTrip }) => [a.id + b.id, roundTrip]));
+    return this.cluster.shownLinks.list.some(({ a, b, roundTrip }) => {
+      const [low, high] = [roundTrip, drawn.get(a.id + b.id) ?? 0].sort((one, other) => one - other);
+      return high > 1.5 * low && (low === 0 || high - low > 1e6);
+    });
+  }
+
   /** Shows a message on its way, if there is room for it, or somebody asked for it and it has a colour of its own. */
   message(sender, colour = "message") {
     const links = this.cluster.shownLinks;
@@ -146,6 +155,7 @@ export class Graph {
     const { camera, members, colours, chosen } = this;
     const [size, links] = [this.size(), this.cluster.shownLinks ?? NONE];
     const tree = this.tree(links);
+    this.drawnLinks = links;
     const [below, , context] = this.canvases.map((canvas) => canvas.getContext("2d"));
     for (const layer of [below, context]) layer.clearRect(0, 0, camera.width, camera.height);
     paintLinks(below, camera, links, tree, size, colours);

@@ -47,8 +47,25 @@ export function readLinks(data, members, before) {
   for (const [key, link] of earlier) {
     if (!links.has(key) && isMute(link.a) && isMute(link.b)) links.set(key, { ...link, isOld: true });
   }
-  const { time, silent = [], failures = {} } = data;
-  return { time, list: [...links.values()], tellers: Object.keys(data.members), silent, failures, ways: new Map() };
+  const { time, silent = [] } = data;
+  const failures = steady(data.failures ?? {}, before?.failures ?? {});
+  const ties = [...links].map(([key, link]) => `${key} ${link.isTree} ${link.isOld}`).sort();
+  // All but the round trips and the time.
+  const shape = JSON.stringify([ties, silent.toSorted(), Object.entries(failures).sort()]);
+  return { time, list: [...links.values()], tellers: Object.keys(data.members), silent, failures, shape, ways: new Map() };
+}
+
+/** Members report how long ago something was, so each answer shifts its time by its delay: up to this, in milliseconds. */
+const JITTER = 1000;
+
+/** Returns the reported failures, with the times of the first report of each. */
+function steady(failures, before) {
+  const keep = (viewer) => (account) => {
+    const old = before[viewer]?.find(({ id }) => id === account.id) ?? {};
+    const same = ["suspected", "failed", "returned"].filter((name) => Math.abs(account[name] - old[name]) < JITTER);
+    return { ...account, ...Object.fromEntries(same.map((name) => [name, old[name]])) };
+  };
+  return Object.fromEntries(Object.entries(failures).map(([viewer, list]) => [viewer, list.map(keep(viewer))]));
 }
 
 /** For each member its links that pass `isWanted`, as `{to, link}`. */

@@ -96,12 +96,11 @@ function look(time) {
   sent.forEach((message) => graph.message(message.member));
 }
 
-/** Events that come all the time and change nothing but figures. */
-const ROUTINE = ["counters", "agent", "links"];
+/** A handler returns this for an event that changes nothing but figures. These wait for the next `tick`. */
+const ROUTINE = Symbol();
 
 function receive(event, data) {
-  take[event]?.(data);
-  if (ROUTINE.includes(event)) return;
+  if (take[event]?.(data) === ROUTINE) return;
   if (performance.now() - changed > BUSY) setTimeout(refreshCharts, PANELS);
   changed = performance.now();
   refreshSoon();
@@ -117,6 +116,7 @@ const take = {
   agent(data) {
     cluster.agent = data;
     cluster.prune();
+    return ROUTINE;
   },
   present() {
     cluster.present();
@@ -125,7 +125,7 @@ const take = {
     setTimeout(refreshCharts, PANELS);
   },
   member(data) {
-    cluster.member(data);
+    if (!cluster.member(data)) return ROUTINE;
     if (!cluster.isPresent || cluster.time !== null) return;
     const member = cluster.members.get(data.id);
     graph.refresh();
@@ -135,8 +135,9 @@ const take = {
   },
   past: (data) => (data.events ?? [data]).forEach((entry) => cluster.past(entry)),
   links(data) {
-    cluster.setLinks(data);
-    if (cluster.time === null) graph.refresh();
+    const isOther = cluster.setLinks(data);
+    if (cluster.time === null && (isOther || graph.hasOldTimes())) graph.refresh();
+    if (!isOther) return ROUTINE;
   },
   message(data) {
     const message = cluster.message(data);
@@ -145,7 +146,10 @@ const take = {
   },
   missed: ({ count }) => (cluster.missed += count),
   tuple: (data) => tuples.change(data),
-  counters: (data) => cluster.count(data),
+  counters(data) {
+    cluster.count(data);
+    return ROUTINE;
+  },
   log: (data) => cluster.log(data),
   processes(data) {
     playground.take(data);

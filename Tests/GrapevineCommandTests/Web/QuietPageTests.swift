@@ -22,6 +22,11 @@ struct QuietPageTests {
         Thread.sleep(forTimeInterval: 2)
         return try page.text("count") == "0"
       })
+    // Round trips that vary a little are no change. A frame would be requested within these calls.
+    let links =
+      "tell('links', { time: now(), members: { merlot: [['pinot', 12e5, 1], ['syrah', 11e5, 1]] } })"
+    #expect(
+      try page.text("(count = 0, member('syrah', 'alive', { roundTrip: 9e6 }), \(links), count)") == "0")
     try page.run("tell('message', { sender: 'merlot-run', payload: 'x', time: now(), sentAt: now() })")
     #expect(try blockUntil { try page.text("count > 20") == "true" })
     page.end()
