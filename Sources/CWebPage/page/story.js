@@ -29,7 +29,12 @@ export function told({ members }, links, time) {
 export const strangers = (cluster, links, state) =>
   told(cluster, links, state === "shown" ? cluster.time : null).filter(({ id }) => !cluster.members.get(id)?.[state]);
 
-/** How each member saw the latest failure of one: `{viewer, suspected, failed, returned}`, in milliseconds since 1970. */
+const begin = (account) => account.suspected ?? account.failed;
+
+/**
+ * How each member saw the latest failure of one: `{viewer, suspected, failed, returned}`, in milliseconds since 1970. The
+ * member that noticed first is the first; ids break ties.
+ */
 export function accounts(cluster, member) {
   const until = cluster.time ?? Infinity;
   const find = (...changes) => member.story.findLast((entry) => changes.includes(entry.change) && entry.time <= until);
@@ -42,7 +47,7 @@ export function accounts(cluster, member) {
     const [viewer, account] = [cluster.members.get(id), list.find((one) => one.id === member.id)];
     return viewer && near(account?.failed) ? [{ ...account, viewer }] : [];
   });
-  return [...(self ? [own] : []), ...told];
+  return [...(self ? [own] : []), ...told].sort((a, b) => begin(a) - begin(b) || (a.viewer.id < b.viewer.id ? -1 : 1));
 }
 
 /** What happened, in sentences, the earliest first. */
@@ -51,9 +56,9 @@ export function story(cluster, member) {
   if (list.length === 0) return [];
   const [steps, ended] = [[], cluster.ended.get(member.id)];
   // A page that was opened later does not know when.
-  const isFirst = list.every((one) => ended <= (one.suspected ?? one.failed));
+  const isFirst = list.every((one) => ended <= begin(one));
   if (ended && isFirst) steps.push([ended, "its process ended, and nobody knew."]);
-  const suspicions = list.filter((one) => one.suspected).sort((one, other) => one.suspected - other.suspected);
+  const suspicions = list.filter((one) => one.suspected);
   if (suspicions.length > 0) steps.push([suspicions[0].suspected, `${names([suspicions[0].viewer])} got no answer from it.`]);
   if (suspicions.length > 1) steps.push([suspicions.at(-1).suspected, `${count(suspicions.length, "member")} suspected it.`]);
   const times = list.map((one) => one.failed).sort((one, other) => one - other);
@@ -68,8 +73,7 @@ export function story(cluster, member) {
 export function spread(cluster, member) {
   const list = accounts(cluster, member);
   if (list.length < 2) return "";
-  const begin = (one) => one.suspected ?? one.failed;
-  const first = list.reduce((early, one) => (begin(one) < begin(early) ? one : early));
+  const [first] = list;
   const last = Math.max(...list.map((one) => one.failed));
   const [name, time] = [names([first.viewer]), milliseconds(last - begin(first))];
   return `${name} got no answer from it at ${clock(begin(first))}. ${time} later, ${count(list.length, "member")} knew.`;
