@@ -153,6 +153,7 @@ const take = {
   log: (data) => cluster.log(data),
   processes(data) {
     playground.take(data);
+    refresh();
     refreshCharts();
   },
   sent: (data) => playground.race.take(data),
@@ -226,6 +227,7 @@ function refresh() {
   tellPast();
   write(find("cluster"), cluster.agent?.cluster ?? "");
   write(find("summary"), summary(cluster));
+  wrong.refresh();
   write(find("speed"), graph.speed());
   write(find("missed"), cluster.missed > 0 ? `${number(cluster.missed)} more came too fast to be shown.` : "");
   members.refresh(graph.chosen);
@@ -237,7 +239,6 @@ function refresh() {
 
 function refreshCharts() {
   if (!cluster.isPresent || document.hidden) return;
-  wrong.refresh();
   timeline.refresh();
   figures.refresh();
 }

@@ -156,9 +156,9 @@ function disputed(cluster) {
   const list = cluster.shown().flatMap((member) => {
     const { viewers = [] } = failed.find(({ id }) => id === member.id) ?? {};
     if (member.shown === "alive" && viewers.length > 0) return [dispute(member, viewers, "failed", "it answers here")];
-    const old = (cluster.time ?? cluster.now()) - cluster.since(member) > SETTLED;
+    if (member.shown !== "failed" || !((cluster.time ?? cluster.now()) - cluster.since(member) > SETTLED)) return [];
     const hear = linked(member).map((link) => (link.a === member ? link.b : link.a)).filter((one) => one.shown === "alive");
-    return member.shown === "failed" && old && hear.length > 0 ? [dispute(member, hear, "alive", "here it has failed")] : [];
+    return hear.length > 0 ? [dispute(member, hear, "alive", "here it has failed")] : [];
   });
   return list.length > 2 ? [disputes(list)] : list;
 }
@@ -273,7 +273,8 @@ function unlinked({ shownLinks, members }) {
 function alone(cluster) {
   const [member, ...others] = cluster.shown().filter((one) => one.shown !== "left");
   if (!member?.isSelf || others.length > 0 || cluster.time !== null || !member.address) return [];
-  const text = "This agent is alone: nobody has joined yet.";
+  const hadOthers = cluster.members.size > 1;
+  const text = `This agent is alone: ${hadOthers ? "all other members have left" : "nobody has joined yet"}.`;
   if (cluster.isPlayground()) return [{ level: "left", text, next: "Press Add." }];
   // An agent that listens at all addresses of its machine is reached at one of them.
   const address = member.address.replace(/^(0\.0\.0\.0|\[::\])/, "HOST");

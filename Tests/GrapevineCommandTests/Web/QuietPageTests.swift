@@ -88,6 +88,7 @@ struct QuietPageTests {
       })
       """)
     #expect(try blockUntil { try page.text("window.even") == "true" })
+    #expect(try page.shows("syrah", in: "#member-list"))
     // An answer may wait for 40 ms until others travel with it.
     try page.run("tell('links', { time: now(), members: { merlot: [['syrah', 41e6, 1]] } })")
     try page.run("press('#member-list .row', 'syrah')")

@@ -95,6 +95,41 @@ struct TroublePageTests {
     page.end()
   }
 
+  @Test("the member that noticed a failure first stays the same when times vary by milliseconds")
+  func firstToNotice() throws {
+    let page = try PlayedPage("merlot", "syrah", "pinot", "gamay")
+    try page.run("(window.at = now(), change('gamay', 'failed', 'failed'))")
+    func tell(_ delays: [(String, Int)]) throws {
+      let failures = delays.map { "\($0): [{ id: 'gamay', suspected: at - 3000 + \($1), failed: at }]" }
+      try page.run(
+        "tell('links', { time: now(), members: {}, failures: { \(failures.joined(separator: ",")) } })")
+    }
+    try tell([("syrah", 0), ("pinot", 0)])
+    #expect(try page.shows("pinot\u{2069} got no answer", in: "#troubles"))
+    try tell([("syrah", -2), ("pinot", 1)])
+    try page.run("change('syrah', 'suspect', 'suspected')")
+    #expect(try page.shows("has not been heard", in: "#troubles"))
+    #expect(
+      try page.text("document.querySelector('#troubles').innerText").contains("pinot\u{2069} got no answer"))
+    page.end()
+  }
+
+  @Test("the headline and the list of troubles change together")
+  func together() throws {
+    let page = try PlayedPage("merlot", "a", "b", "c")
+    try page.run("['a', 'b', 'c'].forEach((name) => change(name, 'failed', 'failed'))")
+    #expect(try page.shows("3 members failed", in: "#troubles") && page.shows("1 of 4", in: "#summary"))
+    try page.run(
+      """
+      new MutationObserver(() => (window.below ??= document.querySelector('#trouble-list').innerText))
+        .observe(document.querySelector('#summary'), { childList: true })
+      """)
+    try page.run("['a', 'b', 'c'].forEach((name) => change(name, 'alive', 'merged'))")
+    #expect(try page.shows("all alive", in: "#summary"))
+    #expect(try page.text("window.below").contains("runs well"))
+    page.end()
+  }
+
   @Test("failures belong together by the time between them, not by the digits of the clock")
   func groups() throws {
     let page = try PlayedPage("merlot", "a", "b", "c", "d", "e")
@@ -169,7 +204,9 @@ struct TroublePageTests {
   func alone() throws {
     let page = try PlayedPage("merlot")
     #expect(try page.shows("--join 127.0.0.1:7946", in: "#troubles code"))
-    #expect(try page.text("document.querySelector('#figures').innerText").contains("Round trip\n–"))
+    #expect(try page.shows("Round trip\n–", in: "#figures"))
+    try page.run("change('syrah', 'left', 'left')")
+    #expect(try page.shows("alone: all other members have left", in: "#troubles"))
     page.end()
   }
 }
