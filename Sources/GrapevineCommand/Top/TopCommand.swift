@@ -40,7 +40,7 @@ enum TopCommand {
       let source = TopSource(path: try AgentSearch().path(of: agent), interval: interval)
       let look = try source.begin()
       guard TopTerminal.isThere else {
-        return Standard.output(TopScreen.plain(look).joined(separator: "\n") + "\n")
+        return Standard.output(TopScreen.plain(source.complete() ?? look).joined(separator: "\n") + "\n")
       }
       show(source, agent: agent)
       return ExitCode.success

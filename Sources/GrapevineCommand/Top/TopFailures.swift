@@ -20,6 +20,7 @@ final class TopFailures {
   private let connection: ControlConnection
   /// The accounts by the id of the failed member.
   private(set) var accounts: [String: [Account]] = [:]
+  private(set) var reported = ReportedFailures()
 
   init(path: String) throws(ControlFailure) {
     connection = try ControlConnection(
@@ -31,9 +32,9 @@ final class TopFailures {
   /// Reads without blocking; returns whether the response is complete.
   func read() -> Bool {
     !connection.takeReady { line in
-      guard let value = try? JSONReader.read(line), let viewer = value["id"]?.text,
-        case .array(let failures)? = value["failures"]
-      else { return }
+      guard let value = try? JSONReader.read(line) else { return }
+      reported.add(value)
+      guard let viewer = value["id"]?.text, case .array(let failures)? = value["failures"] else { return }
       for failure in failures where failure["returned"] == nil {
         guard let id = failure["id"]?.text, let failed = failure["failed"]?.count else { continue }
         accounts[id, default: []].append(
@@ -50,7 +51,7 @@ final class TopFailures {
     guard let last = accounts.map(\.failed).max() else { return nil }
     let latest = accounts.filter { $0.failed + same > last }
     func start(_ account: Account) -> UInt64 { min(account.suspected ?? account.failed, account.failed) }
-    guard let first = latest.min(by: { start($0) < start($1) }) else { return nil }
+    guard let first = latest.min(by: { (start($0), $0.viewer) < (start($1), $1.viewer) }) else { return nil }
     let seconds = Fixed.text(Double(last - start(first)) / 1_000, decimals: 1)
     return "\(name(first.viewer)) got no answer from it at \(WallClock.text(start(first))). "
       + "\(seconds) s later, \(counted(latest.count, "member")) took it for failed."

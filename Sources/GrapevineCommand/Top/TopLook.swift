@@ -12,12 +12,34 @@ struct TopLook {
   let before: (at: UInt64, counters: JSONValue)?
   /// How members saw failures, by the id of the failed member; empty until they were asked.
   var failures: [String: [TopFailures.Account]] = [:]
+  /// The failures that other members report.
+  var reported = ReportedFailures()
 
   /// The time of the snapshot on the machine's monotonic clock.
   var at: UInt64 { state["at"]?.count ?? 0 }
 
   /// The lines above the members.
-  func head(width: Int) -> [TopLine] { [who(width: width), counts, TopLine(traffic, .faint), TopLine()] }
+  func head(width: Int) -> [TopLine] {
+    let known = Set(members.compactMap(\.id))
+    let unknown = reported.unknown(isKnown: known.contains)
+    return [who(width: width), counts(unknown: unknown.count), TopLine(traffic, .faint), line(of: unknown)]
+  }
+
+  /// Names the failed members that only other agents know; empty without any.
+  private func line(of unknown: [ReportedFailures.Failure]) -> TopLine {
+    guard !unknown.isEmpty else { return TopLine() }
+    let names = unknown.map { failure in
+      let age = min(reported.time - failure.failed, .max / 1_000_000) * 1_000_000
+      return "\(Terminal.printable(failure.name)) (\(MemberRecord.age(since: 0, at: age)) ago)"
+    }
+    return TopLine("Failed before this agent started: " + names.joined(separator: ", "), .failed)
+  }
+
+  /// Why the agent is not ready; empty when it is, or is of a version that does not report it.
+  private var readiness: String {
+    guard state["ready"]?.truth == false else { return "" }
+    return ", not ready" + (InfoText.progress(state).map { ": \($0)" } ?? "")
+  }
 
   /// The agent and its state. The address is left out if it would push the state off the screen.
   private func who(width: Int) -> TopLine {
@@ -27,25 +49,31 @@ struct TopLook {
     let place = (state["name"] == nil ? "" : " at \(state["address"]?.text ?? "-")") + cluster
     let health = state["localHealth"]?.count ?? 0
     let condition =
-      Terminal.printable(": \(state["lifecycle"]?.text ?? "-") for \(since)")
+      Terminal.printable(": \(state["lifecycle"]?.text ?? "-") for \(since)") + readiness
       + (health > 0 ? ", local health \(health)" : "")
     let hasRoom = (name + place + condition).cells <= width
     let room = max(8, width == .max ? .max : width - condition.cells)
     return TopLine([
       .init(text: name.shortened(to: room), style: .title),
       .init(
-        text: (hasRoom ? Terminal.printable(place) : "") + condition, style: health > 0 ? .warning : .plain),
+        text: (hasRoom ? Terminal.printable(place) : "") + condition,
+        style: health > 0 || !readiness.isEmpty ? .warning : .plain),
     ])
   }
 
   /// The number of members by status, neighbours and tuples.
-  private var counts: TopLine {
+  private func counts(unknown: Int) -> TopLine {
     var line = TopLine()
     for status in MemberRecord.statuses {
       let count = state["counts"]?[status]?.count ?? 0
       guard count > 0 || status == "alive" else { continue }
       if !line.parts.isEmpty { line.parts.append(.init(text: ", ")) }
       line.parts.append(.init(text: "\(count) \(status)", style: TopStyle(status: status)))
+    }
+    if unknown > 0 {
+      line.parts += [
+        .init(text: ", "), .init(text: "\(unknown) more failed as others report", style: .failed),
+      ]
     }
     let own = "; \(counted(number("neighbours"), "neighbour")), \(counted(number("tuples"), "tuple"))"
     line.parts.append(.init(text: own))

@@ -23,12 +23,16 @@ final class TopSource {
   private static let retry: Nanoseconds = 500_000_000
   /// Least time between the counters of a rate. Chosen here: rates over less vary too much.
   private static let leastSpan: Nanoseconds = 500_000_000
+  /// Time between requests for the failures that other members saw. Chosen here: as for the web page.
+  private static let failureInterval: Nanoseconds = 10_000_000_000
 
   private let path: String
   private let interval: Nanoseconds
   private var round: TopRound?
   private var failures: TopFailures?
-  private var due = Instant()
+  private var (due, failuresDue) = (Instant(), Instant())
+  /// Whether the next response replaces the accounts of failures. Their times vary by milliseconds between responses.
+  private var wantsAccounts = false
   /// The connections that stream messages and events.
   private var streams: [ControlConnection] = []
   /// The last counters, with the times that the agent gives them: as many as rates need.
@@ -58,9 +62,24 @@ final class TopSource {
       guard MonotonicClock.now() < end else {
         throw ControlFailure("the agent at \(path) does not answer: it may be stopped or overloaded")
       }
-      var waits = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-      _ = poll(&waits, nfds_t(waits.count), 100)
+      wait()
     }
+  }
+
+  /// Waits for the failures that other members saw, and returns the snapshot with them. After a timeout it has none.
+  func complete() -> TopLook? {
+    let end = MonotonicClock.now() + Self.patience
+    while failures != nil, MonotonicClock.now() < end {
+      wait()
+      listen()
+      readFailures()
+    }
+    return look
+  }
+
+  private func wait() {
+    var waits = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
+    _ = poll(&waits, nfds_t(waits.count), 100)
   }
 
   /// Reads what has arrived, and sends requests that are due.
@@ -68,6 +87,7 @@ final class TopSource {
     do throws(ControlFailure) { try step() } catch {
       // The counters of another run start at 0.
       (round, streams, counted) = (nil, [], [])
+      failuresDue = Instant()
       due = MonotonicClock.now() + Self.retry
       let isGone = access(path, F_OK) != 0 || UnixSocket.isDead(path)
       silence =
@@ -77,18 +97,24 @@ final class TopSource {
   }
 
   /// Asks all members, through the agent, how they saw failures.
-  func requestFailures() {
+  func requestFailures(withAccounts: Bool = true) {
     if failures == nil { failures = try? TopFailures(path: path) }
+    wantsAccounts = wantsAccounts || withAccounts
+    failuresDue = MonotonicClock.now() + Self.failureInterval
+  }
+
+  private func readFailures() {
+    guard let request = failures, request.read() else { return }
+    look?.reported = request.reported
+    if wantsAccounts { look?.failures = request.accounts }
+    (failures, wantsAccounts) = (nil, false)
+    changes += 1
   }
 
   private func step() throws(ControlFailure) {
     let now = MonotonicClock.now()
     listen()
-    if let request = failures, request.read() {
-      look?.failures = request.accounts
-      failures = nil
-      changes += 1
-    }
+    readFailures()
     guard let round else {
       guard due <= now else { return }
       due = now + interval
@@ -99,6 +125,7 @@ final class TopSource {
     if let (members, state, counters) = try round.read() {
       take(members, state, counters)
       (self.round, silence) = (nil, nil)
+      if failuresDue <= now { requestFailures(withAccounts: false) }
     } else if round.begin + Self.patience < now {
       silence = silence ?? "No answer since \(WallClock.text()): the agent may be stopped or overloaded."
     }
@@ -114,7 +141,7 @@ final class TopSource {
     if let before { counted.removeFirst(before) }
     look = TopLook(
       state: state, members: members, counters: counters, before: before == nil ? nil : counted.first,
-      failures: look?.failures ?? [:])
+      failures: look?.failures ?? [:], reported: look?.reported ?? ReportedFailures())
     counted.append((at, counters))
     changes += 1
   }

@@ -44,6 +44,32 @@ struct TopScreenTests {
     #expect(names == ["m3", "m2", "m1", "m0"])
   }
 
+  @Test func `failed members that only others know are counted and named`() throws {
+    var look = try look([try member("known", "failed")])
+    let failures = [
+      #"{"id":"4","name":"web-4\u001b","failed":1000}"#, #"{"id":"known","name":"known","failed":1000}"#,
+      #"{"id":"5","name":"back","failed":1000,"returned":2000}"#,
+      #"{"id":"6","name":"new","failed":2100000}"#,
+    ]
+    for line in [
+      #"{"id":"b","failures":[\#(failures.joined(separator: ","))]}"#, #"{"end":true,"time":2101000}"#,
+    ] {
+      look.reported.add(try JSONReader.read(Array(line.utf8)[...]))
+    }
+    let lines = TopScreen.plain(look)
+    #expect(lines[1].hasPrefix("9 alive, 1 more failed as others report;"), "\(lines)")
+    #expect(lines[3] == #"Failed before this agent started: web-4\x1b (35 min ago)"#)
+  }
+
+  @Test func `the first line shows that the agent is not ready`() throws {
+    let state =
+      #"{"name":"a","lifecycle":"connected","ready":false,"tupleProgress":{"present":3,"expected":9}}"#
+    let look = TopLook(
+      state: try JSONReader.read(Array(state.utf8)[...]), members: [], counters: .null, before: nil)
+    #expect(TopScreen.plain(look)[0].hasSuffix(", not ready: it has 3 of 9 tuples"))
+    #expect(!TopScreen.plain(try self.look([]))[0].contains("ready"))
+  }
+
   @Test func `without a terminal all members are printed`() throws {
     #expect(TopScreen.plain(try look(try members(500))).count == 505)
   }
