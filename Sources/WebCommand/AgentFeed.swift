@@ -60,6 +60,9 @@ final class AgentFeed {
   private(set) var state = JSONValue.null
   private var counters = JSONValue.null
   private var roundTrips = RoundTrips()
+  private var reported = ReportedFailures()
+  /// Whether `reported` is from before the latest connection to the agent.
+  private var isReportOld = true
   private var metrics: [OpenMetrics.Format: PreparedAnswer] = [:]
 
   init(path: String, hub: EventHub, isPlayground: Bool) {
@@ -82,6 +85,23 @@ final class AgentFeed {
     guard !old.isEmpty else { return go(true) }
     for topic in old { due[topic] = now }
     waiting.append(Waiter(since: since, deadline: now + time, go: go))
+  }
+
+  /// The number of failed members that only other agents know.
+  var failedElsewhere: Int { reported.unknown { view.members[$0] != nil }.count }
+
+  /// Least time between questions to the cluster for hidden pages. Chosen here: every third of their requests.
+  private static let hiddenPause: Nanoseconds = 25_000_000_000
+
+  /// Schedules a question to the cluster if `failedElsewhere` may be outdated. An unchanged, healthy cluster is not asked.
+  func renewFailures() {
+    let now = MonotonicClock.now()
+    let living = ["alive", "suspect"].compactMap { state["counts"]?[$0]?.count }.reduce(0, +)
+    guard
+      isReportOld || living != reported.answers || reported.hasUnknown(isKnown: { view.members[$0] != nil }),
+      answered[.links].map({ now.since($0) > Self.hiddenPause }) ?? true
+    else { return }
+    due[.links] = due[.links] ?? now
   }
 
   /// The metrics of the latest state.
@@ -221,6 +241,8 @@ extension AgentFeed {
     switch call.topic {
     case .changes:
       let isFirst = !view.isWhole
+      // The agent may be a new run, which knows fewer members.
+      isReportOld = true
       for change in view.endList() { hub.tell("member", change) }
       if isFirst { hub.tell("present", "{}".utf8) }
       lookForOwn(now)
@@ -286,13 +308,14 @@ extension AgentFeed {
     let end = (try? JSONReader.read(line)) ?? .null
     let (start, middle) = (Array(#","links":"#.utf8), Array(#","failures":"#.utf8))
     var (links, failures): ([UInt8], [UInt8]) = ([], [])
+    (reported, isReportOld) = (ReportedFailures(), false)
+    reported.add(end)
     for member in members {
+      let value = (try? JSONReader.read(member)) ?? .null
+      reported.add(value)
       // A line is {"id":"ID","failures":[...],"links":[...]}; the objects get "ID":[...]. Names cannot look like a field:
       // quotes in them are escaped.
-      guard let id = (try? JSONReader.read(member))?["id"]?.text, let list = member.firstRange(of: start)
-      else {
-        continue
-      }
+      guard let id = value["id"]?.text, let list = member.firstRange(of: start) else { continue }
       let key = Array(",\"\(id)\":".utf8)
       links += key + member[list.upperBound...].dropLast()
       guard let first = member.firstRange(of: middle) else { continue }

@@ -117,7 +117,10 @@ extension WebProgram {
     case "/api/events":
       return hub.hasRoom ? .events : .text(503, "too many pages are open")
     case "/api/status":
-      return later(request, within: Self.probeTime) { Self.status($0.state) }
+      return later(request, within: Self.probeTime) { feed in
+        feed.renewFailures()
+        return Self.status(feed)
+      }
     case "/api/tuples": return tuples(request)
     case "/":
       feed.expectPage()
@@ -127,13 +130,14 @@ extension WebProgram {
   }
 
   /// How many members are in each state, for pages that nobody sees.
-  private static func status(_ state: JSONValue) -> Answer {
+  private static func status(_ feed: AgentFeed) -> Answer {
     .json { object in
       object.field("counts") { counts in
         for status in MemberStatus.allCases {
-          counts.field("\(status)", state["counts"]?["\(status)"]?.count ?? 0)
+          counts.field("\(status)", feed.state["counts"]?["\(status)"]?.count ?? 0)
         }
       }
+      object.field("failedElsewhere", feed.failedElsewhere)
     }
   }
 

@@ -19,8 +19,14 @@ export function alarm(cluster) {
   return level({ failed: amount("failed") + ended + others, suspect: amount("suspect") }, cluster.staleSince() !== null);
 }
 
+/** The state of a hidden page, from /api/status or null. */
+export function hiddenAlarm(status) {
+  const { counts = {}, failedElsewhere = 0 } = status ?? {};
+  return level({ ...counts, failed: counts.failed + failedElsewhere }, !status);
+}
+
 /** From the numbers of members, or without an answer. */
-export function level({ failed = 0, suspect = 0 }, isSilent) {
+function level({ failed = 0, suspect = 0 }, isSilent) {
   if (isSilent) return { level: "failed", mark: "(no answer) " };
   if (failed > 0) return { level: "failed", mark: `(${number(failed)} failed) ` };
   return { level: suspect > 0 ? "suspect" : "alive", mark: "" };

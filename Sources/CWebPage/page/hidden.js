@@ -1,7 +1,7 @@
 // What a page does that nobody sees: it lets its stream go, since browsers open six connections to a server at most, over
 // all tabs, and asks now and then for a short status.
 
-/** Calls `hide()` and `show()` as the page goes and comes, and `take(counts)` with the members by state, or null, between. */
+/** Calls `hide()` and `show()` as the page goes and comes, and `take(status)` with /api/status, or null, between. */
 export function whenHidden({ hide, show, take }) {
   let pulse = null;
   const look = () => {

@@ -1,6 +1,6 @@
 // Brings the stream, the picture and the panels together.
 
-import { alarm, level, sound } from "./alarm.js";
+import { alarm, hiddenAlarm, sound } from "./alarm.js";
 import { Caption, sinceThen, summary } from "./caption.js";
 import { Cluster, KEPT } from "./cluster.js";
 import { find, set, write } from "./dom.js";
@@ -262,7 +262,7 @@ find("save")?.addEventListener("click", () => save(cluster));
 if (!isSaved) whenHidden({
   hide: () => stream.close(),
   show: () => (stream.open(), graph.refresh()),
-  take: (counts) => sound(level(counts ?? {}, !counts), cluster.agent?.cluster),
+  take: (status) => sound(hiddenAlarm(status), cluster.agent?.cluster),
 });
 
 // Charts have the size and the colours of the moment at which they were drawn.

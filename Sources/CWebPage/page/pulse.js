@@ -4,7 +4,7 @@ const PAUSE = 10_000;
 
 async function ask() {
   const answer = await fetch("/api/status").catch(() => null);
-  postMessage(answer?.ok ? (await answer.json()).counts : null);
+  postMessage(answer?.ok ? await answer.json() : null);
 }
 
 ask();

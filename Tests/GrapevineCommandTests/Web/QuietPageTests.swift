@@ -1,6 +1,7 @@
 // The web page in a real browser: what it costs while nothing happens, and what it tells while something does.
 
 import Foundation
+import GrapevineConsole
 import TestSupport
 import Testing
 
@@ -49,6 +50,29 @@ struct QuietPageTests {
     try hide(false)
     #expect(try page.text("source.isOpen") == "true")
     page.end()
+  }
+
+  @Test("a hidden page, the status and top count a failed member that only other agents know")
+  func hiddenStranger() throws {
+    let first = try WatchedAgent(["--name", "first"])
+    let lost = try WatchedAgent(["--name", "lost"], join: try first.address())
+    #expect(first.wait { $0.contains { $0["change"]?.text == "joined" } })
+    lost.signal(SIGKILL)
+    #expect(first.wait { $0.contains { $0["change"]?.text == "failed" } })
+    // A failure counts after 10 s. By then no gossip about it is under way.
+    Thread.sleep(forTimeInterval: 11)
+    let web = try WebAgent(join: try first.address())
+    #expect(web.agent.wait { $0.contains { $0["change"]?.text == "joined" } })
+    let hide = "Object.defineProperty(document, 'hidden', { value: true })"
+    let page = try Chromium("http://127.0.0.1:\(web.port)/", before: hide)
+    #expect(try blockUntil { try web.get("/api/status").body.contains(#""failedElsewhere":1"#) })
+    #expect(try blockUntil { try page.text("document.title") == "(1 failed) Grapevine" })
+    #expect(
+      try blockUntil {
+        try RunningProgram(["top", "--agent", web.control]).finish().output.contains("started: lost (")
+      })
+    page.close()
+    web.end()
   }
 
   @Test("more pages than a browser has connections are live one after the other")
