@@ -49,18 +49,8 @@ struct ProxyTests {
       \(lines)
       """
     default:
-      // The timeouts of Debian's haproxy.cfg. A server whose checks fail is down before the browser has begun.
-      """
-      defaults
-        mode http
-        timeout connect 5000
-        timeout client 50000
-        timeout server 50000
-        default-server inter 300ms fall 2
-
-      \(lines)
-
-      """
+      // A server whose checks fail is down before the browser has begun.
+      lines.replacing("defaults\n", with: "defaults\n  default-server inter 300ms fall 2\n") + "\n"
     }
   }
 
