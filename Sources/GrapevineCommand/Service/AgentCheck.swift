@@ -3,6 +3,7 @@
 import Grapevine
 import GrapevineCompression
 import GrapevineConsole
+import GrapevineCore
 import GrapevinePlatform
 import GrapevineSecurity
 import GrapevineTransport
@@ -14,13 +15,17 @@ struct AgentCheck {
   private let sandbox: ServiceSandbox?
   private var rows: [(name: String, help: String)] = []
   private(set) var faults: [String] = []
+  /// What must happen before the agent can start, without a change of its settings.
+  private var condition = ""
 
   init(_ options: AgentOptions) {
     self.options = options
-    sandbox = options.given["--config"]?.first.flatMap(ServiceSandbox.ofService)
+    sandbox = ServiceSandbox.ofService(with: options.given["--config"] ?? [])
+    sandbox?.imitate()
     let rules = options.node.core.membership
     add("name", rules?.name ?? "", orElse: "none: the address stands for it")
     address()
+    advertise()
     if let obstacle = JoinObstacle.foreseen(options) { faults.append(obstacle) }
     add(
       "join", options.contacts.joined(separator: ", "),
@@ -30,6 +35,7 @@ struct AgentCheck {
     seal()
     compress()
     data()
+    control()
     webPage()
     add("commands", options.handlers.map(\.name).joined(separator: ", "), orElse: "none")
   }
@@ -38,7 +44,8 @@ struct AgentCheck {
   func run() -> Int32 {
     for fault in faults { Standard.fault("grapevine agent: \(fault)\n") }
     guard faults.isEmpty else { return ExitCode.usage }
-    return Standard.output("The agent can start.\n" + CommandLineTable.list(rows, width: Terminal.width))
+    let list = CommandLineTable.list(rows, width: Terminal.width)
+    return Standard.output("The agent can start\(condition).\n" + list)
   }
 
   private var limits: String {
@@ -68,6 +75,22 @@ struct AgentCheck {
     } catch {
       guard case .addressInUse = error else { return faults.append(InterfaceAddress.text(of: error)) }
       add("address", bind + Self.held)
+    }
+  }
+
+  /// Resolves the advertised address as a node does. A name without an address is only a warning, since a service retries.
+  private mutating func advertise() {
+    guard let text = options.node.advertise else { return }
+    let isLocal = (try? Endpoint.resolve(options.node.bind))?.first?.isLoopback == true
+    do {
+      _ = try DrivenNode(bind: isLocal ? "127.0.0.1:0" : "0.0.0.0:0", advertise: text)
+      add("advertise", text)
+    } catch let error as AddressError {
+      guard case .unresolved(_, let host, _) = error else { return faults.append("--advertise: \(error)") }
+      condition = " only when \(Terminal.printable(host)) has an address"
+      add("advertise", "\(error)")
+    } catch {
+      add("advertise", text)
     }
   }
 
@@ -151,21 +174,25 @@ struct AgentCheck {
     guard let directory = options.node.dataDirectory else {
       return add("data", "none: members and tuples are forgotten at the end")
     }
-    var status = stat()
-    let isThere = stat(directory, &status) == 0
-    let parent = directory.lastIndex(of: "/").map { String(directory[...$0]) } ?? "."
-    if isThere, status.st_mode & S_IFMT != S_IFDIR {
-      faults.append("\(SnapshotError.notADirectory(directory))")
-    } else if access(isThere ? directory : parent, W_OK | X_OK) != 0 {
-      let error = errno
-      faults.append(
-        isThere
-          ? "\(SnapshotError.unusable(directory: directory, call: "access", error: error))"
-          : "\(SnapshotError.notCreated(directory: directory, error: error))")
-    } else if let fault = sandbox?.fault(of: directory, isWritten: true) {
-      faults.append(fault)
-    } else {
-      add("data", directory + (isThere ? "" : ", which will be made"))
+    if let fault = paths.fault(ofData: directory) { return faults.append(fault) }
+    add("data", directory + (access(directory, F_OK) == 0 ? "" : ", which will be made"))
+  }
+
+  /// Checks the control socket. An agent starts without its default socket, unless it serves a web page.
+  private mutating func control() {
+    switch options.control {
+    case .none: break
+    case .path(let path):
+      if let fault = paths.fault(ofControl: path) { return faults.append(fault) }
+      add("control", path)
+    case .standard:
+      guard let fault = paths.faultOfDefaultControl() else { return }
+      guard options.webAddress == nil else {
+        return faults.append("--http needs the control socket: \(fault)")
+      }
+      add("control", "none: \(fault)")
     }
   }
+
+  private var paths: PathCheck { PathCheck(options: options, sandbox: sandbox) }
 }

@@ -3,6 +3,7 @@
 // Source: systemd.exec(5), "Sandboxing": ProtectSystem=, ProtectHome=, PrivateTmp=, ReadWritePaths=, StateDirectory=.
 
 import GrapevineCore
+import GrapevinePlatform
 
 /// The limits that the unit of a service sets to its files.
 struct ServiceSandbox {
@@ -10,6 +11,7 @@ struct ServiceSandbox {
   private static let unit = "grapevine.service"
   private static let properties = [
     "ExecStart", "ProtectSystem", "ProtectHome", "PrivateTmp", "ReadWritePaths", "StateDirectory",
+    "RuntimeDirectory", "WorkingDirectory", "User", "Group", "SupplementaryGroups",
   ]
   /// Time for systemd to answer. Chosen here: far more than it needs.
   private static let patience: Nanoseconds = 3_000_000_000
@@ -22,20 +24,63 @@ struct ServiceSandbox {
     values = Dictionary(lines.filter { $0.count == 2 }.map { ($0[0], $0[1]) }) { first, _ in first }
   }
 
-  /// The limits of the service that runs with a file of settings; nil when there is none.
-  static func ofService(with settings: String) -> ServiceSandbox? {
+  /// The limits of the service that runs with one of these files of settings; nil when there is none.
+  static func ofService(with settings: [String]) -> ServiceSandbox? {
+    guard !settings.isEmpty else { return nil }
     let names = properties.map { "--property=\($0)" }.joined(separator: " ")
     var output: [UInt8] = []
     let run = ShellRun(command: "exec systemctl show \(names) \(unit) 2>/dev/null", patience: patience)
     guard run.run([], take: { output += $0 }).fault == nil else { return nil }
     let sandbox = ServiceSandbox(String(decoding: output, as: UTF8.self))
-    let isMeant = sandbox.values["ExecStart"]?.split(separator: " ").contains { $0 == settings } == true
-    return isMeant ? sandbox : nil
+    return settings.map(resolved).contains(where: sandbox.files.contains) ? sandbox : nil
+  }
+
+  /// The absolute paths in the command line of the service, without links.
+  private var files: [String] {
+    let values = words(of: "ExecStart").compactMap { $0.split(separator: "=", maxSplits: 1).last }
+    return values.filter { $0.hasPrefix("/") }.map { Self.resolved(String($0)) }
+  }
+
+  private func words(of property: Substring) -> [Substring] { (values[property] ?? "").split(separator: " ") }
+
+  /// Returns the absolute path without links and dots. The end of the path need not exist.
+  private static func resolved(_ path: String) -> String {
+    if let real = realpath(path, nil) {
+      defer { free(real) }
+      return String(cString: real)
+    }
+    let parent = PathCheck.parent(of: path)
+    guard parent != path, let name = path.split(separator: "/").last else { return path }
+    let start = resolved(parent)
+    return (start == "/" ? "" : start) + "/" + name
+  }
+
+  /// Changes to the service's working directory. In a process of root, also makes `access` answer for the service's user.
+  ///
+  /// access(2) checks the real ids. The effective ids stay those of root.
+  func imitate() {
+    _ = chdir(values["WorkingDirectory"].flatMap { $0.hasPrefix("/") ? String($0) : nil } ?? "/")
+    guard geteuid() == 0, values["SupplementaryGroups"] == nil, let name = values["User"].map(String.init),
+      let user = getpwnam(name)?.pointee
+    else { return }
+    let group = values["Group"].flatMap { getgrnam(String($0))?.pointee.gr_gid } ?? user.pw_gid
+    guard initgroups(name, numericCast(group)) == 0, setregid(group, getegid()) == 0 else { return }
+    _ = setreuid(user.pw_uid, 0)
+  }
+
+  /// Whether systemd creates a directory for the service's user at each start.
+  func creates(_ directory: String) -> Bool { created.map(Self.resolved).contains(Self.resolved(directory)) }
+
+  private var created: [String] {
+    words(of: "StateDirectory").map { "/var/lib/\($0)" } + words(of: "RuntimeDirectory").map { "/run/\($0)" }
   }
 
   /// Why the service cannot use a file or a directory, and the way out; nil when its unit lets it.
   func fault(of path: String, isWritten: Bool) -> String? {
-    func isBelow(_ places: [String]) -> Bool { places.contains { (path + "/").hasPrefix($0 + "/") } }
+    let real = Self.resolved(path)
+    func isBelow(_ places: [String]) -> Bool {
+      places.contains { $0 == "/" || (real + "/").hasPrefix(Self.resolved($0) + "/") }
+    }
     let advice = "run 'systemctl edit \(Self.unit)', and add"
     if isBelow(["/tmp", "/var/tmp"]), values["PrivateTmp"] == "yes" {
       return
@@ -45,13 +90,13 @@ struct ServiceSandbox {
       return "the service cannot use \(path): \(advice) ProtectHome=no below [Service]"
     }
     guard isWritten, !isBelow(writable), isBelow(closed) else { return nil }
-    return "the service cannot write in \(path): \(advice) ReadWritePaths=\(path) below [Service]"
+    return "the service cannot write in \(path): \(advice) ReadWritePaths=\(real) below [Service]"
   }
 
   /// Directories that ProtectSystem= makes read-only.
   private var closed: [String] {
     switch values["ProtectSystem"] {
-    case "strict": [""]
+    case "strict": ["/"]
     case "full": ["/usr", "/boot", "/efi", "/etc"]
     case "yes": ["/usr", "/boot", "/efi"]
     default: []
@@ -60,10 +105,6 @@ struct ServiceSandbox {
 
   /// Directories that stay open all the same. A path may have a sign before it.
   private var writable: [String] {
-    let paths = (values["ReadWritePaths"] ?? "").split(separator: " ").map {
-      String($0.drop { "-+".contains($0) })
-    }
-    let states = (values["StateDirectory"] ?? "").split(separator: " ").map { "/var/lib/\($0)" }
-    return paths + states
+    words(of: "ReadWritePaths").map { String($0.drop { "-+".contains($0) }) } + created
   }
 }

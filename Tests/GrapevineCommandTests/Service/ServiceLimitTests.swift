@@ -14,14 +14,17 @@ struct ServiceLimitTests {
   init() throws { directory = try TemporaryDirectory() }
 
   /// Runs `--check` on a machine whose systemd has such a unit.
-  private func check(_ settings: String, _ unit: String) throws -> (error: String, code: Int32) {
+  private func check(_ settings: String, _ unit: String, as name: String? = nil) throws -> (
+    error: String, code: Int32
+  ) {
     let path = try directory.write("bind 127.0.0.1:0\n" + settings + "\n", to: "settings")
     let command =
       "{ path=/usr/bin/grapevine ; argv[]=/usr/bin/grapevine agent --config \(path) ; ignore_errors=no }"
     try directory.write(
       "#!/bin/sh\ncat <<'E'\nExecStart=\(command)\n\(unit)\nE\n", to: "systemctl", mode: 0o755)
     let end = try RunningProgram(
-      ["agent", "--config", path, "--check"], environment: ["PATH": directory.path + ":/usr/bin:/bin"]
+      ["-C", directory.path, RunningProgram.grapevine.path, "agent", "--config", name ?? path, "--check"],
+      environment: ["PATH": directory.path + ":/usr/bin:/bin"], program: URL(filePath: "/usr/bin/env")
     ).finish()
     return (end.error, end.code)
   }
@@ -39,6 +42,62 @@ struct ServiceLimitTests {
     #expect(try check("data \(directory.path)", "ProtectSystem=full").code == 0)
     let hidden = try check("data \(directory.path)", "ProtectSystem=full\nPrivateTmp=yes")
     #expect(hidden.code == 64 && hidden.error.contains("choose another place"), "\(hidden)")
+  }
+
+  @Test("the limits apply under any name of the file of settings", arguments: ["settings", "./link"])
+  func relative(name: String) throws {
+    symlink("settings", directory.file("link"))
+    let end = try check("data \(directory.path)", "ProtectSystem=strict", as: name)
+    #expect(end.code == 64 && end.error.contains("ReadWritePaths="), "\(end)")
+  }
+
+  @Test("a control socket needs a directory that exists and that the service may write")
+  func control() throws {
+    try directory.write("", to: "file")
+    for path in ["missing/a.sock", "file/a.sock", "file"] {
+      let end = try check("control \(directory.file(path))", "")
+      #expect(end.code == 64 && end.error.contains(directory.file(path)), "\(end)")
+    }
+    let line = "control \(directory.file("a.sock"))"
+    #expect(try check(line, "").code == 0)
+    #expect(try check(line, "ProtectSystem=strict").error.contains("ReadWritePaths="))
+    // These directories are created at the start.
+    #expect(
+      try check("control /run/vine-test/a.sock", "ProtectSystem=strict\nRuntimeDirectory=vine-test").code == 0
+    )
+    #expect(try check("data \(directory.file("new"))\ncontrol \(directory.file("new/a.sock"))", "").code == 0)
+  }
+
+  @Test("an agent without its default control socket can start, but not with a web page")
+  func defaultControl() throws {
+    let (line, variables) = (
+      ["agent", "--bind", "127.0.0.1:0", "--check"], ["XDG_RUNTIME_DIR": directory.file("none")]
+    )
+    let plain = try RunningProgram(line, environment: variables).finish()
+    #expect(plain.code == 0 && plain.output.contains("control"), "\(plain)")
+    let web = try RunningProgram(line + ["--http", "127.0.0.1:0"], environment: variables).finish()
+    #expect(web.code == 64 && web.error.contains("--http needs the control socket"), "\(web)")
+  }
+
+  @Test(
+    "files of root in the data directory are a fault for the user of the service",
+    .enabled(if: geteuid() == 0, "only root can give files away"))
+  func foreignFiles() throws {
+    try directory.setMode(0o755)
+    mkdir(directory.file("data"), 0o700)
+    chown(directory.file("data"), 65_534, 65_534)
+    // The agent opens no such file.
+    try directory.write("", to: "data/backup")
+    #expect(try check("data \(directory.file("data"))", "User=nobody").code == 0)
+    try directory.write("", to: "data/lock")
+    let end = try check("data \(directory.file("data"))", "User=nobody")
+    #expect(end.code == 64 && end.error.contains("chown -R nobody"), "\(end)")
+  }
+
+  @Test("an address to advertise that nobody can reach is a fault")
+  func advertise() throws {
+    #expect(try check("advertise 192.0.2.1:0", "").code == 0)
+    #expect(try check("advertise 0.0.0.0:7946", "").code == 64)
   }
 
   @Test("a key that the service cannot read is a fault")
