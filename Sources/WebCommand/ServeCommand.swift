@@ -17,7 +17,7 @@ enum ServeCommand {
       arguments.text("--http"), file != nil ? .token : isDemo ? .demo : .none)
     do throws(ControlFailure) {
       let token: String? = if let file { try PageToken.read(file) } else { nil }
-      let place = try ListeningPlace(address)
+      let place = try listen(at: address, isOfAgent: arguments.has("--exit-at-end"))
       // The agent comes first where both want the same processor.
       _ = nice(priority)
       let program = try WebProgram(
@@ -29,6 +29,21 @@ enum ServeCommand {
     } catch {
       complain(error, isJSON)
       return ExitCode.failure
+    }
+  }
+
+  /// Timeout for the server of an agent's previous run to release the port. Chosen here: ten times what a busy machine took.
+  private static let portTimeout: Nanoseconds = 3_000_000_000
+
+  /// Opens the port. An agent's server waits for it: the server of the previous run exits only after its agent.
+  private static func listen(at address: PageAddress, isOfAgent: Bool) throws(ControlFailure)
+    -> ListeningPlace
+  {
+    let deadline = MonotonicClock.now() + portTimeout
+    return try ListeningPlace.open(address) {
+      guard isOfAgent, MonotonicClock.now() < deadline else { return false }
+      _ = poll(nil, 0, 20)
+      return true
     }
   }
 

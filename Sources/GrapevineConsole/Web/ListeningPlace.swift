@@ -29,6 +29,17 @@ package struct ListeningPlace {
     }
   }
 
+  /// Listens at an address, and retries while it is in use and `wait` returns true.
+  package static func open(_ address: PageAddress, whileInUse wait: () -> Bool) throws(ControlFailure)
+    -> ListeningPlace
+  {
+    while true {
+      do throws(ControlFailure) { return try ListeningPlace(address) } catch {
+        guard error.reason == inUse, wait() else { throw error }
+      }
+    }
+  }
+
   /// Stops listening.
   package func stop() { for descriptor in descriptors { close(descriptor) } }
 

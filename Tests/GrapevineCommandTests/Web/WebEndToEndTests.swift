@@ -229,6 +229,23 @@ struct WebEndToEndTests {
     web.end()
   }
 
+  @Test func `a server gets a port that the previous one releases while it waits`() throws {
+    func address(_ port: UInt16) throws -> PageAddress {
+      try CommandLineTable.web.pageAddress("127.0.0.1:\(port)", .none)
+    }
+    let previous = try ListeningPlace(try address(0))
+    #expect(throws: ControlFailure.self) { try ListeningPlace.open(try address(previous.port)) { false } }
+    var attempts = 0
+    let next = try ListeningPlace.open(try address(previous.port)) {
+      attempts += 1
+      if attempts == 2 { previous.stop() }
+      Thread.sleep(forTimeInterval: 0.02)
+      return attempts < 3_000
+    }
+    next.stop()
+    #expect(attempts >= 2 && next.port == previous.port)
+  }
+
   @Test(arguments: ["nowhere", "99999", "0.0.0.0:7980", "[::]:7980"])
   func `an address that cannot be meant is a fault of the command line, wherever it is given`(address: String)
     throws
