@@ -43,8 +43,13 @@ package enum SecretPlace {
     // this program is its platform's choice: others outside do not reach it. Nobody else may write it there either.
     let mode = status.st_mode & 0o7777
     guard mode & ~(isHandedOver ? 0o444 | 0o600 : 0o600) != 0 else { return nil }
+    // A container cannot change a file that was handed over. With mode 0600 its user might not be able to read it.
+    let remedy =
+      isHandedOver
+      ? "set mode \(octal(UInt32(mode & 0o644))) at its source, with chmod on the host or in the platform's settings"
+      : "run 'chmod 600 \(path)'"
     return
-      "\(path) has mode \(octal(UInt32(mode))), so that others may use its secrets: run 'chmod 600 \(path)', "
+      "\(path) has mode \(octal(UInt32(mode))), so that others may use its secrets: \(remedy), "
       + "and change what is in it if others can have read it"
   }
 

@@ -95,6 +95,17 @@ import Testing
       }
     }
 
+    @Test("the remedy for a mounted file that a group may write is a mode that works, set on the host")
+    func remedy() throws {
+      func compose(_ mode: String) -> Handover {
+        let commands = Handover.platforms[1].commands.replacing("chmod 644", with: "chmod \(mode)")
+        return Handover(testDescription: mode, commands: commands)
+      }
+      let end = try check(compose("664"), user: 65_534)
+      #expect(end.code == 64 && end.error.contains("set mode 0644 at its source"), "\(end)")
+      #expect(try check(compose("0644"), user: 65_534).code == 0)
+    }
+
     @Test("an agent refuses keys that others can read outside or replace", arguments: Handover.unsafe)
     func unsafe(handover: Handover) throws {
       for user in [0, 65_534] { #expect(try check(handover, user: user).code == 64, "user \(user)") }
