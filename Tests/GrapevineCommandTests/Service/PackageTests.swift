@@ -71,6 +71,18 @@ struct PackageTests {
     #expect(Set(statuses).isSuperset(of: ["\(ExitCode.usage)", "127", "217"]) && !statuses.contains("204"))
   }
 
+  @Test("the manual refers to the pages that are installed, and to no others", arguments: [[], ["web"]])
+  func manual(programs: [String]) throws {
+    let script = Repository.root.appending(path: "Scripts/install-help").path
+    let line = [script, RunningProgram.grapevine.path, root.file("share")] + programs
+    #expect(try RunningProgram(line, program: URL(filePath: "/bin/sh")).finish().code == 0)
+    let overview = try root.text("share/man/man1/grapevine.1").replacing("\\-", with: "-")
+    let named = overview.matches(of: /(grapevine-[a-z-]+)\(1\)/).map { "\($0.1).1" }
+    let pages = try FileManager.default.contentsOfDirectory(atPath: root.file("share/man/man1"))
+    #expect(Set(named + ["grapevine.1"]) == Set(pages) && overview.contains("grapevine simulate"))
+    #expect(pages.contains("grapevine-web.1") == !programs.isEmpty)
+  }
+
   /// The packages that `make` gets for a target.
   private func needs(_ arguments: String...) throws -> String {
     let line = ["-C", Repository.root.path, "make", "--dry-run"] + arguments
