@@ -6,9 +6,12 @@ import GrapevineTransport
 
 /// Drives an engine from the event loop. Everything in it is used on the loop's thread only.
 final class DialectClient<Engine: DialectEngine & ~Copyable>: EventLoopClient, @unchecked Sendable {
+  /// Passes a message to an engine.
+  typealias Submission = (inout Engine, UnsafeRawBufferPointer, Instant) throws(DialectError) -> UInt64
+
   let transport: any DatagramTransport
   private(set) var engine: Engine
-  private var effects = DialectEffects()
+  private var effects: DialectEffects
   /// Datagrams at the head of `effects` that have left already.
   private var sentCount = 0
   private let messages: AsyncStream<DialectMessage>.Continuation
@@ -27,6 +30,7 @@ final class DialectClient<Engine: DialectEngine & ~Copyable>: EventLoopClient, @
     _ engine: consuming Engine, transport: any DatagramTransport,
     messages: AsyncStream<DialectMessage>.Continuation
   ) {
+    effects = DialectEffects(datagramLimit: max(1_024, engine.datagramLimit))
     self.engine = engine
     self.transport = transport
     self.messages = messages
@@ -114,10 +118,10 @@ extension DialectClient where Engine: ~Copyable {
   /// The continuation learns when there may be room again.
   func waitForRoom(_ continuation: CheckedContinuation<Void, Never>) { roomWaiters.append(continuation) }
 
-  func broadcast(_ payload: [UInt8]) throws(DialectError) -> UInt64 {
+  func submit(_ payload: [UInt8], _ body: Submission) throws(DialectError) -> UInt64 {
     let now = MonotonicClock.now()
     return try payload.withUnsafeBufferPointer { bytes throws(DialectError) in
-      try engine.broadcast(UnsafeRawBufferPointer(bytes), now: now)
+      try body(&engine, UnsafeRawBufferPointer(bytes), now)
     }
   }
 

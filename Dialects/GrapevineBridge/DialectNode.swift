@@ -8,11 +8,10 @@ import GrapevineTransport
 ///
 /// ```swift
 /// import GossipPython
-/// import GrapevineCore
 /// import GrapevineBridge
 ///
 /// let node = try await DialectNode(bind: "127.0.0.1:7070") { try GossipPythonEngine(address: $0, seed: $1) }
-/// try await node.join([Endpoint(ipv4: 0x7f00_0001, port: 8080)])
+/// try await node.join(["127.0.0.1:8080"])
 /// try await node.broadcast("hello")
 /// for await message in node.messages { print(message.originText, message.sequence, message.text) }
 /// ```
@@ -44,7 +43,7 @@ public actor DialectNode<Engine: DialectEngine & ~Copyable> {
   /// - Throws: `TransportError` when the address cannot be used, or an error of `makeEngine`.
   public init(
     bind: String, advertised: Endpoint? = nil, messageLimit: Int = 4_096,
-    makeEngine: (Endpoint, UInt64) throws -> Engine
+    makeEngine: sending (Endpoint, UInt64) throws -> Engine
   ) async throws {
     let transport = try UDPTransport(bind: bind)
     try self.init(
@@ -76,14 +75,23 @@ public actor DialectNode<Engine: DialectEngine & ~Copyable> {
   public var lifecycle: Lifecycle { client.engine.lifecycle }
   /// The peers it knows, without itself.
   public var members: [Endpoint] { client.engine.members }
-  /// The counters of its engine.
-  public var counters: DialectCounters { client.engine.counters }
+  /// The counters of its engine; `droppedOversized` includes datagrams that were too long for the transport.
+  public var counters: DialectCounters {
+    var counters = client.engine.counters
+    counters.droppedOversized &+= UInt64(client.transport.counters.truncated)
+    return counters
+  }
   /// The counters of its transport.
   public var transportCounters: TransportCounters { client.transport.counters }
   /// Messages that the reader lost by falling behind.
   public var messagesLost: UInt64 { client.messagesLost }
   /// The longest payload, in bytes.
   public var payloadLimit: Int { client.engine.payloadLimit }
+
+  /// Reads what only its engine knows, such as `partialView` of Clojure gossip.
+  public func inspect<Result: Sendable>(_ body: @Sendable (borrowing Engine) -> Result) -> Result {
+    body(client.engine)
+  }
 
   /// Joins a cluster through `contacts`; with none, founds one. Returns when the node is a member.
   ///
@@ -118,10 +126,17 @@ public actor DialectNode<Engine: DialectEngine & ~Copyable> {
   /// - Throws: `DialectError`, or `CancellationError`; then it was not sent.
   @discardableResult
   public func broadcast(_ payload: [UInt8]) async throws -> UInt64 {
+    try await submit(payload) { engine, bytes, now throws(DialectError) in
+      try engine.broadcast(bytes, now: now)
+    }
+  }
+
+  /// Passes a message to the engine, and retries whenever there may be room.
+  func submit(_ payload: [UInt8], _ body: DialectClient<Engine>.Submission) async throws -> UInt64 {
     while true {
       try Task.checkCancellation()
       do throws(DialectError) {
-        return try client.broadcast(payload)
+        return try client.submit(payload, body)
       } catch .wouldBlock {
         await withCheckedContinuation { client.waitForRoom($0) }
       } catch {

@@ -13,6 +13,8 @@ import GrapevineCore
 public protocol DialectEngine: ~Copyable {
   /// The longest payload that `broadcast` takes, in bytes.
   var payloadLimit: Int { get }
+  /// The longest datagram that it receives or sends, in bytes.
+  var datagramLimit: Int { get }
   /// Where the peer is in its life.
   var lifecycle: Lifecycle { get }
   /// The peers it knows, without itself, in the order in which it met them.
@@ -56,9 +58,24 @@ public protocol DialectEngine: ~Copyable {
 }
 
 extension DialectEngine where Self: ~Copyable {
+  /// 1,024 bytes, which is the default of `DialectEffects`.
+  public var datagramLimit: Int { 1_024 }
+
   /// None: messages count as received once they are sent.
   public var unconfirmed: Int { 0 }
 
   /// Does nothing.
   public mutating func insist(now _: Instant) {}
+}
+
+/// A peer of a system whose programs can send a message to one member.
+public protocol AddressingDialectEngine: DialectEngine, ~Copyable {
+  /// Sends a message to one member. The system decides whether that member forwards it.
+  ///
+  /// - Returns: Its number, as `broadcast` returns it.
+  /// - Throws: As `broadcast`, and `DialectError.nobodyKnown` for an address that is not in `members`.
+  @discardableResult
+  mutating func send(
+    _ payload: UnsafeRawBufferPointer, toMember member: Endpoint, now: Instant
+  ) throws(DialectError) -> UInt64
 }
