@@ -39,10 +39,9 @@ public struct GossipPythonConfiguration: Sendable {
   ///
   /// Default: 20 s, chosen here: as long as the original repeats its datagrams.
   public var helloInterval = Duration.seconds(20)
-  /// The time between two Hellos to a connected original while the numbers of its datagrams are unknown. It takes its
-  /// datagrams for lost then, and drops living members.
+  /// The time between the first three Hellos to an original that has fallen silent.
   ///
-  /// Default: 1 s, chosen here: once it has run for 20 s, such an original drops its members after each round of Status.
+  /// Default: 1 s, chosen here: a round of Status.
   public var originalHelloInterval = Duration.seconds(1)
   /// The time after which a member is dropped of which nothing is heard. Default: 70 s, chosen here: three Hellos.
   public var silenceLimit = Duration.seconds(70)
@@ -81,7 +80,9 @@ public struct GossipPythonConfiguration: Sendable {
   public var originIdle = Duration.seconds(600)
   /// Messages of each originator that are kept for repair. Default: 128, chosen here: the original keeps one.
   public var logLimit = 128
-  /// Datagrams that may wait to be sent or acknowledged. Default: 4,096, chosen here: 2 MiB.
+  /// Datagrams that may wait to be sent or acknowledged; a fourth as many messages wait for originals.
+  ///
+  /// Default: 4,096, chosen here: 2 MiB.
   public var outboundLimit = 4_096
   /// The longest datagram that is written, in bytes; 256 to 1,024.
   ///
@@ -99,11 +100,14 @@ public struct GossipPythonConfiguration: Sendable {
   /// Creates the default configuration.
   public init() {}
 
+  /// Messages that are kept for originals.
+  var recentLimit: Int { max(16, outboundLimit / 4) }
+
   /// The memory that a peer takes at most, in bytes; the actual use depends on the traffic.
   public var memoryBound: Int {
     let origin = PythonOrigin.windowBytes + logLimit * (PythonDatagram.lengthLimit + 32)
     return (originLimit + 1) * origin
-      + (outboundLimit + textLimit + PythonFirstHand.limit) * PythonDatagram.lengthLimit
+      + (outboundLimit + textLimit + PythonFirstHand.limit + recentLimit) * PythonDatagram.lengthLimit
       + memberLimit * (512 + PythonDatagram.lengthLimit + 64 * PythonDatagram.idLimit)
   }
 }

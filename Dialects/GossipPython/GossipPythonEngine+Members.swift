@@ -18,7 +18,7 @@ extension GossipPythonEngine {
       }
       drop(index)
     }
-    peers.append(PythonPeer(endpoint, now: now))
+    peers.append(PythonPeer(endpoint, position: recent.end, now: now))
     return peers.count - 1
   }
 
@@ -75,6 +75,10 @@ extension GossipPythonEngine {
       peers[index].helloAt = greetedAt + interval
       return
     }
+    if let deadline = orphanDeadline(index), now < deadline {
+      peers[index].helloAt = deadline
+      return
+    }
     let isQuiet = now.since(peers[index].heardAt) >= interval
     if peers[index].kind == .sound, peers[index].isReady, !isQuiet {
       peers[index].helloAt = peers[index].heardAt + interval
@@ -88,16 +92,16 @@ extension GossipPythonEngine {
     peers[index].vainHellos += 1
     let isIntroduced = peers[index].isMember && peers[index].kind != .unknown
     peers[index].helloAt =
-      now + (isIntroduced ? usualInterval(of: index, now: now) : configuration.retryInterval.asNanoseconds)
+      now + (isIntroduced ? usualInterval(of: index) : configuration.retryInterval.asNanoseconds)
     if peers[index].isMember, peers[index].vainHellos > configuration.attempts.hello {
       // It sends, and does not answer: asked now and then.
       peers[index].helloAt = now + interval
     }
   }
 
-  /// The time between two Hellos to a member.
-  func usualInterval(of index: Int, now: Instant) -> Nanoseconds {
-    peers[index].kind == .original && peers[index].isReady && !peers[index].tally.isRight(now: now)
+  /// The time until the next Hello to a member.
+  private func usualInterval(of index: Int) -> Nanoseconds {
+    peers[index].kind == .original && (1..<3).contains(peers[index].vainHellos)
       ? configuration.originalHelloInterval.asNanoseconds : configuration.helloInterval.asNanoseconds
   }
 
@@ -118,7 +122,7 @@ extension GossipPythonEngine {
       return
     }
     if peers[index].uid != newcomer.uid {
-      if peers[index].uid != nil { peers[index].restart() }
+      if peers[index].uid != nil { peers[index].restart(position: recent.end) }
       peers[index].isNewcomer = true
       if kind == .original { peers[index].tally.begin() }
     }
@@ -148,19 +152,20 @@ extension GossipPythonEngine {
     }
     let isFirst = !peers[index].isReady
     let isRestarted = peers[index].uid != host.uid
-    if peers[index].uid != nil, isRestarted { peers[index].restart() }
+    if peers[index].uid != nil, isRestarted { peers[index].restart(position: recent.end) }
     peers[index].kind = if case .fraction = host.uid { .original } else { .sound }
     // This is its first datagram, unless it had other members before; then it repeats unacknowledged ones.
-    if isRestarted, peers[index].kind == .original { peers[index].tally.begin() }
+    if isRestarted, peers[index].kind == .original { beginTally(of: index, run: host.uid.run, now: now) }
     (peers[index].uid, peers[index].vainHellos) = (host.uid, 0)
     (peers[index].isMember, peers[index].isConnected, peers[index].heardAt) = (true, true, now)
     // The next Hello to an original is answered with its host, which it leaves out of a first list.
     let isAsking = isFirst && peers[index].kind == .original && !peers[index].isMarked
-    peers[index].helloAt = isAsking ? now : now + usualInterval(of: index, now: now)
+    peers[index].helloAt = isAsking ? now : now + usualInterval(of: index)
     if lifecycle == .joining { connect(now: now) }
     // A Status tells the other end that we are connected, and which messages we lack.
     noteProven(index, now: now)
     if isFirst { sendStatus(to: index, now: now) }
+    if isFirst, peers[index].inherited != nil { reportOriginals(now: now) }
   }
 
   /// Notes that a peer knows a number that was sent to its address alone, which proves that it receives there. It
@@ -255,10 +260,11 @@ extension GossipPythonEngine {
     if let host = PythonMark.endpoint(in: members, of: source), host != address {
       meet(host, of: source, now: now)
     }
-    for member in members {
+    for (index, member) in members.enumerated() {
       guard let endpoint = member.address.endpoint, endpoint != address else { continue }
-      if member.version == PythonMember.hostedVersion, place(of: endpoint) == nil {
-        if hosts.count < configuration.memberLimit { hosts[endpoint] = source }
+      if member.version == PythonMember.hostedVersion {
+        noteHost(
+          source, of: endpoint, members.dropFirst(index + 1).first.flatMap(PythonProgress.init), now: now)
       } else if member.version == PythonMember.strayVersion {
         countStrays(of: endpoint, member.uid, at: source)
       } else {
@@ -289,7 +295,7 @@ extension GossipPythonEngine {
 
   /// Somebody says that there is a peer: it is greeted after a while.
   mutating func hearOf(_ endpoint: Endpoint, now: Instant) {
-    guard endpoint != address, place(of: endpoint) == nil else { return }
+    guard endpoint != address, place(of: endpoint) == nil, hosts[endpoint] == nil else { return }
     // Peers that were only named leave room for those that greet us.
     let candidates = peers.count { !$0.isMember }
     guard candidates < max(1, configuration.memberLimit / 4),

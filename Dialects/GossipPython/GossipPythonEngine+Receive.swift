@@ -25,14 +25,26 @@ extension GossipPythonEngine {
       counters.droppedUnexpected &+= 1
       return
     }
-    if let index = place(of: source) { peers[index].arrivals += 1 } else { strays.count(from: source) }
-    defer { acknowledgeByCount(to: source, now: now) }
+    count(received.message.type, from: source, now: now)
+    handle(received, from: source, now: now, into: &effects)
+    if let index = place(of: source) { serve(index, after: received.message.type, now: now) }
+  }
+
+  /// Counts a datagram, as the host of an original must.
+  private mutating func count(_ type: PythonMessageType, from source: Endpoint, now: Instant) {
+    guard let index = place(of: source) else { return strays.count(from: source) }
+    peers[index].arrivals += 1
+    if type != .hello { peers[index].tally.count(type, now: now) }
+    if type != .acknowledgement { peers[index].spokeAt = now }
+  }
+
+  private mutating func handle(
+    _ received: PythonDatagram, from source: Endpoint, now: Instant, into effects: inout DialectEffects
+  ) {
     switch received.message {
     case .hello(let member): return onHello(member, received.sequence, from: source, now: now)
-    case .welcome(let echo, let member):
-      if let index = place(of: source) { peers[index].tally.count() }
-      return onWelcome(echo, member, from: source, now: now)
-    default: if let index = place(of: source) { peers[index].tally.count() }
+    case .welcome(let echo, let member): return onWelcome(echo, member, from: source, now: now)
+    default: break
     }
     guard lifecycle == .connected else {
       counters.droppedUnexpected &+= 1
@@ -57,22 +69,9 @@ extension GossipPythonEngine {
         counters.droppedExcess &+= 1
         return
       }
+      if received.sequence == 0 { noteOrphan(index, now: now) }
       onStatus(clock, from: index, now: now)
-      stayMember(of: index, now: now)
     default: break
-    }
-  }
-
-  /// Acknowledges an original's datagram by the number that the original has for it.
-  private mutating func acknowledgeByCount(to source: Endpoint, now: Instant) {
-    guard let index = place(of: source), peers[index].kind == .original, peers[index].isConnected else {
-      return
-    }
-    while let number = peers[index].tally.next() {
-      // The last field of a datagram, of which an original reads all digits.
-      let digits = Array(String(number).utf8)
-      let body = Array(repeating: UInt8(ascii: "0"), count: max(0, 4 - digits.count)) + digits
-      enqueue(.acknowledgement, body, to: source, sequence: 0, attempts: 1, now: now)
     }
   }
 
@@ -84,6 +83,7 @@ extension GossipPythonEngine {
     }
     _ = outbound.remove(sequence, of: source)
     receipts.close(sequence, from: source)
+    finishTurn(sequence, of: index)
     peers[index].vainHellos = 0
     if !peers[index].isProven, peers[index].knows(sequence, told: peers[index].probe) {
       (peers[index].isMember, peers[index].isConnected) = (true, true)
@@ -105,6 +105,10 @@ extension GossipPythonEngine {
     }
     guard record.sequence > 0, !record.id.isEmpty else {
       takeText(record, payload, from: source, now: now, into: &effects)
+      return true
+    }
+    guard !isRelayed(record, from: source) else {
+      counters.duplicates &+= 1
       return true
     }
     if isOwnName(record.id) {
@@ -134,13 +138,10 @@ extension GossipPythonEngine {
     deliver(record.id, UInt64(record.sequence), payload, into: &effects)
     let body = PythonMessage.data(record, payload).body
     for index in drawSound(configuration.fanout, except: source) {
-      sendData(body, of: place, to: index, now: now)
+      sendData(body, to: index, now: now)
     }
-    // The originals of this host get messages from nobody else. Those out of order wait for their Status.
-    guard origins[place].floor == record.sequence else { return true }
-    for index in peers.indices where peers[index].isReady && peers[index].kind == .original {
-      if peers[index].endpoint != source { sendData(body, of: place, to: index, now: now) }
-    }
+    let isOfOriginal = self.place(of: source).map { peers[$0].kind == .original } ?? false
+    relay(PythonRecent.Entry(payload: payload, original: isOfOriginal ? source : nil), now: now)
     return true
   }
 
@@ -153,15 +154,13 @@ extension GossipPythonEngine {
     let isFirstHand = record.id.isEmpty
     guard let name = isFirstHand ? PythonMultiaddress(source)?.text : record.id else { return }
     let text = name + [0] + payload
-    let age = texts.age(of: text, now: now)
     guard name != multiaddress.text, texts.insert(text, now: now) else {
-      if isFirstHand, let age, let index = place(of: source) {
-        peers[index].tally.noteCopy(of: text, after: age, now: now)
-      }
       counters.duplicates &+= 1
       return
     }
     deliver(name, 0, payload, into: &effects)
+    let original = PythonMultiaddress(reading: name)?.endpoint
+    relay(PythonRecent.Entry(payload: configuration.payload.relayed(payload), original: original), now: now)
     guard isFirstHand else { return }
     // The original sends it to three members at most, and none of its kind passes it on.
     let body = PythonMessage.data(PythonRecord(sequence: 0, id: name), payload).body

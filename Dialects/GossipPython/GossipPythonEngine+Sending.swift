@@ -35,45 +35,24 @@ extension GossipPythonEngine {
     return sequence
   }
 
-  /// Acknowledges as originals do: with the number in the header. In the field for it they would take it for a
-  /// number of an envelope of theirs, and drop that.
+  /// Acknowledges as originals do: with the number in the header. Originals ignore that, so those that are known get
+  /// acknowledgements by `PythonTally` instead.
   mutating func acknowledge(_ sequence: Int, to recipient: Endpoint, now: Instant) {
+    guard hosts[recipient] == nil, place(of: recipient).map({ peers[$0].kind }) != .original else { return }
     enqueue(
       .acknowledgement, PythonMessage.acknowledgement(0).body, to: recipient, sequence: sequence, attempts: 1,
       now: now)
   }
 
-  /// Sends a message to a peer. An original gets messages of originators that are in its clock. Others go only in
-  /// answer to its Status, which shows the clock, and while that has room. `number` is that of a message of this
-  /// peer.
+  /// Sends a message to a peer that is no original. `number` is that of a message of this peer.
   mutating func sendData(
-    _ body: [UInt8], of place: Int, to index: Int, isReplay: Bool = false, isMarked: Bool = false,
+    _ body: [UInt8], to index: Int, isReplay: Bool = false, isMarked: Bool = false,
     number: Int? = nil, now: Instant
   ) {
-    let id = origins[place].id
-    if peers[index].kind != .sound, !peers[index].clock.contains(id) {
-      guard isReplay else { return }
-      guard isForOriginals(id), PythonClockBudget.hasRoom(in: peers[index].clock) else {
-        counters.droppedExcess &+= 1
-        return
-      }
-      peers[index].learn([id])
-    }
     let sequence = enqueue(
       .data, body, to: peers[index].endpoint, reserved: isMarked ? PythonEnvelope.evictionMark : 0,
       attempts: isReplay ? 1 : configuration.attempts.data, now: now)
     if let number { receipts.expect(number, sequence, from: peers[index].endpoint) }
-  }
-
-  /// Whether originals are told of an originator that they do not know. Many peers that each told one of another
-  /// would end it; so they agree, without a word, on those with the lowest addresses among them.
-  private func isForOriginals(_ id: [UInt8]) -> Bool {
-    guard let endpoint = PythonMultiaddress(originator: id)?.endpoint else { return false }
-    var lower = address.isBelow(endpoint) ? 1 : 0
-    for peer in peers where peer.isReady && peer.kind == .sound && peer.endpoint.isBelow(endpoint) {
-      lower += 1
-    }
-    return lower < PythonClockBudget.originators
   }
 
   /// Members that keep to the wire, drawn by lot.

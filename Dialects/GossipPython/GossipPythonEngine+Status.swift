@@ -3,8 +3,7 @@
 // A Status of ours tells for each originator the number up to which nothing is missing. A peer that has more answers
 // with messages. A peer that has less asks with a Status of its own, which names only the missing messages, so that
 // it is never answered with another Status. Equal ones are not answered at all. Originals compare by the last number
-// alone and answer equal ones, too. Their Status from us repeats their own clock, so that they find nothing to
-// answer.
+// alone and answer equal ones, too. They get a Status only as a probe or a request.
 
 import GrapevineCore
 import GrapevineDialect
@@ -19,9 +18,7 @@ extension GossipPythonEngine {
   mutating func tick(now: Instant) {
     tickAt = now + configuration.tickInterval.asNanoseconds
     tendOriginals(now: now)
-    for index in draw(configuration.fanout, of: peers.indices.filter { peers[$0].isReady }) {
-      sendStatus(to: index, now: now)
-    }
+    for index in drawSound(configuration.fanout, except: address) { sendStatus(to: index, now: now) }
   }
 
   /// Sends a Status of all originators, or of the next part of them.
@@ -64,10 +61,8 @@ extension GossipPythonEngine {
       guard peers[index].clock.contains(origin.id), origin.highest > 0 else { continue }
       records.append(PythonRecord(sequence: origin.highest, id: origin.id))
     }
-    if peers[index].clock.contains([]), records.count < recordLimit {
-      records.append(PythonRecord(sequence: 0, id: []))
-    }
-    return PythonClock(records: records)
+    // Without the record that has no name, an original resends its last message, however old that is.
+    return PythonClock(records: records.prefix(recordLimit - 1) + [PythonRecord(sequence: 0, id: [])])
   }
 
   private func records(of places: [Int]) -> [PythonRecord] {
@@ -85,6 +80,7 @@ extension GossipPythonEngine {
     let isSound = peers[index].kind == .sound
     let source = peers[index].endpoint
     if !isSound { peers[index].learn(clock.records.map(\.id)) }
+    if peers[index].kind == .original { peers[index].relay.read(clock, of: source, recent: recent) }
     guard peers[index].isReady else {
       // A peer that writes another's address into a Status could make us send everything there.
       peers[index].owed = clock
@@ -94,7 +90,7 @@ extension GossipPythonEngine {
     var ahead: [(place: Int, after: Int)] = []
     var unknown: [PythonRecord] = []
     var named: Set<Int> = []
-    for record in clock.records where !record.id.isEmpty {
+    for record in clock.records where !record.id.isEmpty && !isRelayed(record, from: source) {
       guard let place = origins.place(of: record.id) else {
         // A name costs nothing, so a claim enters nobody: it is asked for, and the answer does.
         guard record.sequence > 0, !isOwnName(record.id) else { continue }
@@ -113,7 +109,8 @@ extension GossipPythonEngine {
         ahead.append((place, 0))
       }
     }
-    if !ahead.isEmpty { replay(ahead, to: index, now: now) }
+    let takesReplays = isSound || (peers[index].kind == .unknown && !peers[index].isOrphan)
+    if !ahead.isEmpty, takesReplays { replay(ahead, to: index, now: now) }
     if !lacked.isEmpty { repairAt = min(repairAt, now + configuration.answerInterval.asNanoseconds) }
     guard !lacked.isEmpty || !unknown.isEmpty else { return }
     ask(for: lacked + unknown, from: index, now: now)
@@ -132,7 +129,7 @@ extension GossipPythonEngine {
         let isMarked =
           peers[index].kind == .sound && next > last + 1 && origins[place].hasEvicted(before: next)
         sendData(
-          body, of: place, to: index, isReplay: true, isMarked: isMarked,
+          body, to: index, isReplay: true, isMarked: isMarked,
           number: place == origins.own ? next : nil, now: now)
         last = next
         left -= 1

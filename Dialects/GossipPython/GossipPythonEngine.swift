@@ -9,19 +9,8 @@ import GrapevineDialect
 
 /// A peer of gossip_python, in the role of a seed or of a node that joins.
 ///
-/// A `DialectNode` of `GrapevineBridge` runs it. Programs with their own loop use it alone.
-///
-/// | gossip_python | Grapevine |
-/// |---|---|
-/// | `GossipService(address, data_receiver, logger)` | `GossipPythonEngine(configuration:address:seed:)` |
-/// | `join(seeds)`, `join([])` | `join` |
-/// | `receive()`, `tick()`, `send()` | `receive(_:from:now:into:)`, `advance(now:into:)` |
-/// | `send_data(payload)` | `broadcast` |
-/// | `send_data(payload, recipient)` | `send(_:to: .direct(endpoint))`; the message goes on from there to all |
-/// | `GOSSIP_BROADCAST`, for lists only | `send(_:to: .broadcast)`, for messages |
-/// | retries, attempts, fanout, tick | `GossipPythonConfiguration` |
-/// | payloads that begin with their length in four digits | `configuration.payload.hasLength` |
-/// | `b'…'` around payloads given as bytes | `configuration.payload.stripsBytesLiteral` removes it |
+/// A `DialectNode` of `GrapevineBridge` runs it. Programs with their own loop use it alone. Docs/systems/gossip-python.md
+/// has the counterpart of each function of the original.
 public struct GossipPythonEngine: ~Copyable, DialectEngine {
   /// How it is set up.
   public let configuration: GossipPythonConfiguration
@@ -44,8 +33,9 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
   var strangers: PythonStrangers
   var receipts = PythonReceipts()
   var firstHand = PythonFirstHand()
-  /// The originals that have another peer as host, and that host.
-  var hosts: [Endpoint: Endpoint] = [:]
+  var recent: PythonRecent
+  /// The originals that have another peer as host.
+  var hosts: [Endpoint: PythonHosted] = [:]
   /// Datagrams of those that came here.
   var strays = PythonStrays()
   /// The originals of this peer that had another host before, which is to be met.
@@ -85,6 +75,7 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
     origins = PythonOrigins(configuration)
     strangers = PythonStrangers(rate: configuration.strangerRate, salt: generator.next())
     outbound = PythonOutbound(limit: configuration.outboundLimit)
+    recent = PythonRecent(limit: configuration.recentLimit)
     texts = RecentTexts(
       lifetime: configuration.textLifetime.asNanoseconds, limit: configuration.textLimit)
     // Before anybody else can send under that name.
@@ -172,7 +163,8 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
     origins[place].insert(sequence, text, now: now)
     let body = PythonMessage.data(PythonRecord(sequence: sequence, id: memberID), text).body
     receipts.open(sequence)
-    for index in recipients { sendData(body, of: place, to: index, number: sequence, now: now) }
+    for index in recipients { sendData(body, to: index, number: sequence, now: now) }
+    relay(PythonRecent.Entry(payload: text, ownNumber: sequence), now: now)
     broadcastCount += 1
     counters.broadcasts += 1
     return broadcastCount
@@ -198,17 +190,14 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
     return ownUIDs.contains(uid)
   }
 
-  /// The places of the first receivers of our message. Each original gets it from us and in order: there, a message
-  /// that overtakes another one hides it for ever.
+  /// The first receivers of our message. Originals are not among them: their hosts relay every message.
   private mutating func recipients(of spread: PythonSpread) throws(DialectError) -> [Int] {
     switch spread {
     case .direct(let endpoint):
       guard let index = place(of: endpoint), peers[index].isReady else { throw .nobodyKnown }
-      return [index]
-    case .broadcast: return peers.indices.filter { peers[$0].isReady }
-    case .random:
-      return peers.indices.filter { peers[$0].isReady && peers[$0].kind != .sound }
-        + drawSound(configuration.fanout, except: address)
+      return peers[index].kind == .sound ? [index] : []
+    case .broadcast: return peers.indices.filter { peers[$0].isReady && peers[$0].kind == .sound }
+    case .random: return drawSound(configuration.fanout, except: address)
     }
   }
 
@@ -243,4 +232,14 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
   }
 
   mutating func failToJoin() { part() }
+}
+
+extension GossipPythonEngine: AddressingDialectEngine {
+  /// Sends a message to one member, which forwards it: `send_data(payload, recipient)` of the original.
+  @discardableResult
+  public mutating func send(
+    _ payload: UnsafeRawBufferPointer, toMember member: Endpoint, now: Instant
+  ) throws(DialectError) -> UInt64 {
+    try send(payload, to: .direct(member), now: now)
+  }
 }

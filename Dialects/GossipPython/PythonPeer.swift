@@ -1,4 +1,4 @@
-// The state of another peer, and the table of all known peers.
+// The state of another peer.
 
 import GrapevineCore
 
@@ -6,7 +6,7 @@ import GrapevineCore
 struct PythonPeer {
   /// Its kind, as far as it has shown.
   enum Kind {
-    /// It has not introduced itself: it is treated as an original.
+    /// It has not introduced itself: it may be an original.
     case unknown
     /// Its uid has a fraction: the original, with all its faults.
     case original
@@ -56,13 +56,28 @@ struct PythonPeer {
   var isMarked = false
   /// Of an original: how its datagrams are counted.
   var tally = PythonTally()
-  /// Of an original: the originators that are in its clock, as far as is known. A clock that has too many makes it
-  /// end.
+  /// Of an original: the messages that are sent to it.
+  var relay: PythonRelay
+  /// Of an original: when it last sent anything but an acknowledgement. Only its host receives that.
+  var spokeAt: Instant
+  /// Of an original that this peer took over: the last report of its former host.
+  var inherited: PythonProgress?
+  /// Whether it sent a Status as originals do before it introduced itself.
+  var isOrphan = false
+  /// Of an original: the originators that are in its clock, as far as is known.
   var clock: Set<[UInt8]> = []
 
-  init(_ endpoint: Endpoint, now: Instant) {
+  /// - Parameter position: That of the first message in `PythonRecent` that an original is sent.
+  init(_ endpoint: Endpoint, position: Int, now: Instant) {
     self.endpoint = endpoint
-    (metAt, heardAt) = (now, now)
+    (metAt, heardAt, spokeAt) = (now, now, now)
+    relay = PythonRelay(cursor: position)
+  }
+
+  /// The name that an original has for itself (vector_clock.py, `create_member_id`); empty for other peers.
+  var ownName: [UInt8] {
+    guard case .fraction(let text) = uid, let address = PythonMultiaddress(endpoint) else { return [] }
+    return address.text + "/uid/".utf8 + text
   }
 
   /// Whether it gets messages for members.
@@ -89,98 +104,9 @@ struct PythonPeer {
   private static var clockLimit: Int { 64 }
 
   /// Forgets the state of an earlier run at the same address.
-  mutating func restart() {
+  mutating func restart(position: Int) {
     (isConnected, isUpToDate, clock, vainHellos) = (false, false, [], 0)
-    isMarked = false
-    owed = nil
-    tally.restart()
-  }
-}
-
-/// The numbers of an original's datagrams.
-///
-/// An original numbers its datagrams, and waits for acknowledgements of these numbers, but does not write them into
-/// the datagrams. It drops a peer after three wrong acknowledgements. So its datagrams are counted from the first one
-/// on. Those that went to other peers count too: these say how many (`PythonStrays`).
-struct PythonTally {
-  /// Datagrams that came since its first; nil when the first went to somebody else.
-  private(set) var received: Int?
-  /// The last number that was acknowledged.
-  private(set) var acknowledged = 0
-  /// When it last repeated something: then its numbers are others.
-  private var repeatedAt: Instant?
-  /// The text that it repeated then: it may go to several members, which all have this peer's address.
-  private var repeatedText: [UInt8] = []
-  /// Counts that other peers told of datagrams that came to them.
-  private var elsewhere: [Endpoint: Int] = [:]
-
-  /// Datagrams of an original may overtake so many others in its queue, which acknowledging them would remove.
-  private static let lag = 2
-  /// The time after which an original repeats something (`MESSAGE_RETRY_INTERVAL`, 2020).
-  private static let repeatTime: Nanoseconds = 10_000_000_000
-  /// Time after a repetition for which the count is not relied on. Chosen here: as long as an original repeats.
-  private static let doubtTime: Nanoseconds = 30_000_000_000
-
-  /// Begins with the first datagram.
-  mutating func begin() { (received, acknowledged) = (1, 0) }
-
-  /// Begins anew with another run of the original.
-  mutating func restart() {
-    let elsewhere = elsewhere
-    self = PythonTally()
-    self.elsewhere = elsewhere
-  }
-
-  /// Counts one more.
-  mutating func count() { received = received.map { $0 + 1 } }
-
-  /// Counts datagrams that came to another peer, which says how many these are by now.
-  mutating func count(_ total: Int, at peer: Endpoint) {
-    let before = elsewhere.updateValue(total, forKey: peer) ?? 0
-    // A peer that was restarted begins at 0.
-    received = received.map { $0 + (total >= before ? total - before : total) }
-  }
-
-  /// Notes that the last one had the same text as an earlier one. An original repeats an unacknowledged datagram
-  /// after 10 s; an application may repeat its text at any time.
-  mutating func noteCopy(of text: [UInt8], after age: Nanoseconds, now: Instant) {
-    let isAgain = text == repeatedText && repeatedAt.map { now.since($0) < Self.repeatTime / 8 } ?? false
-    guard isAgain || (Self.repeatTime..<Self.repeatTime + Self.repeatTime / 8).contains(age) else { return }
-    received = received.map { $0 - 1 }
-    (repeatedAt, repeatedText) = (now, text)
-  }
-
-  /// The next number to acknowledge; nil when there is none.
-  mutating func next() -> Int? {
-    guard let received, acknowledged < received - Self.lag else { return nil }
-    acknowledged += 1
-    return acknowledged
-  }
-
-  /// Whether the original gets its acknowledgements, as far as is known.
-  func isRight(now: Instant) -> Bool {
-    received != nil && (repeatedAt.map { now.since($0) >= Self.doubtTime } ?? true)
-  }
-}
-
-/// The clock of an original: its 512 bytes, by its own way of counting.
-enum PythonClockBudget {
-  /// The bytes that its clock may have before another originator pushes one out.
-  static let bytes = 512
-  /// The bytes that a record counts besides its name: a Python integer.
-  static let record = 28
-  /// Room left free: for its own record, for that of messages without a number, and for one that another peer sends
-  /// it at the same time. Chosen here.
-  static let reserve = record + 48 + record + record + 40
-
-  /// The originators that peers agree on to tell originals of. Chosen here: 9 have room in a clock, less the
-  /// original's own record, that of messages without a number, and two for later originators.
-  static let originators = 5
-
-  /// Whether one more originator has room beside those known.
-  static func hasRoom(in clock: Set<[UInt8]>) -> Bool {
-    var used = reserve
-    for id in clock { used += id.count + record }
-    return used < bytes
+    (isMarked, owed, inherited) = (false, nil, nil)
+    relay = PythonRelay(cursor: position)
   }
 }

@@ -33,9 +33,6 @@ public struct RecentTexts: Sendable {
     return now.since(at) < lifetime
   }
 
-  /// How long ago the string was last heard, if it is known.
-  package func age(of text: [UInt8], now: Instant) -> Nanoseconds? { heard[text].map { now.since($0) } }
-
   /// Notes that the string was heard; a string that is known stays known for another lifetime.
   ///
   /// - Returns: Whether it was not known.

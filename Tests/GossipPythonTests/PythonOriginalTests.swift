@@ -48,11 +48,10 @@ struct PythonOriginalTests {
         == ["02000001" + "0000" + "30072536" + "0023/ip4/127.0.0.1/udp/7000"])
     cluster.strays = []
     cluster.inject("0600000000000000", from: original, to: host)
-    // Its clock is as empty as ours: an acknowledgement, and one Status with a number that it is to say again. Its Hello is
-    // acknowledged by the number that it has there.
+    // One Status, with a number that it is to send back, and the record without a name.
     #expect(
       cluster.strays.map { String(decoding: $0.bytes.prefix(4) + $0.bytes.dropFirst(8), as: UTF8.self) }
-        == ["04000000", "060000000000", "04000001"])
+        == ["0600" + "00000001" + "00000000"])
   }
 
   @Test("a Hello is welcomed until something else comes from an original, then never again")
@@ -77,14 +76,12 @@ struct PythonOriginalTests {
     cluster.run(for: .seconds(15))
     #expect(try cluster.take(for: original).isEmpty)
     cluster.inject(status([]), from: original, to: host)
-    // The message that it lacks is in the log.
-    let sent = try cluster.take(for: original).filter { $0.message != .acknowledgement(1) }
-    #expect(sent.map(\.message.type) == [.acknowledgement, .status, .data])
+    cluster.run(for: .milliseconds(10))
+    let sent = try cluster.take(for: original).filter { $0.message.type != .acknowledgement }
+    #expect(sent.map(\.message.type) == [.status, .data])
   }
 
-  @Test(
-    "an original whose datagrams were counted from the first is greeted every 20 s, and its Welcome is no surprise"
-  )
+  @Test("an original that keeps sending is greeted every 20 s, and its Welcome is no surprise")
   func greetings() throws {
     let (cluster, host) = try seed()
     cluster.inject(status([]), from: original, to: host)
@@ -107,18 +104,26 @@ struct PythonOriginalTests {
     #expect(host.engine.counters.droppedUnexpected == 0)
   }
 
-  @Test("acknowledgements carry the number in the header, for repeats too")
+  @Test("an original that falls silent gets one message and three Hellos, since it may be joining again")
+  func silent() throws {
+    let (cluster, host) = try seed()
+    cluster.inject(status([]), from: original, to: host)
+    _ = try cluster.take(for: original)
+    for number in 0..<15 {
+      try cluster.broadcast("\(number)", from: host)
+      cluster.run(for: .seconds(1))
+    }
+    let sent = try cluster.take(for: original).map(\.message.type).filter { $0 != .acknowledgement }
+    #expect(sent.count == 4 && sent.suffix(3) == [.hello, .hello, .hello])
+  }
+
+  @Test("acknowledgements to a peer that is no original carry the number in the header, for repeats too")
   func acknowledgements() throws {
     let (cluster, host) = try seed()
-    _ = try cluster.take(for: original)
-    for _ in 0..<3 { cluster.inject(status([], sequence: 11), from: original, to: host) }
-    cluster.inject("030000120000", from: original, to: host)
-    let answers = try cluster.take(for: original).filter { $0.message.type == .acknowledgement }
-    #expect(answers.filter { $0.message == .acknowledgement(0) }.map(\.sequence) == [11, 11, 11, 12])
-    // By count too, less those that may still be in its queue: its Hello was the first, and it acknowledged a Status.
-    #expect(
-      answers.filter { $0.message != .acknowledgement(0) }.map(\.message)
-        == (1...4).map { .acknowledgement($0) })
+    for _ in 0..<3 { cluster.inject(status([], sequence: 11), from: other, to: host) }
+    cluster.inject("030000120000", from: other, to: host)
+    let answers = try cluster.take(for: other).filter { $0.message == .acknowledgement(0) }
+    #expect(answers.map(\.sequence) == [11, 11, 11, 12])
   }
 
   /// An original with its faults: it numbers its datagrams without writing the numbers, and repeats those that are
@@ -154,96 +159,24 @@ struct PythonOriginalTests {
     #expect(host.texts.count == 3_000)
   }
 
-  @Test("an original that was there before is greeted after each of its rounds")
-  func uncounted() throws {
-    let cluster = Cluster()
-    let host = try cluster.add(7_000)
-    cluster.acknowledge(for: original)
-    try host.engine.join([original], now: cluster.now)
-    cluster.settle(host)
-    let greeting = try #require(try cluster.take(for: original).first)
-    let member = PythonMember(
-      uid: .fraction(Array("1795272028.547".utf8)), address: try address("/ip4/127.0.0.1/udp/8080"))
-    cluster.inject(
-      PythonDatagram(sequence: 0, .welcome(echo: greeting.sequence, member)).bytes, from: original, to: host)
-    var hellos = 0
-    for second in 0..<60 {
-      // It repeats a message after 10 s: its numbers are others than the count.
-      if second % 10 == 0 { cluster.inject(data(0, "", "same"), from: original, to: host) }
-      cluster.inject(status([]), from: original, to: host)
-      cluster.run(for: .seconds(1))
-      hellos += try cluster.take(for: original).count { $0.message.type == .hello }
-    }
-    #expect((35...52).contains(hellos))
-  }
-
-  @Test("one peer looks after an original, passes messages on, and is replaced when it is gone")
-  func hosting() throws {
-    let cluster = Cluster(seed: 44)
-    cluster.acknowledge(for: original)
-    for index in 0..<3 {
-      let host = try cluster.add(7_000 + index)
-      try host.engine.join(index == 0 ? [] : [local(7_000)], now: cluster.now)
-      cluster.run(for: .milliseconds(50))
-    }
-    cluster.run(for: .seconds(3))
-    cluster.inject(hello(8_080), from: original, to: cluster[0])
-    cluster.inject(status([]), from: original, to: cluster[0])
-    var sources: Set<Endpoint> = []
-    cluster.onSend = { [original] in if $0.destination == original { sources.insert($0.source) } }
-    for number in 0..<20 {
-      try cluster.broadcast("\(number)", from: cluster[2])
-      cluster.inject(status([]), from: original, to: cluster[0])
-      cluster.run(for: .seconds(1))
-    }
-    #expect(sources == [local(7_000)])
-    let texts = try cluster.take(for: original).compactMap { datagram -> String? in
-      if case .data(_, let text) = datagram.message { String(decoding: text, as: UTF8.self) } else { nil }
-    }
-    #expect(Set(texts) == Set((0..<20).map(String.init)))
-    cluster[0].isRunning = false
-    cluster.run(for: .seconds(20))
-    #expect(sources == [local(7_000), local(7_001)])
-  }
-
-  @Test("an acknowledgement ends the repeats, in the original's form and in the one with a field")
-  func acknowledged() throws {
+  @Test(
+    "an acknowledgement ends the repeats, in the original's form and in the one with a field",
+    arguments: 0..<3)
+  func acknowledged(form: Int) throws {
     let (cluster, host) = try seed()
     try cluster.broadcast("first", from: host)
     cluster.inject(status([]), from: original, to: host)
-    for form in 0..<3 {
-      _ = try cluster.take(for: original)
-      try cluster.broadcast("\(form)", from: host)
-      let sent = try #require(try cluster.take(for: original).first { $0.message.type == .data })
-      if form == 0 { cluster.inject(ack(sent.sequence, 0), from: original, to: host) }
-      if form == 1 { cluster.inject(ack(0, sent.sequence), from: original, to: host) }
-      cluster.inject(
-        status([PythonRecord(sequence: form + 2, id: host.engine.memberID)]), from: original, to: host)
-      cluster.run(for: .seconds(10))
-      let copies = try cluster.take(for: original).filter { $0.message.type == .data }.count
-      #expect(copies == (form == 2 ? 2 : 0))
-    }
+    let sent = try #require(try cluster.take(for: original).first { $0.message.type == .data })
+    if form == 0 { cluster.inject(ack(sent.sequence, 0), from: original, to: host) }
+    if form == 1 { cluster.inject(ack(0, sent.sequence), from: original, to: host) }
+    cluster.run(for: .seconds(1))
+    cluster.inject(status([]), from: original, to: host)
+    #expect(try cluster.take(for: original).filter { $0.message.type == .data }.count == (form == 2 ? 1 : 0))
+    #expect(host.engine.unconfirmed == (form == 2 ? 1 : 0))
   }
 
   private func ack(_ header: Int, _ field: Int) -> [UInt8] {
     PythonDatagram(sequence: header, .acknowledgement(field)).bytes
-  }
-
-  @Test("a Status that is behind is answered with the messages it lacks, in order, once a second")
-  func replay() throws {
-    let (cluster, host) = try seed()
-    for number in 1...5 { try cluster.broadcast("\(number)", from: host) }
-    _ = try cluster.take(for: original)
-    let record = PythonRecord(sequence: 2, id: host.engine.memberID)
-    for _ in 0..<10 { cluster.inject(status([record]), from: original, to: host) }
-    let sent = try cluster.take(for: original).compactMap { datagram -> Int? in
-      guard case .data(let record, _) = datagram.message else { return nil }
-      return record.sequence
-    }
-    #expect(sent == [3, 4, 5])
-    cluster.run(for: .milliseconds(1_100))
-    cluster.inject(status([record]), from: original, to: host)
-    #expect(try cluster.take(for: original).filter { $0.message.type == .data }.count == 3)
   }
 
   @Test("a Status that is ahead is answered with one Status a second, and an equal one with none")
@@ -261,69 +194,8 @@ struct PythonOriginalTests {
     cluster.run(for: .milliseconds(900))
     _ = try cluster.take(for: original)
     for _ in 0..<10 { cluster.inject(status([PythonRecord(sequence: 3, id: id)]), from: original, to: host) }
-    #expect(try cluster.take(for: original).allSatisfy { $0.message.type == .acknowledgement })
+    #expect(try cluster.take(for: original).allSatisfy { $0.message.type != .status })
     #expect(host.texts == ["1", "2", "3"])
-  }
-
-  @Test("what an original has in its clock is told back to it, the record without a name included")
-  func mirrored() throws {
-    let (cluster, host) = try seed()
-    cluster.inject(status([PythonRecord(sequence: 0, id: [])]), from: original, to: host)
-    _ = try cluster.take(for: original)
-    cluster.run(for: .seconds(2))
-    let clocks = try cluster.take(for: original).compactMap { datagram -> PythonClock? in
-      guard case .status(let clock) = datagram.message else { return nil }
-      return clock
-    }
-    #expect(clocks.count == 2)
-    #expect(clocks.allSatisfy { $0 == PythonClock(records: [PythonRecord(sequence: 0, id: [])]) })
-  }
-
-  @Test("originators beyond what an original's clock holds are not sent to it")
-  func clockBudget() throws {
-    let (cluster, host) = try seed()
-    cluster.inject(status([]), from: original, to: host)
-    for port in 1...30 {
-      let id = "/ip4/127.0.0.1/udp/191\(10 + port)/uid/4321"
-      cluster.inject(data(1, id, "\(port)"), from: other, to: host)
-    }
-    cluster.run(for: .milliseconds(1_500))
-    var ids: Set<[UInt8]> = []
-    for _ in 0..<5 {
-      cluster.inject(status([]), from: original, to: host)
-      cluster.run(for: .milliseconds(1_500))
-      for datagram in try cluster.take(for: original) {
-        if case .data(let record, _) = datagram.message { ids.insert(record.id) }
-        if case .status(let clock) = datagram.message { #expect(clock.records.count <= 9) }
-        #expect(datagram.bytes.count <= 512)
-      }
-    }
-    // By its own count: 512 bytes, less its own record and two to spare.
-    #expect((4...7).contains(ids.count))
-    #expect(host.texts.count == 30)
-    #expect(host.engine.counters.droppedExcess > 0)
-  }
-
-  @Test("many peers agree on five of them whose messages originals get, also when all begin at once")
-  func agreement() throws {
-    let cluster = Cluster(seed: 43)
-    cluster.acknowledge(for: original)
-    for index in 0..<12 {
-      let host = try cluster.add(7_000 + index)
-      try host.engine.join(index == 0 ? [] : [local(7_000)], now: cluster.now)
-    }
-    cluster.run(for: .seconds(5))
-    for host in cluster.hosts { cluster.inject(hello(8_080), from: original, to: host) }
-    for host in cluster.hosts { cluster.inject(status([]), from: original, to: host) }
-    for host in cluster.hosts { try cluster.broadcast("from \(host.endpoint.port)", from: host) }
-    cluster.run(for: .seconds(3))
-    for host in cluster.hosts { cluster.inject(status([]), from: original, to: host) }
-    var ids: Set<[UInt8]> = []
-    for datagram in try cluster.take(for: original) {
-      if case .data(let record, _) = datagram.message { ids.insert(record.id) }
-    }
-    #expect(ids == Set(cluster.hosts.prefix(5).map { $0.engine.memberID }))
-    for host in cluster.hosts { #expect(host.texts.count == 11) }
   }
 
   @Test("messages without a number are known by their text, and reach all peers once")
@@ -359,7 +231,7 @@ struct PythonOriginalTests {
     #expect(host.engine.counters.droppedUnexpected == 1)
   }
 
-  @Test("no list goes to an original, unless it is wanted", arguments: [false, true])
+  @Test("no list of other members goes to an original, unless it is wanted", arguments: [false, true])
   func lists(areWanted: Bool) throws {
     var configuration = GossipPythonConfiguration()
     configuration.listsForOriginals = areWanted

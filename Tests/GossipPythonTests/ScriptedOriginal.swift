@@ -7,7 +7,8 @@ import GrapevineCore
 /// An original that has joined a peer of ours.
 ///
 /// It sends everything for members to the address that it read last. It numbers its datagrams without writing the
-/// numbers, repeats unacknowledged ones every 10 s, and drops a member after three attempts.
+/// numbers, repeats unacknowledged ones every 10 s, and drops a member after three attempts. Its clock evicts the oldest
+/// name beyond 512 bytes, and the next use of an evicted name ends it.
 final class ScriptedOriginal {
   private struct Envelope {
     let number: Int
@@ -26,7 +27,12 @@ final class ScriptedOriginal {
   private var members: [PythonMember] = []
   private var queue: [Envelope] = []
   private var count = 0
-  private var clock: [PythonRecord] = []
+  /// The newest record first, each with the name that it was entered under.
+  private var entries: [(name: [UInt8], record: PythonRecord)] = []
+  private var knownNames: Set<[UInt8]> = []
+  var clock: [PythonRecord] { entries.map(\.record) }
+  /// Whether the use of an evicted name has ended it.
+  private(set) var hasEnded = false
   private var log: [(record: PythonRecord, text: [UInt8])] = []
   private var nextStatus = Instant()
   private(set) var texts: [String] = []
@@ -37,7 +43,10 @@ final class ScriptedOriginal {
     (endpoint, self.network, current) = (local(port), network, host.endpoint)
     record = PythonMember(
       uid: .fraction(Array("1795272028.547".utf8)), address: try address("/ip4/127.0.0.1/udp/\(port)"))
-    network.onSend = { [unowned self] in if $0.destination == endpoint { take($0) } }
+    network.onSend = { [weak self, earlier = network.onSend] datagram in
+      earlier(datagram)
+      if let self, datagram.destination == endpoint { take(datagram) }
+    }
     post(.hello(record), to: host.endpoint)
     send()
   }
@@ -45,10 +54,23 @@ final class ScriptedOriginal {
   /// Spreads a text.
   func say(_ text: String) {
     let record = PythonRecord(sequence: 0, id: [])
-    if !clock.contains(record) { clock.append(record) }
+    enter(record, as: Array("/ip4/127.0.0.1/udp/\(endpoint.port)/uid/1795272028.547".utf8))
     log.removeAll { $0.record == record }
     log.append((record, Array(text.utf8)))
     post(.data(record, Array(text.utf8)))
+  }
+
+  /// Moves the record of a name to the front of the clock. An existing record keeps the name that it shows.
+  func enter(_ record: PythonRecord, as name: [UInt8]) {
+    var record = record
+    if let place = entries.firstIndex(where: { $0.name == name }) {
+      record.id = entries.remove(at: place).record.id
+    } else if !knownNames.insert(name).inserted {
+      hasEnded = true
+    } else if clock.reduce(0, { $0 + 28 + $1.id.count }) >= 512 {
+      entries.removeLast()
+    }
+    entries.insert((name, record), at: 0)
   }
 
   /// One turn of its loop.
@@ -108,7 +130,7 @@ final class ScriptedOriginal {
   private func take(_ record: PythonRecord, _ text: [UInt8]) {
     let place = clock.firstIndex { $0.id == record.id }
     guard place.map({ clock[$0].sequence < record.sequence }) ?? true else { return }
-    if let place { clock[place] = record } else { clock.append(record) }
+    if let place { entries[place].record = record } else { enter(record, as: record.id) }
     log.removeAll { $0.record.id == record.id }
     log.append((record, text))
     texts.append(String(decoding: text, as: UTF8.self))
@@ -156,7 +178,8 @@ final class ScriptedOriginal {
       if envelope.nextAt != Instant() { repeats += 1 }
       network.send(envelope.bytes, from: endpoint, to: envelope.recipient ?? current)
       envelope.attemptsLeft -= 1
-      envelope.nextAt = network.now + 10_000_000_000
+      // The last attempt is not waited for.
+      envelope.nextAt = network.now + (envelope.attemptsLeft > 0 ? 10_000_000_000 : 0)
       // Acknowledgements and Welcomes are not waited for.
       if !envelope.bytes.starts(with: Array("04".utf8)), !envelope.bytes.starts(with: Array("02".utf8)) {
         kept.append(envelope)

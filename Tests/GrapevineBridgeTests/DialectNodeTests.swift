@@ -44,6 +44,27 @@ struct DialectNodeTests {
     }
   }
 
+  /// On the main actor, as the `main` of a `@main` type is.
+  @MainActor @Test("a node joins by an address as text, and sends to one member", .timeLimit(.minutes(5)))
+  func addressing() async throws {
+    let seed = try await DialectNode(bind: "127.0.0.1:0") { try GossipPythonEngine(address: $0, seed: $1) }
+    let node = try await pythonNode()
+    try await seed.join([])
+    try await node.join(["/ip4/127.0.0.1/udp/\(seed.localEndpoint.port)"])
+    try await node.send("to you", to: "127.0.0.1:\(seed.localEndpoint.port)")
+    #expect(await texts(1, of: seed.messages) == ["to you"])
+    await #expect(throws: DialectError.nobodyKnown) { try await node.send("lost", to: "127.0.0.1:9") }
+    await #expect(throws: (any Error).self) { try await node.send("lost", to: "no port") }
+  }
+
+  @Test("a node shows what only its engine knows", .timeLimit(.minutes(5)))
+  func inspection() async throws {
+    let (seed, node) = (try await clojureNode(), try await clojureNode())
+    try await seed.join()
+    try await node.join([seed.localEndpoint])
+    #expect(await node.inspect { $0.partialView } == [seed.localEndpoint])
+  }
+
   @Test("gossip_python: three nodes deliver each other's messages, and leave", .timeLimit(.minutes(5)))
   func pythonNodes() async throws {
     let nodes = [try await pythonNode(), try await pythonNode(), try await pythonNode()]

@@ -33,6 +33,12 @@ public struct PythonPayloadRules: Sendable, Equatable {
     return length == payload.count - 4 ? Array(payload.dropFirst(4)) : payload
   }
 
+  /// An original's payload as other originals receive it: without `b'…'` where that is stripped, if text remains.
+  func relayed(_ payload: [UInt8]) -> [UInt8] {
+    guard stripsBytesLiteral, let bytes = Self.bytes(ofLiteral: payload) else { return payload }
+    return String(validating: bytes, as: UTF8.self) == nil ? payload : bytes
+  }
+
   /// The bytes that a literal stands for; nil when the text is none.
   static func bytes(ofLiteral text: [UInt8]) -> [UInt8]? {
     guard text.count >= 3, text[0] == UInt8(ascii: "b"), let quote = text.last, text[1] == quote,

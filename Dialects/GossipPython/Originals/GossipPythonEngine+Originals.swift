@@ -1,4 +1,4 @@
-// Looking after originals: each has one peer as host, which greets it, and passes its messages on.
+// Finding the host of an original: the one peer that talks to it, and forwards its messages.
 
 import GrapevineCore
 import GrapevineDialect
@@ -16,28 +16,16 @@ extension GossipPythonEngine {
       else { continue }
       (peers[index].isMarked, peers[index].helloAt) = (true, now)
     }
+    reportOriginals(now: now)
   }
 
-  /// Has an original that fell silent send to this peer again: another one has greeted it since.
+  /// Greets an original that has fallen silent: it has dropped all its members, or another peer has greeted it.
   private mutating func recall(_ index: Int, now: Instant) {
     guard peers[index].vainHellos == 0,
-      now.since(peers[index].heardAt) >= 2 * configuration.tickInterval.asNanoseconds
+      now.since(peers[index].spokeAt) >= 3 * configuration.tickInterval.asNanoseconds
     else { return }
     peers[index].helloAt = min(peers[index].helloAt, now)
   }
-
-  /// Greets an original right after its round of Status, at the end of which it drops members: so it has this peer among
-  /// them when it has something to say.
-  mutating func stayMember(of index: Int, now: Instant) {
-    guard peers[index].kind == .original, peers[index].isReady,
-      !peers[index].tally.isRight(now: now),
-      peers[index].helloAt.since(now) <= usualInterval(of: index, now: now) / 2
-    else { return }
-    peers[index].helloAt = now + Self.roundTime
-  }
-
-  /// The time that a round of Status takes to arrive, and its acknowledgements to be read. Chosen here.
-  private static var roundTime: Nanoseconds { 2_000_000 }
 
   // MARK: Peers that join through an original
 
@@ -53,7 +41,7 @@ extension GossipPythonEngine {
 
   /// An original names its host: this peer has taken its messages away from that one, which has to be found.
   mutating func meet(_ host: Endpoint, of original: Endpoint, now: Instant) {
-    guard let index = place(of: original), peers[index].kind == .original,
+    guard let index = place(of: original), peers[index].kind == .original, peers[index].inherited == nil,
       !peers[index].isMarked || host.isBelow(address)
     else { return }
     rivals[original] = host
@@ -74,12 +62,12 @@ extension GossipPythonEngine {
   }
 
   /// Leaves an original to its host: it sends to the address that it reads last.
-  private mutating func leave(_ original: Endpoint, to host: Int, now: Instant) {
+  mutating func leave(_ original: Endpoint, to host: Int, now: Instant) {
     rivals[original] = nil
     guard let index = place(of: original), let address = PythonMultiaddress(peers[host].endpoint),
       let record = PythonMark.member(address, for: original) ?? record(of: peers[host])
     else { return }
-    hosts[original] = peers[host].endpoint
+    hosts[original] = PythonHosted(host: peers[host].endpoint)
     outbound.removeAll(of: original)
     enqueue(.memberList, PythonMessage.memberList([record]).body, to: original, attempts: 1, now: now)
     strays.begin(original, with: peers[index].arrivals)
@@ -89,7 +77,7 @@ extension GossipPythonEngine {
   /// Tells hosts how many datagrams of their originals came here.
   private mutating func tellOfStrays(now: Instant) {
     for (original, count) in strays.takeNews(hosts: hosts) {
-      guard let host = hosts[original], let address = PythonMultiaddress(original) else { continue }
+      guard let host = hosts[original]?.host, let address = PythonMultiaddress(original) else { continue }
       let record = PythonMember(version: PythonMember.strayVersion, uid: .number(count), address: address)
       enqueue(
         .memberList, PythonMessage.memberList([record]).body, to: host, attempts: 1, now: now)
@@ -103,24 +91,4 @@ extension GossipPythonEngine {
     else { return }
     peers[index].tally.count(count, at: peer)
   }
-
-  // MARK: Originals without a host
-
-  /// Takes over originals with a silent host: of the remaining peers, the one with the lowest address does.
-  ///
-  /// An original sends everything to the last peer that greeted it, and drops peers that do not acknowledge
-  /// correctly. So a single peer, its host, talks to it and passes messages on.
-  mutating func adoptOriginals(now: Instant) {
-    for (original, host) in hosts.sorted(by: { $0.key.isBelow($1.key) }) {
-      let heardAt = place(of: host).map { peers[$0].heardAt }
-      guard heardAt.map({ now.since($0) >= Self.hostPatience }) ?? true else { continue }
-      let others = peers.filter { $0.isReady && $0.kind == .sound && $0.endpoint != host }
-      guard others.allSatisfy({ address.isBelow($0.endpoint) }) else { continue }
-      hosts[original] = nil
-      hearOf(original, now: now)
-    }
-  }
-
-  /// Silence after which the host of an original counts as gone. Chosen here: ten rounds of Status.
-  private static var hostPatience: Nanoseconds { 10_000_000_000 }
 }

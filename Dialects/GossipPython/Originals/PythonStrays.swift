@@ -29,7 +29,7 @@ struct PythonStrays {
   }
 
   /// Messages to hosts in a round, about originals that still have another host.
-  mutating func takeNews(hosts: [Endpoint: Endpoint]) -> [(original: Endpoint, count: Int)] {
+  mutating func takeNews(hosts: [Endpoint: PythonHosted]) -> [(original: Endpoint, count: Int)] {
     guard !counts.isEmpty else { return [] }
     counts = counts.filter { hosts[$0.key] != nil }
     let news = counts.filter { $0.value.rounds > 0 }.map { (original: $0.key, count: $0.value.arrived) }
