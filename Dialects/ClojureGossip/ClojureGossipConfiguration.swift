@@ -60,8 +60,12 @@ public struct ClojureGossipConfiguration: Sendable {
   /// Datagrams that may wait to be sent. Default: 4,096, chosen here: 2 MiB.
   public var outboundLimit = 4_096
 
-  /// The peers that are known not to be originals. Messages beyond the original's six forms go only to these, and are
-  /// accepted only from these.
+  /// The time between two heartbeats to peers of ours; 100 ms to 1 h. A peer that no holder has sent anything for four
+  /// of these subscribes again. Nil leaves only the original's rules, and peers of ours are those in `ours`.
+  ///
+  /// Default: 5 s, chosen here: an isolated peer tries twice within a minute.
+  public var livenessInterval: Duration? = .seconds(5)
+  /// Peers that count as ours before they are recognized. Leases and walks work only between peers of ours.
   ///
   /// Default: none; chosen here.
   public var ours: Set<Endpoint> = []

@@ -32,6 +32,9 @@ extension ClojureGossipEngine {
       counters.droppedExcess &+= 1
       return
     }
+    if received.message == .initial || received.message == .heartbeat {
+      recognize(source, isOurs: SubscriptionTerms(received.notes).isOurs == true, now: now)
+    }
     let terms = SubscriptionTerms(isOurs(source) ? received.notes : [])
     switch received.message {
     case .initial:
@@ -45,15 +48,28 @@ extension ClojureGossipEngine {
       }
       noteHolder(source, now: now)
       onForward(of: subscriber, terms, from: source, now: now)
-    case .heartbeat:
-      noteHolder(source, now: now)
-      confirmAt = .never
-      if asked.contains(source) { unconfirmedTexts.removeAll() }
-      answerHeartbeat(of: source, now: now)
+    case .heartbeat: onHeartbeat(terms, from: source, now: now)
     case .remove: part(from: source, now: now)
+    case .replace(source) where checksLiveness:
+      // A peer of ours takes this one for an original.
+      noteHolder(source, now: now)
+      if !keep(source, until: .never, from: source), holds(source) {
+        sendHeartbeat(to: source, isPeriodic: true)
+      }
     case .replace(let surrogate): onReplace(by: surrogate, from: source, now: now)
     case .gossip: break
     }
+  }
+
+  private mutating func onHeartbeat(_ terms: SubscriptionTerms, from source: Endpoint, now: Instant) {
+    noteHolder(source, now: now)
+    if !terms.isPeriodic { confirmAt = .never }
+    if !terms.isPeriodic, asked.contains(source) { unconfirmedTexts.removeAll() }
+    if terms.lease > 0, let index = view.firstIndex(where: { $0.endpoint == source }) {
+      view[index].until = terms.end(now: now)
+    }
+    holdInReturn(source, terms, now: now)
+    answerHeartbeat(of: source, now: now)
   }
 
   /// A message: delivered and passed on when its text is new, and never otherwise, which is where storms end.
@@ -65,6 +81,7 @@ extension ClojureGossipEngine {
       counters.duplicates &+= 1
       unconfirmedTexts.remove(text)
       if peers[source] != nil { noteHolder(source, now: now) }
+      holdInReturn(source, SubscriptionTerms(), now: now)
       return
     }
     guard effects.deliveries.hasRoom(for: text.count), peers.pay(source, now: now) else {
@@ -79,13 +96,14 @@ extension ClojureGossipEngine {
     }
     if isDelivered { counters.deliveries &+= 1 }
     for arc in view where arc.endpoint != source { send(.gossip(text), to: arc.endpoint) }
+    holdInReturn(source, SubscriptionTerms(), now: now)
   }
 
   /// Notes that a peer has this one in its view: only holders send such messages.
   private mutating func noteHolder(_ source: Endpoint, now: Instant) {
     peers.update(source, now: now) { $0.holdsAt = now }
     if let index = view.firstIndex(where: { $0.endpoint == source }) { view[index].hasShown = true }
-    (beatsLeft, contactAt, holdAt) = (Self.beats, .never, .never)
+    (beatsLeft, contactAt, holdAt, heldAt) = (Self.beats, .never, .never, now)
   }
 
   /// Answers heartbeats that come more often than ours: they are an original's with a shorter interval. Without answers
@@ -100,17 +118,20 @@ extension ClojureGossipEngine {
       }
       // One may also show that a subscriber was taken. And two that answer each other would not end.
       peer.fastBeats += 1
-      return peer.fastBeats > 1 && (peer.answeredAt ?? Instant()) <= last
+      return peer.fastBeats > 1 && (peer.answeredAt.map { now.since($0) >= Self.answerPause } ?? true)
     }
     guard isFast, !isOurs(source), holds(source) || keep(source, until: .never, from: source) else { return }
     peers.update(source, now: now) { $0.answeredAt = now }
-    send(.heartbeat, to: source)
+    sendHeartbeat(to: source)
   }
+
+  /// The least time between two such answers to one peer. Chosen here: longer than a round trip.
+  private static var answerPause: Nanoseconds { 500_000_000 }
 
   /// Remove: the sender leaves.
   private mutating func part(from source: Endpoint, now: Instant) {
     view.removeAll { $0.endpoint == source }
-    if peers[source] != nil { peers.update(source, now: now) { $0.holdsAt = nil } }
+    if peers[source] != nil { peers.update(source, now: now) { ($0.holdsAt, $0.hasLeft) = (nil, true) } }
   }
 
   /// Replace: the sender leaves, and has a say about its own place only. A surrogate that cannot have it is passed

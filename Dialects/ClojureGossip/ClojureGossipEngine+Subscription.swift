@@ -5,18 +5,26 @@ import GrapevineCore
 import GrapevineDialect
 
 /// The terms of a subscription between peers of ours, in pieces that originals ignore: `l60`, held for 60 s; `r`,
-/// held before; `w8`, to walk 8 steps.
+/// held before; `w8`, to walk 8 steps; `g` or `o`, the subscriber is ours or an original; `v`, a member of the sender's
+/// view and no subscriber; `p`, a heartbeat that answers nothing.
 struct SubscriptionTerms: Equatable {
   var lease: UInt64 = 0
   var isRenewal = false
   var steps = 0
+  /// Whether the subscriber is a peer of ours; nil when that is unknown.
+  var isOurs: Bool?
+  var isShared = false
+  var isPeriodic = false
 
   /// The longest lease, in seconds, and walk. Chosen here.
   static let leaseLimit: UInt32 = 65_535
   static let stepLimit: UInt32 = 64
 
-  init(lease: UInt64 = 0, isRenewal: Bool = false, steps: Int = 0) {
+  init(
+    lease: UInt64 = 0, isRenewal: Bool = false, steps: Int = 0, isOurs: Bool? = nil, isShared: Bool = false
+  ) {
     (self.lease, self.isRenewal, self.steps) = (lease, isRenewal, steps)
+    (self.isOurs, self.isShared) = (isOurs, isShared)
   }
 
   /// Reads pieces; unknown ones are ignored.
@@ -27,13 +35,21 @@ struct SubscriptionTerms: Equatable {
       case (UInt8(ascii: "l"), let number?): lease = UInt64(number)
       case (UInt8(ascii: "w"), let number?): steps = Int(min(number, Self.stepLimit))
       case (UInt8(ascii: "r"), nil) where note.count == 1: isRenewal = true
+      case (UInt8(ascii: "g"), nil) where note.count == 1: isOurs = true
+      case (UInt8(ascii: "o"), nil) where note.count == 1: isOurs = false
+      case (UInt8(ascii: "v"), nil) where note.count == 1: isShared = true
+      case (UInt8(ascii: "p"), nil) where note.count == 1: isPeriodic = true
       default: break
       }
     }
   }
 
   var notes: [String] {
-    (steps > 0 ? ["w\(steps)"] : []) + (lease > 0 ? ["l\(lease)"] : []) + (isRenewal ? ["r"] : [])
+    let pieces = [
+      (steps > 0, "w\(steps)"), (lease > 0, "l\(lease)"), (isRenewal, "r"), (isOurs == true, "g"),
+      (isOurs == false, "o"), (isShared, "v"), (isPeriodic, "p"),
+    ]
+    return pieces.filter(\.0).map(\.1)
   }
 
   func end(now: Instant) -> Instant { lease == 0 ? .never : now + lease * 1_000_000_000 }
@@ -41,13 +57,14 @@ struct SubscriptionTerms: Equatable {
 
 // The subscriber's side.
 extension ClojureGossipEngine {
-  private var ownTerms: SubscriptionTerms {
+  var ownTerms: SubscriptionTerms {
     let seconds = (configuration.lease?.asNanoseconds ?? 0) / 1_000_000_000
-    return SubscriptionTerms(lease: min(seconds, UInt64(SubscriptionTerms.leaseLimit)))
+    return SubscriptionTerms(
+      lease: min(seconds, UInt64(SubscriptionTerms.leaseLimit)), isOurs: checksLiveness ? true : nil)
   }
 
   /// Subscribes at a peer, which this one holds from then on.
-  private mutating func subscribe(at contact: Endpoint, isRenewal: Bool = false, now: Instant) {
+  mutating func subscribe(at contact: Endpoint, isRenewal: Bool = false, now: Instant) {
     var terms = ownTerms
     terms.isRenewal = isRenewal
     send(.initial, notes: terms.notes, to: contact)
@@ -85,9 +102,10 @@ extension ClojureGossipEngine {
     if holdAt <= now { askToBeHeld() }
     if contactAt <= now { tryContact(now: now) }
     view.removeAll { $0.until <= now }
+    if livenessAt <= now { checkLiveness(now: now) }
     if heartbeatAt <= now {
       heartbeatAt = now + max(1_000_000, configuration.heartbeatInterval.asNanoseconds)
-      for arc in view { send(.heartbeat, to: arc.endpoint) }
+      for arc in view { sendHeartbeat(to: arc.endpoint, isPeriodic: checksLiveness) }
     }
     if checkAt <= now {
       checkAt = now + max(1_000_000, configuration.checkInterval.asNanoseconds)
@@ -128,7 +146,7 @@ extension ClojureGossipEngine {
     let drops = configuration.copies + 1
     let replaced = holders.count > drops ? holders.count - drops : holders.count
     for (index, holder) in holders.enumerated() {
-      let surrogates = partialView.filter { $0 != holder }
+      let surrogates = surrogates(for: holder)
       if index < replaced, !surrogates.isEmpty {
         send(.replace(surrogates[index % surrogates.count]), to: holder)
       } else {
@@ -137,6 +155,12 @@ extension ClojureGossipEngine {
     }
     // The wire has no keep notice, so there may be unknown holders. A Remove does nothing to other peers.
     for arc in view where !holders.contains(arc.endpoint) { send(.remove, to: arc.endpoint) }
+  }
+
+  /// The members that may replace this peer in a holder's view. An original gets another original only as a last resort.
+  private func surrogates(for holder: Endpoint) -> [Endpoint] {
+    let preferred = isOurs(holder) ? [] : forwardTargets
+    return preferred.isEmpty ? partialView.filter { $0 != holder } : preferred.filter { $0 != holder }
   }
 }
 
@@ -147,7 +171,9 @@ extension ClojureGossipEngine {
     let steps = isOurs(subscriber) ? min(configuration.walkLength, Int(SubscriptionTerms.stepLimit)) : 0
     var terms = terms
     terms.steps = steps
+    if checksLiveness { terms.isOurs = isOurs(subscriber) }
     walk(subscriber, terms, except: subscriber, now: now)
+    holdInReturn(subscriber, terms, now: now)
   }
 
   /// Leads a subscription to its contact, which may be this peer.
@@ -169,7 +195,7 @@ extension ClojureGossipEngine {
       return true
     }
     // A repeated subscription means that the subscriber takes itself for isolated.
-    if !isNew || holds(subscriber) { send(.heartbeat, to: subscriber) }
+    if !isNew || holds(subscriber) { sendHeartbeat(to: subscriber) }
     guard isNew, subscriber != address,
       subscriptions.pay(rate: configuration.subscriptionRate, now: now)
     else {
@@ -179,7 +205,8 @@ extension ClojureGossipEngine {
     var terms = terms
     terms.steps = 0
     // Renewals of our peers must not gather in the views of originals, which forget no member.
-    let others = partialView.filter { $0 != subscriber && (!terms.isRenewal || isOurs($0)) }
+    let others = targets(for: subscriber).filter { $0 != subscriber && (!terms.isRenewal || isOurs($0)) }
+    if !terms.isRenewal { shareView(with: subscriber, now: now) }
     guard !others.isEmpty else {
       _ = keep(subscriber, until: terms.end(now: now), from: subscriber)
       return
@@ -199,6 +226,13 @@ extension ClojureGossipEngine {
   mutating func onForward(
     of subscriber: Endpoint, _ terms: SubscriptionTerms, from source: Endpoint, now: Instant
   ) {
+    recognize(subscriber, isOurs: terms.isOurs, now: now)
+    if terms.isShared {
+      if lacksMembers(now: now) { _ = keep(subscriber, until: .never, from: source) }
+      return
+    }
+    // An original that subscribes has been restarted, and its view is empty.
+    if holds(subscriber) { joinView(of: subscriber) }
     if terms.steps > 0 {
       // A walk, as it was before this step.
       var onward = terms
@@ -207,15 +241,15 @@ extension ClojureGossipEngine {
     }
     if subscriber == source, holds(subscriber) || keep(subscriber, until: terms.end(now: now), from: source) {
       // It asks whether it is held.
-      return send(.heartbeat, to: subscriber)
+      return sendHeartbeat(to: subscriber)
     }
     if terms.lease > 0, let index = view.firstIndex(where: { $0.endpoint == subscriber }) {
       // Already held. The subscription extends that.
       if view[index].until != .never { view[index].until = max(view[index].until, terms.end(now: now)) }
-      guard !terms.isRenewal else { return send(.heartbeat, to: subscriber) }
+      guard !terms.isRenewal else { return sendHeartbeat(to: subscriber) }
     }
     let isKept =
-      generator.chance(1 / Double(1 + view.count))
+      (lacksMembers(now: now) || generator.chance(1 / Double(1 + view.count)))
       && keep(subscriber, until: terms.end(now: now), from: source)
     if !isKept { passOn(subscriber, terms, except: source, now: now) }
   }
@@ -242,7 +276,8 @@ extension ClojureGossipEngine {
     view.insert(
       Arc(endpoint: subscriber, until: until, introducer: source, hasShown: isShown),
       at: isFirst ? 0 : view.count)
-    send(.heartbeat, to: subscriber)
+    sendHeartbeat(to: subscriber)
+    joinView(of: subscriber)
     return true
   }
 
@@ -258,7 +293,7 @@ extension ClojureGossipEngine {
       return peer.sightings <= limit
     }
     guard mayPass else { return }
-    let others = partialView.filter { $0 != subscriber && (!terms.isRenewal || isOurs($0)) }
+    let others = forwardTargets.filter { $0 != subscriber && (!terms.isRenewal || isOurs($0)) }
     let onward = others.filter { $0 != source }
     // An original that has this peer already would take it once more.
     let candidates = onward.isEmpty && subscriber != address ? others : onward

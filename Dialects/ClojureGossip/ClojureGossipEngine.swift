@@ -9,17 +9,8 @@ import GrapevineDialect
 
 /// A peer of the Clojure gossip, by the rules of SCAMP.
 ///
-/// A `DialectNode` of `GrapevineBridge` runs it. Programs with their own loop use it alone.
-///
-/// | original | Grapevine |
-/// |---|---|
-/// | `create-node`, `send-initial` | `ClojureGossipEngine`, `join`, with several contacts |
-/// | `gossip` | `broadcast` |
-/// | `receive`, `handle-message` | `receive(_:from:now:into:)` |
-/// | `schedule-heartbeat-send`, `schedule-heartbeat-dec` | `heartbeatInterval`, `checkInterval`: 5 min, as in the original's README |
-/// | `unsubscribe` | `leave` |
-/// | the constant `c` | `configuration.copies`, 10 |
-/// | `:partial-view`, `:in-view` | `partialView`, `inView(now:)` |
+/// A `DialectNode` of `GrapevineBridge` runs it. Programs with their own loop use it alone. Docs/systems/clojure-gossip.md
+/// has the counterpart of each function of the original.
 public struct ClojureGossipEngine: ~Copyable, DialectEngine {
   /// How it is set up.
   public let configuration: ClojureGossipConfiguration
@@ -70,6 +61,9 @@ public struct ClojureGossipEngine: ~Copyable, DialectEngine {
   var heartbeatAt = Instant.never
   var checkAt = Instant.never
   var renewAt = Instant.never
+  var livenessAt = Instant.never
+  /// When a holder was last heard, or this peer last subscribed for want of one.
+  var heldAt = Instant()
   /// When a renewal that nobody answered is tried again, and how often it was.
   var confirmAt = Instant.never
   var renewals = 0
@@ -117,7 +111,7 @@ public struct ClojureGossipEngine: ~Copyable, DialectEngine {
   public var nextDeadline: Instant {
     if !queue.isEmpty || lifecycle == .leaving { return Instant() }
     guard lifecycle == .connected else { return .never }
-    let ends = view.reduce(Instant.never) { min($0, $1.until) }
+    let ends = view.reduce(livenessAt) { min($0, $1.until) }
     return min(min(min(contactAt, holdAt), heartbeatAt), min(min(checkAt, ends), min(renewAt, confirmAt)))
   }
 
@@ -133,6 +127,7 @@ public struct ClojureGossipEngine: ~Copyable, DialectEngine {
     (self.contacts, lifecycle, beatsLeft) = (contacts, .connected, Self.firstBeats)
     heartbeatAt = now + max(1_000_000, configuration.heartbeatInterval.asNanoseconds)
     checkAt = now + max(1_000_000, configuration.checkInterval.asNanoseconds)
+    beginLiveness(now: now)
     guard !contacts.isEmpty else { return }
     contactAttempts = 0
     tryContact(now: now)
@@ -212,7 +207,7 @@ public struct ClojureGossipEngine: ~Copyable, DialectEngine {
     peers = ClojurePeers(limit: configuration.peerLimit, rate: configuration.peerRate)
     (contactAt, holdAt, heartbeatAt, checkAt) = (.never, .never, .never, .never)
     (unconfirmedTexts, asked) = ([], [])
-    (renewAt, confirmAt) = (.never, .never)
+    (renewAt, confirmAt, livenessAt) = (.never, .never, .never)
   }
 
   /// Queues a message; one that has no room is counted and lost.
@@ -222,8 +217,7 @@ public struct ClojureGossipEngine: ~Copyable, DialectEngine {
       return
     }
     let isCopy = if case .gossip = message { true } else { false }
-    // Forms that originals do not know go only to peers that are known to be none.
-    let notes = configuration.ours.contains(destination) ? notes.map { Array($0.utf8) } : []
+    let notes = checksLiveness || isOurs(destination) ? notes.map { Array($0.utf8) } : []
     queue.append(
       Outgoing(
         destination: destination, bytes: ClojureDatagram(message, notes: notes).bytes, isCopy: isCopy))
@@ -234,7 +228,9 @@ public struct ClojureGossipEngine: ~Copyable, DialectEngine {
   /// Whether a peer has sent something that only holders send, as far as is remembered.
   func hasShown(_ endpoint: Endpoint) -> Bool { peers[endpoint]?.holdsAt != nil }
 
-  func isOurs(_ endpoint: Endpoint) -> Bool { configuration.ours.contains(endpoint) }
+  func isOurs(_ endpoint: Endpoint) -> Bool {
+    configuration.ours.contains(endpoint) || peers[endpoint]?.isOurs == true
+  }
 
   /// Holders that were not heard for longer than this are not counted on: three heartbeats.
   func holdersSince(_ now: Instant) -> Instant {

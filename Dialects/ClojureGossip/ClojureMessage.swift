@@ -29,7 +29,7 @@ public struct ClojureDatagram: Equatable, Sendable {
   /// The message.
   public var message: ClojureMessage
   /// The pieces between the word and the last one, and after a word without an argument; originals do not look at
-  /// them, and only peers that are told to do send them.
+  /// them.
   public var notes: [[UInt8]]
 
   /// Creates a datagram.

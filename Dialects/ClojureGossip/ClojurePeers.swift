@@ -26,6 +26,10 @@ struct ClojureBudget {
 struct ClojurePeer {
   let endpoint: Endpoint
   var touchedAt: Instant
+  /// Whether it has marked its datagrams as those of a peer of ours.
+  var isOurs = false
+  /// Whether it has unsubscribed. An original keeps forwarding messages after that.
+  var hasLeft = false
   /// When it last sent a message that goes to members of its view.
   var holdsAt: Instant?
   /// When its subscription was last treated here.

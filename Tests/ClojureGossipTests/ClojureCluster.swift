@@ -7,9 +7,18 @@ import GrapevineCore
 typealias Cluster = DialectNetwork<ClojureGossipEngine>
 typealias Host = DialectHost<ClojureGossipEngine>
 
+extension ClojureGossipConfiguration {
+  /// The rules of SCAMP alone, without the checks of liveness.
+  static var plainScamp: ClojureGossipConfiguration {
+    var configuration = ClojureGossipConfiguration()
+    configuration.livenessInterval = nil
+    return configuration
+  }
+}
+
 extension Cluster {
   @discardableResult
-  func add(_ port: Int, _ configuration: ClojureGossipConfiguration = .init()) throws -> Host {
+  func add(_ port: Int, _ configuration: ClojureGossipConfiguration = .plainScamp) throws -> Host {
     try add(local(port)) { try ClojureGossipEngine(configuration: configuration, address: $0, seed: $1) }
   }
 

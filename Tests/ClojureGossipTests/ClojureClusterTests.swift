@@ -38,7 +38,7 @@ struct ClojureClusterTests {
 
   @Test("50 peers: the views connect everybody, and a message is one copy for each arc", arguments: [1, 10])
   func connected(copies: Int) throws {
-    var configuration = ClojureGossipConfiguration()
+    var configuration = ClojureGossipConfiguration.plainScamp
     configuration.copies = copies
     let cluster = try cluster(50, seed: 17, configuration)
     for start in [0, 7, 49] { #expect(reach(cluster, from: start) == 50) }
@@ -100,7 +100,7 @@ struct ClojureClusterTests {
 
   @Test("those who leave are replaced in the views, and the others stay connected")
   func leaving() throws {
-    var configuration = ClojureGossipConfiguration()
+    var configuration = ClojureGossipConfiguration.plainScamp
     configuration.copies = 2
     let cluster = try cluster(30, seed: 23, configuration)
     for index in 0..<10 {
@@ -131,7 +131,7 @@ struct ClojureClusterTests {
 
   @Test("a lease among peers of ours: who is gone leaves the views, who is there stays in them")
   func lease() throws {
-    var configuration = ClojureGossipConfiguration()
+    var configuration = ClojureGossipConfiguration.plainScamp
     (configuration.copies, configuration.lease) = (2, .seconds(60))
     configuration.walkLength = 4
     configuration.ours = Set((0..<20).map { local(7_000 + $0) })

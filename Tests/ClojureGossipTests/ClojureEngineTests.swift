@@ -12,7 +12,7 @@ struct ClojureEngineTests {
   private let second = local(2)
   private let third = local(3)
 
-  private func founder(_ configuration: ClojureGossipConfiguration = .init()) throws -> (Cluster, Host) {
+  private func founder(_ configuration: ClojureGossipConfiguration = .plainScamp) throws -> (Cluster, Host) {
     let cluster = Cluster()
     let host = try cluster.add(7_000, configuration)
     try host.engine.join([], now: cluster.now)
@@ -40,7 +40,7 @@ struct ClojureEngineTests {
 
   @Test("c is configurable")
   func copies() throws {
-    var configuration = ClojureGossipConfiguration()
+    var configuration = ClojureGossipConfiguration.plainScamp
     configuration.copies = 2
     let (cluster, host) = try founder(configuration)
     for peer in [first, second] { cluster.inject("initial", from: peer, to: host) }
@@ -114,7 +114,7 @@ struct ClojureEngineTests {
 
   @Test("who leaves gives its holders surrogates, and tells the last c + 1 and its view to drop it")
   func unsubscribing() throws {
-    var configuration = ClojureGossipConfiguration()
+    var configuration = ClojureGossipConfiguration.plainScamp
     configuration.copies = 2
     let (cluster, host) = try founder(configuration)
     cluster.inject("initial", from: first, to: host)
@@ -157,7 +157,7 @@ struct ClojureEngineTests {
 
   @Test("what originals do not know goes to nobody who is not listed, and is heeded from nobody else")
   func extensions() throws {
-    var configuration = ClojureGossipConfiguration()
+    var configuration = ClojureGossipConfiguration.plainScamp
     (configuration.lease, configuration.walkLength) = (.seconds(60), 4)
     configuration.ours = [first, second]
     let cluster = Cluster()
@@ -221,7 +221,7 @@ struct ClojureEngineTests {
 
   @Test("more new messages than the rate are dropped, and known ones cost nothing of it")
   func rates() throws {
-    var configuration = ClojureGossipConfiguration()
+    var configuration = ClojureGossipConfiguration.plainScamp
     configuration.peerRate = 10
     let (cluster, host) = try founder(configuration)
     for _ in 0..<1_000 { cluster.inject("gossip--same", from: first, to: host) }
@@ -254,7 +254,8 @@ struct ClojureEngineTests {
     let (cluster, host) = try founder(configuration)
     var generator = Generator(seed: 41)
     let samples = [
-      "initial", "initial--l30--r", "forward--w3--l9--127.0.0.1:80", "heartbeat", "remove",
+      "initial", "initial--l30--r", "heartbeat--g--p", "forward--v--g--127.0.0.1:8003",
+      "forward--w3--l9--127.0.0.1:80", "heartbeat", "remove",
       "replace--2.2.2.2:2",
       "gossip--x--y--", "forward--127.0.0.1:8001",
     ].map { Array($0.utf8) }
