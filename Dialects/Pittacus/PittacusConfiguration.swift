@@ -7,11 +7,15 @@ import GrapevineCore
 /// The first group has the original's compile-time options with the original's values; change them where all peers
 /// have changed theirs. Values outside of a documented range count as its nearest end.
 public struct PittacusConfiguration: Sendable {
-  /// The longest datagram in bytes, 64 to 512. Peers receive into a buffer of their own limit, and cut longer
-  /// datagrams.
+  /// The longest datagram that this peer originates, in bytes, 64 to 65,507. Originals truncate datagrams that are
+  /// longer than their own limit. A `DialectNode` receives 2,048 bytes at most.
   ///
   /// Default: 512 (MESSAGE_MAX_SIZE of the original, 2017).
   public var datagramLimit = PittacusWire.datagramLimit
+  /// The longest datagram that it receives and forwards, in bytes; at least 512 and `datagramLimit`, at most 65,507.
+  ///
+  /// Default: 512 (MESSAGE_MAX_SIZE of the original, 2017).
+  public var receiveLimit = PittacusWire.datagramLimit
   /// Members that each receiver of a new message sends it to, and that get a STATUS in each tick; 1 to 64.
   ///
   /// Default: 3 (MESSAGE_RUMOR_FACTOR of the original, 2017).
@@ -38,7 +42,7 @@ public struct PittacusConfiguration: Sendable {
   ///
   /// Default: 4,096; chosen here, the original keeps the last of each of 25 originators (DATA_LOG_SIZE).
   public var logMessages = 4_096
-  /// Bytes of their payloads, at least `datagramLimit`.
+  /// Bytes of their payloads, at least `receiveLimit`.
   ///
   /// Default: 512 KiB; chosen here.
   public var logBytes = 512 << 10
@@ -121,14 +125,16 @@ public struct PittacusConfiguration: Sendable {
   /// The same with every value in its range.
   var bounded: PittacusConfiguration {
     var result = self
-    result.datagramLimit = min(max(datagramLimit, 64), PittacusWire.datagramLimit)
+    result.datagramLimit = min(max(datagramLimit, 64), PittacusWire.largestDatagramLimit)
+    result.receiveLimit = min(
+      max(receiveLimit, result.datagramLimit, PittacusWire.datagramLimit), PittacusWire.largestDatagramLimit)
     result.fanout = min(max(fanout, 1), 64)
     result.attempts = min(max(attempts, 1), 100)
     result.retryInterval = max(retryInterval, .milliseconds(1))
     result.tickInterval = max(tickInterval, .milliseconds(1))
     result.outputSlots = Self.powerOfTwo(min(max(outputSlots, 16), 65_536))
     result.logMessages = min(max(logMessages, 1), 1 << 20)
-    result.logBytes = min(max(logBytes, result.datagramLimit), 1 << 31)
+    result.logBytes = min(max(logBytes, result.receiveLimit), 1 << 31)
     result.originators = min(max(originators, PittacusWire.statusLimit), 32_768)
     result.window = (min(max(window, 64), 65_536) + 63) / 64 * 64
     result.members = min(max(members, 1), 32_768)

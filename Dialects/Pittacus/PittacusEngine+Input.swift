@@ -10,7 +10,7 @@ extension PittacusEngine {
     into effects: inout DialectEffects
   ) {
     counters.datagramsReceived += 1
-    guard datagram.count <= PittacusWire.datagramLimit else {
+    guard datagram.count <= configuration.receiveLimit else {
       counters.droppedOversized += 1
       return
     }
@@ -21,7 +21,7 @@ extension PittacusEngine {
     }
     let message: PittacusMessage
     do throws(DecodeError) {
-      message = try PittacusMessage(decoding: datagram)
+      message = try PittacusMessage.decodeAnyLength(datagram)
     } catch {
       counters.droppedMalformed += 1
       return
@@ -46,10 +46,12 @@ extension PittacusEngine {
       }
       if let peer { roster[peer].spokeAt = now }
       if case .data(let sequence, let version, let payload) = message {
-        take(data: version, payload, sequence, from: source, now: now, into: &effects)
+        let mark = datagram.big(UInt16.self, at: PittacusWire.reservedOffset)
+        take(data: version, payload, sequence, mark: mark, from: source, now: now, into: &effects)
       } else if case .status(let sequence, let clock) = message {
         enqueue(.acknowledgement, to: source, subject: UInt64(sequence))
         compare(clock, from: source, peer: peer, now: now)
+        if let peer, roster[peer].needsAliases { sendAliases(to: peer) }
       }
     }
   }
@@ -135,9 +137,10 @@ extension PittacusEngine {
     if let place = roster.find(member.endpoint) {
       let known = roster[place].member
       guard member != known, isDirect || member.uid > known.uid else { return false }
-      forgetMessages(of: known, before: member)
-      roster[place].member = member
-      roster[place].knownSince = now
+      roster[place].needsAliases = noteRun(
+        member, of: known.id, isRestarted: known.uid != member.uid, now: now)
+      (roster[place].member, roster[place].knownSince) = (member, now)
+      (roster[place].isOriginal, roster[place].acknowledgements) = (false, 0)
       return true
     }
     if roster.isFull, isDirect, let silent = roster.firstUnheard {
@@ -150,6 +153,7 @@ extension PittacusEngine {
       return false
     }
     roster[place].isHeard = isDirect
+    roster[place].needsAliases = noteReturn(of: member, isDirect: isDirect, now: now)
     return true
   }
 
@@ -175,7 +179,7 @@ extension PittacusEngine {
   }
 
   /// Member records of any family that fit into a MEMBER_LIST.
-  private var recordsPerList: Int {
+  var recordsPerList: Int {
     min(PittacusWire.memberListLimit, (configuration.datagramLimit - 14) / identity.encodedLength)
   }
 
@@ -207,7 +211,7 @@ extension PittacusEngine {
   // MARK: Messages
 
   private mutating func take(
-    data version: PittacusVersion, _ payload: UnsafeRawBufferPointer, _ sequence: UInt32,
+    data version: PittacusVersion, _ payload: UnsafeRawBufferPointer, _ sequence: UInt32, mark: UInt16,
     from source: Endpoint, now: Instant, into effects: inout DialectEffects
   ) {
     guard isCredible(version) else {
@@ -215,15 +219,15 @@ extension PittacusEngine {
       return
     }
     if version.id == messageID {
+      noteEcho(of: version, from: source)
       adopt(version.number, isProven: roster.find(source).map { roster[$0].isProven } ?? false)
       enqueue(.acknowledgement, to: source, subject: UInt64(sequence))
       counters.duplicates += 1
       return
     }
     var place = originators.find(version.id)
-    if place.map({ !originators.has(version.number, at: $0) }) ?? true,
-      !effects.deliveries.hasRoom(for: payload.count + MemoryLayout<UInt64>.size)
-    {
+    let isNumberKnown = place.map { originators.has(version.number, at: $0) } ?? false
+    if !isNumberKnown, !effects.deliveries.hasRoom(for: payload.count + MemoryLayout<UInt64>.size) {
       // Not acknowledged, so it is sent again.
       counters.droppedExcess += 1
       return
@@ -234,38 +238,28 @@ extension PittacusEngine {
       counters.droppedExcess += 1
       return
     }
-    guard isNew(version, payload, at: place, now: now) else {
+    let isFirstHand = isOriginator(source, of: version)
+    guard isNew(version, payload, at: place, isFirstHand: isFirstHand, mark: mark, now: now) else {
       counters.duplicates += 1
       return
     }
     let reference = log.append(version, payload, now: now)
     if originators[place].isFormer { log.retire(reference) }
+    if isNumberKnown { log.markEarly(reference) }
+    if originators[place].isRepeating { log.mark(reference, run: runMark(of: place)) }
     withUnsafeBytes(of: version.id.bytes.bigEndian) { origin in
       _ = effects.deliveries.append(origin: origin, sequence: UInt64(version.number), payload: payload)
     }
     counters.deliveries += 1
-    spread(reference, version.id, except: source)
-  }
-
-  /// Notes a message; false when it was there. A node of the original that is restarted counts from 1 again, so a number
-  /// that is known may come with other bytes, and the bytes of an earlier run may come again.
-  private mutating func isNew(
-    _ version: PittacusVersion, _ payload: UnsafeRawBufferPointer, at place: Int, now: Instant
-  ) -> Bool {
-    let isNumberNew = originators.note(version.number, at: place, now: now) == .new
-    guard !isNumberNew || log.hasFormer else { return true }
-    switch log.compare(version, payload) {
-    case .same: return false
-    case .different: return true
-    case .absent: return isNumberNew
-    }
+    spread(reference, version.id, except: source, isFirstHand: isFirstHand && isOriginal(source, at: place))
   }
 
   /// Enters an originator that a first message arrived of, and judges whether earlier ones may be missing.
   private mutating func admit(_ version: PittacusVersion, now: Instant) -> Int? {
     let window = UInt32(truncatingIfNeeded: configuration.window)
     var before = version.number - min(version.number, 1)
-    if let member = member(of: version.id) {
+    let member = member(of: version.id)
+    if let member {
       let start = Self.firstNumber(uid: member.uid)
       if version.number > start {
         // The last number that a run may have begun above.
@@ -281,6 +275,7 @@ extension PittacusEngine {
     // They may as well be from before our time: a few questions are enough to find out.
     originators[place].asks = UInt16(max(0, configuration.repairAttempts - 4))
     originators[place].loggedFrom = version.number
+    originators[place].uid = member?.uid ?? 0
     noteSuccession(of: version.id, at: place)
     return place
   }
@@ -300,16 +295,6 @@ extension PittacusEngine {
     } else if let successor = originators.find(member.id.apart), let known = roster.find(member.endpoint) {
       originators[place].isFormer = originators[successor].activeAt >= roster[known].knownSince
     }
-  }
-
-  /// A restarted node of the original counts from 1 again. Messages of its predecessor are no longer sent to
-  /// newcomers, which would take the new ones for old.
-  private mutating func forgetMessages(of former: PittacusMember, before member: PittacusMember) {
-    guard former.uid != member.uid, let place = originators.find(former.id), place != ownPlace,
-      originators[place].highest < 1 << 15
-    else { return }
-    log.retire(former.id)
-    originators.restart(at: place)
   }
 
   private func member(of id: PittacusID) -> PittacusMember? {

@@ -159,15 +159,18 @@ extension PittacusEngine {
       length = PittacusEncoder.acknowledgement(
         entry.number, of: UInt32(truncatingIfNeeded: entry.subject), into: bytes)
     case .data:
-      guard let message = log.message(entry.subject) else { return false }
+      guard let message = log.message(entry.subject), PittacusWire.dataHeader + message.length <= bytes.count
+      else { return false }
       length = PittacusEncoder.data(
         entry.number, message.version, payload: log.payload(of: message), into: bytes)
+      bytes.put(message.runMark, at: PittacusWire.reservedOffset)
       counters.copiesSent += 1
     case .status:
       var list = PittacusEncoder.List.status(entry.number, into: bytes)
       // Repeated, it says how things are by then.
       writeClock(&list, answer: entry.attempts == 0 ? entry.subject : 0, now: now)
       length = list.length
+    case .memberList where entry.subject & Self.aliasFlag != 0: length = writeAliases(entry, into: bytes)
     case .memberList:
       guard let written = writeMembers(entry, into: bytes) else { return false }
       length = written

@@ -57,9 +57,9 @@ extension PittacusEngine {
   }
 
   mutating func confirm(_ reference: UInt64, by place: Int, now: Instant) {
-    guard let message = log.message(reference), message.version.id == messageID, isLasting(place, now: now)
-    else { return }
-    if log.confirm(reference) { confirmed += 1 }
+    guard let message = log.message(reference), message.version.id == messageID else { return }
+    if roster[place].acknowledgements < .max { roster[place].acknowledgements += 1 }
+    if isLasting(place, now: now), log.confirm(reference) { confirmed += 1 }
   }
 
   /// Whether a member took this peer in, or has been there for a while.

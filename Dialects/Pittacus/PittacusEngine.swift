@@ -8,7 +8,7 @@ import GrapevineDialect
 
 /// A peer that exchanges messages with nodes of Pittacus and with its like.
 ///
-/// Messages of up to 486 bytes go to all members; each is delivered at most once. Lost ones are requested, and
+/// Messages of up to 486 bytes, by default, go to all members; each is delivered at most once. Lost ones are requested, and
 /// supplied out of a bounded log; between peers of this kind also when newer ones have arrived. So these deliver
 /// every message that stays in the log for long enough. Nodes of the original only deliver messages that reach them
 /// in ascending order. `DialectDeliveries.Record.sequence` is the originator's number, and the eight bytes of
@@ -153,6 +153,9 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
   /// The longest payload that `broadcast` takes, in bytes.
   public var payloadLimit: Int { configuration.datagramLimit - PittacusWire.dataHeader }
 
+  /// The longest datagram that it receives or sends, in bytes.
+  public var datagramLimit: Int { configuration.receiveLimit }
+
   /// The members it knows, without itself, in the order in which it met them; a new array each time.
   public var members: [Endpoint] {
     (0..<roster.count).map { roster[roster.place($0)].member.endpoint }
@@ -205,14 +208,14 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
     guard ownNumber < Self.numberLimit else {
       throw .payloadUnfit("all numbers of this peer are used: restart it")
     }
-    guard queue.room >= configuration.fanout else { throw .wouldBlock }
+    guard queue.room >= max(configuration.fanout, directCount) else { throw .wouldBlock }
     if counters.broadcasts == 0 { chooseName(now: now) }
     ownNumber += 1
     let version = PittacusVersion(number: ownNumber, id: messageID)
     _ = originators.note(ownNumber, at: ownPlace, now: now)
     let reference = log.append(version, payload, now: now)
     counters.broadcasts += 1
-    spread(reference, version.id, except: identity.endpoint)
+    spread(reference, version.id, except: identity.endpoint, isFirstHand: true)
     return UInt64(ownNumber)
   }
 
@@ -265,7 +268,11 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
 
   /// Sends a message to up to `fanout` random members, but not to its sender or its originator. A message of this peer
   /// goes first to a member that has answered before: members that were only named may all be gone.
-  mutating func spread(_ reference: UInt64, _ originator: PittacusID, except source: Endpoint) {
+  ///
+  /// - Parameter isFirstHand: Whether the message is this peer's, or came from an original that sent it.
+  mutating func spread(
+    _ reference: UInt64, _ originator: PittacusID, except source: Endpoint, isFirstHand: Bool
+  ) {
     let count = roster.count
     guard count > 0 else { return }
     // With few members a draw would mostly hit those that were drawn already.
@@ -290,6 +297,7 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
       chosen += 1
       enqueue(.data, to: member.endpoint, subject: reference, limit: configuration.attempts)
     }
+    if isFirstHand, chosen < count { sendDirectly(reference, originator, besides: chosen) }
   }
 
   private func firstProven(from start: Int) -> Int? {

@@ -113,16 +113,19 @@ public func gossipCreate(
   let handle = UnsafeMutablePointer<Gossip>.allocate(capacity: 1)
   do throws(DialectError) {
     let (date, address) = (ps_date(), endpoint(bound))
+    var configuration = PittacusConfiguration()
+    configuration.datagramLimit = ps_message_max_size()
     let engine = try PittacusEngine(
-      address: address, uid: UInt32(truncatingIfNeeded: date / 1_000),
+      configuration: configuration, address: address, uid: UInt32(truncatingIfNeeded: date / 1_000),
       milliseconds: UInt32(truncatingIfNeeded: date % 1_000), seed: ps_entropy(),
       isEverywhere: address.ipv4 == 0 || address.high | address.low == 0)
+    let limit = engine.datagramLimit
     handle.initialize(
       to: Gossip(
         engine: engine,
         effects: DialectEffects(
-          datagrams: Gossip.batch, datagramLimit: PittacusWire.datagramLimit,
-          deliveries: DialectDeliveries(messages: 4, bytes: 4 * PittacusWire.datagramLimit)),
+          datagrams: Gossip.batch, datagramLimit: limit,
+          deliveries: DialectDeliveries(messages: 4, bytes: 4 * limit)),
         outgoing: .allocate(capacity: Gossip.batch), socket: socket, receiver: receiver, context: context,
         buffer: .allocate(byteCount: Gossip.bufferSize, alignment: 16)))
     return OpaquePointer(handle)
@@ -224,7 +227,7 @@ private func takeDatagram(_ gossip: UnsafeMutablePointer<Gossip>, now: Instant) 
 private func fault(of datagram: UnsafeRawBufferPointer) -> Int32 {
   guard datagram.count >= 12 else { return PITTACUS_ERR_INVALID_MESSAGE.rawValue }
   do throws(DecodeError) {
-    _ = try PittacusMessage(decoding: datagram)
+    _ = try PittacusMessage.decodeAnyLength(datagram)
     return PITTACUS_ERR_NONE.rawValue
   } catch {
     return error == .unknownKind
@@ -236,7 +239,7 @@ private func fault(of datagram: UnsafeRawBufferPointer) -> Int32 {
 ///
 /// From a copy on the stack, and last of all: the callback may call every function of this file with the same handle.
 private func deliver(_ gossip: UnsafeMutablePointer<Gossip>) -> Bool {
-  withUnsafeTemporaryAllocation(byteCount: PittacusWire.datagramLimit, alignment: 16) { copy in
+  withUnsafeTemporaryAllocation(byteCount: gossip.pointee.engine.datagramLimit, alignment: 16) { copy in
     let count = gossip.pointee.effects.deliveries.withMessage(0) { _, payload in
       copy.copyMemory(from: UnsafeRawBufferPointer(rebasing: payload.prefix(copy.count)))
       return min(payload.count, copy.count)

@@ -42,11 +42,14 @@ typedef struct {
 /// Datagrams that go out in one call.
 enum { ps_batch = 64 };
 
-/// Sends up to `ps_batch` datagrams of up to 512 bytes from a socket of the family of their destinations, in order.
+/// Sends up to `ps_batch` datagrams from a socket of the family of their destinations, in order.
 /// Returns the number that is done with: fewer than `count` when there is no room now. Those of them that left are
 /// added to `left`; the system refused the others for good. `whole` must be 1 at first; a call notes in it whether
 /// the system takes a train of datagrams.
 int ps_send(int socket, const ps_datagram *datagrams, int count, int *whole, int *left);
+
+/// The MESSAGE_MAX_SIZE that the library was built with.
+size_t ps_message_max_size(void);
 
 /// Nanoseconds on a clock that never goes back.
 uint64_t ps_now(void);

@@ -19,6 +19,12 @@ struct MemberRecord: BitwiseCopyable {
   var isProven = false
   /// Whether the others are still to be told of it.
   var isUnannounced = false
+  /// Whether it sent a message back to its originator, as only originals do.
+  var isOriginal = false
+  /// Whether it was restarted as an original is, and has not been sent this peer's aliases.
+  var needsAliases = false
+  /// Messages of this peer that it acknowledged.
+  var acknowledgements: UInt8 = 0
 }
 
 /// The members, in places that do not move, and in the order in which they were met.

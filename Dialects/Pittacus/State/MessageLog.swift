@@ -13,12 +13,18 @@ struct LogEntry: BitwiseCopyable {
   var isConfirmed = false
   /// Whether its originator was restarted since, and counts anew.
   var isFormer = false
+  /// Whether its number was known with other bytes: it may be of a run that was not announced yet.
+  var isEarly = false
+  /// For a message that equals one of an earlier run: the mark of its own run. Otherwise 0.
+  var runMark: UInt16 = 0
 }
 
 /// Whether the log has a message.
 enum LogMatch {
   case absent
   case same
+  /// The same number and bytes, from an earlier run of its originator.
+  case former
   /// One of the same number with other bytes.
   case different
 }
@@ -102,16 +108,21 @@ struct MessageLog: ~Copyable {
       let entry = entries[$0]
       guard entry.version == version else { return false }
       let isSame = entry.length == payload.count && self.payload(of: entry).elementsEqual(payload)
-      match = isSame ? .same : .different
-      return isSame
+      if isSame { match = entry.isFormer ? .former : .same }
+      if match == .absent { match = .different }
+      return match == .same
     }
     return match
   }
 
-  /// Keeps the messages of an originator that is gone from others, and knows them by their bytes alone.
-  mutating func retire(_ id: PittacusID) {
+  /// Keeps the messages of an originator that is gone from others, and knows them by their bytes alone. Early
+  /// messages that arrived from `earlySince` on belong to its successor, and stay.
+  mutating func retire(_ id: PittacusID, earlySince: Instant = .never) {
     hasFormer = true
-    for place in 0..<entries.count where entries[place].version.id == id { entries[place].isFormer = true }
+    for place in 0..<entries.count where entries[place].version.id == id {
+      if !entries[place].isEarly || entries[place].arrivedAt < earlySince { entries[place].isFormer = true }
+      entries[place].isEarly = false
+    }
   }
 
   /// Does so with one message.
@@ -119,6 +130,12 @@ struct MessageLog: ~Copyable {
     hasFormer = true
     entries[place(reference)].isFormer = true
   }
+
+  /// Notes that a message's number was known with other bytes.
+  func markEarly(_ reference: UInt64) { entries[place(reference)].isEarly = true }
+
+  /// Notes the run of a message that equals one of an earlier run.
+  func mark(_ reference: UInt64, run: UInt16) { entries[place(reference)].runMark = run }
 
   /// Notes that a message reached a member that stays; false when that was known, or the message is gone.
   func confirm(_ reference: UInt64) -> Bool {

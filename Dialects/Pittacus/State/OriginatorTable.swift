@@ -29,6 +29,14 @@ struct OriginatorRecord: BitwiseCopyable {
   var older: UInt16
   /// Whether a peer with another name speaks at its address by now. Then newcomers are not told of its messages.
   var isFormer = false
+  /// Whether its last new message equalled one of an earlier run.
+  var isRepeating = false
+  /// The uid of its present run; 0 when that is unknown.
+  var uid: UInt32 = 0
+  /// The highest number of the run before. Originals keep that message, and resend it to all who name a lower one.
+  var formerHighest: UInt32 = 0
+  /// The number of the last message of an earlier run that arrived again.
+  var circulating: UInt32 = 0
 }
 
 /// The state of a number that arrived.
@@ -157,6 +165,8 @@ struct OriginatorTable: ~Copyable {
 
   /// Forgets the numbers of an originator.
   mutating func restart(at place: Int) {
+    if records[place].highest > 0 { records[place].formerHighest = records[place].highest }
+    records[place].isRepeating = false
     settle(0, at: place)
     (records[place].loggedFrom, records[place].isFormer) = (0, false)
     bits.clear(place * words..<(place + 1) * words)

@@ -19,8 +19,14 @@ extension PittacusMessage {
 
   @usableFromInline
   static func decode(_ bytes: UnsafeRawBufferPointer) throws(DecodeError) -> PittacusMessage {
-    guard bytes.count >= PittacusWire.header else { throw .truncated }
     guard bytes.count <= PittacusWire.datagramLimit else { throw .outOfRange }
+    return try decodeAnyLength(bytes)
+  }
+
+  /// Reads a datagram whose length the caller has checked against the limit of its cluster.
+  package static func decodeAnyLength(_ bytes: UnsafeRawBufferPointer) throws(DecodeError) -> PittacusMessage
+  {
+    guard bytes.count >= PittacusWire.header else { throw .truncated }
     let head = bytes.big(UInt64.self, at: 0) >> 16
     guard head & ~0xff == PittacusWire.magic,
       let kind = PittacusKind(rawValue: UInt8(truncatingIfNeeded: head))

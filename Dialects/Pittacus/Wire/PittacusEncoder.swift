@@ -50,7 +50,8 @@ public enum PittacusEncoder {
     _ bytes: UnsafeMutableRawBufferPointer
   ) -> Int {
     let length = PittacusWire.dataHeader &+ payload.count
-    precondition(length <= bytes.count && length <= PittacusWire.datagramLimit, "the payload is too long")
+    precondition(
+      length <= bytes.count && length <= PittacusWire.largestDatagramLimit, "the payload is too long")
     header(.data, sequence, into: bytes)
     bytes.put(version.number, at: 12)
     bytes.put(version.id.bytes, at: 16)

@@ -5,8 +5,10 @@
 
 /// Limits and constants of the wire.
 public enum PittacusWire {
-  /// The longest datagram either way, in bytes: peers receive into a buffer of this size.
+  /// The longest datagram either way, in bytes, unless a cluster was built with another `MESSAGE_MAX_SIZE`.
   public static let datagramLimit = 512
+  /// The longest datagram that a cluster can be built for, in bytes: the most that UDP carries over IPv4.
+  public static let largestDatagramLimit = 65_507
   /// The longest payload of one message, in bytes: the rest of a datagram behind the head of DATA.
   public static let payloadLimit = 486
   /// Clock records that one STATUS may hold: peers decode into an array of this size, without a check.
@@ -18,6 +20,8 @@ public enum PittacusWire {
 
   /// Bytes that every message begins with: the protocol, the type, two reserved bytes, the sequence number.
   static let header = 12
+  /// Where the two reserved bytes lie, which originals do not read (messages.c).
+  static let reservedOffset = 6
   /// Bytes before the payload of DATA.
   static let dataHeader = 26
   /// Bytes of one record of STATUS.

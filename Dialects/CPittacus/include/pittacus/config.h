@@ -23,7 +23,7 @@
 #define MESSAGE_RUMOR_FACTOR 3
 #endif
 
-/// The longest datagram in bytes; a payload has up to 486 of them.
+/// The longest datagram in bytes; a payload has 26 fewer. `make install MESSAGE_MAX_SIZE=1400` builds for another one.
 #ifndef MESSAGE_MAX_SIZE
 #define MESSAGE_MAX_SIZE 512
 #endif

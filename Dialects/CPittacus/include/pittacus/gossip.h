@@ -67,7 +67,7 @@ int pittacus_gossip_process_receive(pittacus_gossip_t *self);
 /// all, for good.
 int pittacus_gossip_process_send(pittacus_gossip_t *self);
 
-/// Takes a message of up to 486 bytes to spread. 0; PITTACUS_ERR_BAD_STATE when not connected;
+/// Takes a message of up to MESSAGE_MAX_SIZE - 26 bytes. 0; PITTACUS_ERR_BAD_STATE when not connected;
 /// PITTACUS_ERR_BUFFER_NOT_ENOUGH for a longer one, and when as much waits to be sent as there is room for: call
 /// pittacus_gossip_process_send() and try again; PITTACUS_ERR_INIT_FAILED for null with a size. Then nothing changed.
 int pittacus_gossip_send_data(pittacus_gossip_t *self, const uint8_t *data, uint32_t data_size);
