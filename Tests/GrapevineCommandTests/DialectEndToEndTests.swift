@@ -42,6 +42,26 @@ struct DialectEndToEndTests {
     #expect(unbound.error.contains("must be one address that others reach"))
   }
 
+  @Test("an option of one system is refused with another, and without any")
+  func foreignOptions() throws {
+    let other = try RunningProgram(["agent", "--dialect", "pittacus", "--lease", "60"]).finish()
+    #expect(other.code == 64 && other.error.contains("--lease means nothing with --dialect pittacus"))
+    let none = try RunningProgram(["agent", "--copies", "3"]).finish()
+    #expect(none.code == 64 && none.error.contains("--copies means nothing without --dialect clojure-gossip"))
+  }
+
+  @Test("a line that fits --message-max-size reaches an agent without that option")
+  func longerMessage() throws {
+    let options = ["agent", "--dialect", "pittacus", "--bind", "127.0.0.1:0"]
+    let founder = try RunningProgram(options)
+    let listening = try #require(founder.line(with: "listening on "))
+    let address = try #require(listening.split(separator: " ").dropFirst(2).first)
+    let member = try RunningProgram(options + ["--join", String(address), "--message-max-size", "1400"])
+    let line = String(repeating: "x", count: 1_374)
+    member.say(line + "\n")
+    #expect(founder.line(with: "xxx")?.hasSuffix(line) == true)
+  }
+
   @Test("an agent leaves at the end of its input when told to, and prints text otherwise")
   func text() throws {
     let founder = try RunningProgram(["agent", "--dialect", "gossip-python", "--bind", "127.0.0.1:0"])

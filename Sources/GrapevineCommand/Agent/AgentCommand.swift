@@ -42,13 +42,9 @@ enum AgentCommand {
         help:
           "The system to speak: \((["grapevine"] + AgentDialect.all.map(\.name)).joined(separator: ", ")); with another than "
           + "grapevine, --bind must be one address, and only --advertise, --join, --join-timeout, --exit-at-end, --json and "
-          + "--length-prefix are understood besides"
+          + "the options of that system are understood besides"
       ),
-      Option(
-        name: "--length-prefix", value: .flag,
-        help:
-          "With --dialect gossip-python: begin each message with its length in four digits, and take that off again. Needed "
-          + "where the originals' programs read it, as the README of gossip_python has them"),
+    ] + DialectTuning.options.map(\.option) + [
       Option(
         name: "--cluster", placeholder: "NAME", value: .text(default: ""),
         help: "The cluster's name; agents of different names do not hear each other", defaultText: "none"),

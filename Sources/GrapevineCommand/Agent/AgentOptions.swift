@@ -129,8 +129,10 @@ struct AgentOptions: Sendable {
   }
 
   private static func checkDialect(_ arguments: Arguments) throws(UsageError) {
-    guard arguments.has("--length-prefix") else { return }
-    throw AgentCommand.table.failure("--length-prefix means nothing without --dialect gossip-python")
+    guard let (dialect, option) = DialectTuning.options.first(where: { arguments.has($0.option.name) }) else {
+      return
+    }
+    throw AgentCommand.table.failure("\(option.name) means nothing without --dialect \(dialect)")
   }
 
   /// Sets which members are neighbours, and how many.

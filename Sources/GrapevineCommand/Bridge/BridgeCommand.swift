@@ -5,6 +5,7 @@ import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
+import Pittacus
 
 /// Carries messages between clusters of different systems.
 enum BridgeCommand {
@@ -14,6 +15,9 @@ enum BridgeCommand {
       Joins clusters of two systems or more, and carries every message of one into the others, once.
       """,
     options: dialectOptions + [
+      Option(
+        name: "--pittacus-message-max-size", placeholder: "BYTES", value: DialectTuning.messageSize,
+        help: "The MESSAGE_MAX_SIZE that the cluster of pittacus was built with"),
       Option(
         name: "--join", placeholder: "ADDR", value: .list,
         help: "A member of a cluster of Grapevine, HOST:PORT or a multiaddress; may be given several times"),
@@ -126,6 +130,7 @@ struct BridgeOptions: Sendable {
         isJSON: isJSON)
       options.joinTimeout = joinTimeout
       options.hasLengthPrefix = arguments.has("\(name)-length-prefix")
+      options.tuning.pittacus.datagramLimit = arguments.integer("--pittacus-message-max-size")
       for contact in options.contacts { try Self.check(name, contact) }
       if options.bind.isEmpty { options.bind = try Self.usualBind(name, options.contacts) }
       try Self.check("\(name)-bind", options.bind)

@@ -29,10 +29,11 @@ struct AgentDialect: Sendable {
   static let all = [
     AgentDialect(
       "pittacus", knowsAll: true, text: .nulTerminated, addressOf: pittacusAddress, nameOf: pittacusName
-    ) { _, address, seed in
+    ) { options, address, seed in
       let time = WallClock.milliseconds()
       return try PittacusEngine(
-        address: address, uid: UInt32(truncatingIfNeeded: time / 1_000),
+        configuration: options.tuning.pittacus, address: address,
+        uid: UInt32(truncatingIfNeeded: time / 1_000),
         milliseconds: UInt32(truncatingIfNeeded: time % 1_000), seed: seed)
     },
     AgentDialect("gossip-python", isIPv4Only: true, hasLengthPrefix: true, addressOf: pythonAddress) {
@@ -42,8 +43,8 @@ struct AgentDialect: Sendable {
       configuration.payload.stripsBytesLiteral = options.hasLengthPrefix
       return try GossipPythonEngine(configuration: configuration, address: address, seed: seed)
     },
-    AgentDialect("clojure-gossip", isIPv4Only: true, hasPartialView: true) { _, address, seed in
-      try ClojureGossipEngine(address: address, seed: seed)
+    AgentDialect("clojure-gossip", isIPv4Only: true, hasPartialView: true) { options, address, seed in
+      try ClojureGossipEngine(configuration: options.tuning.clojure, address: address, seed: seed)
     },
   ]
 
@@ -108,6 +109,7 @@ struct DialectOptions: Sendable {
   var isJSON: Bool
   /// Whether messages begin with their length in four digits.
   var hasLengthPrefix = false
+  var tuning = DialectTuning()
   /// Nil for ever.
   var joinTimeout: Duration? = .seconds(15)
 

@@ -43,13 +43,17 @@ enum DialectCommand {
   ) throws(UsageError) -> DialectOptions {
     for option in AgentCommand.table.options
     where !understood.contains(option.name) && arguments.has(option.name) {
-      if option.name == "--length-prefix", dialect.hasLengthPrefix { continue }
+      if DialectTuning.options.contains(where: { $0.dialect == dialect.name && $0.option.name == option.name }
+      ) {
+        continue
+      }
       throw AgentCommand.table.failure("\(option.name) means nothing with --dialect \(dialect.name)")
     }
     var options = DialectOptions(
       dialect: dialect.name, bind: arguments.text("--bind"), contacts: arguments.list("--join"),
       exitsAtEnd: arguments.has("--exit-at-end"), isJSON: arguments.has("--json"))
     options.hasLengthPrefix = arguments.has("--length-prefix")
+    options.tuning = DialectTuning(arguments)
     options.joinTimeout =
       options.exitsAtEnd && !arguments.has("--join-timeout") ? brief : arguments.time("--join-timeout")
     try AgentOptions.check("--bind", options.bind)

@@ -1,0 +1,67 @@
+// The options of the agent that belong to one other system.
+
+import ClojureGossip
+import GrapevineConsole
+import Pittacus
+
+/// The values of those options.
+struct DialectTuning: Sendable {
+  var pittacus = PittacusConfiguration()
+  var clojure = ClojureGossipConfiguration()
+
+  /// The longest datagram that a transport receives (`TransportLimits.datagramBytes`).
+  static let datagramLimit = 2_048
+
+  /// The options, each with the name of its system.
+  static let options: [(dialect: String, option: Option)] = [
+    option(
+      "gossip-python", "--length-prefix", "", .flag,
+      "begin each message with its length in four digits, and take that off again. Needed where the originals' programs "
+        + "read it, as the README of gossip_python has them"),
+    option(
+      "pittacus", "--message-max-size", "BYTES", messageSize,
+      "the MESSAGE_MAX_SIZE that the cluster was built with; a line has 26 bytes fewer. Longer messages of others are "
+        + "received without it"),
+    option(
+      "clojure-gossip", "--copies", "N", .integer(0...64, default: ClojureGossipConfiguration().copies),
+      "SCAMP's design parameter c, the extra copies of a subscription; views have about (c+1) ln n members"),
+    option(
+      "clojure-gossip", "--lease", "TIME", .time(10...65_535, default: 60),
+      "the time after which Grapevine's nodes drop this one from their views unless it renews its subscription",
+      defaultText: "none"),
+    option(
+      "clojure-gossip", "--indirection", "STEPS", .integer(0...64, default: 0),
+      "the steps that a subscription walks among Grapevine's nodes before one of them acts as its contact"),
+    option(
+      "clojure-gossip", "--heartbeat", "TIME", .time(0.1...86_400, default: 300),
+      "the time between heartbeats to originals; below four times the interval of their schedule-heartbeat-dec"
+    ),
+  ]
+
+  /// The values of `--message-max-size`.
+  static let messageSize = Option.Value.integer(64...datagramLimit, default: PittacusWire.datagramLimit)
+
+  private static func option(
+    _ dialect: String, _ name: String, _ placeholder: String, _ value: Option.Value, _ help: String,
+    defaultText: String? = nil
+  ) -> (String, Option) {
+    let help = "With --dialect \(dialect): \(help)"
+    return (
+      dialect,
+      Option(name: name, placeholder: placeholder, value: value, help: help, defaultText: defaultText)
+    )
+  }
+
+  /// Creates the defaults.
+  init() { pittacus.receiveLimit = Self.datagramLimit }
+
+  /// Reads the options of the agent.
+  init(_ arguments: Arguments) {
+    self.init()
+    pittacus.datagramLimit = arguments.integer("--message-max-size")
+    clojure.copies = arguments.integer("--copies")
+    clojure.walkLength = arguments.integer("--indirection")
+    if arguments.has("--lease") { clojure.lease = arguments.time("--lease") }
+    if let interval = arguments.time("--heartbeat") { clojure.heartbeatInterval = interval }
+  }
+}
