@@ -8,8 +8,10 @@ public struct ZGossipConfiguration: Sendable {
   ///
   /// Default: those of `TupleRules`; chosen here: the original has none.
   public var tuples = TupleRules()
-  /// Connections to and from other nodes at most, 1 to 64. Default: 64, chosen here: the width of a mask.
-  public var links = 64
+  /// Connections to and from other nodes at most, 1 to 2^20. Each takes an open file.
+  ///
+  /// Default: 65,536, chosen here: the limit of open files that the command asks for.
+  public var links = 65_536
   /// The time after which servers of the original forget a silent client (`server/timeout`); 30 ms to 1 h. Three PINGs
   /// are sent in it.
   ///
@@ -42,7 +44,7 @@ public struct ZGossipConfiguration: Sendable {
     core.tuples = tuples
     try core.validate()
     for (name, count, limit) in [
-      ("links", links, 64), ("flipLimit", flipLimit, 255), ("malformedLimit", malformedLimit, 255),
+      ("links", links, 1 << 20), ("flipLimit", flipLimit, 255), ("malformedLimit", malformedLimit, 255),
     ] where !(1...limit).contains(count) {
       throw ConfigurationError(description: "\(name) is \(count); it must be from 1 to \(limit)")
     }

@@ -12,10 +12,10 @@ extension ZGossipEngine {
     switch link.peer {
     case .none, .ignored: return true
     case .unknown: return false
-    case .replica: return replica.isShared(slot, now: now)
+    case .replica: return link.slot.map { replica.isShared($0, now: now) } ?? true
     case .original:
       return !link.isPassing && link.passAt == .never
-        && !(link.isReading && replica.hasMessage(slot, now: now))
+        && !(link.isReading && hasTuples(for: slot, now: now))
     }
   }
 
@@ -29,7 +29,7 @@ extension ZGossipEngine {
     let link = links[slot]
     switch link.peer {
     case .replica:
-      replica.ask(slot, now: now)
+      if let slot = link.slot { replica.ask(slot, now: now) }
       return true
     case .original where link.isClient && link.isReading:
       // A fence that is yet to be sent comes behind all tuples as well.

@@ -25,6 +25,7 @@ extension ZGossipEngine {
     if lifetime == .permanent, condition == nil, let present = replica.find(key),
       present.value.hasBytes(of: value)
     {
+      ownValues.note(hash(key), isOwn: true)
       return false
     }
     let before = changes.count
@@ -107,7 +108,7 @@ extension ZGossipEngine {
 
   /// Remembers changes of keys.
   mutating func note(
-    _ changes: borrowing ChangeBuffer, from start: Int, source: UInt8 = ZGossipEngine.elsewhere, now: Instant
+    _ changes: borrowing ChangeBuffer, from start: Int, source: UInt32 = ZGossipEngine.elsewhere, now: Instant
   ) {
     guard start < changes.count else { return }
     for index in start..<changes.count {
@@ -118,8 +119,13 @@ extension ZGossipEngine {
         let key = hash(changes.key(index))
         formerValues.note(key, hash(changes.value(index)), from: source, now: now)
         removedValues.forget(key)
+        ownValues.note(key, isOwn: source == Self.own)
+        if feed.isKept { feed.append(Array(changes.key(index)), from: source) }
       case .removed, .expired, .departed:
-        if change.replaced != 0 { removedValues.note(hash(changes.key(index)), change.replaced) }
+        let key = hash(changes.key(index))
+        if change.replaced != 0 { removedValues.note(key, change.replaced) }
+        ownValues.note(key, isOwn: false)
+        if feed.isKept { feed.remove(Array(changes.key(index))) }
       case .renewed, .forgotten: break
       }
     }

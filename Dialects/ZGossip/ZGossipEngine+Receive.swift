@@ -43,7 +43,7 @@ extension ZGossipEngine {
     counters.malformed &+= 1
     links[slot].malformed &+= 1
     guard links[slot].malformed >= configuration.malformedLimit else { return .malformed }
-    if links[slot].isReading || links[slot].peer == .replica { replica.linkDown(slot, now: now) }
+    release(slot, now: now)
     let isClient = links[slot].isClient
     links[slot] = ZGossipLink()
     links[slot].peer = .ignored
@@ -65,22 +65,38 @@ extension ZGossipEngine {
   private mutating func meet(_ peer: MemberID?, _ kind: ZGossipKind, _ slot: Int, now: Instant) {
     guard links[slot].peer == .unknown else { return }
     guard let peer else {
-      links[slot].peer = .original
-      links[slot].youngUntil = now + configuration.conflictTime.asNanoseconds
       // It was known here once, or takes itself for known: its HELLO is owed.
       if !links[slot].isClient, kind == .publish { links[slot].owesInvalid = true }
-      if links[slot].isClient { startReading(slot) }
-      return
+      return meetOriginal(slot, now: now)
     }
-    links[slot].peer = .replica
     // It gets this node's identity before anything else.
     if !links[slot].isClient { links[slot].pongsOwed = max(1, links[slot].pongsOwed) }
-    replica.linkUp(slot, peer: peer, now: now)
+    guard let replicaSlot = assignSlot(to: slot) else {
+      links[slot].owesInvalid = true
+      return demote(slot, now: now)
+    }
+    links[slot].peer = .replica
+    replica.linkUp(replicaSlot, peer: peer, now: now)
   }
 
-  /// Has the other end told every tuple, and all that come later.
+  private mutating func meetOriginal(_ slot: Int, now: Instant) {
+    (links[slot].peer, links[slot].metAt) = (.original, now)
+    links[slot].youngUntil = now + configuration.conflictTime.asNanoseconds
+    if links[slot].isClient { startReading(slot) }
+  }
+
+  /// Speaks the original's protocol to a node of ours, since one end has no free slot. That end says so with INVALID.
+  private mutating func demote(_ slot: Int, now: Instant) {
+    release(slot, now: now)
+    links[slot].isDemoted = true
+    links[slot].nextAt = now + interval(links[slot])
+    meetOriginal(slot, now: now)
+    if !links[slot].isReading { startReading(slot) }
+  }
+
+  /// Sends the other end every tuple, and all that come later.
   private mutating func startReading(_ slot: Int) {
-    if links[slot].isReading { replica.rewindReader(slot) } else { replica.readerUp(slot) }
+    rewind(slot)
     links[slot].isReading = true
     guard links[slot].isClient else { return }
     (links[slot].owesFence, links[slot].fence) = (true, 0)
@@ -107,10 +123,12 @@ extension ZGossipEngine {
         if isSlow, links[slot].pongsReceived == links[slot].pingsSent { suspect(slot) }
         endPass(slot, now: now)
       }
+    case .invalid where links[slot].peer == .replica: demote(slot, now: now)
     case .invalid where links[slot].isClient && isOriginal:
       onInvalid(slot, now: now)
+    case .native where links[slot].isDemoted: counters.unexpected &+= 1
     case .native(let payload):
-      guard links[slot].peer == .replica else { throw .unknownKind }
+      guard links[slot].peer == .replica, let slot = links[slot].slot else { throw .unknownKind }
       let before = changes.count
       try replica.receive(payload, from: slot, now: now, into: &changes)
       note(changes, from: before, now: now)
@@ -124,17 +142,20 @@ extension ZGossipEngine {
     _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, from slot: Int, now: Instant,
     into changes: inout ChangeBuffer
   ) {
-    let source = UInt8(truncatingIfNeeded: slot)
+    let source = UInt32(truncatingIfNeeded: slot)
     let (keyHash, valueHash) = (hash(key), hash(value))
     if let present = replica.find(key) {
       guard !present.value.hasBytes(of: value) else {
         counters.echoes &+= 1
         formerValues.confirm(keyHash, from: source)
+        ownValues.confirm(keyHash, on: slot, now: now)
         return
       }
-      guard !formerValues.isStale(keyHash, valueHash, from: source, now: now) else {
+      guard !formerValues.isStale(keyHash, valueHash, from: source, now: now),
+        !predatesOwn(keyHash, from: slot, now: now)
+      else {
         counters.staleValues &+= 1
-        if links[slot].isReading, formerValues.mayTell(keyHash) { replica.tell(slot, key) }
+        if links[slot].isReading, formerValues.mayTell(keyHash, links: linksUsed) { resend(key, on: slot) }
         return
       }
     } else if isRevenant(keyHash, valueHash, at: key, from: slot, now: now) {
@@ -143,7 +164,7 @@ extension ZGossipEngine {
     }
     let before = changes.count
     do throws(TupleError) {
-      _ = try replica.publish(value, at: key, from: slot, lag: Self.lag, now: now, into: &changes)
+      _ = try replica.publish(value, at: key, from: links[slot].slot, lag: Self.lag, now: now, into: &changes)
     } catch {
       counters.refused &+= 1
       return
@@ -158,6 +179,14 @@ extension ZGossipEngine {
   /// may be an old tuple, or one of ours that an original brings before it comes itself; then the version with its
   /// lifetime wins. Chosen here: more than synchronised clocks differ by.
   private static var lag: Duration { .seconds(10) }
+
+  /// Whether another value of a key comes on a new link that has not shown the value which was published here.
+  private func predatesOwn(_ keyHash: UInt64, from slot: Int, now: Instant) -> Bool {
+    let link = links[slot]
+    let isNew = link.isClient ? !link.hasPassed : now < link.youngUntil
+    guard link.peer == .original, isNew else { return false }
+    return ownValues.isUnconfirmed(keyHash, on: slot, since: link.metAt)
+  }
 
   /// Whether a tuple that is not here was removed or has expired.
   ///
@@ -212,14 +241,14 @@ extension ZGossipEngine {
     links[slot].saidHello.toggle()
     links[slot].owesHello = links[slot].saidHello
     (links[slot].owesFence, links[slot].fence) = (true, 0)
-    replica.rewindReader(slot)
+    rewind(slot)
   }
 
   /// Ends the pass when its fence was answered.
   private mutating func endPass(_ slot: Int, now: Instant) {
     let link = links[slot]
     guard link.fence != 0, Int32(truncatingIfNeeded: link.pongsReceived &- link.fence) >= 0 else { return }
-    links[slot].fence = 0
+    (links[slot].fence, links[slot].hasPassed) = (0, true)
     guard link.sawInvalid else {
       links[slot].passes = 0
       return

@@ -38,7 +38,7 @@ extension ZGossipEngine {
     switch link.peer {
     case .none, .unknown, .ignored: return 0
     case .replica:
-      guard ZGossipMessage.writeHead(.native, into: buffer) else { return 0 }
+      guard let slot = link.slot, ZGossipMessage.writeHead(.native, into: buffer) else { return 0 }
       let room = UnsafeMutableRawBufferPointer(rebasing: buffer[ZGossipMessage.headSize...])
       let length = replica.write(slot, into: room, now: now)
       return length > 0 ? length + ZGossipMessage.headSize : 0
@@ -48,9 +48,8 @@ extension ZGossipEngine {
         let length = probe(slot, into: buffer, now: now)
         if length > 0 { return length }
       }
-      while let (key, value) = replica.nextTuple(slot) {
+      while let length = writeTuple(slot, into: buffer) {
         // One of ours may have a key or value that the original would cut.
-        let length = ZGossipMessage.publish(key: key, value: value).write(into: buffer)
         guard length > 0 else { continue }
         counters.tuplesSent &+= 1
         return length

@@ -27,6 +27,14 @@ public struct ZGossipEngine: ~Copyable {
   let identity: MemberID
   var replica: TupleReplica
   let links: FixedTable<ZGossipLink>
+  /// No link from this number on is open.
+  private(set) var linksUsed = 0
+  /// The slots of the replica that links have, as bits.
+  var usedSlots: UInt64 = 0
+  var feed = TupleFeed()
+  /// The keys to resend on links without a slot.
+  var resends: [Int: [[UInt8]]] = [:]
+  var ownValues = OwnValues()
   var formerValues: FormerValues
   var removedValues: RemovedValues
   let hashKey: SecretKey
@@ -36,9 +44,9 @@ public struct ZGossipEngine: ~Copyable {
   /// The bytes that a buffer for `write` must have.
   public let messageLimit: Int
 
-  /// Where present values came from, beside links. Chosen here: beyond the slots of links.
-  static var own: UInt8 { 255 }
-  static var elsewhere: UInt8 { 254 }
+  /// Where present values came from, beside links. Chosen here: beyond the numbers of links.
+  static var own: UInt32 { .max }
+  static var elsewhere: UInt32 { .max - 1 }
 
   /// Creates a node without connections.
   ///
@@ -54,7 +62,7 @@ public struct ZGossipEngine: ~Copyable {
     let longest = configuration.tuples.valueLimit + ZGossipMessage.keyLimit + ZGossipMessage.publishOverhead
     messageLimit = max(Self.batchBytes, longest)
     replica = TupleReplica(
-      identity: identity, rules: configuration.tuples, links: configuration.links,
+      identity: identity, rules: configuration.tuples, links: min(configuration.links, Self.slotLimit),
       messageLimit: messageLimit - ZGossipMessage.headSize, seed: generator.next())
     links = FixedTable(count: configuration.links)
     formerValues = FormerValues(configuration)
@@ -80,7 +88,7 @@ public struct ZGossipEngine: ~Copyable {
     changed.timeout = timeout
     try changed.validate()
     configuration = changed
-    for slot in 0..<links.count where links[slot].isClient && links[slot].nextAt != .never {
+    for slot in 0..<linksUsed where links[slot].isClient && links[slot].nextAt != .never {
       links[slot].nextAt = min(links[slot].nextAt, now + interval(links[slot]))
     }
   }
@@ -104,6 +112,7 @@ public struct ZGossipEngine: ~Copyable {
       link.owesPing = link.isClient
       link.nextAt = now + interval(link)
       links[slot] = link
+      linksUsed = max(linksUsed, slot + 1)
       return slot
     }
     counters.linksRefused &+= 1
@@ -113,8 +122,9 @@ public struct ZGossipEngine: ~Copyable {
   /// Notes that a connection is no more.
   public mutating func close(_ slot: Int, now: Instant) {
     guard slot >= 0, slot < links.count else { return }
-    if links[slot].isReading || links[slot].peer == .replica { replica.linkDown(slot, now: now) }
+    release(slot, now: now)
     links[slot] = ZGossipLink()
+    while linksUsed > 0, links[linksUsed - 1].peer == .none { linksUsed -= 1 }
   }
 
   /// Whether the other end of a connection is one of ours; nil while that is not known.
@@ -138,7 +148,7 @@ public struct ZGossipEngine: ~Copyable {
     let before = changes.count
     replica.advance(now: now, into: &changes)
     note(changes, from: before, now: now)
-    for slot in 0..<links.count where links[slot].peer != .none {
+    for slot in 0..<linksUsed where links[slot].peer != .none {
       if now >= links[slot].passAt { beginPass(slot, now: now) }
       guard now >= links[slot].nextAt else { continue }
       links[slot].nextAt = now + interval(links[slot])
@@ -154,7 +164,7 @@ public struct ZGossipEngine: ~Copyable {
   /// When `advance` must be called; `write` is to be asked after every call, too.
   public var nextDeadline: Instant {
     var deadline = replica.nextDeadline
-    for slot in 0..<links.count where links[slot].peer != .none {
+    for slot in 0..<linksUsed where links[slot].peer != .none {
       deadline = min(deadline, min(links[slot].nextAt, links[slot].passAt))
     }
     return deadline

@@ -27,6 +27,7 @@ enum Main {
     let options = try ZGossipOptions(arguments)
     if let file = options.newKeys { return makeKeys(file) }
     Standard.allowClosedOutput()
+    OpenFiles.raiseLimit()
     Signals.block()
     let session: Session
     do {

@@ -25,6 +25,9 @@ final class Listener {
   private(set) var monitor: ZeroMQMonitor?
   /// Those with a link, and those not listened to; bounded by `ignoredLimit` and the engine's links.
   private(set) var clients: [Client] = []
+  /// The places in `clients` by routing id, and by link.
+  private var placesByID: [[UInt8]: Int] = [:]
+  private var placesByLink: [Int: Int] = [:]
   /// The last sender, which is often the next one, too.
   private var last = 0
   var isReadable = true
@@ -76,30 +79,49 @@ final class Listener {
   /// The place of a client in `clients`; nil when it is new.
   func find(_ routingID: UnsafeRawBufferPointer) -> Int? {
     if last < clients.count, clients[last].routingID.elementsEqual(routingID) { return last }
-    guard let index = clients.firstIndex(where: { $0.routingID.elementsEqual(routingID) }) else { return nil }
+    guard let index = placesByID[Array(routingID)] else { return nil }
     last = index
     return index
   }
 
   /// The place of the client with the given link.
-  func find(link: Int) -> Int? { clients.firstIndex { $0.link == link } }
+  func find(link: Int) -> Int? { placesByLink[link] }
 
   /// Takes a client in; returns its place.
   func add(_ client: Client) -> Int {
     clients.append(client)
+    enter(clients.count - 1)
     return clients.count - 1
   }
 
-  func update(_ index: Int, _ body: (inout Client) -> Void) { body(&clients[index]) }
+  func update(_ index: Int, _ body: (inout Client) -> Void) {
+    if let link = clients[index].link { placesByLink[link] = nil }
+    body(&clients[index])
+    enter(index)
+  }
 
-  func remove(_ index: Int) { clients.remove(at: index) }
+  /// Forgets a client; the last one takes its place.
+  func remove(_ index: Int) {
+    clients.swapAt(index, clients.count - 1)
+    let client = clients.removeLast()
+    placesByID[client.routingID] = nil
+    if let link = client.link { placesByLink[link] = nil }
+    if index < clients.count { enter(index) }
+  }
+
+  private func enter(_ index: Int) {
+    placesByID[clients[index].routingID] = index
+    if let link = clients[index].link { placesByLink[link] = index }
+  }
 
   /// Does not listen to a client until the given time.
   func ignore(_ index: Int, until time: Instant) {
-    clients[index].link = nil
-    clients[index].ignoredUntil = time
+    update(index) { ($0.link, $0.ignoredUntil) = (nil, time) }
     let ignored = clients.indices.filter { clients[$0].link == nil }
-    if ignored.count > Self.ignoredLimit, let oldest = ignored.first { remove(oldest) }
+    guard ignored.count > Self.ignoredLimit else { return }
+    if let oldest = ignored.min(by: { clients[$0].ignoredUntil < clients[$1].ignoredUntil }) {
+      remove(oldest)
+    }
   }
 
   /// Notes that the connection with a descriptor is lost.

@@ -133,12 +133,7 @@ extension NodeDriver {
 
   private func openClient(now: Instant) -> Int? {
     guard let link = engine.open(.server, now: now) else { return nil }
-    guard owners.indices.contains(link) else {
-      engine.close(link, now: now)
-      return nil
-    }
-    owners[link] = .client
-    clear(link)
+    assign(link, to: .client)
     return link
   }
 }

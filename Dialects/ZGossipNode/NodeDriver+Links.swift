@@ -70,9 +70,20 @@ extension NodeDriver {
 
   private func open(_ upstream: Upstream, now: Instant) {
     guard let link = engine.open(.client, isLocal: upstream.isInproc, now: now) else { return }
-    guard owners.indices.contains(link) else { return engine.close(link, now: now) }
     upstream.link = link
-    owners[link] = .upstream(upstream)
+    assign(link, to: .upstream(upstream))
+  }
+
+  /// Notes the owner of a link that the engine has opened.
+  func assign(_ link: Int, to owner: Owner) {
+    while owners.count <= link {
+      owners.append(.none)
+      pending.append([])
+      unechoed.append([])
+      heardAt.append(Instant())
+      wasAsked.append(false)
+    }
+    owners[link] = owner
     clear(link)
   }
 

@@ -26,8 +26,6 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
     case closed
   }
 
-  /// Links of the engine.
-  static let linkLimit = 64
   /// Messages taken from or given to one connection before it is another's turn. Chosen here.
   static let turn = 256
   /// Time after which a full connection, or a full engine, is checked for room again. Chosen here: both report room,
@@ -48,15 +46,16 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
   var listener: Listener?
   var upstreams: [Upstream] = []
   var nextUpstream: UInt32 = 1
-  var owners = [Owner](repeating: .none, count: linkLimit)
+  /// This array and the next four have an element for each link that was ever open.
+  var owners: [Owner] = []
   /// The one message of a link that its connection had no room for; empty for none.
-  var pending = [[UInt8]](repeating: [], count: linkLimit)
+  var pending: [[UInt8]] = []
   /// The last tuple that a client of another system was sent and has not sent back; empty for none.
-  var unechoed = [[UInt8]](repeating: [], count: linkLimit)
+  var unechoed: [[UInt8]] = []
   /// When the client of a link was heard last.
-  var heardAt = [Instant](repeating: Instant(), count: linkLimit)
+  var heardAt: [Instant] = []
   /// Whether the server of a link was asked, since the end began, for an answer behind all tuples.
-  var wasAsked = [Bool](repeating: false, count: linkLimit)
+  var wasAsked: [Bool] = []
   private var endsSince = Instant()
   let buffer: UnsafeMutableRawBufferPointer
   /// Tuples that were taken out of the stage.

@@ -14,14 +14,14 @@ struct FormerValue: BitwiseCopyable {
   /// Hashes of its values, the present one first; 0 for none.
   var values: (UInt32, UInt32, UInt32, UInt32) = (0, 0, 0, 0)
   var changedAt = Instant()
-  /// The links on which the present one was echoed.
+  /// Those of the first 64 links on which the present one was echoed.
   var heard: UInt64 = 0
   /// Where the present one came from.
-  var source: UInt8 = 0
+  var source: UInt32 = 0
   /// Times that it returned to a former value.
   var flips: UInt8 = 0
   /// Times that somebody was told the present one for sending a former one.
-  var told: UInt8 = 0
+  var told: UInt32 = 0
 }
 
 /// The recent values of keys, as many as have room: of two keys in one place the later one stays.
@@ -40,7 +40,7 @@ struct FormerValues: ~Copyable {
   }
 
   /// Notes that a value became the present one of its key; only its hash counts.
-  mutating func note(_ key: UInt64, _ value: UInt64, from source: UInt8, now: Instant) {
+  mutating func note(_ key: UInt64, _ value: UInt64, from source: UInt32, now: Instant) {
     let (index, value) = (Int(truncatingIfNeeded: key) & (Self.count - 1), UInt32(truncatingIfNeeded: value))
     var entry = places[index]
     if entry.key != key || now.since(entry.changedAt) > time { entry = FormerValue() }
@@ -58,7 +58,7 @@ struct FormerValues: ~Copyable {
   }
 
   /// Whether a value that came over a link was replaced lately, by somebody its sender may not have heard of.
-  func isStale(_ key: UInt64, _ value: UInt64, from source: UInt8, now: Instant) -> Bool {
+  func isStale(_ key: UInt64, _ value: UInt64, from source: UInt32, now: Instant) -> Bool {
     let (index, value) = (Int(truncatingIfNeeded: key) & (Self.count - 1), UInt32(truncatingIfNeeded: value))
     let entry = places[index]
     guard entry.key == key, now.since(entry.changedAt) <= time else { return false }
@@ -68,18 +68,22 @@ struct FormerValues: ~Copyable {
   }
 
   /// Notes that the other end of a link has the present value of a key.
-  mutating func confirm(_ key: UInt64, from source: UInt8) {
+  mutating func confirm(_ key: UInt64, from source: UInt32) {
     let index = Int(truncatingIfNeeded: key) & (Self.count - 1)
     if places[index].key == key { places[index].heard |= Self.bit(source) }
   }
 
   /// Whether to send the present value to the sender of a former one. Limited, since some never take it.
-  mutating func mayTell(_ key: UInt64) -> Bool {
+  ///
+  /// - Parameter links: The number of links. Each may send every replaced value back. The limits are chosen here.
+  mutating func mayTell(_ key: UInt64, links: Int) -> Bool {
     let index = Int(truncatingIfNeeded: key) & (Self.count - 1)
-    guard places[index].key == key, places[index].told < .max else { return false }
+    guard places[index].key == key, places[index].told < max(255, links * Int(flipLimit)) else {
+      return false
+    }
     places[index].told += 1
     return true
   }
 
-  private static func bit(_ source: UInt8) -> UInt64 { 1 << UInt64(source) }
+  private static func bit(_ source: UInt32) -> UInt64 { 1 << UInt64(source) }
 }

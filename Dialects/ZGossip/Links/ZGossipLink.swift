@@ -34,6 +34,14 @@ struct ZGossipLink: BitwiseCopyable {
   /// Whether the other end takes tuples: it said HELLO, or is a server that was said HELLO to.
   var isReading = false
 
+  /// Its slot in the replica plus 1, so that zero bits mean none.
+  private var slotNumber: UInt8 = 0
+  /// Whether the other end is one of ours that is treated as an original, because one end had no free slot.
+  var isDemoted = false
+  /// Without a slot: its next entry in the `TupleFeed`, and the end of that when it began to read.
+  var feedNext: UInt64 = 0
+  var feedStart: UInt64 = 0
+
   var owesHello = false
   var owesPing = false
   var owesInvalid = false
@@ -45,6 +53,8 @@ struct ZGossipLink: BitwiseCopyable {
   /// When a server is to hear from this node, or a client is asked whether it is there.
   var nextAt = Instant()
 
+  /// When its first message came.
+  var metAt = Instant()
   /// The time in which a new client of the original sends its old tuples.
   var youngUntil = Instant()
 
@@ -62,12 +72,20 @@ struct ZGossipLink: BitwiseCopyable {
   var sawInvalid = false
   /// The pass began with HELLO.
   var saidHello = false
+  /// Whether the first pass has ended, and so the server has sent all its old tuples.
+  var hasPassed = false
   /// When the next pass may begin.
   var passAt = Instant.never
   /// Passes since the server last had everything.
   var passes: UInt8 = 0
 
   init() {}
+
+  /// Its slot in the replica; nil when it has none.
+  var slot: Int? {
+    get { slotNumber == 0 ? nil : Int(slotNumber) - 1 }
+    set { slotNumber = newValue.map { UInt8($0 + 1) } ?? 0 }
+  }
 
   /// Whether a pass is under way.
   var isPassing: Bool { owesFence || fence != 0 }
