@@ -1,0 +1,4 @@
+#!/bin/sh
+{ echo "hello from sh"; cat; } |
+  grapevine agent --json --exit-at-end --join "$1" |
+  grep --line-buffered '"event":"delivery"'
