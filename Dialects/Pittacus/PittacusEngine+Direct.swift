@@ -53,14 +53,14 @@ extension PittacusEngine {
 extension PittacusEngine {
   /// Marks the subject of a MEMBER_LIST of aliases; the low bits are the version of the first.
   static var aliasFlag: UInt64 { 1 << 63 }
-  /// Lists of aliases that an original gets. Chosen here: in a cluster of ten with five originals, the three members
-  /// are all originals once in 2,000 times and not once in 20.
-  private static var aliasLists: Int { 2 }
+  /// Lists of aliases that an original gets. Chosen here: all peers together add at most 150 entries, half of what breaks
+  /// an original as a seed. Among five originals and five of ours, one message in 24,000 is lost and not one in 20.
+  private var aliasLists: Int { min(5, 50 / max(1, roster.count)) }
 
   mutating func sendAliases(to place: Int) {
     roster[place].needsAliases = false
     guard roster.count < PittacusWire.statusLimit else { return }
-    for list in 0..<Self.aliasLists {
+    for list in 0..<aliasLists {
       let first = UInt64(PittacusWire.version) + 1 + UInt64(list * recordsPerList)
       enqueue(
         .memberList, to: roster[place].member.endpoint, subject: Self.aliasFlag | first,

@@ -84,7 +84,7 @@ struct RestartTests {
     #expect(network[5].texts.count { $0 == "new" } == 3)
   }
 
-  @Test("a restarted original is sent six aliases of a peer after its first STATUS, and only once")
+  @Test("a restarted original is sent 15 aliases of a peer after its first STATUS, and only once")
   func aliases() throws {
     start(0)
     say("old", 1)
@@ -95,7 +95,7 @@ struct RestartTests {
     let listed = try network.takeStrays(to: original).flatMap { datagram -> [PittacusMember] in
       if case .memberList(_, let members) = try Decoded(datagram.bytes) { members } else { [] }
     }
-    #expect(listed.map(\.version) == [2, 3, 4, 5, 6, 7])
+    #expect(listed.map(\.version) == Array(2...16))
     #expect(
       listed.allSatisfy { $0.endpoint == network[3].endpoint && $0.id == network[3].engine.identity.id })
   }
