@@ -107,7 +107,8 @@ public struct Node: ~Copyable {
     membership = Membership(
       identity: identity, configuration: configuration, advertised: advertised, seed: generator.next())
     tuples = TupleMap(identity: identity, configuration: configuration, seed: generator.next())
-    direct = DirectMessages(identity: identity, configuration: configuration, seed: generator.next())
+    direct = DirectMessages(
+      identity: identity, configuration: configuration, seed: generator.next(), receiveWindow: receiveWindow)
     transfers = Transfers(identity: identity, configuration: configuration)
     limits = SendingLimits(configuration)
     regions = Regions(configuration, seed: seed ^ 0x7265_6769_6f6e)

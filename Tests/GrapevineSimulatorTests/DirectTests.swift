@@ -4,7 +4,7 @@ import Testing
 @testable import GrapevineSimulator
 
 /// A cluster in virtual time, with members that send each other messages.
-private final class DirectRequests {
+final class DirectRequests {
   let simulation: Simulation
   var heard: [(node: Int, what: Simulation.DirectObservation)] = []
   /// Whether members answer questions, with their number.
@@ -146,7 +146,7 @@ struct DirectMessageTests {
 
   @Test("nothing is said by a node that is no member, that keeps no list, or of too much")
   func refusals() throws {
-    let talk = try DirectRequests(2, seed: 9)
+    let talk = try DirectRequests(2, seed: 9) { $0.transfers = nil }
     let limit = talk.simulation.configuration.directLimit
     #expect(throws: DirectError.tooLarge(limit: limit)) {
       try talk.simulation.send([UInt8](repeating: 0, count: limit + 1), from: 0, to: 1)

@@ -23,7 +23,8 @@
 // dictionary with keys other than strings and integers, are arrays in hash order. One deviation from RFC 8949 §4.2.1:
 // a floating-point number keeps the width of its Swift type. As with JSON, an optional in an optional is flattened:
 // `.some(nil)` reads back as nil. Other types of bytes, such as Foundation's `Data`, encode themselves one by one and
-// become arrays of small integers: correct, but up to twice as large.
+// become arrays of small integers: correct, but up to twice as large. Calls of distributed actors, which have a
+// `CodingContext`, write `Data` as a byte string.
 //
 // The reader is more liberal than the writer: it takes any order of keys, integers in any width, half, single
 // and double floats where the value is exact, an integer where a float is asked for, and looks through tags.
@@ -55,7 +56,14 @@ public enum BinaryCoding {
   public static func encode<T: Encodable>(
     _ value: T, appendingTo bytes: inout [UInt8]
   ) throws(CodingFailure) {
-    let output = CBOROutput(taking: &bytes)
+    try encode(value, appendingTo: &bytes, context: nil)
+  }
+
+  /// Encodes `value` at the end of `bytes`, with a context.
+  package static func encode<T: Encodable>(
+    _ value: T, appendingTo bytes: inout [UInt8], context: CodingContext?
+  ) throws(CodingFailure) {
+    let output = CBOROutput(taking: &bytes, context: context)
     defer { output.give(back: &bytes) }
     try output.encodeDocument(value)
   }
@@ -68,9 +76,16 @@ public enum BinaryCoding {
   public static func decode<T: Decodable>(
     _ type: T.Type, from bytes: UnsafeRawBufferPointer
   ) throws(CodingFailure) -> T {
+    try decode(type, from: bytes, context: nil)
+  }
+
+  /// Decodes the one CBOR document that `bytes` is, with a context.
+  package static func decode<T: Decodable>(
+    _ type: T.Type, from bytes: UnsafeRawBufferPointer, context: CodingContext?
+  ) throws(CodingFailure) -> T {
     let view = CBORView(bytes: bytes)
     if let failure = view.findFault() { throw failure }
-    let input = CBORInput(view: view)
+    let input = CBORInput(view: view, context: context)
     defer { input.expire() }
     do {
       return try CBORDecoder(input: input, scope: nil, offset: 0, ordinal: 0).value(T.self)

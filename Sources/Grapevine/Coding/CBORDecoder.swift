@@ -10,8 +10,9 @@
 /// The document being decoded, for as long as the call lasts.
 final class CBORInput {
   @exclusivity(unchecked) private(set) var view: CBORView
+  let context: CodingContext?
 
-  init(view: CBORView) { self.view = view }
+  init(view: CBORView, context: CodingContext? = nil) { (self.view, self.context) = (view, context) }
 
   /// Forgets the bytes, because the caller takes them back.
   func expire() { view = CBORView(bytes: UnsafeRawBufferPointer(start: nil, count: 0)) }
@@ -32,7 +33,7 @@ struct CBORDecoder: Decoder, SingleValueDecodingContainer {
     return scope.codingPath + [scope.key(at: Int(ordinal))]
   }
 
-  var userInfo: [CodingUserInfoKey: Any] { [:] }
+  var userInfo: [CodingUserInfoKey: Any] { input.context?.userInfo ?? [:] }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
     KeyedDecodingContainer(CBORKeyedReader<Key>(scope: try openMap()))
@@ -86,6 +87,7 @@ extension CBORDecoder {
     if T.self == ContiguousArray<UInt8>.self, let content = byteString() {
       return unsafeBitCast(ContiguousArray<UInt8>(content), to: T.self)
     }
+    if let data = input.context?.data(type, from: byteString()) { return data }
     return try T(from: self)
   }
 

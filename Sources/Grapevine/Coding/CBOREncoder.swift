@@ -16,7 +16,7 @@ struct CBOREncoder: Encoder, SingleValueEncodingContainer {
   }
 
   var codingPath: [any CodingKey] { output.path(to: Int(frame.level)) }
-  var userInfo: [CodingUserInfoKey: Any] { [:] }
+  var userInfo: [CodingUserInfoKey: Any] { output.context?.userInfo ?? [:] }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
     output.open(frame, as: .map)

@@ -61,7 +61,7 @@ extension CBOROutput {
     }
     var path = path(to: level)
     path.append(key ?? PathKey(intValue: frames[level].count))
-    let output = CBOROutput(path: path, depth: frames[level].depth + 1)
+    let output = CBOROutput(path: path, depth: frames[level].depth + 1, context: context)
     detached.append(Detached(key: key?.stringValue, place: bytes.count, output: output))
     frames[level].count += 1
     return output

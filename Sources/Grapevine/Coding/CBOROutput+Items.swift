@@ -61,6 +61,8 @@ extension CBOROutput {
       unsafeBitCast(value, to: [UInt8].self).withUnsafeBufferPointer { append(byteString: $0) }
     } else if T.self == ContiguousArray<UInt8>.self {
       unsafeBitCast(value, to: ContiguousArray<UInt8>.self).withUnsafeBufferPointer { append(byteString: $0) }
+    } else if let data = context?.bytes(of: value) {
+      data.withUnsafeBufferPointer { append(byteString: $0) }
     } else {
       return false
     }

@@ -48,12 +48,14 @@ final class CBOROutput {
   @exclusivity(unchecked) var detached: [Detached] = []
   /// The first thing that went wrong where nothing could be thrown.
   @exclusivity(unchecked) var failure: CodingFailure?
+  let context: CodingContext?
   /// The path to the value that this output is for.
   private let prefix: [any CodingKey]
   @exclusivity(unchecked) private var serial: UInt32 = 0
 
   /// An output that goes on after `bytes`, which it takes from the caller until `give(back:)`.
-  init(taking bytes: inout [UInt8]) {
+  init(taking bytes: inout [UInt8], context: CodingContext?) {
+    self.context = context
     prefix = []
     swap(&self.bytes, &bytes)
     frames.reserveCapacity(4)
@@ -62,7 +64,8 @@ final class CBOROutput {
   }
 
   /// An output for a detached container at `path`.
-  init(path: [any CodingKey], depth: Int) {
+  init(path: [any CodingKey], depth: Int, context: CodingContext? = nil) {
+    self.context = context
     prefix = path
     push(key: nil, depth: depth)
   }

@@ -1,12 +1,10 @@
 // Direct messages on the node's thread: incoming ones go to readers, and senders learn the outcome of theirs.
 
 import GrapevineCore
+import GrapevineTransport
 
 /// The application's side of direct messages, questions and receipts. One thread uses it.
 final class DirectInbox {
-  /// Elements that wait for a reader at most. Chosen here.
-  private static var limit: Int { 1_024 }
-
   private struct Ask {
     var until: Instant
     var missing: Int
@@ -21,31 +19,59 @@ final class DirectInbox {
     case awaited(CheckedContinuation<DirectFailure?, Never>)
   }
 
-  let messages = Mailbox<DirectMessage>(limit: DirectInbox.limit)
-  let questions = Mailbox<MemberQuestion>(limit: DirectInbox.limit)
+  /// The callback for the progress of a long message, and the bytes that it was last told.
+  private struct Progress {
+    let report: @Sendable (Int) -> Void
+    var bytes = 0
+  }
+
+  let messages = DirectMailboxes<DirectMessage>()
+  let questions = DirectMailboxes<MemberQuestion>()
   /// Questions of agents to this one, if it is one.
-  let inquiries = Mailbox<MemberQuestion>(limit: DirectInbox.limit)
+  let inquiries = DirectMailboxes<MemberQuestion>()
+  /// The node's actor system, if it has one.
+  var host: (any ActorHost)?
   var node = WeakNode(node: nil)
   /// Told of all messages and questions; see `GossipNode.overhear`.
   var overhear: (@Sendable (Overheard) -> Void)?
-  /// Records at the head of the buffer that were handed out, and those behind them that were.
-  private var taken = 0
-  private var takenBehind: Set<Int> = []
   private var asks: [UInt64: Ask] = [:]
   private var counts: [UInt64: (until: Instant, continuation: AsyncStream<Int>.Continuation)] = [:]
   private var said: [UInt64: Said] = [:]
+  private var progress: [UInt64: Progress] = [:]
   private var isFinished = false
   /// Messages and questions dropped because the application has never read any.
-  private(set) var unread: UInt64 = 0
+  var unread: UInt64 { messages.unreadCount &+ questions.unreadCount &+ inquiries.unreadCount }
+  /// Messages and questions that a typed sequence could not decode.
+  var undecodable: UInt64 { messages.undecodableCount &+ questions.undecodableCount }
 
-  /// When the next question of this node's ends, or the next counting of receipts.
+  /// When the next question of this node's ends, the next counting of receipts, or the next call of an actor.
   var nextDeadline: Instant {
-    guard isCalling else { return .never }
-    return min(asks.values.map(\.until).min() ?? .never, counts.values.map(\.until).min() ?? .never)
+    let actors = host?.nextDeadline ?? .never
+    guard isCalling else { return actors }
+    return min(actors, asks.values.map(\.until).min() ?? .never, counts.values.map(\.until).min() ?? .never)
   }
 
   /// Whether this node has asked something, or counts receipts.
   private var isCalling: Bool { !asks.isEmpty || !counts.isEmpty }
+
+  /// Lets the actor system send, and reports the progress of long messages.
+  func step(_ node: inout Node) {
+    host?.step(&node, now: MonotonicClock.now())
+    guard !progress.isEmpty else { return }
+    for (token, known) in progress {
+      guard let bytes = node.progress(ofDirect: token), bytes > known.bytes else { continue }
+      progress[token]?.bytes = bytes
+      known.report(bytes)
+    }
+  }
+
+  /// Passes changes of members on to the actor system.
+  func note(_ event: Event) {
+    switch event {
+    case .member, .lifecycle: host?.membersDidChange()
+    default: break
+    }
+  }
 
   /// Gives readers what arrived, as far as they have room.
   func handOut(_ effects: inout Effects, now: Instant) {
@@ -54,17 +80,9 @@ final class DirectInbox {
 
   private func settle(_ effects: inout Effects, now: Instant) {
     // A full mailbox does not hold up the others.
-    for index in taken..<max(taken, effects.direct.count) where !takenBehind.contains(index) {
-      let record = effects.direct.record(index)
-      guard record.isInquiry ? !inquiries.isFull : hasRoom(for: record.kind) else { continue }
-      put(record, Array(effects.direct.payload(index)))
-      takenBehind.insert(index)
-    }
-    while takenBehind.remove(taken) != nil { taken += 1 }
-    if taken == effects.direct.count {
-      effects.removeDirect()
-      taken = 0
-    }
+    var kept: [Int] = []
+    for index in 0..<effects.direct.count where !handOut(index, of: effects.direct) { kept.append(index) }
+    effects.removeDirect(except: kept)
     for outcome in effects.outcomes { tell(outcome) }
     effects.removeOutcomes()
     for (call, ask) in asks where ask.until <= now { end(call) }
@@ -74,10 +92,23 @@ final class DirectInbox {
     }
   }
 
-  private func hasRoom(for kind: DirectKind) -> Bool {
-    switch kind {
-    case .message: !messages.isFull
-    case .question: !questions.isFull
+  /// Hands out one record, and returns whether its reader had room.
+  private func handOut(_ index: Int, of buffer: borrowing DirectBuffer) -> Bool {
+    let record = buffer.record(index)
+    if record.isForActors {
+      host?.receive(buffer.head(index), body: buffer.body(index), from: record.run)
+      return true
+    }
+    guard hasRoom(for: record, buffer.payload(index)) else { return false }
+    put(record, buffer.body(index) ?? Array(buffer.payload(index)))
+    return true
+  }
+
+  private func hasRoom(for record: DirectBuffer.Record, _ payload: UnsafeRawBufferPointer) -> Bool {
+    switch record.kind {
+    case .message: messages.hasRoom(for: payload, isTagged: record.isTagged)
+    case .question:
+      (record.isInquiry ? inquiries : questions).hasRoom(for: payload, isTagged: record.isTagged)
     case .answer: true
     }
   }
@@ -88,13 +119,13 @@ final class DirectInbox {
       let message = DirectMessage(
         sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged)
       overhear?(.direct(message))
-      if messages.push(message) != nil { unread &+= 1 }
+      messages.push(message)
     case .question:
       let question = MemberQuestion(
         sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged,
         call: record.call, node: node)
       if !record.isInquiry { overhear?(.question(question)) }
-      if (record.isInquiry ? inquiries : questions).push(question) != nil { unread &+= 1 }
+      (record.isInquiry ? inquiries : questions).push(question)
     case .answer:
       let answer = MemberAnswer(
         sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged)
@@ -114,12 +145,14 @@ final class DirectInbox {
   private func tell(_ outcome: DirectOutcome) {
     switch outcome {
     case .received(let token): settle(token, nil)
+    case .failed(let token, let failure) where said[token] == nil: host?.fail(token, failure)
     case .failed(let token, let failure): settle(token, failure)
     case .receipts(let call, let count): counts[call]?.continuation.yield(count)
     }
   }
 
   private func settle(_ token: UInt64, _ failure: DirectFailure?) {
+    progress[token] = nil
     switch said[token] {
     case nil, .known: break
     case .underWay: said[token] = .known(failure)
@@ -130,7 +163,10 @@ final class DirectInbox {
   }
 
   /// Keeps the outcome of a message until a task waits for it.
-  func expect(_ token: UInt64) { said[token] = .underWay }
+  func expect(_ token: UInt64, onProgress: (@Sendable (Int) -> Void)?) {
+    said[token] = .underWay
+    if let onProgress { progress[token] = Progress(report: onProgress) }
+  }
 
   /// Resumes a task when the outcome of its message is known.
   func wait(for token: UInt64, _ continuation: CheckedContinuation<DirectFailure?, Never>) {
@@ -145,6 +181,7 @@ final class DirectInbox {
 
   /// Stops waiting for the outcome of a message.
   func stopWaiting(for token: UInt64) {
+    progress[token] = nil
     if case .awaited(let continuation) = said.removeValue(forKey: token) {
       continuation.resume(returning: .timedOut)
     }
@@ -185,6 +222,7 @@ final class DirectInbox {
   /// The node has left: nothing comes any more, and all waiting tasks go on.
   func finish() {
     isFinished = true
+    host.take()?.finish()
     messages.finish()
     questions.finish()
     inquiries.finish()

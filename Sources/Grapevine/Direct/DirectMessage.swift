@@ -95,7 +95,7 @@ public struct MemberAnswers: AsyncSequence, Sendable {
 
 /// Messages or questions to this member, in order of arrival. Each goes to one reader.
 ///
-/// While 1,024 of them wait for readers, the node confirms no more, and senders wait. Before the first reader comes,
+/// While 1,024 of them or 64 MiB wait for readers, the node confirms no more, and senders wait. Before the first reader comes,
 /// the oldest make room for new ones instead; `GossipNode.Statistics.unread` counts those that are lost.
 public struct DirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   let mailbox: Mailbox<Element>

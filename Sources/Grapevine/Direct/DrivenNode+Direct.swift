@@ -4,7 +4,8 @@ import GrapevineCore
 import GrapevineTransport
 
 extension DrivenNode {
-  /// Sends bytes to one member, straight to its address; they leave with the next `send()`.
+  /// Sends bytes to one member, straight to its address; they leave with the next `send()`. Those of a
+  /// message that is longer than a datagram leave with later calls, as the member requests them.
   ///
   /// - Returns: The message's number; `onOutcome` reports its outcome with it.
   /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before trying again.

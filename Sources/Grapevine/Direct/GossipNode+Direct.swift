@@ -6,7 +6,7 @@ import GrapevineCore
 extension GossipNode {
   /// The messages that other members sent to this one alone. Ends when the node leaves.
   public nonisolated var directMessages: DirectSequence<DirectMessage> {
-    DirectSequence(mailbox: client.directInbox.messages)
+    DirectSequence(mailbox: client.directInbox.messages.general)
   }
 
   /// Sends bytes, text or a value to one member, straight to its address; returns when that has confirmed it.
@@ -14,13 +14,33 @@ extension GossipNode {
   /// It is sent again until then and delivered there once. Waits while too much is unconfirmed.
   ///
   /// - Parameters:
-  ///   - content: Up to `GrapevineCore.Configuration.directLimit` bytes.
+  ///   - content: Up to `largeLimit` bytes.
   ///   - member: `Member.id`, or the `sender` of something that it said.
   /// - Throws: `DirectError` or `CodingFailure`, and nothing was sent. `DirectFailure` when the member did not confirm
-  ///   it; it may have got it. `CancellationError`; it may get it all the same.
+  ///   it; it may have got it. `CancellationError`; a long message is withdrawn, but the member may have it.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to member: StableID) async throws {
     let message = try content.encodedMessage()
     try await acquainted(with: [member]) { try await say { try $0.send(message, to: member) } }
+  }
+
+  /// Sends bytes, text or a value to one member, and reports how much of it has arrived.
+  ///
+  /// - Parameters:
+  ///   - content: Up to `largeLimit` bytes.
+  ///   - member: `Member.id`, or the `sender` of something that it said.
+  ///   - onProgress: Gets the growing number of bytes that the member has, and their total. It runs on the node's thread
+  ///     and must not block. After the confirmation it runs once more, in the caller's task, with both numbers equal.
+  /// - Throws: As `send` without progress.
+  public nonisolated(nonsending) func send(
+    _ content: some MessageContent, to member: StableID,
+    onProgress: @escaping @Sendable (_ bytes: Int, _ total: Int) -> Void
+  ) async throws {
+    let message = try content.encodedMessage()
+    let total = message.bytes.count
+    try await acquainted(with: [member]) {
+      try await say { try $0.send(message, to: member) { if $0 < total { onProgress($0, total) } } }
+    }
+    onProgress(total, total)
   }
 
   /// Sends bytes, text or a value to the member that sent a broadcast: `try await node.send("thanks", to: message.sender)`.
@@ -97,14 +117,17 @@ extension GossipNode {
     await withCheckedContinuation { client.directInbox.wait(for: token, $0) }
   }
 
-  private func stopWaiting(for token: UInt64) { client.directInbox.stopWaiting(for: token) }
+  private func stopWaiting(for token: UInt64) {
+    client.driver.node.cancelLongDirect(token)
+    client.directInbox.stopWaiting(for: token)
+  }
 }
 
 // Questions.
 extension GossipNode {
   /// The questions that other members ask this one. Ends when the node leaves.
   public nonisolated var questions: DirectSequence<MemberQuestion> {
-    DirectSequence(mailbox: client.directInbox.questions)
+    DirectSequence(mailbox: client.directInbox.questions.general)
   }
 
   /// Asks members a question, and returns their answers as they come.
@@ -116,8 +139,7 @@ extension GossipNode {
   /// ```
   ///
   /// - Parameters:
-  ///   - content: Bytes, text or a value, of up to `GrapevineCore.Configuration.questionLimit` bytes; to members that are
-  ///     named, of up to `directLimit`.
+  ///   - content: Bytes, text or a value, of up to `largeLimit` bytes.
   ///   - audience: The members to ask. Named members are asked directly. Other questions are broadcast; their answers
   ///     are spread over up to a quarter of `time`.
   ///   - time: How long to take answers, from a millisecond to a day.

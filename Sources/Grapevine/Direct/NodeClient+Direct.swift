@@ -15,8 +15,10 @@ extension NodeClient {
     }
   }
 
-  func send(_ message: EncodedMessage, to id: StableID) throws(DirectError) -> Attempt<UInt64> {
-    try say(message) { node, bytes, now throws(DirectError) in
+  func send(_ message: EncodedMessage, to id: StableID, onProgress: (@Sendable (Int) -> Void)? = nil)
+    throws(DirectError) -> Attempt<UInt64>
+  {
+    try say(message, onProgress: onProgress) { node, bytes, now throws(DirectError) in
       try node.send(bytes, to: id, isTagged: message.isTagged, now: now)
     }
   }
@@ -28,12 +30,12 @@ extension NodeClient {
   }
 
   private func say(
-    _ message: EncodedMessage,
+    _ message: EncodedMessage, onProgress: (@Sendable (Int) -> Void)? = nil,
     _ body: (inout Node, UnsafeRawBufferPointer, Instant) throws(DirectError) -> UInt64
   ) throws(DirectError) -> Attempt<UInt64> {
     try attempt { node, now throws(DirectError) in
       let token = try message.bytes.withRawBytes { bytes throws(DirectError) in try body(&node, bytes, now) }
-      directInbox.expect(token)
+      directInbox.expect(token, onProgress: onProgress)
       return token
     }
   }

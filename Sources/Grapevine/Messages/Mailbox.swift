@@ -77,6 +77,17 @@ final class Mailbox<Element: Sendable>: Sendable {
     return displaced
   }
 
+  /// Drops the oldest elements while there is no reader and they weigh too much; the newest stays.
+  ///
+  /// - Returns: The number of elements dropped.
+  func dropExcessWeight() -> Int {
+    state.withLock { state in
+      let before = state.queue.count
+      while state.readers == 0, state.weight > weightLimit, state.queue.count > 1 { _ = pop(&state) }
+      return before - state.queue.count
+    }
+  }
+
   /// Gives back an unused element. It is the next to be taken.
   func putBack(_ element: Element) {
     let continuation = state.withLock { state -> UnsafeContinuation<Element?, Never>? in

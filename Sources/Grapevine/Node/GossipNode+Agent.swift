@@ -101,7 +101,7 @@ extension GossipNode {
 
   /// The questions of other agents; `Configuration.answersInquiries` has them come.
   package nonisolated var inquiries: DirectSequence<MemberQuestion> {
-    DirectSequence(mailbox: client.directInbox.inquiries)
+    DirectSequence(mailbox: client.directInbox.inquiries.general)
   }
 
   /// Asks all agents something about themselves. Applications do not hear it.

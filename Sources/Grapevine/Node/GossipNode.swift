@@ -44,9 +44,12 @@ import GrapevineTransport
 ///
 /// - ``send(_:to:)-(_,MemberID)``
 /// - ``send(_:to:)-(_,StableID)``
+/// - ``send(_:to:onProgress:)``
 /// - ``directMessages``
+/// - ``directMessages(of:)``
 /// - ``ask(_:of:within:)``
 /// - ``questions``
+/// - ``questions(of:)``
 ///
 /// ### Large messages
 ///
@@ -131,9 +134,10 @@ public actor GossipNode {
   /// The longest payload of a message with a topic or an order, and the topic together, that travels in a datagram, in
   /// bytes; longer ones travel as fragments.
   public nonisolated let orderedPayloadLimit: Int
-  /// The longest payload of a message to one member, of an answer, and of a question to members that are named, in bytes.
+  /// The longest payload of a message to one member, of an answer, and of a question to members that are named, that
+  /// travels in a datagram, in bytes; longer ones travel in pieces, up to `largeLimit`.
   public nonisolated let directLimit: Int
-  /// The longest payload of a question to all members, or to those with a tag, in bytes.
+  /// The longest payload of a question to all members, or to those with a tag, that travels in a datagram, in bytes.
   public nonisolated let questionLimit: Int
   /// How reading the members of an earlier run from the data directory ended.
   public nonisolated let snapshotRecovery: SnapshotRecovery
@@ -376,7 +380,7 @@ extension GossipNode {
     return Statistics(
       core: client.driver.node.counters, transport: client.driver.transport.counters,
       unread: client.inbox.unreadCount &+ client.directInbox.unread, missed: client.missedCount,
-      undecodable: client.inbox.undecodableCount,
+      undecodable: client.inbox.undecodableCount &+ client.directInbox.undecodable,
       eventsLost: client.eventsLost &+ client.members.lostCount &+ client.transfers.lostCount,
       snapshotsWritten: snapshots.written,
       snapshotFailures: snapshots.failures, snapshotFailure: snapshots.lastFailure,

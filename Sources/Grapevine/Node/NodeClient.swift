@@ -127,6 +127,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     // After receiving: acknowledgements may have made room for staged messages.
     if !keepsRoomForUrgent { takeStaged() }
     keepsRoomForUrgent = false
+    directInbox.step(&driver.node)
     wait.wantsWritable = !driver.advance()
     tellChanges()
     driver.keepTuples()
@@ -241,6 +242,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
         if let event = driver.memberEvent(of: event) { members.tell(event) }
       default: break
       }
+      directInbox.note(event)
       tell(event)
     }
   }

@@ -32,6 +32,10 @@ struct Conversation: BitwiseCopyable {
   var isFar = false
   /// A confirmation is to be written.
   var owesHeard = false
+  /// The number of messages that arrived since the last confirmation.
+  var unconfirmed: UInt8 = 0
+  /// Whether the conversation is in the list of those that may owe a confirmation.
+  var isListed = false
 
   var lastUsed = Instant()
 

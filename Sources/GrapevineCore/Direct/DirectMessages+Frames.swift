@@ -4,37 +4,57 @@
 extension DirectMessages {
   /// Whether `flush` has something to send.
   @inline(__always)
-  func hasFrames(now: Instant) -> Bool { isEnabled && (now >= dueAt || owingCount > 0) }
+  func hasFrames(now: Instant) -> Bool {
+    isEnabled && (now >= min(sendsAt, confirmAt) || long.areRequestsDue)
+  }
 
   /// Writes the frames that are due.
   ///
-  /// - Parameter frames: Frames with messages at most; confirmations always leave.
+  /// - Parameter frames: Frames with messages at most; confirmations and requests always leave.
   /// - Returns: Whether more waits because the buffer is full.
   mutating func flush(
     frames: Int = .max, ownID: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     guard isEnabled else { return false }
-    if now >= dueAt, !writeDue(frames: frames, ownID: ownID, now: now, counters: &counters, into: &effects) {
+    var frames = frames
+    if now >= dueAt, !writeDue(frames: &frames, ownID: ownID, now: now, counters: &counters, into: &effects) {
       return true
     }
+    if now >= confirmAt, !writeConfirmations(ownID: ownID, now: now, counters: &counters, into: &effects) {
+      return true
+    }
+    if long.areRequestsDue, !writeRequests(ownID: ownID, now: now, counters: &counters, into: &effects) {
+      return true
+    }
+    // Last, so that short messages go first.
+    return !writePieces(frames: &frames, ownID: ownID, counters: &counters, into: &effects)
+  }
+
+  /// Writes the confirmations that no message has carried.
+  ///
+  /// - Returns: Whether there was room for them.
+  private mutating func writeConfirmations(
+    ownID: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
+  ) -> Bool {
     while owingCount > 0 {
-      guard effects.datagrams.hasRoom else { return true }
+      guard effects.datagrams.hasRoom else { return false }
       owingCount -= 1
       let place = Int(owing[owingCount])
+      conversations[place].isListed = false
       guard conversations[place].owesHeard else { continue }
       writeFrame(place, from: slotsUsed, ownID: ownID, now: now, counters: &counters, into: &effects)
     }
-    return false
+    confirmAt = .never
+    return true
   }
 
   /// Writes frames with due messages, as many as may leave.
   ///
   /// - Returns: Whether there was room for them.
   private mutating func writeDue(
-    frames: Int, ownID: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
+    frames left: inout Int, ownID: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     dueAt = .never
-    var left = frames
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 {
       if outgoing[slot].nextAt <= now {
         guard left > 0, effects.datagrams.hasRoom else {
@@ -52,26 +72,42 @@ extension DirectMessages {
   }
 
   /// Writes a frame with the due confirmation, and as many due messages from a slot on as fit.
+  ///
+  /// Offers share a frame only with each other: a released member drops the rest of a frame that has one.
   private mutating func writeFrame(
     _ place: Int, from first: Int, ownID: UInt64, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
-    var writer = Writer(effects.datagrams.nextDatagram())
-    Frame.begin(Frame.direct, in: &writer)
-    writer.write(ownID)
-    writer.write(run)
+    var writer = beginFrame(ownID: ownID, in: effects)
+    let isLong = first < slotsUsed && outgoing[first].isLong
     let oldest = oldest(of: place)
     for slot in first..<max(first, slotsUsed)
     where outgoing[slot].token != 0 && Int(outgoing[slot].conversation) == place
-      && outgoing[slot].nextAt <= now
+      && outgoing[slot].nextAt <= now && outgoing[slot].isLong == isLong
     {
       let needed = SayHeader.overhead - Frame.memberHeader + Int(outgoing[slot].length)
       guard slot == first || writer.remaining >= needed + Self.heardLength else { break }
       write(slot, oldest: oldest, to: &writer, now: now, counters: &counters)
     }
-    if conversations[place].owesHeard, writer.remaining >= Self.heardLength {
+    if conversations[place].owesHeard, !isLong, writer.remaining >= Self.heardLength {
       writeHeard(place, to: &writer)
     }
+    finishFrame(&writer, in: place, counters: &counters, into: &effects)
+  }
+
+  /// Begins a frame in the next datagram of the buffer, which must have room.
+  func beginFrame(ownID: UInt64, in effects: borrowing Effects) -> Writer {
+    var writer = Writer(effects.datagrams.nextDatagram())
+    Frame.begin(Frame.direct, in: &writer)
+    writer.write(ownID)
+    writer.write(run)
+    return writer
+  }
+
+  /// Completes a frame, and queues it for the other end of a conversation.
+  func finishFrame(
+    _ writer: inout Writer, in place: Int, counters: inout Counters, into effects: inout Effects
+  ) {
     Frame.finish(&writer, key: Frame.directKey(openKey, run: conversations[place].run))
     effects.datagrams.commit(length: writer.count, to: conversations[place].endpoint)
     counters.datagramsSent &+= 1
@@ -83,6 +119,7 @@ extension DirectMessages {
   /// Confirms the messages that arrived.
   func writeHeard(_ place: Int, to writer: inout Writer) {
     conversations[place].owesHeard = false
+    conversations[place].unconfirmed = 0
     writer.write(MessageKind.heard)
     writer.writeVariable(conversations[place].floor)
     writer.write(conversations[place].mask)
@@ -104,11 +141,12 @@ extension DirectMessages {
   func writeMessage(_ slot: Int, oldest: UInt64, to writer: inout Writer, now: Instant) {
     let message = outgoing[slot]
     let milliseconds = message.answerBy.since(now) / 1_000_000
-    SayHeader(
+    var header = SayHeader(
       number: message.number, behind: message.number &- oldest, purpose: message.purpose,
       isTagged: message.isTagged, call: message.call,
-      lifetime: min(max(1, milliseconds), SayHeader.lifetimeLimit)
-    ).write(to: &writer)
+      lifetime: min(max(1, milliseconds), SayHeader.lifetimeLimit))
+    header.isLong = message.isLong
+    header.write(to: &writer)
     writer.writeVariable(UInt64(message.length))
     writer.write(UnsafeRawBufferPointer(rebasing: payload(slot)[..<Int(message.length)]))
   }
@@ -157,10 +195,16 @@ extension DirectMessages {
       case MessageKind.say:
         let header = try SayHeader(from: &cursor)
         let payload = try cursor.readBytes(try cursor.readVariable())
-        onSay(header, payload, in: place, now: now, counters: &counters, into: &effects)
+        try onSay(header, payload, in: place, now: now, counters: &counters, into: &effects)
       case MessageKind.heard:
         let floor = try cursor.readVariable()
         onHeard(floor: floor, mask: try cursor.read(UInt64.self), in: place, now: now, into: &effects)
+      case MessageKind.directWant:
+        onRequest(try PieceRequest(from: &cursor), in: place, now: now, counters: &counters)
+      case MessageKind.directPiece:
+        try onPiece(&cursor, in: place, now: now, counters: &counters, into: &effects)
+      case MessageKind.directGone:
+        onGone(try cursor.read(UInt64.self), in: place, counters: &counters)
       default:
         throw .unknownKind
       }
@@ -189,10 +233,10 @@ extension DirectMessages {
   private mutating func onSay(
     _ header: SayHeader, _ payload: UnsafeRawBufferPointer, in place: Int, now: Instant,
     counters: inout Counters, into effects: inout Effects
-  ) {
+  ) throws(DecodeError) {
     switch conversations[place].judge(header.number, behind: header.behind) {
     case .new:
-      guard take(header, payload, in: place, now: now, counters: &counters, into: &effects) else {
+      guard try take(header, payload, in: place, now: now, counters: &counters, into: &effects) else {
         counters.deferred &+= 1
         return
       }
@@ -203,10 +247,24 @@ extension DirectMessages {
       counters.deferred &+= 1
       return
     }
-    guard !conversations[place].owesHeard, owingCount < owing.count else { return }
-    conversations[place].owesHeard = true
-    owing[owingCount] = UInt32(truncatingIfNeeded: place)
-    owingCount += 1
+    scheduleConfirmation(place, awaitsReply: header.purpose == .actor && !header.isLong, now: now)
+  }
+
+  /// The time for which the confirmation of an actor's message waits for a reply or the next call to carry it.
+  /// Chosen here: a tenth of the shortest time before a retry.
+  private static var confirmationDelay: Nanoseconds { 2_000_000 }
+
+  /// Schedules a confirmation. It is sent at once when a quarter of the sender's window waits for it.
+  private mutating func scheduleConfirmation(_ place: Int, awaitsReply: Bool, now: Instant) {
+    if !conversations[place].isListed {
+      guard owingCount < owing.count else { return }
+      owing[owingCount] = UInt32(truncatingIfNeeded: place)
+      owingCount += 1
+    }
+    (conversations[place].isListed, conversations[place].owesHeard) = (true, true)
+    conversations[place].unconfirmed &+= 1
+    let mayWait = awaitsReply && conversations[place].unconfirmed < Conversation.window / 4
+    confirmAt = min(confirmAt, mayWait ? now + Self.confirmationDelay : Instant())
   }
 
   /// Hands on a new message.
@@ -215,36 +273,18 @@ extension DirectMessages {
   private mutating func take(
     _ header: SayHeader, _ payload: UnsafeRawBufferPointer, in place: Int, now: Instant,
     counters: inout Counters, into effects: inout Effects
-  ) -> Bool {
+  ) throws(DecodeError) -> Bool {
     let (id, run) = (conversations[place].id, conversations[place].run)
-    if header.purpose == .count {
-      receipts.onOrphans(header.call, from: run, count: payload, now: now)
-      return true
-    }
-    guard effects.direct.hasRoom(for: payload.count, isAnswer: header.purpose == .answer) else {
-      return false
-    }
-    var record = DirectBuffer.Record(
-      kind: .message, isTagged: header.isTagged, sender: StableID(id), run: MemberID(run), call: 0, offset: 0,
-      length: 0)
     switch header.purpose {
-    case .message, .count: break
-    case .question:
-      record.kind = .question
-      record.call = calls.open(
-        Question(
-          asker: id, run: run, call: header.call, until: now + header.lifetime &* 1_000_000, spread: 0),
-        now: now, counters: &counters)
-    case .answer:
-      guard calls.isAsked(header.call, now: now) else {
-        counters.answersLate &+= 1
-        return true
+    case .count: receipts.onOrphans(header.call, from: run, count: payload, now: now)
+    case .fetched: onFetched(header.call, in: place, into: &effects)
+    case .message, .question, .answer, .actor:
+      let arrival = DirectArrival(header, id: id, run: run, now: now)
+      guard header.isLong else {
+        return deliver(arrival, payload, now: now, counters: &counters, into: &effects)
       }
-      record.kind = .answer
-      record.call = header.call
+      return try onOffer(payload, arrival, in: place, now: now, counters: &counters, effects: effects)
     }
-    effects.direct.append(record, payload: payload)
-    counters.directReceived &+= 1
     return true
   }
 
@@ -260,7 +300,7 @@ extension DirectMessages {
       }
       guard message.attempts > 0 else { continue }
       if message.attempts == 1 { conversations[place].measure(now.since(message.sentAt)) }
-      if message.isReported { effects.outcomes.append(.received(message.token)) }
+      if message.isReported, message.purpose != .actor { effects.outcomes.append(.received(message.token)) }
       if message.purpose == .count { receipts.settle(message.token, isHeard: true) }
       release(slot)
     }

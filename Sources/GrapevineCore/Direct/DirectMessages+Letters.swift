@@ -39,7 +39,8 @@ extension DirectMessages {
 
   /// Whether a message has been tried often enough without it; to a member that answers with letters, at once.
   func needsLetter(_ message: Outgoing) -> Bool {
-    guard !message.isLetter else { return false }
+    // The pieces of a long message need an address, so its offer is no letter.
+    guard !message.isLetter, !message.isLong else { return false }
     return message.attempts >= Self.attemptsBefore || conversations[Int(message.conversation)].isFar
   }
 

@@ -9,6 +9,8 @@ struct Outgoing: BitwiseCopyable {
   var conversation: UInt32 = 0
   var purpose = DirectPurpose.message
   var isTagged = false
+  /// Whether the payload is an offer.
+  var isLong = false
   /// Whether the application wants its outcome.
   var isReported = false
   /// Whether it was broadcast, too.
@@ -50,17 +52,22 @@ struct DirectMessages: ~Copyable {
   /// Places of conversations that a confirmation is owed in.
   let owing: FixedTable<UInt32>
   var owingCount = 0
+  /// When these confirmations are sent at the latest.
+  var confirmAt = Instant.never
   private var lastToken: UInt64 = 0
   /// Whether something may have to be said in a broadcast, how many of these there may be, and how long they are.
   var areLettersDue = false
   var letters = Allowance()
   let letterLimit: Int
 
+  /// Whether an actor system reads messages.
+  var hasActors = false
+  var long: LongMessages
   var calls: OpenCalls
   var receipts: Receipts
   var generator: Generator
 
-  init(identity: MemberID, configuration: Configuration, seed: UInt64) {
+  init(identity: MemberID, configuration: Configuration, seed: UInt64, receiveWindow: Int) {
     rules = configuration.direct ?? DirectRules()
     isEnabled = configuration.direct != nil && configuration.membership != nil
     run = identity.value
@@ -70,6 +77,7 @@ struct DirectMessages: ~Copyable {
     patience = rules.patience.asNanoseconds
     usualWait = 2 &* configuration.repairTimeout.asNanoseconds
     generator = Generator(seed: seed)
+    long = LongMessages(configuration, receiveWindow: receiveWindow)
     let peers = isEnabled ? rules.peers : 1
     let slots = isEnabled ? rules.outgoing : 1
     conversations = ConversationTable(capacity: peers, using: &generator)
@@ -88,17 +96,20 @@ struct DirectMessages: ~Copyable {
     guard let rules = configuration.direct, configuration.membership != nil else { return 0 }
     return ConversationTable.bytes(capacity: rules.peers) + rules.peers * 4
       + rules.outgoing * (MemoryLayout<Outgoing>.stride + configuration.directLimit + 4)
-      + OpenCalls.bytes(capacity: rules.openCalls)
+      + OpenCalls.bytes(capacity: rules.openCalls) + LongMessages.bytes(configuration)
       + Receipts.bytes(capacity: rules.openCalls, links: configuration.linkSlots)
   }
 
   /// When there is something to do at the latest.
   var nextDeadline: Instant {
-    owingCount > 0 ? Instant() : min(dueAt, receipts.nextDeadline)
+    long.areRequestsDue ? Instant() : min(min(sendsAt, confirmAt), min(long.checkAt, receipts.nextDeadline))
   }
 
+  /// When the next message or piece is to be sent.
+  var sendsAt: Instant { long.pending.isEmpty ? dueAt : Instant() }
+
   /// Whether a step may have something to do here: reports also wait for messages.
-  func isBusy(now: Instant) -> Bool { now >= dueAt || areLettersDue || receipts.isBusy }
+  func isBusy(now: Instant) -> Bool { now >= min(dueAt, long.checkAt) || areLettersDue || receipts.isBusy }
 
   func payload(_ slot: Int) -> UnsafeMutableRawBufferPointer {
     UnsafeMutableRawBufferPointer(start: payloads.pointer(at: slot * payloadLimit), count: payloadLimit)
@@ -132,6 +143,7 @@ extension DirectMessages {
   struct Draft {
     var purpose = DirectPurpose.message
     var isTagged = false
+    var isLong = false
     var isReported = false
     var call: UInt64 = 0
     var answerBy = Instant.never
@@ -145,9 +157,20 @@ extension DirectMessages {
   mutating func say(
     _ payload: UnsafeRawBufferPointer, as draft: Draft, to member: MemberEntry, now: Instant
   ) throws(DirectError) -> UInt64 {
+    let limit = max(payloadLimit, long.limit)
+    guard payload.count <= limit else { throw .tooLarge(limit: limit) }
+    guard let place = place(of: member, now: now) else { throw .wouldBlock }
+    guard payload.count > payloadLimit else { return try queue(payload, as: draft, in: place, now: now) }
+    let head = UnsafeRawBufferPointer(start: nil, count: 0)
+    return try offer(head: head, length: payload.count, as: draft, in: place, now: now) { Array(payload) }
+  }
+
+  /// Queues a message that fits into a datagram.
+  mutating func queue(
+    _ payload: UnsafeRawBufferPointer, as draft: Draft, in place: Int, now: Instant
+  ) throws(DirectError) -> UInt64 {
     guard payload.count <= payloadLimit else { throw .tooLarge(limit: payloadLimit) }
-    guard let place = place(of: member, now: now), conversations[place].waiting < Conversation.window,
-      isWithinWindow(place), let slot = takeSlot()
+    guard conversations[place].waiting < Conversation.window, isWithinWindow(place), let slot = takeSlot()
     else { throw .wouldBlock }
     lastToken &+= 1
     var message = Outgoing()
@@ -155,6 +178,7 @@ extension DirectMessages {
     message.conversation = UInt32(truncatingIfNeeded: place)
     message.purpose = draft.purpose
     message.isTagged = draft.isTagged
+    message.isLong = draft.isLong
     message.isReported = draft.isReported
     message.call = draft.call
     message.answerBy = draft.answerBy
@@ -169,6 +193,12 @@ extension DirectMessages {
     self.payload(slot).copyMemory(from: payload)
     dueAt = min(dueAt, message.nextAt)
     return lastToken
+  }
+
+  /// Stops sending a message, without an outcome.
+  mutating func withdraw(_ token: UInt64) {
+    if token != 0, let slot = (0..<slotsUsed).first(where: { outgoing[$0].token == token }) { release(slot) }
+    endUpload(ofMessage: token)
   }
 
   /// Whether the number to come is so near the oldest one that waits that the other end can tell them apart.
@@ -187,7 +217,7 @@ extension DirectMessages {
   }
 
   /// The conversation with the present run of a member, begun when there is none.
-  private mutating func place(of member: MemberEntry, now: Instant) -> Int? {
+  mutating func place(of member: MemberEntry, now: Instant) -> Int? {
     if let place = conversations.find(member.run) {
       guard conversations[place].id == member.id else { return nil }
       conversations[place].endpoint = member.endpoint
@@ -216,6 +246,11 @@ extension DirectMessages {
   mutating func advance(
     _ members: borrowing MemberTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
+    if now >= long.checkAt {
+      long.checkAt = .never
+      checkUploads(members, now: now, counters: &counters, into: &effects)
+      checkDownloads(members, now: now, counters: &counters, into: &effects)
+    }
     guard isEnabled, now >= dueAt else { return }
     dueAt = .never
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 {
@@ -232,19 +267,24 @@ extension DirectMessages {
   private mutating func failure(
     of message: Outgoing, _ members: borrowing MemberTable, now: Instant
   ) -> DirectFailure? {
-    let conversation = conversations[Int(message.conversation)]
-    guard let place = members.find(conversation.id), members[place].run == conversation.run,
-      members[place].isLiving
-    else { return .gone }
-    // It may have moved meanwhile.
-    conversations[Int(message.conversation)].endpoint = members.endpoint(of: place)
+    guard follow(Int(message.conversation), members) else { return .gone }
     return now >= message.deadline ? .timedOut : nil
+  }
+
+  /// Updates the address of a conversation, and returns whether the run at its other end lives.
+  func follow(_ place: Int, _ members: borrowing MemberTable) -> Bool {
+    guard let member = members.find(conversations[place].id), members[member].run == conversations[place].run,
+      members[member].isLiving
+    else { return false }
+    conversations[place].endpoint = members.endpoint(of: member)
+    return true
   }
 
   private mutating func giveUp(
     _ slot: Int, _ failure: DirectFailure, counters: inout Counters, into effects: inout Effects
   ) {
-    counters.directFailed &+= 1
+    // The upload of a long message counts and reports its failure.
+    if !outgoing[slot].isLong { counters.directFailed &+= 1 }
     if outgoing[slot].purpose == .count { receipts.settle(outgoing[slot].token, isHeard: false) }
     if outgoing[slot].isReported { effects.outcomes.append(.failed(outgoing[slot].token, failure)) }
     release(slot)
@@ -257,6 +297,7 @@ extension DirectMessages {
       release(slot)
     }
     dueAt = .never
+    shutLong(into: &effects)
     calls.removeAll()
     receipts.removeAll()
   }

@@ -8,6 +8,9 @@ public enum Audience: Sendable, Equatable {
   case tagged(key: String, value: String)
   /// These members.
   case members([StableID])
+
+  /// Returns the audience of one member.
+  public static func member(_ id: StableID) -> Audience { .members([id]) }
 }
 
 /// A question that was asked.
@@ -23,7 +26,7 @@ extension Node {
   /// Sends bytes to one member, straight to its address: sent again until it confirms them, delivered there once.
   ///
   /// - Parameters:
-  ///   - payload: Up to `Configuration.directLimit` bytes; copied.
+  ///   - payload: Up to `TransferRules.limit` bytes; copied.
   ///   - isTagged: Marks payloads that begin with a tag, for the receiver's sake.
   /// - Returns: The message's number; `Effects.outcomes` reports its outcome with it.
   /// - Throws: `DirectError`; nothing changed.
@@ -44,7 +47,7 @@ extension Node {
   /// come at once.
   ///
   /// - Parameters:
-  ///   - payload: Up to `Configuration.questionLimit` bytes; copied.
+  ///   - payload: Up to `TransferRules.limit` bytes; copied.
   ///   - lifetime: The time in which answers are taken, from a millisecond to a day.
   /// - Throws: `DirectError`; nothing changed. With `unknownMember` one of the members named is not known, or gone. With
   ///   `tooLarge` there are more of them than `DirectRules.outgoing`, or the payload is too long.
@@ -55,18 +58,15 @@ extension Node {
     try checkDirect()
     guard direct.calls.canAsk(now: now) else { throw .wouldBlock }
     let milliseconds = min(max(1, lifetime.asNanoseconds / 1_000_000), SayHeader.lifetimeLimit)
-    let until = now + milliseconds * 1_000_000
-    let call = direct.calls.nextCall()
-    let expected: Int
-    switch audience {
-    case .members(let ids):
-      expected = try ask(payload, ids, isTagged: isTagged, call: call, until: until, now: now)
-    case .all, .tagged:
-      expected = try broadcastQuestion(
-        payload, audience, isTagged: isTagged, call: call, milliseconds: milliseconds, now: now)
-    }
-    direct.calls.ask(call, until: until, now: now)
-    return AskedQuestion(call: call, expected: expected)
+    let asking = Asking(
+      call: direct.calls.nextCall(), isTagged: isTagged, milliseconds: milliseconds, now: now)
+    let isNamed = if case .members = audience { true } else { false }
+    let limit = isNamed ? configuration.directLimit : configuration.questionLimit
+    let expected =
+      payload.count <= limit
+      ? try ask(payload, audience, asking) : try ask(long: payload, audience, asking, shortLimit: limit)
+    direct.calls.ask(asking.call, until: asking.until, now: now)
+    return AskedQuestion(call: asking.call, expected: expected)
   }
 
   /// Asks all agents something about themselves; see `ask`.
@@ -76,22 +76,29 @@ extension Node {
     try checkDirect()
     guard direct.calls.canAsk(now: now) else { throw .wouldBlock }
     let milliseconds = min(max(1, lifetime.asNanoseconds / 1_000_000), SayHeader.lifetimeLimit)
-    let call = direct.calls.nextCall()
-    let expected = try broadcastQuestion(
-      payload, .all, kind: SystemMessage.inquiry, isTagged: false, call: call, milliseconds: milliseconds,
-      now: now)
-    direct.calls.ask(call, until: now + milliseconds * 1_000_000, now: now)
-    return AskedQuestion(call: call, expected: expected)
+    let asking = Asking(call: direct.calls.nextCall(), isTagged: false, milliseconds: milliseconds, now: now)
+    let expected = try broadcastQuestion(payload, .all, kind: SystemMessage.inquiry, asking)
+    direct.calls.ask(asking.call, until: asking.until, now: now)
+    return AskedQuestion(call: asking.call, expected: expected)
   }
 
   /// Takes no more answers to a question of this node's.
-  public mutating func endAsk(_ call: UInt64) { direct.calls.endAsk(call) }
+  public mutating func endAsk(_ call: UInt64) {
+    direct.calls.endAsk(call)
+    direct.endUpload(ofQuestion: call)
+  }
+
+  /// Returns how many bytes of a long message its receiver has reported; nil when it is not under way.
+  package func progress(ofDirect token: UInt64) -> Int? { direct.progress(of: token) }
+
+  /// Stops sending a long message to one member. It has no outcome, and may have arrived.
+  package mutating func cancelLongDirect(_ token: UInt64) { direct.endUpload(ofMessage: token) }
 
   /// Answers a question of another member's, once.
   ///
   /// - Parameters:
   ///   - question: `DirectBuffer.Record.call` of the question.
-  ///   - payload: Up to `Configuration.directLimit` bytes; copied.
+  ///   - payload: Up to `TransferRules.limit` bytes; copied.
   /// - Returns: A number; `Effects.outcomes` will say with it whether the answer arrived.
   /// - Throws: `DirectError`; nothing changed. With `notOpen` the question is answered, or its time is over.
   public mutating func answer(
@@ -156,14 +163,26 @@ extension Node {
   }
 }
 
+/// A question of this node, without its bytes.
+private struct Asking {
+  let call: UInt64
+  let isTagged: Bool
+  /// Whether its payload is an offer.
+  var isLong = false
+  let milliseconds: UInt64
+  let now: Instant
+
+  var until: Instant { now + milliseconds * 1_000_000 }
+}
+
 // How commands are carried out.
 extension Node {
-  private func checkDirect() throws(DirectError) {
+  func checkDirect() throws(DirectError) {
     guard direct.isEnabled else { throw .disabled }
     guard lifecycle == .connected else { throw .notConnected }
   }
 
-  private func livingMember(_ id: StableID) throws(DirectError) -> MemberEntry {
+  func livingMember(_ id: StableID) throws(DirectError) -> MemberEntry {
     guard let place = membership.table.find(id.value), place != MemberTable.own,
       membership.table[place].isLiving
     else { throw .unknownMember }
@@ -177,10 +196,36 @@ extension Node {
     return member
   }
 
+  /// Sends a question that fits into a datagram, and returns the number of members that may answer.
+  private mutating func ask(_ payload: UnsafeRawBufferPointer, _ audience: Audience, _ asking: Asking)
+    throws(DirectError) -> Int
+  {
+    if case .members(let ids) = audience { return try ask(payload, named: ids, asking) }
+    let kind = asking.isLong ? SystemMessage.longQuestion : SystemMessage.question
+    return try broadcastQuestion(payload, audience, kind: kind, asking)
+  }
+
+  /// Sends the offer of a long question, and keeps its bytes until the question ends.
   private mutating func ask(
-    _ payload: UnsafeRawBufferPointer, _ ids: [StableID], isTagged: Bool, call: UInt64, until: Instant,
-    now: Instant
+    long payload: UnsafeRawBufferPointer, _ audience: Audience, _ asking: Asking, shortLimit: Int
   ) throws(DirectError) -> Int {
+    try direct.checkUpload(of: payload.count, shortLimit: shortLimit)
+    var asking = asking
+    asking.isLong = true
+    let offer = direct.makeOffer(length: payload.count)
+    let expected = try offer.payload().withUnsafeBufferPointer { bytes throws(DirectError) in
+      try ask(UnsafeRawBufferPointer(bytes), audience, asking)
+    }
+    guard expected > 0 else { return 0 }
+    direct.add(
+      Upload(offer: offer, bytes: Array(payload), token: asking.call, deadline: asking.until), now: asking.now
+    )
+    return expected
+  }
+
+  private mutating func ask(_ payload: UnsafeRawBufferPointer, named ids: [StableID], _ asking: Asking)
+    throws(DirectError) -> Int
+  {
     // All or none: half a question would have to be taken back.
     var members: [MemberEntry] = []
     let ids = Set(ids)
@@ -189,13 +234,12 @@ extension Node {
     guard members.count <= direct.freeSlots else { throw .wouldBlock }
     var draft = DirectMessages.Draft()
     draft.purpose = .question
-    draft.isTagged = isTagged
-    draft.call = call
-    draft.answerBy = until
+    (draft.isTagged, draft.isLong) = (asking.isTagged, asking.isLong)
+    (draft.call, draft.answerBy) = (asking.call, asking.until)
     var asked = 0
     for member in members {
       do throws(DirectError) {
-        _ = try direct.say(payload, as: draft, to: member, now: now)
+        _ = try direct.say(payload, as: draft, to: member, now: asking.now)
         asked += 1
       } catch {
         // Nobody was asked yet, or one of them takes nothing more for now: the others' answers are worth having.
@@ -206,9 +250,7 @@ extension Node {
   }
 
   private mutating func broadcastQuestion(
-    _ payload: UnsafeRawBufferPointer, _ audience: Audience, kind: UInt8 = SystemMessage.question,
-    isTagged: Bool,
-    call: UInt64, milliseconds: UInt64, now: Instant
+    _ payload: UnsafeRawBufferPointer, _ audience: Audience, kind: UInt8, _ asking: Asking
   ) throws(DirectError) -> Int {
     guard payload.count <= configuration.questionLimit else {
       throw .tooLarge(limit: configuration.questionLimit)
@@ -224,18 +266,18 @@ extension Node {
       filter.key.isEmpty || MemberData.has(tags, key: filter.key, value: filter.value)
     }
     // Chosen here: 20,000 answers in a second are less than a member can take.
-    let spread = min(milliseconds / 4, UInt64(expected) / 20, Self.longestSpread)
-    try broadcastSystem(now: now) { [id = membership.ownID] writer in
+    let spread = min(asking.milliseconds / 4, UInt64(expected) / 20, Self.longestSpread)
+    try broadcastSystem(now: asking.now) { [id = membership.ownID] writer in
       writer.write(kind)
-      writer.writeVariable(call)
+      writer.writeVariable(asking.call)
       writer.write(id)
-      writer.writeVariable(milliseconds)
+      writer.writeVariable(asking.milliseconds)
       writer.writeVariable(spread)
       for part in [filter.key, filter.value] {
         writer.write(UInt8(part.count))
         part.withUnsafeBytes { writer.write($0) }
       }
-      writer.write(UInt8(isTagged ? 1 : 0))
+      writer.write(UInt8(asking.isTagged ? 1 : 0))
       writer.write(payload)
     }
     return expected
@@ -283,7 +325,7 @@ extension Node {
   private static var longestSpread: UInt64 { 10_000 }
 
   mutating func onQuestion(
-    _ cursor: inout Cursor, isInquiry: Bool = false, of origin: UInt64, now: Instant,
+    _ cursor: inout Cursor, isInquiry: Bool = false, isLong: Bool = false, of origin: UInt64, now: Instant,
     into effects: inout Effects
   ) throws(DecodeError) {
     let call = try cursor.readVariable(in: 1...UInt64.max)
@@ -303,21 +345,15 @@ extension Node {
       let isMeant = membership.tags.withUnsafeBytes { MemberData.has($0, key: key, value: value) }
       guard isMeant else { return }
     }
-    guard effects.direct.hasRoom(for: payload.count) else {
-      counters.questionsDropped &+= 1
-      return
-    }
-    let handle = direct.calls.open(
-      Question(
-        asker: asker, run: origin, call: call, until: now + lifetime * 1_000_000,
-        spread: min(spread, lifetime / 4, Self.longestSpread) * 1_000_000),
-      now: now, counters: &counters)
-    effects.direct.append(
-      DirectBuffer.Record(
-        kind: .question, isTagged: flags & 1 != 0, sender: StableID(asker), run: MemberID(origin),
-        call: handle, isInquiry: isInquiry, offset: 0, length: 0),
-      payload: payload)
-    counters.directReceived &+= 1
+    let question = Question(
+      asker: asker, run: origin, call: call, until: now + lifetime * 1_000_000,
+      spread: min(spread, lifetime / 4, Self.longestSpread) * 1_000_000)
+    let arrival = DirectArrival(question, isTagged: flags & 1 != 0, isInquiry: isInquiry)
+    let hasRoom =
+      isLong
+      ? try direct.onOffer(payload, arrival, in: nil, now: now, counters: &counters, effects: effects)
+      : direct.deliver(arrival, payload, now: now, counters: &counters, into: &effects)
+    if !hasRoom { counters.questionsDropped &+= 1 }
   }
 
   /// Does the due work for direct messages and receipts.
@@ -378,10 +414,10 @@ extension Node {
 }
 
 extension Configuration {
-  /// The longest payload of a message to one member, or of an answer, in bytes.
+  /// The longest payload of a message to one member, or of an answer, that travels in a datagram, in bytes.
   public var directLimit: Int { datagramLimit - SayHeader.overhead }
 
-  /// The longest payload of a question that is broadcast, in bytes.
+  /// The longest payload of a question to all or to a tag that travels in a datagram, in bytes.
   public var questionLimit: Int { payloadLimit - 2 - 10 - 8 - 5 - 5 - 2 - Member.tagLimit - 1 }
 }
 
@@ -395,6 +431,8 @@ extension Node {
       switch try cursor.read(UInt8.self) {
       case SystemMessage.question:
         try onQuestion(&cursor, of: run.header.origin, now: now, into: &effects)
+      case SystemMessage.longQuestion where direct.isEnabled:
+        try onQuestion(&cursor, isLong: true, of: run.header.origin, now: now, into: &effects)
       case SystemMessage.inquiry where configuration.answersInquiries:
         try onQuestion(&cursor, isInquiry: true, of: run.header.origin, now: now, into: &effects)
       case SystemMessage.receipt:

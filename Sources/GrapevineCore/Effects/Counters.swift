@@ -180,8 +180,16 @@ public struct Counters: Sendable, Equatable {
   public var directFailed: UInt64 = 0
   /// Messages, questions and answers of other members handed to the application.
   public var directReceived: UInt64 = 0
-  /// Messages of single members that had come before.
+  /// Messages of single members, and pieces of long ones, that had come before.
   public var directDuplicates: UInt64 = 0
+  /// Pieces of long direct messages sent, repetitions included.
+  public var directPiecesSent: UInt64 = 0
+  /// Pieces of long direct messages that this node requested again.
+  public var directPiecesLost: UInt64 = 0
+  /// Offers of long direct messages refused: longer than `TransferRules.limit`, or no memory for them yet.
+  public var directRefused: UInt64 = 0
+  /// Long direct messages of others dropped before their delivery: withdrawn, stalled, or their sender is gone.
+  public var directIncomplete: UInt64 = 0
   /// Direct frames dropped: nobody of that name and run is known at the address they came from, or there is no room
   /// for another conversation.
   public var droppedStrangers: UInt64 = 0

@@ -26,6 +26,10 @@ public struct DirectBuffer: ~Copyable {
     public var call: UInt64
     /// Whether it is a question of an agent to agents.
     package var isInquiry = false
+    /// Whether it is a message between actor systems.
+    package var isForActors = false
+    /// The index of a long message's bytes in `bodies`; -1 for a short message.
+    var body: Int32 = -1
     var offset: Int
     var length: Int
   }
@@ -33,6 +37,9 @@ public struct DirectBuffer: ~Copyable {
   private let storage: FixedTable<UInt8>
   private let records: FixedTable<Record>
   private var bytesUsed = 0
+  /// The bytes of long messages, and their sum.
+  private var bodies: [[UInt8]] = []
+  private(set) var bodyBytes = 0
 
   /// How many there are.
   public private(set) var count = 0
@@ -47,11 +54,11 @@ public struct DirectBuffer: ~Copyable {
     storage = FixedTable(count: bytes)
   }
 
-  /// Whether a payload of `length` bytes fits. The last quarter is for answers, which somebody waits for: messages and
-  /// questions that nobody reads must not keep them out.
-  func hasRoom(for length: Int, isAnswer: Bool = false) -> Bool {
+  /// Whether a payload of `length` bytes fits. The last quarter is for answers and actors, which somebody waits for:
+  /// messages and questions that nobody reads must not keep them out.
+  func hasRoom(for length: Int, isAwaited: Bool = false) -> Bool {
     let (places, bytes) =
-      isAnswer ? (records.count, storage.count) : (records.count * 3 / 4, storage.count * 3 / 4)
+      isAwaited ? (records.count, storage.count) : (records.count * 3 / 4, storage.count * 3 / 4)
     return count < places && bytes &- bytesUsed >= length
   }
 
@@ -63,6 +70,18 @@ public struct DirectBuffer: ~Copyable {
 
   /// The payload of the one at `index`; valid until the buffer changes.
   public func payload(_ index: Int) -> UnsafeRawBufferPointer {
+    // The storage of an array stays in place while `bodies` holds it.
+    body(index)?.withUnsafeBytes { $0 } ?? head(index)
+  }
+
+  /// Returns the bytes of a long message without copying them; nil for a short one.
+  package func body(_ index: Int) -> [UInt8]? {
+    let body = record(index).body
+    return body < 0 ? nil : bodies[Int(body)]
+  }
+
+  /// Returns the payload of a short message, or the bytes that came with the offer of a long one.
+  package func head(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     return UnsafeRawBufferPointer(start: storage.pointer(at: record.offset), count: record.length)
   }
@@ -71,14 +90,28 @@ public struct DirectBuffer: ~Copyable {
   public mutating func removeAll() {
     count = 0
     bytesUsed = 0
+    if bodyBytes > 0 { (bodies, bodyBytes) = ([], 0) }
+  }
+
+  /// Forgets all of them except those at `indices`, which must ascend; these move to the front.
+  mutating func removeAll(except indices: [Int]) {
+    guard indices.count < count else { return }
+    let kept = indices.map { (record: record($0), head: head($0), body: body($0)) }
+    removeAll()
+    for (record, head, body) in kept { append(record, payload: head, body: body) }
   }
 
   /// Appends one; call only when `hasRoom(for:)` its payload.
-  mutating func append(_ record: Record, payload: UnsafeRawBufferPointer) {
-    precondition(hasRoom(for: payload.count, isAnswer: true), "no room in the buffer")
+  mutating func append(_ record: Record, payload: UnsafeRawBufferPointer, body: [UInt8]?) {
+    precondition(hasRoom(for: payload.count, isAwaited: true), "no room in the buffer")
     var record = record
     record.offset = bytesUsed
     record.length = payload.count
+    if let body {
+      record.body = Int32(bodies.count)
+      bodies.append(body)
+      bodyBytes += body.count
+    }
     records[count] = record
     if let source = payload.baseAddress {
       UnsafeMutableRawPointer(storage.pointer(at: bytesUsed)).copyMemory(

@@ -55,6 +55,9 @@ public struct Effects: ~Copyable {
   /// Forgets the direct messages, which were handed on.
   public mutating func removeDirect() { direct.removeAll() }
 
+  /// Forgets the direct messages except those at `indices`, which must ascend.
+  package mutating func removeDirect(except indices: [Int]) { direct.removeAll(except: indices) }
+
   /// Forgets the outcomes: they were reported.
   public mutating func removeOutcomes() { if !outcomes.isEmpty { outcomes.removeAll(keepingCapacity: true) } }
 

@@ -21,7 +21,7 @@ extension DirectError: CustomStringConvertible {
     switch self {
     case .wouldBlock: "too much waits for being confirmed: try again later"
     case .tooLarge(let limit):
-      "it has more than \(limit) bytes: send it in parts. Or it names more members: ask them by a tag"
+      "it has more than \(limit) bytes: raise transfers.limit of all members. Or it names more members: ask them by a tag"
     case .notConnected: "the node is not a member of a cluster: join first"
     case .disabled:
       "the node keeps no list of members, or has no direct messages: set both in its configuration"

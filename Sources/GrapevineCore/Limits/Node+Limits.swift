@@ -142,7 +142,7 @@ extension Node {
     }
     let isMore = direct.flush(
       frames: frames, ownID: membership.ownID, now: now, counters: &counters, into: &effects)
-    limits.holdsDirect = direct.dueAt <= now
+    limits.holdsDirect = direct.sendsAt <= now
     _ = limits.settle(counters, now: now)
     return isMore
   }

@@ -2,7 +2,7 @@
 
 /// The parameters of transfers: messages longer than a datagram, which travel as fragments.
 public struct TransferRules: Sendable, Equatable {
-  /// The longest message, in bytes; 64 KiB to 1 GiB. Members refuse longer ones, so all should have the same.
+  /// The longest message, direct ones included, in bytes; 64 KiB to 1 GiB. Members refuse longer ones, so all should have the same.
   ///
   /// Default: 64 MiB, chosen here: larger things are files, and better told of than sent.
   public var limit = 64 << 20
@@ -12,7 +12,9 @@ public struct TransferRules: Sendable, Equatable {
   /// When they are used up, messages that are only kept are forgotten, oldest first. When that is not enough, an own
   /// message is refused with `wouldBlock`, and one of another member waits until there is room, counted in
   /// `Counters.transfersRefused`. One origin takes up at most half of them, or one message of `limit`. Memory becomes
-  /// resident as fragments arrive. Default: 256 MiB, chosen here: four of the longest messages.
+  /// resident as fragments arrive. Long direct messages may take as much again in each direction.
+  ///
+  /// Default: 256 MiB, chosen here: four of the longest messages.
   public var memory = 256 << 20
 
   /// Time for which a message is kept after it was complete, for neighbours that were late; one of up to 16 KiB is kept

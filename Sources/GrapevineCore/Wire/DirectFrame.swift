@@ -6,8 +6,9 @@
 // do not know. `id` and `run` are the sender's.
 //
 //   SAY        number(v)  behind(v)  flags(1)  [call(v)]  [lifetime(v)]  length(v)  payload
-//              flags: 0x0f the kind, 0x10 the payload begins with a tag
-//              kind: 0 a message; 1 a question, with call and lifetime; 2 an answer, with call; 3 a count, with call
+//              flags: 0x0f the kind, 0x10 the payload begins with a tag, 0x20 it is an offer (LongDirectMessages.swift)
+//              kind: 0 a message; 1 a question, with call and lifetime; 2 an answer, with call; 3 a count, with call;
+//              4 the confirmation of a long message, with call; 5 a message between actor systems
 //   HEARD      floor(v)  mask(8)
 //
 // `behind` says how far below `number` the oldest number lies that its sender still waits for. HEARD says that
@@ -61,6 +62,13 @@ enum DirectPurpose: UInt8, BitwiseCopyable {
   case question = 1
   case answer = 2
   case count = 3
+  case fetched = 4
+  case actor = 5
+
+  /// Whether a number of a question, a receipt or an upload follows the flags.
+  var hasCall: Bool { self != .message && self != .actor }
+  /// Whether the payload is for a reader, and so may be long.
+  var isDelivered: Bool { self != .count && self != .fetched }
 }
 
 /// SAY, up to its payload.
@@ -69,6 +77,8 @@ struct SayHeader {
   var behind: UInt64
   var purpose: DirectPurpose
   var isTagged: Bool
+  /// Whether the payload is an offer.
+  var isLong = false
   /// Which question or receipt it is about; 0 for a message.
   var call: UInt64 = 0
   /// Questions: the time for an answer, in milliseconds.
@@ -93,10 +103,12 @@ struct SayHeader {
     number = try cursor.readVariable(in: 1...UInt64.max / 2)
     behind = try cursor.readVariable(in: 0...min(number - 1, UInt64(Conversation.width) - 1))
     let flags = try cursor.read(UInt8.self)
-    guard let purpose = DirectPurpose(rawValue: flags & 0x0f), flags & 0xe0 == 0 else { throw .unknownKind }
+    guard let purpose = DirectPurpose(rawValue: flags & 0x0f), flags & 0xc0 == 0 else { throw .unknownKind }
     self.purpose = purpose
     isTagged = flags & 0x10 != 0
-    if purpose != .message { call = try cursor.readVariable(in: 1...UInt64.max) }
+    isLong = flags & 0x20 != 0
+    guard !isLong || purpose.isDelivered else { throw .unknownKind }
+    if purpose.hasCall { call = try cursor.readVariable(in: 1...UInt64.max) }
     if purpose == .question { lifetime = try cursor.readVariable(in: 1...Self.lifetimeLimit) }
   }
 
@@ -104,8 +116,8 @@ struct SayHeader {
     writer.write(MessageKind.say)
     writer.writeVariable(number)
     writer.writeVariable(behind)
-    writer.write(purpose.rawValue | (isTagged ? 0x10 : 0))
-    if purpose != .message { writer.writeVariable(call) }
+    writer.write(purpose.rawValue | (isTagged ? 0x10 : 0) | (isLong ? 0x20 : 0))
+    if purpose.hasCall { writer.writeVariable(call) }
     if purpose == .question { writer.writeVariable(lifetime) }
   }
 }

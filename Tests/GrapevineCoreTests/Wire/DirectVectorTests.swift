@@ -92,10 +92,24 @@ struct DirectVectorTests {
     }
   }
 
+  @Test("offers and requests for pieces are written and read as the document shows")
+  func long() throws {
+    let documented = documentedVectors("vectors long direct")
+    let offer = Offer(upload: 0x0102_0304_0506_0708, length: 100_000, pieceLength: 1_166)
+    let request = PieceRequest(upload: offer.upload, held: 32, pieces: 64..<72)
+    let want = Array(frame { request.write(to: &$0) }.dropFirst(Frame.memberHeader))
+    #expect(documented == ["offer": offer.payload(), "want": want])
+    let bytes = offer.payload() + want.dropFirst()
+    var cursor = Cursor(bytes.span.bytes)
+    let read = (try Offer(from: &cursor), try PieceRequest(from: &cursor))
+    #expect(read == (offer, request))
+  }
+
   @Test(
     "headers that nobody writes are refused",
     arguments: [
-      [0, 0, 0], [1, 1, 0], [100, 64, 0], [5, 0, 4], [5, 0, 0x20], [5, 0, 1, 0, 1], [5, 0, 1, 5, 0],
+      [0, 0, 0], [1, 1, 0], [100, 64, 0], [5, 0, 6], [5, 0, 0x40], [5, 0, 0x23, 1], [5, 0, 0x24, 1],
+      [5, 0, 1, 0, 1], [5, 0, 1, 5, 0],
     ] as [[UInt8]])
   func refused(bytes: [UInt8]) {
     #expect(throws: DecodeError.self) {

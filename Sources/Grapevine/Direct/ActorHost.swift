@@ -1,0 +1,43 @@
+// The interface between a node and the actor system of `GrapevineActors`.
+
+import GrapevineCore
+import GrapevineTransport
+
+/// The part of an actor system that runs on the node's thread.
+package protocol ActorHost: AnyObject, Sendable {
+  /// Handles a message of another actor system. `head` is valid during the call.
+  func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID)
+  /// Handles the failure of a direct message, which need not be one of the host's.
+  func fail(_ token: UInt64, _ failure: DirectFailure)
+  /// Notes that a member or the node's lifecycle has changed.
+  func membersDidChange()
+  /// Sends queued messages and handles timeouts.
+  func step(_ node: inout Node, now: Instant)
+  /// When `step` is due at the latest.
+  var nextDeadline: Instant { get }
+  /// Ends all calls: the node has left.
+  func finish()
+}
+
+extension GossipNode {
+  /// Returns the node's host, which `make` creates at the first call; nil when the node has left.
+  ///
+  /// - Parameter make: Gets the node's configuration, and a function that schedules a step from any thread.
+  /// - Throws: `DirectError.disabled`.
+  package func actorHost(
+    _ make: @Sendable (GrapevineCore.Configuration, @escaping @Sendable () -> Void) -> any ActorHost
+  ) throws(DirectError) -> (any ActorHost)? {
+    guard !client.hasLeft else { return nil }
+    if let host = client.directInbox.host { return host }
+    try client.driver.node.receiveActorMessages()
+    client.directInbox.host = make(client.driver.node.configuration) { [loop] in loop.wake() }
+    return client.directInbox.host
+  }
+
+  /// Returns the expected round trips to those of some runs that have one; that to this node is zero.
+  package func roundTrips(to runs: Set<MemberID>) -> [MemberID: Nanoseconds] {
+    var times: [MemberID: Nanoseconds] = [identity: 0]
+    for run in runs where run != identity { times[run] = client.driver.node.roundTrip(to: run)?.estimate }
+    return times
+  }
+}

@@ -1,0 +1,114 @@
+// Direct messages and questions of one type, decoded.
+
+import GrapevineCore
+
+extension GossipNode {
+  /// Returns the messages of one type that other members send to this one alone. The sequence ends when the node leaves.
+  public nonisolated func directMessages<Value: GossipMessage>(
+    of _: Value.Type
+  ) -> TypedDirectSequence<TypedDirectMessage<Value>> {
+    TypedDirectSequence(client.directInbox.messages, Value.self) { message, value in
+      TypedDirectMessage(sender: message.sender, run: message.run, value: value)
+    }
+  }
+
+  /// Returns the questions of one type that other members ask this one. The sequence ends when the node leaves.
+  ///
+  /// ```swift
+  /// struct Square: GossipMessage { var number: Int }
+  ///
+  /// for await question in node.questions(of: Square.self) {
+  ///   try await question.answer("\(question.value.number * question.value.number)")
+  /// }
+  /// ```
+  public nonisolated func questions<Value: GossipMessage>(
+    of _: Value.Type
+  ) -> TypedDirectSequence<TypedQuestion<Value>> {
+    TypedDirectSequence(client.directInbox.questions, Value.self) { TypedQuestion(question: $0, value: $1) }
+  }
+}
+
+/// A decoded message to this member alone.
+public struct TypedDirectMessage<Value: GossipMessage>: Sendable {
+  /// The sender; `GossipNode.send` accepts it.
+  public let sender: StableID
+  /// The sender's run.
+  public let run: MemberID
+  /// The decoded value.
+  public let value: Value
+}
+
+/// A decoded question of another member.
+public struct TypedQuestion<Value: GossipMessage>: Sendable {
+  let question: MemberQuestion
+  /// The decoded value.
+  public let value: Value
+  /// The member that asks.
+  public var sender: StableID { question.sender }
+  /// The asker's run.
+  public var run: MemberID { question.run }
+
+  /// Answers with bytes, text or a value, once; returns when the asker has confirmed it.
+  ///
+  /// - Throws: As `MemberQuestion.answer`.
+  public nonisolated(nonsending) func answer(_ content: some MessageContent) async throws {
+    try await question.answer(content)
+  }
+}
+
+/// The direct messages or questions of one type, in order of arrival. Each goes to one reader.
+///
+/// While an iterator exists, they go to it and not to `GossipNode.directMessages` or `GossipNode.questions`. Values that
+/// cannot be decoded are skipped; `GossipNode.Statistics.undecodable` counts them.
+public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
+  private let makeReader: @Sendable () -> any TypedReading<Element>
+
+  fileprivate init<Raw: DirectContent & Sendable, Value: GossipMessage>(
+    _ mailboxes: DirectMailboxes<Raw>, _: Value.Type, wrap: @escaping @Sendable (Raw, Value) -> Element
+  ) {
+    makeReader = { TypedReader(mailboxes, wrap: wrap) }
+  }
+
+  /// Creates an iterator, which from now on has a claim on the elements of the type.
+  public func makeAsyncIterator() -> Iterator { Iterator(reader: makeReader()) }
+
+  /// Waits for elements and decodes them on the caller's side.
+  public struct Iterator: AsyncIteratorProtocol {
+    fileprivate let reader: any TypedReading<Element>
+
+    /// Returns the next element; nil when the node has left or the task is cancelled.
+    public mutating func next() async -> Element? { await reader.next() }
+
+    /// Returns the next element; nil when the node has left or the task is cancelled.
+    public mutating func next(isolation: isolated (any Actor)?) async -> Element? { await reader.next() }
+  }
+}
+
+private protocol TypedReading<Element>: AnyObject, Sendable {
+  associatedtype Element: Sendable
+  nonisolated(nonsending) func next() async -> Element?
+}
+
+/// Claims a tag as long as it lives.
+private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMessage, Element: Sendable>:
+  TypedReading
+{
+  private let mailboxes: DirectMailboxes<Raw>
+  private let mailbox: Mailbox<Raw>
+  private let wrap: @Sendable (Raw, Value) -> Element
+
+  init(_ mailboxes: DirectMailboxes<Raw>, wrap: @escaping @Sendable (Raw, Value) -> Element) {
+    (self.mailboxes, self.wrap) = (mailboxes, wrap)
+    mailbox = mailboxes.claim(Value.tag)
+  }
+
+  deinit { mailboxes.release(mailbox) }
+
+  nonisolated(nonsending) func next() async -> Element? {
+    while let raw = await mailbox.next() {
+      if let value = try? raw.decode(Value.self) { return wrap(raw, value) }
+      mailboxes.countUndecodable()
+    }
+    return nil
+  }
+}
