@@ -36,7 +36,7 @@ NEEDS_grapevine-zgossip := $(ZGOSSIP_PACKAGES)
 NEEDS_grapevine-bench := $(AGENT_PACKAGES) $(ZGOSSIP_PACKAGES)
 PROGRAMS = $(filter $(COMMANDS),$(PARTS))
 SIMULATE := $(RELEASE_BIN)/grapevine-simulate
-EXAMPLES := Hello Chat Services Settings OwnLoop
+EXAMPLES := Hello Chat Services Settings Workers OwnLoop
 
 # Warnings as errors changes the compiler's flags, so these builds have a directory of their own.
 STRICT := -Xswiftc -warnings-as-errors --scratch-path .build/strict

@@ -37,6 +37,7 @@ let package = Package(
   platforms: [.macOS(.v26)],
   products: [
     .library(name: "Grapevine", type: libraryType, targets: ["Grapevine"]),
+    .library(name: "GrapevineActors", targets: ["GrapevineActors"]),
     .library(name: "GrapevineStore", targets: ["GrapevineStore"]),
     .library(name: "GrapevineSecurity", targets: ["GrapevineSecurity"]),
     .library(name: "GrapevineCompression", targets: ["GrapevineCompression"]),
@@ -75,6 +76,8 @@ let package = Package(
     .target(
       name: "Grapevine", dependencies: ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
+    .target(
+      name: "GrapevineActors", dependencies: ["GrapevinePlatform", "Grapevine"], swiftSettings: settings),
     .systemLibrary(
       name: "CGrapevineSQLite", path: "Sources/CSQLite", pkgConfig: config("sqlite3"),
       providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite3"])]),
@@ -196,7 +199,7 @@ let package = Package(
       name: "GrapevineBenchmarks",
       dependencies: [
         "GrapevinePlatform", "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSecurity",
-        "GrapevineSimulator",
+        "GrapevineSimulator", "GrapevineActors",
         "GrapevineStore", "CGrapevineOpenSSL", "GrapevineDialect", "Pittacus", "PittacusLibrary",
         "CGrapevinePittacus",
         "CGrapevineAllocations", "ZGossipNode", "ZeroMQ",
@@ -209,6 +212,7 @@ let package = Package(
     .executableTarget(name: "Chat", dependencies: ["Grapevine"], path: "Examples/Chat"),
     .executableTarget(name: "Services", dependencies: ["Grapevine"], path: "Examples/Services"),
     .executableTarget(name: "Settings", dependencies: ["Grapevine"], path: "Examples/Settings"),
+    .executableTarget(name: "Workers", dependencies: ["GrapevineActors"], path: "Examples/Workers"),
     .executableTarget(name: "OwnLoop", dependencies: ["Grapevine"], path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.
@@ -224,6 +228,10 @@ let package = Package(
     .testTarget(
       name: "GrapevineTests",
       dependencies: ["TestSupport", "Grapevine", "GrapevineCore", "GrapevineTransport"],
+      swiftSettings: settings),
+    .testTarget(
+      name: "GrapevineActorsTests",
+      dependencies: ["TestSupport", "GrapevineActors", "Grapevine", "GrapevineSecurity"],
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineStoreTests",

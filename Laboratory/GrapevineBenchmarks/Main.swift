@@ -19,7 +19,7 @@ struct Main {
     Measures Grapevine on this machine and prints a row per figure: value, range of the runs, what is to be reached,
     whether it holds. Ratios are measured side by side with plain C programs in the same run. Takes a few minutes.
 
-      --only GROUP   only this group: core, sealed, large, streams, pittacus, zgossip; or a part of one, such as core.flood
+      --only GROUP   only this group: core, sealed, large, streams, actors, pittacus, zgossip; or a part, such as core.flood
       --json         one JSON object a line per row: id, value, unit, low, high, reach, holds, note
 
     Environment: PITTACUS_ORIGINAL, the file of another libpittacus.so that pittacus.processes measures in turn with ours;
@@ -75,6 +75,9 @@ struct Main {
     ("sealed.rotation", SealedRotationBenchmark.report), ("sealed.hostile", HostileBenchmark.report),
     ("large", LargeBenchmark.report), ("streams.rate", StreamBenchmark.rate),
     ("streams.cluster", StreamBenchmark.cluster),
+    ("actors.roundTrip", ActorBenchmark.roundTrip), ("actors.rate", ActorBenchmark.rate),
+    ("actors.large", ActorBenchmark.large), ("actors.failure", ActorBenchmark.failure),
+    ("actors.once", ActorChurn.report), ("actors.unused", ActorBenchmark.unused),
     ("pittacus.codec", PittacusBenchmark.codec), ("pittacus.spread", PittacusBenchmark.spread),
     ("pittacus.rate", PittacusBenchmark.rate), ("pittacus.processes", PittacusProcesses.report),
     ("zgossip.rate", ZGossipRateBenchmark.report), ("zgossip.newcomer", ZGossipRateBenchmark.newcomers),
@@ -142,6 +145,8 @@ struct Main {
     case "role-many": try await MemoryBenchmark.many()
     case _ where role.hasPrefix("role-sealed-"):
       guard try await SealedRoles.play(role, words) else { throw usage }
+    case _ where role.hasPrefix("role-actors-"):
+      guard try await ActorRoles.play(role, Array(words)) else { throw usage }
     case _ where role.hasPrefix("role-zgossip-"):
       guard try await ZGossipRoles.play(role, words) else { throw usage }
     default: guard try await TupleRoles.play(role, words) else { throw usage }

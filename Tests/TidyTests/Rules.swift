@@ -230,6 +230,7 @@ let importsAllowed: [String: Set<String>] = [
   "GrapevinePlatform": [],
   "GrapevineTransport": ["GrapevinePlatform", "GrapevineCore", "CGrapevineLinux"],
   "Grapevine": ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
+  "GrapevineActors": ["GrapevinePlatform", "Grapevine"],
   "GrapevineStore": ["GrapevinePlatform", "Grapevine", "GrapevineCore", "CGrapevineSQLite"],
   "GrapevineSecurity": [
     "GrapevinePlatform", "GrapevineCore", "GrapevineTransport", "CGrapevineSodium", "CGrapevineCipher",
@@ -272,7 +273,7 @@ let importsAllowed: [String: Set<String>] = [
     "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSimulator", "GrapevineStore",
     "GrapevineDialect", "Pittacus", "PittacusLibrary", "CGrapevinePittacus", "CGrapevineAllocations",
     "ZGossipNode", "ZeroMQ",
-    "GrapevineSecurity", "CGrapevineOpenSSL",
+    "GrapevineSecurity", "CGrapevineOpenSSL", "GrapevineActors",
   ],
 ]
 

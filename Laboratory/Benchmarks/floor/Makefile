@@ -5,7 +5,7 @@ CFLAGS := -std=c11 -O2 -Wall -Wextra -Werror
 ROOT := $(dir $(abspath $(lastword $(MAKEFILE_LIST))))
 OUT := $(abspath $(ROOT)../../..)/out/floor
 
-all: $(OUT)/flood $(OUT)/pingpong $(OUT)/relay
+all: $(OUT)/flood $(OUT)/pingpong $(OUT)/relay $(OUT)/stream
 
 $(OUT)/%: $(ROOT)%.c $(ROOT)floor.c $(ROOT)floor.h $(ROOT)Makefile
 	@mkdir -p $(OUT)

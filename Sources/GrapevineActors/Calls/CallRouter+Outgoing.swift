@@ -1,0 +1,84 @@
+// The calls that this system makes, from their start to their reply, failure or cancellation.
+
+import Grapevine
+
+/// A call that waits for its reply.
+struct OutgoingCall {
+  let run: MemberID
+  let packet: Packet
+  let deadline: Instant
+  let caller: UnsafeContinuation<MessageReader, any Error>
+  /// Whether the node has accepted it, and the number of its direct message; 0 for a call to this node.
+  var isSent = false
+  var token: UInt64 = 0
+}
+
+extension CallRouter {
+  /// The least time between two searches for calls that have timed out. Chosen here: a search reads all calls.
+  private static var timeoutStep: Nanoseconds { 5_000_000 }
+
+  /// Queues a call, or refuses it beyond the limits.
+  func accept(_ call: OutgoingCall, as number: UInt64) {
+    guard counters.outgoing.admit(byteCount: call.packet.byteCount, configuration) else {
+      return call.caller.resume(throwing: RemoteCallError(.overloaded, "at the caller"))
+    }
+    outgoing[number] = call
+    timeoutAt = min(timeoutAt, call.deadline)
+    queue(.call(number), isLong: call.packet.body != nil, for: call.run)
+  }
+
+  /// Resumes the caller with a reply. Replies to calls that have ended are ignored.
+  func deliver(_ reply: MessageReader, from sender: MemberID) {
+    guard outgoing[reply.call]?.run == sender else { return }
+    if reply.kind == .failed { counters.outgoing.failed &+= 1 }
+    remove(reply.call)?.caller.resume(returning: reply)
+  }
+
+  /// Ends a call with an error.
+  func fail(_ number: UInt64, _ reason: RemoteCallError.Reason, _ detail: String = "") {
+    guard let call = remove(number) else { return }
+    counters.outgoing.failed &+= 1
+    call.caller.resume(throwing: RemoteCallError(reason, detail, wasSent: call.isSent))
+  }
+
+  func fail(_ token: UInt64, _ failure: DirectFailure) {
+    guard let (number, call) = outgoing.first(where: { $0.value.token == token }) else { return }
+    // The callee may have the call although no confirmation came.
+    if failure == .timedOut { sendCancel(number, to: call.run) }
+    fail(number, failure == .gone ? .memberGone : .timedOut)
+  }
+
+  /// Ends a call whose task is cancelled.
+  func cancel(_ number: UInt64, _ node: inout Node) {
+    stopCallee(of: number, &node)
+    guard let call = remove(number) else { return }
+    counters.outgoing.cancelled &+= 1
+    call.caller.resume(throwing: CancellationError())
+  }
+
+  /// Ends the calls whose deadline has passed.
+  func timeOutCalls(_ node: inout Node, now: Instant) {
+    for (number, _) in outgoing.filter({ $0.value.deadline <= now }) {
+      stopCallee(of: number, &node)
+      fail(number, .timedOut)
+    }
+    timeoutAt = max(now + Self.timeoutStep, outgoing.values.lazy.map(\.deadline).min() ?? .never)
+  }
+
+  /// Stops the retries of a call, so that none overtakes its cancellation, and has the callee's task cancelled.
+  private func stopCallee(of number: UInt64, _ node: inout Node) {
+    guard let call = outgoing[number], call.isSent else { return }
+    node.withdrawDirect(call.token)
+    sendCancel(number, to: call.run)
+  }
+
+  private func sendCancel(_ number: UInt64, to run: MemberID) {
+    queue(.cancel(number), isLong: false, for: run)
+  }
+
+  private func remove(_ number: UInt64) -> OutgoingCall? {
+    guard let call = outgoing.removeValue(forKey: number) else { return nil }
+    counters.outgoing.end(byteCount: call.packet.byteCount)
+    return call
+  }
+}

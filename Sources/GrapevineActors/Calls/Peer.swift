@@ -1,0 +1,55 @@
+// One run of a member that this system exchanges calls with, and the messages that wait for it.
+
+import Grapevine
+
+/// A message that the node has not accepted yet.
+enum QueuedMessage {
+  /// The bytes are those of the outgoing call, so that they are freed when it ends.
+  case call(UInt64)
+  case cancel(UInt64)
+  case reply(UInt64, Packet)
+}
+
+/// A queue that removes its first element in constant time.
+struct MessageQueue {
+  /// The oldest messages, last first; and the newer ones.
+  private var front: [QueuedMessage] = []
+  private var back: [QueuedMessage] = []
+
+  var count: Int { front.count + back.count }
+
+  mutating func append(_ message: QueuedMessage) { back.append(message) }
+
+  mutating func prepend(_ message: QueuedMessage) { front.append(message) }
+
+  mutating func popFirst() -> QueuedMessage? {
+    if front.isEmpty {
+      swap(&front, &back)
+      front.reverse()
+    }
+    return front.popLast()
+  }
+}
+
+/// The state of one run of a member. The node's thread uses it.
+final class Peer {
+  /// Replies that wait for one peer at most. Chosen here: several times the default of `callLimit`.
+  static let queueLimit = 65_536
+  /// The time for which calls wait for news of an unknown run. Chosen here: as `GossipNode.send` does.
+  private static let introductionTime: Nanoseconds = 1_000_000_000
+
+  let run: MemberID
+  /// The member; nil while the node has not heard of the run.
+  var id: StableID?
+  /// When an unknown run counts as gone.
+  let unknownUntil: Instant
+  /// Short and long messages wait apart, so that short ones do not wait for memory.
+  var short = MessageQueue()
+  var long = MessageQueue()
+  /// Whether the peer is in the router's list of those with messages.
+  var isBusy = false
+
+  init(run: MemberID, now: Instant) { (self.run, unknownUntil) = (run, now + Self.introductionTime) }
+
+  var queuedCount: Int { short.count + long.count }
+}

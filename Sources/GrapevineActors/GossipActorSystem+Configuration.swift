@@ -1,0 +1,85 @@
+// The limits and counters of an actor system.
+
+import Grapevine
+
+extension GossipActorSystem {
+  /// The limits and times of an actor system.
+  public struct Configuration: Sendable {
+    /// The time after which a remote call throws `timedOut`; `withCallTimeout` sets another for some calls.
+    ///
+    /// Default: 30 s, chosen here: longer than the cluster takes to detect a failure, which is reported as such.
+    public var callTimeout = Duration.seconds(30)
+
+    /// The most calls and watches in progress, in each direction. Further calls throw `overloaded`.
+    ///
+    /// Default: 10,000, chosen here: their tasks take about 20 MB.
+    public var callLimit = 10_000
+
+    /// The most bytes of calls in progress and of unsent replies, in each direction. Further calls throw `overloaded`.
+    ///
+    /// Default: 256 MiB, chosen here: four of the longest messages.
+    public var byteLimit = 256 << 20
+
+    /// The most names that this system's actors are published under; each is a tuple at every member.
+    ///
+    /// Default: 4,096, chosen here: 64 such members fill the map of tuples.
+    public var publicationLimit = 4_096
+
+    /// The executor on which calls from other members run.
+    ///
+    /// `GossipNode.executor` saves two changes of thread for each call. Use it only when no function blocks or computes
+    /// for long: the node does nothing else meanwhile.
+    ///
+    /// Default: Swift's global pool, chosen here: a slow function must not delay the detection of failures.
+    public var executor: (any TaskExecutor)?
+
+    /// Creates the default configuration.
+    public init() {}
+
+    func validate() throws(ConfigurationError) {
+      let limits = [
+        ("callLimit", callLimit), ("byteLimit", byteLimit), ("publicationLimit", publicationLimit),
+      ]
+      for (name, value) in limits where value < 1 {
+        throw ConfigurationError(description: "\(name) is \(value); it must be at least 1")
+      }
+      guard callTimeout > .zero else {
+        throw ConfigurationError(description: "callTimeout is \(callTimeout); it must be greater than 0")
+      }
+    }
+  }
+
+  /// The counters of the calls in one direction. A watch counts as a call.
+  public struct CallCounters: Sendable, Equatable {
+    /// Calls that were accepted, in total.
+    public var started: UInt64 = 0
+    /// Calls refused because of `callLimit` or `byteLimit`.
+    public var refused: UInt64 = 0
+    /// Calls cancelled before their reply. Incoming calls are also cancelled when their caller times out or is gone.
+    public var cancelled: UInt64 = 0
+    /// Calls that ended with an error of the system, such as a timeout or an unknown function.
+    public var failed: UInt64 = 0
+    /// Calls in progress.
+    public var pending = 0
+    /// The bytes that count towards `byteLimit`.
+    public var pendingBytes = 0
+  }
+
+  /// The counters of an actor system.
+  public struct Statistics: Sendable, Equatable {
+    /// The calls that this system makes.
+    public var outgoing = CallCounters()
+    /// The calls to this system's actors.
+    public var incoming = CallCounters()
+    /// The bytes of calls and replies sent.
+    public var bytesSent: UInt64 = 0
+    /// The bytes of calls and replies received.
+    public var bytesReceived: UInt64 = 0
+    /// Messages dropped: malformed ones, and replies that could not be sent.
+    public var messagesDropped: UInt64 = 0
+    /// The actors that live in this system.
+    public var actors = 0
+    /// The names that they are published under.
+    public var publications = 0
+  }
+}

@@ -1,0 +1,129 @@
+// The callee's side of an invocation: a CALL becomes arguments, and the outcome becomes a reply.
+
+public import Distributed
+
+/// The reason why a call does not run. Unlike a `RemoteCallError`, a function cannot throw it.
+struct Refusal: Error {
+  let error: RemoteCallError
+
+  init(_ reason: RemoteCallError.Reason, _ detail: String = "") { error = RemoteCallError(reason, detail) }
+}
+
+extension GossipActorSystem {
+  /// Provides the arguments of one call. Swift uses it.
+  public struct InvocationDecoder: DistributedTargetInvocationDecoder {
+    /// The requirement for arguments and results.
+    public typealias SerializationRequirement = Codable
+
+    /// The most generic arguments of a call. Chosen here.
+    static let typeLimit = 32
+
+    let coder: ValueCoder
+    let types: [any Any.Type]
+    var message: MessageReader
+
+    /// Returns the generic arguments.
+    public mutating func decodeGenericSubstitutions() throws -> [any Any.Type] {
+      // The runtime gets no count with them. `Void` is not `Codable`, so a missing argument becomes an error.
+      types + repeatElement(Void.self as any Any.Type, count: max(0, Self.typeLimit - types.count))
+    }
+
+    /// Decodes the next argument.
+    public mutating func decodeNextArgument<Argument: Codable>() throws -> Argument {
+      do {
+        return try coder.read(Argument.self, from: &message)
+      } catch {
+        throw Refusal(.badArguments, "\(error)")
+      }
+    }
+
+    /// Returns nil, so that Swift takes the type from the target.
+    public mutating func decodeErrorType() throws -> (any Any.Type)? { nil }
+
+    /// Returns nil, so that Swift takes the type from the target.
+    public mutating func decodeReturnType() throws -> (any Any.Type)? { nil }
+  }
+
+  /// Encodes the outcome of one call. Swift uses it.
+  public final class ResultHandler: DistributedTargetInvocationResultHandler {
+    /// The requirement for arguments and results.
+    public typealias SerializationRequirement = Codable
+
+    private let coder: ValueCoder
+    private let call: UInt64
+    private(set) var reply: MessageWriter
+
+    init(coder: ValueCoder, call: UInt64) {
+      (self.coder, self.call) = (coder, call)
+      reply = MessageWriter(.returned, call: call)
+    }
+
+    /// Encodes a result.
+    public func onReturn<Success: Codable>(value: Success) async throws {
+      do {
+        try coder.write(value, to: &reply)
+      } catch {
+        reply = MessageWriter(RemoteCallError(.badResult, "\(error)"), call: call)
+      }
+    }
+
+    /// Does nothing: the reply has no value.
+    public func onReturnVoid() async throws {}
+
+    /// Encodes an error of the function, or the reason why it did not run.
+    public func onThrow<Failure: Error>(error: Failure) async throws { fail(error) }
+
+    func fail(_ error: any Error) {
+      reply =
+        Self.refusal(error).map { MessageWriter($0, call: call) }
+        ?? coder.message(throwing: error, call: call)
+    }
+
+    /// Returns the caller's error if the function did not run.
+    private static func refusal(_ error: any Error) -> RemoteCallError? {
+      switch error {
+      case let refusal as Refusal: refusal.error
+      case is MalformedMessage: RemoteCallError(.badArguments, "\(error)")
+      case let error as ExecuteDistributedTargetError:
+        RemoteCallError(
+          error.errorCode == .invalidGenericSubstitutions ? .unknownType : .unknownTarget, error.message)
+      default: nil
+      }
+    }
+  }
+}
+
+// Running calls.
+extension GossipActorSystem {
+  /// Runs a CALL or a WATCH, and returns its reply.
+  func reply(to message: MessageReader) async -> MessageWriter {
+    let coder = coder
+    let handler = ResultHandler(coder: coder, call: message.call)
+    do {
+      try await run(message, coder: coder, handler: handler)
+    } catch {
+      handler.fail(error)
+    }
+    return handler.reply
+  }
+
+  private func run(_ message: MessageReader, coder: ValueCoder, handler: ResultHandler) async throws {
+    var message = message
+    let number = try message.read(UInt64.self)
+    guard message.kind == .call else { return try await registry.waitForRelease(of: number) }
+    guard let actor = registry.actor(number) else { throw Refusal(.unknownActor) }
+    let target = try message.readText()
+    var decoder = InvocationDecoder(coder: coder, types: try readTypes(from: &message), message: message)
+    try targets.check(target, types: decoder.types, on: actor)
+    try await executeDistributedTarget(
+      on: actor, target: RemoteCallTarget(target), invocationDecoder: &decoder, handler: handler)
+  }
+
+  private func readTypes(from message: inout MessageReader) throws -> [any Any.Type] {
+    try (0..<message.read(UInt8.self)).map { _ in
+      let name = try message.readText()
+      guard let type = types.type(named: name) else { throw Refusal(.unknownType, String(name.prefix(256))) }
+      return type
+    }
+  }
+}

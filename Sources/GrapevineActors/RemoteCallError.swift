@@ -1,0 +1,66 @@
+// The errors of remote calls.
+
+public import Distributed
+
+/// A remote call has failed, for another reason than a `Codable` error of its function.
+public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStringConvertible {
+  /// The cause of a failure. The values are part of the wire.
+  public enum Reason: UInt8, Sendable {
+    /// The actor has been released.
+    case unknownActor = 1
+    /// The actor has no such distributed function.
+    case unknownTarget = 2
+    /// A generic argument names a type that the callee lacks, or that the function does not accept.
+    case unknownType = 3
+    /// An argument could not be encoded or decoded.
+    case badArguments = 4
+    /// The caller or the callee has reached `callLimit` or `byteLimit`.
+    case overloaded = 5
+    /// The arguments are longer than `GossipNode.largeLimit`.
+    case tooLarge = 6
+    /// The function has run, but its result is too long or could not be encoded or decoded.
+    case badResult = 7
+    /// The function has thrown an error that cannot be decoded here; `detail` is its text.
+    case thrown = 8
+    /// No reply came within the timeout, or the member did not confirm the call.
+    case timedOut = 9
+    /// The actor's member has failed, left or restarted.
+    case memberGone = 10
+    /// This node has not joined, or has left.
+    case notConnected = 11
+  }
+
+  /// The cause.
+  public let reason: Reason
+  /// What the cause is about, such as the name of a function; it may be empty.
+  public let detail: String
+  /// Whether the function may have run. If not, the call can be repeated safely.
+  public let mayHaveRun: Bool
+
+  init(_ reason: Reason, _ detail: String = "", wasSent: Bool = false) {
+    (self.reason, self.detail) = (reason, detail)
+    mayHaveRun = wasSent || reason == .badResult || reason == .thrown
+  }
+
+  /// The cause, and the remedy.
+  public var description: String { detail.isEmpty ? advice : "\(advice) (\(detail))" }
+
+  private var advice: String {
+    switch reason {
+    case .unknownActor: "the actor has been released: look up another one"
+    case .unknownTarget:
+      "the actor has no such distributed function: build both programs with the same declaration"
+    case .unknownType:
+      "the callee cannot use a generic argument: use a type that both programs have, and no private one"
+    case .badArguments: "an argument could not be coded: give its type compatible fields in both programs"
+    case .overloaded: "too many calls are in progress: retry later, or raise callLimit and byteLimit"
+    case .tooLarge: "the arguments are too long: raise transfers.limit of all members"
+    case .badResult:
+      "the function has run, but its result could not be transferred: check its type and its length"
+    case .thrown: "the function has thrown an error"
+    case .timedOut: "no reply came in time: retry if that is harmless, or raise the timeout"
+    case .memberGone: "the actor's member has failed, left or restarted: look up another actor"
+    case .notConnected: "the node is not a member of a cluster: join first"
+    }
+  }
+}
