@@ -36,6 +36,7 @@ let package = Package(
   name: "grapevine",
   platforms: [.macOS(.v26)],
   products: [
+    .library(name: "Grapevine", type: libraryType, targets: ["Grapevine", "GrapevineServer"]),
     .library(name: "Grapevine", type: libraryType, targets: ["Grapevine"]),
     .library(name: "GrapevineActors", targets: ["GrapevineActors"]),
     .library(name: "GrapevineStore", targets: ["GrapevineStore"]),
@@ -76,6 +77,8 @@ let package = Package(
     .target(
       name: "Grapevine", dependencies: ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
+    // The same library without names that clash with those of SwiftNIO and of applications.
+    .target(name: "GrapevineServer", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"]),
     .target(
       name: "GrapevineActors", dependencies: ["GrapevinePlatform", "Grapevine"], swiftSettings: settings),
     .systemLibrary(
@@ -212,7 +215,8 @@ let package = Package(
     .executableTarget(name: "Chat", dependencies: ["Grapevine"], path: "Examples/Chat"),
     .executableTarget(name: "Services", dependencies: ["Grapevine"], path: "Examples/Services"),
     .executableTarget(name: "Settings", dependencies: ["Grapevine"], path: "Examples/Settings"),
-    .executableTarget(name: "Workers", dependencies: ["GrapevineActors"], path: "Examples/Workers"),
+    .executableTarget(name: "CacheServer", dependencies: ["GrapevineServer"], path: "Examples/CacheServer"),
+    .executableTarget(name: "Workers", dependencies: ["Grapevine", "GrapevineActors"], path: "Examples/Workers"),
     .executableTarget(name: "OwnLoop", dependencies: ["Grapevine"], path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.

@@ -104,7 +104,11 @@ extension ActorRegistry {
   func waitForRelease(of number: UInt64) async throws {
     let (stream, continuation) = AsyncStream.makeStream(of: Never.self)
     let watcher = Self.nextNumber()
-    guard state.withLock({ ($0.entries[number]?.watchers[watcher] = continuation) != nil }) else { return }
+    let isAlive = state.withLock { state in
+      state.entries[number]?.watchers[watcher] = continuation
+      return state.entries[number] != nil
+    }
+    guard isAlive else { return }
     for await _ in stream {}
     state.withLock { $0.entries[number]?.watchers[watcher] = nil }
     try Task.checkCancellation()

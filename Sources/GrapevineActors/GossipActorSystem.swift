@@ -1,7 +1,7 @@
 // The actor system: what Swift's runtime calls to create, find and invoke distributed actors (SE-0344).
 
 @_exported public import Distributed
-@_exported public import Grapevine
+public import Grapevine
 
 /// Runs distributed actors on the members of a cluster.
 ///

@@ -1,3 +1,4 @@
+import Grapevine
 import GrapevineActors
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
 import Foundation
+import Grapevine
 import GrapevineActors
 import Synchronization
 import TestSupport

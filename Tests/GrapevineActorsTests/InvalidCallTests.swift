@@ -1,4 +1,5 @@
 import Foundation
+import Grapevine
 import TestSupport
 import Testing
 

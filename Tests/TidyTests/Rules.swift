@@ -230,6 +230,7 @@ let importsAllowed: [String: Set<String>] = [
   "GrapevinePlatform": [],
   "GrapevineTransport": ["GrapevinePlatform", "GrapevineCore", "CGrapevineLinux"],
   "Grapevine": ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
+  "GrapevineServer": ["Grapevine", "GrapevineCore", "GrapevineTransport"],
   "GrapevineActors": ["GrapevinePlatform", "Grapevine"],
   "GrapevineStore": ["GrapevinePlatform", "Grapevine", "GrapevineCore", "CGrapevineSQLite"],
   "GrapevineSecurity": [

@@ -1,5 +1,6 @@
 // The processes of the benchmarks of distributed actors.
 
+import Grapevine
 import GrapevineActors
 import GrapevinePlatform
 

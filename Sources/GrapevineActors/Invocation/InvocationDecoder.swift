@@ -1,6 +1,7 @@
 // The callee's side of an invocation: a CALL becomes arguments, and the outcome becomes a reply.
 
 public import Distributed
+import Grapevine
 
 /// The reason why a call does not run. Unlike a `RemoteCallError`, a function cannot throw it.
 struct Refusal: Error {

@@ -1,6 +1,7 @@
 // The caller's side of an invocation: generic arguments and values become a CALL.
 
 public import Distributed
+import Grapevine
 
 extension GossipActorSystem {
   /// Records the arguments of one call. Swift uses it.

@@ -68,7 +68,7 @@ struct Repair: BitwiseCopyable {
 
 /// Why a message cannot be broadcast now.
 public enum BroadcastError: Error, Equatable, Sendable {
-  /// The outbox is full: neighbours have not taken the earlier messages. Try again after the next step.
+  /// The outbox is full: neighbours have not taken the earlier messages. Try again later.
   case wouldBlock
   /// The payload is longer than `limit` bytes.
   case tooLarge(limit: Int)
@@ -92,6 +92,7 @@ struct Broadcasts: ~Copyable {
   let messagesPerDatagram: Int
   let digestDelay: Nanoseconds
   var pace: DigestPace
+  var volume: DigestVolume
   let reorderGrace: Nanoseconds
   let repairTimeout: Nanoseconds
   let gapPatience: Nanoseconds
@@ -165,6 +166,7 @@ struct Broadcasts: ~Copyable {
     let settling = configuration.rumourSettling
     digestDelay = max(configuration.digestDelay.asNanoseconds, settling / 4)
     pace = DigestPace(usual: digestDelay, mayHasten: configuration.rumourRules == nil)
+    volume = DigestVolume(configuration)
     requestGrace = max(configuration.reorderGrace.asNanoseconds, settling)
     reorderGrace = configuration.reorderGrace.asNanoseconds
     repairTimeout = configuration.repairTimeout.asNanoseconds
