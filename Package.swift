@@ -37,7 +37,6 @@ let package = Package(
   platforms: [.macOS(.v26)],
   products: [
     .library(name: "Grapevine", type: libraryType, targets: ["Grapevine", "GrapevineServer"]),
-    .library(name: "Grapevine", type: libraryType, targets: ["Grapevine"]),
     .library(name: "GrapevineActors", targets: ["GrapevineActors"]),
     .library(name: "GrapevineStore", targets: ["GrapevineStore"]),
     .library(name: "GrapevineSecurity", targets: ["GrapevineSecurity"]),
@@ -216,7 +215,8 @@ let package = Package(
     .executableTarget(name: "Services", dependencies: ["Grapevine"], path: "Examples/Services"),
     .executableTarget(name: "Settings", dependencies: ["Grapevine"], path: "Examples/Settings"),
     .executableTarget(name: "CacheServer", dependencies: ["GrapevineServer"], path: "Examples/CacheServer"),
-    .executableTarget(name: "Workers", dependencies: ["Grapevine", "GrapevineActors"], path: "Examples/Workers"),
+    .executableTarget(
+      name: "Workers", dependencies: ["Grapevine", "GrapevineActors"], path: "Examples/Workers"),
     .executableTarget(name: "OwnLoop", dependencies: ["Grapevine"], path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.

@@ -12,7 +12,7 @@ extension GossipActorSystem {
 
     /// The most calls and watches in progress, in each direction. Further calls throw `overloaded`.
     ///
-    /// Default: 10,000, chosen here: their tasks take about 20 MB.
+    /// Default: 10,000, chosen here: room for a watch of each actor in a large pool, beside the calls.
     public var callLimit = 10_000
 
     /// The most bytes of calls in progress and of unsent replies, in each direction. Further calls throw `overloaded`.

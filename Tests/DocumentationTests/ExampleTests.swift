@@ -90,6 +90,20 @@ import Testing
       #expect(first.program.terminate().output.hasSuffix("info: ended\n"))
     }
 
+    @Test("the jobs of a worker that is killed go to another one")
+    func workers() throws {
+      let doomed = try Example("Workers", "work")
+      let address = try doomed.address()
+      let client = try Example("Workers", "submit", "2", address)
+      #expect(doomed.program.line(with: "working on ") != nil)
+      doomed.program.send(SIGKILL)
+      let other = try Example("Workers", "work", try client.address())
+      _ = try other.address()
+      client.shows("the sum of 2 squares is 5")
+      #expect(client.program.finish().code == 0)
+      other.end()
+    }
+
     @Test("settings that one member changes count everywhere, and newcomers have them")
     func settings() throws {
       let first = try Example("Settings")

@@ -70,6 +70,7 @@ int main(int argc, char **argv) {
     if (!receive_all(connection, &answer, 1)) floor_fail("the child has ended");
     times[round] = floor_now() - start;
   }
+  close(connection);
   floor_end_child();
   qsort(times, rounds, sizeof *times, compare);
   printf("{\"bytes\":%zu,\"medianNanoseconds\":%llu}\n", count, (unsigned long long)times[rounds / 2]);

@@ -87,7 +87,7 @@ enum ActorBenchmark {
 
   private static func run(_ what: String, _ place: Place) throws -> Double {
     let (callee, address) = try Child.listening(["role-actors-callee", place.rawValue])
-    defer { callee.end() }
+    defer { callee.end(SIGKILL) }
     return try number(
       "value ", of: Child(System.executable, ["role-actors-caller", what, place.rawValue, address]))
   }

@@ -52,13 +52,14 @@ extension GossipActorSystem {
 
   /// Ends the publication of an actor under one name, or under all. References to the actor stay valid while it lives.
   ///
-  /// - Throws: `TupleError` or `CancellationError`.
+  /// - Throws: `TupleError` when the node has left.
   public func withdraw<Act: DistributedActor>(_ actor: Act, as name: String? = nil) async throws
   where Act.ActorSystem == GossipActorSystem {
     guard actor.id.run == node.identity else { return }
     let keys = registry.withdraw(actor.id.number, at: name.map { Publication.key(of: actor.id, name: $0) })
     defer { withExtendedLifetime(actor) {} }
-    for key in keys { try await node.tuples.remove(key, acknowledged: .taken) }
+    // In a task of its own: a cancellation must not leave a tuple that the registry has forgotten.
+    try await Task { for key in keys { try await node.tuples.remove(key, acknowledged: .taken) } }.value
   }
 
   /// Checks and records a publication, and returns its key.

@@ -97,7 +97,7 @@ extension GossipActorSystem {
 // Running calls.
 extension GossipActorSystem {
   /// Runs a CALL or a WATCH, and returns its reply.
-  func reply(to message: MessageReader) async -> MessageWriter {
+  nonisolated(nonsending) func reply(to message: MessageReader) async -> MessageWriter {
     let coder = coder
     let handler = ResultHandler(coder: coder, call: message.call)
     do {
@@ -108,7 +108,9 @@ extension GossipActorSystem {
     return handler.reply
   }
 
-  private func run(_ message: MessageReader, coder: ValueCoder, handler: ResultHandler) async throws {
+  private nonisolated(nonsending) func run(
+    _ message: MessageReader, coder: ValueCoder, handler: ResultHandler
+  ) async throws {
     var message = message
     let number = try message.read(UInt64.self)
     guard message.kind == .call else { return try await registry.waitForRelease(of: number) }

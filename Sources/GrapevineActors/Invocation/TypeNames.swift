@@ -22,7 +22,6 @@ final class TypeNames: Sendable {
 }
 
 extension String {
-  /// Whether all characters are printable ASCII. In a mangled name, control characters introduce pointers
-  /// (docs/ABI/Mangling.rst of Swift, "Symbolic references").
+  /// Whether all characters are printable ASCII, as in the names that `_mangledTypeName` and targets have.
   var isMangled: Bool { utf8.allSatisfy { (0x21...0x7e).contains($0) } }
 }

@@ -60,12 +60,13 @@ struct MessageWriter {
   }
 
   mutating func write(_ value: some FixedWidthInteger) {
-    withUnsafeBytes(of: value.bigEndian) { bytes.append(contentsOf: $0) }
+    withUnsafeBytes(of: value.bigEndian) { bytes.append(contentsOf: $0.assumingMemoryBound(to: UInt8.self)) }
   }
 
   mutating func write(_ text: String) {
+    var text = text
     write(UInt32(truncatingIfNeeded: text.utf8.count))
-    bytes.append(contentsOf: text.utf8)
+    text.withUTF8 { bytes.append(contentsOf: $0) }
   }
 
   mutating func overwrite<Value: FixedWidthInteger & BitwiseCopyable>(at offset: Int, with value: Value) {
