@@ -1,4 +1,4 @@
-// The limits and counters of an actor system.
+// The limits and times of an actor system.
 
 import Grapevine
 
@@ -47,39 +47,5 @@ extension GossipActorSystem {
         throw ConfigurationError(description: "callTimeout is \(callTimeout); it must be greater than 0")
       }
     }
-  }
-
-  /// The counters of the calls in one direction. A watch counts as a call.
-  public struct CallCounters: Sendable, Equatable {
-    /// Calls that were accepted, in total.
-    public var started: UInt64 = 0
-    /// Calls refused because of `callLimit` or `byteLimit`.
-    public var refused: UInt64 = 0
-    /// Calls cancelled before their reply. Incoming calls are also cancelled when their caller times out or is gone.
-    public var cancelled: UInt64 = 0
-    /// Calls that ended with an error of the system, such as a timeout or an unknown function.
-    public var failed: UInt64 = 0
-    /// Calls in progress.
-    public var pending = 0
-    /// The bytes that count towards `byteLimit`.
-    public var pendingBytes = 0
-  }
-
-  /// The counters of an actor system.
-  public struct Statistics: Sendable, Equatable {
-    /// The calls that this system makes.
-    public var outgoing = CallCounters()
-    /// The calls to this system's actors.
-    public var incoming = CallCounters()
-    /// The bytes of calls and replies sent.
-    public var bytesSent: UInt64 = 0
-    /// The bytes of calls and replies received.
-    public var bytesReceived: UInt64 = 0
-    /// Messages dropped: malformed ones, and replies that could not be sent.
-    public var messagesDropped: UInt64 = 0
-    /// The actors that live in this system.
-    public var actors = 0
-    /// The names that they are published under.
-    public var publications = 0
   }
 }

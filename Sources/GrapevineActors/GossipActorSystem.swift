@@ -6,6 +6,7 @@ public import Grapevine
 /// Runs distributed actors on the members of a cluster.
 ///
 /// ```swift
+/// import Grapevine
 /// import GrapevineActors
 ///
 /// distributed actor Greeter {

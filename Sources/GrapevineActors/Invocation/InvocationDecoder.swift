@@ -97,7 +97,7 @@ extension GossipActorSystem {
 // Running calls.
 extension GossipActorSystem {
   /// Runs a CALL or a WATCH, and returns its reply.
-  nonisolated(nonsending) func reply(to message: MessageReader) async -> MessageWriter {
+  func reply(to message: MessageReader) async -> MessageWriter {
     let coder = coder
     let handler = ResultHandler(coder: coder, call: message.call)
     do {
@@ -108,7 +108,7 @@ extension GossipActorSystem {
     return handler.reply
   }
 
-  private nonisolated(nonsending) func run(
+  private func run(
     _ message: MessageReader, coder: ValueCoder, handler: ResultHandler
   ) async throws {
     var message = message
