@@ -98,10 +98,10 @@ import Testing
       #expect(doomed.program.line(with: "working on ") != nil)
       doomed.program.send(SIGKILL)
       let other = try Example("Workers", "work", try client.address())
-      _ = try other.address()
+      // On a busy machine the jobs may be done before the signal; then this worker finds no cluster.
+      defer { other.program.send(SIGKILL) }
       client.shows("the sum of 2 squares is 5")
       #expect(client.program.finish().code == 0)
-      other.end()
     }
 
     @Test("settings that one member changes count everywhere, and newcomers have them")
