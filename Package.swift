@@ -37,6 +37,7 @@ let package = Package(
   platforms: [.macOS(.v26)],
   products: [
     .library(name: "Grapevine", type: libraryType, targets: ["Grapevine", "GrapevineServer"]),
+    .library(name: "GrapevineActors", targets: ["GrapevineActors"]),
     .library(name: "GrapevineStore", targets: ["GrapevineStore"]),
     .library(name: "GrapevineSecurity", targets: ["GrapevineSecurity"]),
     .library(name: "GrapevineCompression", targets: ["GrapevineCompression"]),
@@ -77,6 +78,8 @@ let package = Package(
       swiftSettings: settings),
     // The same library without names that clash with those of SwiftNIO and of applications.
     .target(name: "GrapevineServer", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"]),
+    .target(
+      name: "GrapevineActors", dependencies: ["GrapevinePlatform", "Grapevine"], swiftSettings: settings),
     .systemLibrary(
       name: "CGrapevineSQLite", path: "Sources/CSQLite", pkgConfig: config("sqlite3"),
       providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite3"])]),
@@ -198,7 +201,7 @@ let package = Package(
       name: "GrapevineBenchmarks",
       dependencies: [
         "GrapevinePlatform", "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSecurity",
-        "GrapevineSimulator",
+        "GrapevineSimulator", "GrapevineActors",
         "GrapevineStore", "CGrapevineOpenSSL", "GrapevineDialect", "Pittacus", "PittacusLibrary",
         "CGrapevinePittacus",
         "CGrapevineAllocations", "ZGossipNode", "ZeroMQ",
@@ -212,6 +215,8 @@ let package = Package(
     .executableTarget(name: "Services", dependencies: ["Grapevine"], path: "Examples/Services"),
     .executableTarget(name: "Settings", dependencies: ["Grapevine"], path: "Examples/Settings"),
     .executableTarget(name: "CacheServer", dependencies: ["GrapevineServer"], path: "Examples/CacheServer"),
+    .executableTarget(
+      name: "Workers", dependencies: ["Grapevine", "GrapevineActors"], path: "Examples/Workers"),
     .executableTarget(name: "OwnLoop", dependencies: ["Grapevine"], path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.
@@ -227,6 +232,10 @@ let package = Package(
     .testTarget(
       name: "GrapevineTests",
       dependencies: ["TestSupport", "Grapevine", "GrapevineCore", "GrapevineTransport"],
+      swiftSettings: settings),
+    .testTarget(
+      name: "GrapevineActorsTests",
+      dependencies: ["TestSupport", "GrapevineActors", "Grapevine", "GrapevineSecurity"],
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineStoreTests",

@@ -90,6 +90,20 @@ import Testing
       #expect(first.program.terminate().output.hasSuffix("info: ended\n"))
     }
 
+    @Test("the jobs of a worker that is killed go to another one")
+    func workers() throws {
+      let doomed = try Example("Workers", "work")
+      let address = try doomed.address()
+      let client = try Example("Workers", "submit", "2", address)
+      #expect(doomed.program.line(with: "working on ") != nil)
+      doomed.program.send(SIGKILL)
+      let other = try Example("Workers", "work", try client.address())
+      // On a busy machine the jobs may be done before the signal; then this worker finds no cluster.
+      defer { other.program.send(SIGKILL) }
+      client.shows("the sum of 2 squares is 5")
+      #expect(client.program.finish().code == 0)
+    }
+
     @Test("settings that one member changes count everywhere, and newcomers have them")
     func settings() throws {
       let first = try Example("Settings")

@@ -231,6 +231,7 @@ let importsAllowed: [String: Set<String>] = [
   "GrapevineTransport": ["GrapevinePlatform", "GrapevineCore", "CGrapevineLinux"],
   "Grapevine": ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
   "GrapevineServer": ["Grapevine", "GrapevineCore", "GrapevineTransport"],
+  "GrapevineActors": ["GrapevinePlatform", "Grapevine"],
   "GrapevineStore": ["GrapevinePlatform", "Grapevine", "GrapevineCore", "CGrapevineSQLite"],
   "GrapevineSecurity": [
     "GrapevinePlatform", "GrapevineCore", "GrapevineTransport", "CGrapevineSodium", "CGrapevineCipher",
@@ -273,7 +274,7 @@ let importsAllowed: [String: Set<String>] = [
     "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSimulator", "GrapevineStore",
     "GrapevineDialect", "Pittacus", "PittacusLibrary", "CGrapevinePittacus", "CGrapevineAllocations",
     "ZGossipNode", "ZeroMQ",
-    "GrapevineSecurity", "CGrapevineOpenSSL",
+    "GrapevineSecurity", "CGrapevineOpenSSL", "GrapevineActors",
   ],
 ]
 
