@@ -33,7 +33,7 @@ public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
     case .noContactAnswered(let contacts):
       "no contact answered (\(contacts.joined(separator: ", "))): check the addresses, that a node runs there and is "
         + "not bound to 127.0.0.1, that it has the same transport, cluster name and keys, and that no firewall blocks "
-        + "UDP, where the transport `auto` uses TCP"
+        + "UDP. Where one does, use the transport `.udpOrTCP` (--transport auto of agents)"
     case .nameTaken(let name, let by):
       "the member at \(by) has the name \"\(name)\" already: give this node another name, or stop the other one "
         + "and wait until it is known to be gone"
