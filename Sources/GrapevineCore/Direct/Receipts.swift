@@ -106,14 +106,16 @@ struct Receipts: ~Copyable {
     entries[place].call == 0 || entries[place].until <= now
   }
 
-  /// Whether another member may have one more counted: a quarter of the places each, and three quarters all together.
+  /// Whether another member may have one more counted: half of the places each, and three quarters all together.
+  ///
+  /// An origin opens a quarter at most. They end later here than there, so its next ones may arrive before.
   private func hasShare(_ origin: UInt64, now: Instant) -> Bool {
     var (own, all) = (0, 0)
     for place in 0..<used where !isFree(place, now: now) && entries[place].parent != Receipt.own {
       all += 1
       if entries[place].origin == origin { own += 1 }
     }
-    return own < max(1, entries.count / 4) && all < max(1, entries.count * 3 / 4)
+    return own < max(1, entries.count / 2) && all < max(1, entries.count * 3 / 4)
   }
 
   /// Takes another member's request to count how many have one of its messages.
