@@ -1,6 +1,7 @@
 // The web page in a real browser: what it costs while nothing happens, and what it tells while something does.
 
 import Foundation
+import GrapevineConsole
 import TestSupport
 import Testing
 
@@ -22,6 +23,11 @@ struct QuietPageTests {
         Thread.sleep(forTimeInterval: 2)
         return try page.text("count") == "0"
       })
+    // Round trips that vary a little are no change. A frame would be requested within these calls.
+    let links =
+      "tell('links', { time: now(), members: { merlot: [['pinot', 12e5, 1], ['syrah', 11e5, 1]] } })"
+    #expect(
+      try page.text("(count = 0, member('syrah', 'alive', { roundTrip: 9e6 }), \(links), count)") == "0")
     try page.run("tell('message', { sender: 'merlot-run', payload: 'x', time: now(), sentAt: now() })")
     #expect(try blockUntil { try page.text("count > 20") == "true" })
     page.end()
@@ -44,6 +50,29 @@ struct QuietPageTests {
     try hide(false)
     #expect(try page.text("source.isOpen") == "true")
     page.end()
+  }
+
+  @Test("a hidden page, the status and top count a failed member that only other agents know")
+  func hiddenStranger() throws {
+    let first = try WatchedAgent(["--name", "first"])
+    let lost = try WatchedAgent(["--name", "lost"], join: try first.address())
+    #expect(first.wait { $0.contains { $0["change"]?.text == "joined" } })
+    lost.signal(SIGKILL)
+    #expect(first.wait { $0.contains { $0["change"]?.text == "failed" } })
+    // A failure counts after 10 s. By then no gossip about it is under way.
+    Thread.sleep(forTimeInterval: 11)
+    let web = try WebAgent(join: try first.address())
+    #expect(web.agent.wait { $0.contains { $0["change"]?.text == "joined" } })
+    let hide = "Object.defineProperty(document, 'hidden', { value: true })"
+    let page = try Chromium("http://127.0.0.1:\(web.port)/", before: hide)
+    #expect(try blockUntil { try web.get("/api/status").body.contains(#""failedElsewhere":1"#) })
+    #expect(try blockUntil { try page.text("document.title") == "(1 failed) Grapevine" })
+    #expect(
+      try blockUntil {
+        try RunningProgram(["top", "--agent", web.control]).finish().output.contains("started: lost (")
+      })
+    page.close()
+    web.end()
   }
 
   @Test("more pages than a browser has connections are live one after the other")
@@ -83,6 +112,7 @@ struct QuietPageTests {
       })
       """)
     #expect(try blockUntil { try page.text("window.even") == "true" })
+    #expect(try page.shows("syrah", in: "#member-list"))
     // An answer may wait for 40 ms until others travel with it.
     try page.run("tell('links', { time: now(), members: { merlot: [['syrah', 41e6, 1]] } })")
     try page.run("press('#member-list .row', 'syrah')")
