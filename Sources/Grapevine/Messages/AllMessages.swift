@@ -3,8 +3,10 @@
 extension GossipNode {
   /// Every message that other members broadcast, from the moment this property is read. Ends when the node leaves.
   ///
-  /// Each read makes a sequence of its own, for one loop. It takes nothing away from other readers, and also has the
+  /// Each read makes a sequence of its own, for one loop. It takes nothing away from other loops that run, and also has the
   /// messages that go to readers of a type or a topic. The first one begins with the messages that wait for a reader.
+  ///
+  /// It counts as a reader: what it has taken does not wait for loops that start later. Start all before the node joins.
   ///
   /// ```swift
   /// let audit = node.allMessages

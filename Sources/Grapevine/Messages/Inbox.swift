@@ -196,7 +196,7 @@ extension Inbox {
   /// while nobody reads all messages.
   func subscribe(_ claim: Claim) -> Mailbox<ClaimedMessage> {
     let (mailbox, onRoom) = state.withLock { state in
-      let left = state.left.firstIndex { $0.claim == claim }
+      let left = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
       let mailbox =
         left.map { state.left.remove(at: $0).mailbox }
         ?? ClaimedMailbox(limit: Self.claimedLimit, weightLimit: Self.claimedBytes) { $0.bytes.count }
@@ -218,7 +218,8 @@ extension Inbox {
     let onRoom = state.withLock { state in
       if let index = state.claims.firstIndex(where: { $0.mailbox === mailbox }) {
         let entry = state.claims.remove(at: index)
-        if !mailbox.isEmpty { state.left.append(entry) }
+        // Copies are unhandled only where nobody reads the originals.
+        if !mailbox.isEmpty, !entry.claim.isForAll || !self.mailbox.wasRead { state.left.append(entry) }
       }
       if state.left.count > Self.leftLimit {
         let forgotten = state.left.removeFirst().mailbox.waiting.count

@@ -351,6 +351,11 @@ extension NodeClient {
     _ contacts: [Endpoint], through search: ContactSearch?,
     _ continuation: CheckedContinuation<JoinOutcome, Never>
   ) {
+    // Other calls may have run since the caller's checks.
+    let isConnected = driver.node.lifecycle == .connected
+    guard !hasLeft, !isConnected, !Task.isCancelled else {
+      return continuation.resume(returning: JoinOutcome(isConnected: isConnected && !hasLeft))
+    }
     nameHolder = nil
     joinWaiters.append(continuation)
     self.search = search

@@ -42,7 +42,7 @@ extension GossipNode {
   /// Joins if necessary, and returns when the task is cancelled or the node has left.
   private func serve() async throws {
     try Task.checkCancellation()
-    if lifecycle == .initialized || lifecycle == .disconnected { try await join() }
+    do { try await join() } catch JoinError.alreadyJoined {}
     let events = events()
     try checkMembership()
     for await _ in events { try checkMembership() }

@@ -57,6 +57,20 @@ struct AllMessagesTests {
     #expect(await after.allMessages.first { _ in true }?.text == "new")
   }
 
+  @Test func `a new reader does not get what an abandoned one left`() async throws {
+    let cluster = try await SmallCluster()
+    let (node, sender) = (cluster.founder, try await cluster.member("web"))
+    do {
+      let abandoned = node.allMessages
+      try await sender.broadcast("old")
+      #expect(await node.messages.first { _ in true }?.text == "old")
+      withExtendedLifetime(abandoned) {}
+    }
+    let fresh = node.allMessages
+    try await sender.broadcast("new")
+    #expect(await fresh.first { _ in true }?.text == "new")
+  }
+
   @Test func `a loop over a topic subscribes to it`() async throws {
     let cluster = try await SmallCluster()
     let sender = try await cluster.member("web")

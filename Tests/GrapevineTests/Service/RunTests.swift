@@ -33,6 +33,29 @@ struct RunTests {
     try await node.run()
   }
 
+  @Test func `run returns when leave comes while it starts`() async throws {
+    let cluster = try await SmallCluster()
+    for round in 0..<100 {
+      let node = try await cluster.node("web-\(round)")
+      async let running: Void = node.run()
+      for _ in 0..<round % 10 { await Task.yield() }
+      await node.leave()
+      try await running
+    }
+  }
+
+  @Test func `run keeps the node when another task joins at the same time`() async throws {
+    let cluster = try await SmallCluster()
+    for round in 0..<20 {
+      let node = try await cluster.node("web-\(round)")
+      async let running: Void = node.run()
+      try? await node.join()
+      #expect(await node.waitUntilReady())
+      await node.leave()
+      try await running
+    }
+  }
+
   @Test func `a shutdown ends a join that would go on for ever`() async throws {
     let node = try await GossipNode(
       .init(contacts: ["[100::]:9"], joinTimeout: .seconds(Int64.max), network: MemoryNetwork()))
