@@ -60,7 +60,7 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
     case .thrown: "the function has thrown an error"
     case .timedOut: "no reply came in time: retry if that is harmless, or raise the timeout"
     case .memberGone: "the actor's member has failed, left or restarted: look up another actor"
-    case .notConnected: "the node is not a member of a cluster: join first"
+    case .notConnected: "the node has not joined a cluster, or has left it"
     }
   }
 }

@@ -47,6 +47,23 @@ struct FailureTests {
     }
   }
 
+  @Test("each timeout ends its own call, and no other")
+  func manyTimeouts() async throws {
+    let pair = try await Pair()
+    try await pair.withService { service, log throws in
+      let patient = (0..<3).map { _ in Task { await failure { try await service.hang() } } }
+      for _ in 0..<5 {
+        let error = await failure {
+          try await GossipActorSystem.withCallTimeout(.milliseconds(50)) { try await service.hang() }
+        }
+        #expect(error?.reason == .timedOut)
+      }
+      #expect(await eventually { await pair.caller.statistics.outgoing.pending == 3 })
+      await pair.caller.node.leave()
+      for call in patient { #expect(await call.value?.reason == .notConnected) }
+    }
+  }
+
   @Test("a pending call throws when the callee's member leaves, and later calls do not run")
   func leaving() async throws {
     let pair = try await Pair()

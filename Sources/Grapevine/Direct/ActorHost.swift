@@ -8,7 +8,7 @@ package protocol ActorHost: AnyObject, Sendable {
   /// Handles a message of another actor system. `head` is valid during the call.
   func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID)
   /// Handles the failure of a direct message, which need not be one of the host's.
-  func fail(_ token: UInt64, _ failure: DirectFailure)
+  func messageDidFail(_ token: UInt64, _ failure: DirectFailure)
   /// Notes that a member or the node's lifecycle has changed.
   func membersDidChange()
   /// Sends queued messages and handles timeouts.

@@ -145,7 +145,7 @@ final class DirectInbox {
   private func tell(_ outcome: DirectOutcome) {
     switch outcome {
     case .received(let token): settle(token, nil)
-    case .failed(let token, let failure) where said[token] == nil: host?.fail(token, failure)
+    case .failed(let token, let failure) where said[token] == nil: host?.messageDidFail(token, failure)
     case .failed(let token, let failure): settle(token, failure)
     case .receipts(let call, let count): counts[call]?.continuation.yield(count)
     }

@@ -41,7 +41,7 @@ extension CallRouter {
     call.caller.resume(throwing: RemoteCallError(reason, detail, wasSent: call.isSent))
   }
 
-  func fail(_ token: UInt64, _ failure: DirectFailure) {
+  func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
     guard let (number, call) = outgoing.first(where: { $0.value.token == token }) else { return }
     // The callee may have the call although no confirmation came.
     if failure == .timedOut { sendCancel(number, to: call.run) }

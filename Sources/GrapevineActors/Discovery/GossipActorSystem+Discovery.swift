@@ -9,6 +9,7 @@ extension GossipActorSystem {
   /// The stub of a `@Resolvable` protocol, such as `$Greeter`, matches all actors of the name.
   public func lookUp<Act: DistributedActor>(_ type: Act.Type, as name: String) async -> [Act]
   where Act.ActorSystem == GossipActorSystem {
+    guard await node.lifecycle != .destroyed else { return [] }
     let query = ActorQuery<Act>(system: self, name: name)
     return await query.nearestFirst(await node.tuples.all(prefix: query.prefix).compactMap(query.id))
   }
