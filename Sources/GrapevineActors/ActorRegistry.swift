@@ -74,6 +74,11 @@ extension ActorRegistry {
     }
   }
 
+  /// Whether an actor is published at a key.
+  func isPublished(_ number: UInt64, at key: TupleKey) -> Bool {
+    state.withLock { $0.entries[number]?.publications.index(forKey: key) != nil }
+  }
+
   /// Removes one publication of an actor, or all, and returns their keys.
   func withdraw(_ number: UInt64, at key: TupleKey?) -> [TupleKey] {
     state.withLock { state in

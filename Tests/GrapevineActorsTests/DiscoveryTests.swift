@@ -37,6 +37,19 @@ struct DiscoveryTests {
     #expect(await actors.next() == nil)
   }
 
+  @Test("a withdrawal that races with its publication leaves no actor listed")
+  func racingWithdrawal() async throws {
+    let system = try await GossipActorSystem()
+    for _ in 0..<200 {
+      let service = Service(system)
+      async let published: Void = system.publish(service, as: "pool")
+      async let withdrawn: Void = system.withdraw(service)
+      _ = try await (published, withdrawn)
+      try await system.withdraw(service)
+    }
+    #expect(await system.node.tuples.count == 0)
+  }
+
   @Test("an actor disappears from listings when it is withdrawn or released, or its member leaves")
   func listings() async throws {
     let pair = try await Pair()

@@ -40,10 +40,9 @@ extension GossipActorSystem {
     async throws
   where Act.ActorSystem == GossipActorSystem {
     let key = try register(actor, as: name, keepAlive: keepAlive)
-    let value = Publication(id: actor.id, type: Publication.typeName(Act.self))
     defer { withExtendedLifetime(actor) {} }
     do {
-      try await node.tuples.publish(key, encoding: value, lifetime: .ephemeral, acknowledged: .taken)
+      try await updateTuple(key, of: actor)
     } catch {
       _ = registry.withdraw(actor.id.number, at: key)
       throw error
@@ -59,7 +58,22 @@ extension GossipActorSystem {
     let keys = registry.withdraw(actor.id.number, at: name.map { Publication.key(of: actor.id, name: $0) })
     defer { withExtendedLifetime(actor) {} }
     // In a task of its own: a cancellation must not leave a tuple that the registry has forgotten.
-    try await Task { for key in keys { try await node.tuples.remove(key, acknowledged: .taken) } }.value
+    try await Task { for key in keys { try await updateTuple(key, of: actor) } }.value
+  }
+
+  /// Writes or removes the tuple of a publication until it agrees with the registry, which other tasks may change.
+  private func updateTuple<Act: DistributedActor>(_ key: TupleKey, of actor: Act) async throws
+  where Act.ActorSystem == GossipActorSystem {
+    let value = Publication(id: actor.id, type: Publication.typeName(Act.self))
+    var written: Bool?
+    while case let isPublished = registry.isPublished(actor.id.number, at: key), isPublished != written {
+      if isPublished {
+        try await node.tuples.publish(key, encoding: value, lifetime: .ephemeral, acknowledged: .taken)
+      } else {
+        try await node.tuples.remove(key, acknowledged: .taken)
+      }
+      written = isPublished
+    }
   }
 
   /// Checks and records a publication, and returns its key.
