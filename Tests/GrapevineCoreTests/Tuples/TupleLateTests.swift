@@ -49,9 +49,12 @@ struct TupleLateTests {
     try world.publish("k", [1], by: members[0])
     // It takes a while until it is clear that the cluster had not come apart.
     world.run(80_000)
-    #expect(members[1].node.tuplesSharedAt.milliseconds > world.timeOfDay(members[0]) + 900_000)
+    #expect(members[1].node.tuples.sharedAt.milliseconds > world.timeOfDay(members[0]) + 900_000)
+    // A store gets the date by the neighbours' clocks.
+    #expect(members[1].node.tuplesSharedAt.milliseconds <= world.timeOfDay(members[0]))
     members[1].clockError = 0
     world.run(20_000)
+    #expect(members[1].node.tuples.sharedAt.milliseconds <= world.timeOfDay(members[0]))
     #expect(members[1].node.tuplesSharedAt.milliseconds <= world.timeOfDay(members[0]))
   }
 
