@@ -1,11 +1,11 @@
 // Errors of joining, with texts that tell people the way out.
 
 import GrapevineCore
+import Synchronization
 
 /// Why a node could not join.
 public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// No contact let the node join in time. The list has the contacts, and after them a sentence for each that refused
-  /// the node; `causes` has those alone.
+  /// None of these contacts let the node join in time. ``causes`` has the reasons of those that refused it.
   case noContactAnswered([String])
   /// Another living member, at the address `by`, has the node's name.
   case nameTaken(name: String, by: String)
@@ -16,13 +16,13 @@ public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
 
   /// The reasons for which contacts refused the node, such as other keys; empty when none is known.
   public var causes: [String] {
-    guard case .noContactAnswered(let entries) = self else { return [] }
-    // Addresses have no spaces.
-    return entries.filter { $0.contains(" ") }
+    guard case .noContactAnswered(let contacts) = self else { return [] }
+    return JoinCauses.find(for: contacts)
   }
 
   init(unanswered contacts: [String], refusals: [Notice]) {
-    self = .noContactAnswered(contacts + refusals.filter { contacts.contains($0.label) }.map(\.description))
+    let causes = refusals.filter { contacts.contains($0.label) }.map(\.description)
+    self = .noContactAnswered(causes.isEmpty ? contacts : JoinCauses.attach(causes, to: contacts))
   }
 
   /// The cause, and the way out.
@@ -42,5 +42,25 @@ public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
     case .hasLeft:
       "the node has left the cluster: create another one to join again"
     }
+  }
+}
+
+/// The causes of the latest errors, found by the storage of their list of contacts.
+///
+/// The error cannot hold them: released programs switch over its cases, and compare that list.
+private enum JoinCauses {
+  /// Errors that keep their causes. Chosen here: more than a program holds at once. Older ones have the general advice.
+  private static var limit: Int { 64 }
+  private static let latest = Mutex<[(contacts: [String], causes: [String])]>([])
+
+  /// Returns a copy of the contacts with storage of its own, by which the causes are found.
+  static func attach(_ causes: [String], to contacts: [String]) -> [String] {
+    let copy = contacts.map(\.self)
+    latest.withLock { $0 = $0.suffix(limit - 1) + [(copy, causes)] }
+    return copy
+  }
+
+  static func find(for contacts: [String]) -> [String] {
+    latest.withLock { $0.last { $0.contacts.span.isIdentical(to: contacts.span) }?.causes ?? [] }
   }
 }

@@ -88,7 +88,8 @@ struct RunTests {
     let node = try await GossipNode(
       .init(clusterName: "other", joinTimeout: .seconds(3), network: cluster.network))
     let error = try #require(await #expect(throws: JoinError.self) { try await node.join(contact) })
-    #expect(error.causes.count == 1)
+    #expect(error == .noContactAnswered([contact]) && error.causes.count == 1)
+    #expect(JoinError.noContactAnswered([contact]).causes.isEmpty)
     #expect("\(error)".contains("\(contact) belongs to a cluster with another name"))
     await #expect(throws: JoinError.noContactAnswered(["[100::]:9"])) { try await node.join("[100::]:9") }
   }
