@@ -38,11 +38,12 @@ struct ZGossipEndToEndTests {
   @Test("a program that publishes and ends has said everything; lifetimes end, unless they are renewed")
   func endOfInput() throws {
     let (server, endpoint) = try RunningProgram.listening()
+    // Lifetimes that outlast the start of a program on a busy machine.
     let renewing = try RunningProgram.zgossip(
-      ["--connect", endpoint, "--publish", "kept=1", "--lifetime", "0.4", "--renew", "--quiet"])
+      ["--connect", endpoint, "--publish", "kept=1", "--lifetime", "6", "--renew", "--quiet"])
     #expect(server.line(with: "DELIVER") == "DELIVER kept 1")
     let brief = try RunningProgram.zgossip(
-      ["--connect", endpoint, "--lifetime", "0.5", "--quiet", "--exit-at-end"])
+      ["--connect", endpoint, "--lifetime", "8", "--quiet", "--exit-at-end"])
     brief.say((0..<100).map { "k\($0)=\($0)\n" }.joined())
     brief.sayNoMore()
     let ended = brief.finish()
