@@ -74,19 +74,26 @@ struct NodeTests {
   func backPressure() async throws {
     let (founder, member) = try await pair()
     let count = 200_000
+    // Messages are kept for a reader only once there is one.
+    let reader = founder.messages.makeAsyncIterator()
+    defer { withExtendedLifetime(reader) {} }
     let sending = Task {
       for number in 0..<count {
         try await member.broadcast(withUnsafeBytes(of: UInt64(number)) { Array($0) })
       }
     }
-    var seen = [Bool](repeating: false, count: count)
-    var received = 0
-    for await message in founder.messages {
-      let number = message.payload.withUnsafeBytes { Int($0.loadUnaligned(as: UInt64.self)) }
-      #expect(!seen[number])
-      seen[number] = true
-      received += 1
-      if received == count { break }
+    // On the node's thread: other tests can hold up the pool for longer than a node waits for a reader.
+    let received = await withTaskExecutorPreference(founder.executor) {
+      var seen = [Bool](repeating: false, count: count)
+      var received = 0
+      for await message in founder.messages {
+        let number = message.payload.withUnsafeBytes { Int($0.loadUnaligned(as: UInt64.self)) }
+        #expect(!seen[number])
+        seen[number] = true
+        received += 1
+        if received == count { break }
+      }
+      return received
     }
     try await sending.value
     #expect(received == count)

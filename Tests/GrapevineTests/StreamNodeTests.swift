@@ -12,6 +12,7 @@ struct StreamNodeTests {
   {
     var configuration = GossipNode.Configuration(bind: bind)
     configuration.transport = transport
+    configuration.core.joinTimeout = .seconds(120)
     return try await GossipNode(configuration)
   }
 

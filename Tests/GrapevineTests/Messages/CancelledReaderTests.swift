@@ -90,12 +90,14 @@ struct CancelledReaderTests {
   @Test("the next reader of questions gets all that the cancelled one has not handled")
   func questions() async throws {
     let (founder, member) = try await pair()
-    let asked = (0..<Self.count).map { number in
+    // Fewer than `direct.openCalls`: further ones would wait until these expire.
+    let count = 200
+    let asked = (0..<count).map { number in
       Task { try await member.ask("\(number)", within: .seconds(60)) }
     }
     let (handled, late) = try await replace(
-      { founder.questions }, isLast: { $0 == Self.count }, number: { Int($0.text) })
-    #expect(handled.sorted() == Array(0..<Self.count) && late == 0)
+      { founder.questions }, isLast: { $0 == count }, number: { Int($0.text) })
+    #expect(handled.sorted() == Array(0..<count) && late == 0)
     for question in asked { _ = try await question.value }
   }
 
