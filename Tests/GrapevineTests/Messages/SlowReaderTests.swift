@@ -95,7 +95,9 @@ struct HeldReaderTests {
     try await held.join([sender.localEndpoint.text])
 
     // Counts as a reader from here on, and reads nothing.
-    var stuck: Messages.Iterator? = held.messages.makeAsyncIterator()
+    let stuck = held.messages.makeAsyncIterator()
+    // Until the end: without any reader, messages count as unread and not as missed.
+    defer { withExtendedLifetime(stuck) {} }
     let events = await held.events()
     let count = 30_000
     // On the node's thread, where other tests do not keep it from reading.
@@ -124,8 +126,6 @@ struct HeldReaderTests {
         }
       }
     )
-    withExtendedLifetime(stuck) {}
-    stuck = nil
     #expect(
       await eventually { received.load(ordering: .relaxed) + missed.load(ordering: .relaxed) >= count })
     #expect(received.load(ordering: .relaxed) > 0 && missed.load(ordering: .relaxed) > 0)
