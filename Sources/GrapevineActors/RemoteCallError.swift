@@ -32,7 +32,7 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
 
   /// The cause.
   public let reason: Reason
-  /// What the cause is about, such as the name of a function; it may be empty.
+  /// The subject of the cause, such as the name of a function; it may be empty.
   public let detail: String
   /// Whether the function may have run. If not, the call can be repeated safely.
   public let mayHaveRun: Bool

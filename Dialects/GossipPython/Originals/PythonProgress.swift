@@ -1,4 +1,4 @@
-// What a host reports about an original, so that another peer can take its place.
+// A host's report about an original, so that another peer can take its place.
 
 import GrapevineCore
 

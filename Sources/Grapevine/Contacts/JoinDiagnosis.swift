@@ -5,7 +5,7 @@ import GrapevineTransport
 
 /// Finds the cause of a failed join, and words it for programs or for agents.
 package struct JoinDiagnosis: Sendable {
-  /// What a member is called: `node` or `agent`.
+  /// The word for a member: `node` or `agent`.
   private let member: String
   /// The names of the settings that the remedies mention.
   private let auto, tcp, cluster, keys, bind: String

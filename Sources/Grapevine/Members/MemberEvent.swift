@@ -28,7 +28,7 @@ public struct MemberWatch: Sendable {
 }
 
 extension MemberWatch: AsyncSequence {
-  /// What a loop over a watch receives, as from `Tuples.watch`: the present members, `upToDate`, and then changes.
+  /// An element of a watch, as in `Tuples.watch`: the present members, `upToDate`, and then changes.
   public enum Element: Sendable, Equatable {
     /// A member that was known when the watch began.
     case present(Member)

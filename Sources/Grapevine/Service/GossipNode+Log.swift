@@ -1,4 +1,4 @@
-// What a node logs, and when.
+// Builds the entries of a node's log.
 
 import GrapevineCore
 import GrapevineTransport

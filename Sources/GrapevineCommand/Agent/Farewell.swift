@@ -1,4 +1,4 @@
-// What an agent could not hand over when it left.
+// Records the messages and tuples that a leaving agent could not hand over.
 
 import Grapevine
 import GrapevineCore
@@ -7,7 +7,7 @@ import GrapevineCore
 struct Farewell: Sendable {
   /// Whether neighbours have all messages and tuples.
   var isHandedOver = true
-  /// What may be lost, for people.
+  /// The possible losses, as sentences.
   var warnings: [String] = []
 
   /// Makes a node leave, and notes the tuples that it could not hand over.

@@ -15,7 +15,7 @@ struct AgentCheck {
   private let sandbox: ServiceSandbox?
   private var rows: [(name: String, help: String)] = []
   private(set) var faults: [String] = []
-  /// What must happen before the agent can start, without a change of its settings.
+  /// The conditions for a start that can be met without a change of its settings.
   private var condition = ""
 
   init(_ options: AgentOptions) {

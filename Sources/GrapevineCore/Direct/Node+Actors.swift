@@ -1,7 +1,7 @@
 // Messages between actor systems: direct messages that applications do not see.
 
 extension Node {
-  /// Has messages of actor systems delivered from now on, as records with `isForActors`.
+  /// Starts delivering the messages of actor systems, as records with `isForActors`.
   ///
   /// - Throws: `DirectError.disabled`.
   package mutating func receiveActorMessages() throws(DirectError) {
