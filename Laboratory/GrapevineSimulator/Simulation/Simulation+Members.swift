@@ -25,15 +25,19 @@ extension Simulation {
 
   /// Whether every connected node takes exactly the connected nodes to be alive, in their present runs.
   ///
-  /// Counts are compared first, so that asking often costs little while it is not so.
+  /// Counts are compared first, and of equal lists only one is read, so that frequent calls cost little.
   public func isMembershipComplete() -> Bool {
     let connected = processes.indices.filter { lifecycle(of: $0) == .connected }
+    guard let first = connected.first else { return true }
+    let fingerprint = processes[first].node?.pointee.memberFingerprint
     guard connected.allSatisfy({ memberCounts(of: $0).alive == connected.count }) else { return false }
-    let runs = connected.map { (process: $0, run: identity(of: $0)) }
-    return connected.allSatisfy { observer in
-      runs.allSatisfy { other in
-        let member = member(of: other.process, seenBy: observer)
-        return member?.status == .alive && member?.run == other.run
+    let observers = connected.lazy.filter {
+      $0 == first || self.processes[$0].node?.pointee.memberFingerprint != fingerprint
+    }
+    return observers.allSatisfy { observer in
+      connected.allSatisfy { other in
+        let member = member(of: other, seenBy: observer)
+        return member?.status == .alive && member?.run == identity(of: other)
       }
     }
   }

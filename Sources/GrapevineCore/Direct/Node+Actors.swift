@@ -33,7 +33,7 @@ extension Node {
 
   /// Returns the member whose latest known run is `run`, living or not. It searches all members.
   package func stableID(ofRun run: MemberID) -> StableID? {
-    (0..<membership.table.placesUsed).first { membership.table[$0].run == run.value }
+    membership.table.place(ofAnyRun: run.value)
       .map { StableID(membership.table[$0].id) }
   }
 

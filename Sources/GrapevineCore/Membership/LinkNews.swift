@@ -14,6 +14,11 @@ struct LinkNews: ~Copyable {
   private var introductions: SlotSet = []
   /// When links tell the next news: a little later, together with all that comes until then.
   private(set) var due = Instant.never
+  /// The time up to which past rounds have used the allowance, and the earliest time for the next round.
+  private var paidUntil = Instant()
+  private var nextRound = Instant()
+  /// The value of `head` at the last round.
+  private var sentThrough: UInt64 = 0
 
   /// Pieces that a link may be behind; then its other end has to compare tables. A power of two. Chosen here: 20
   /// full datagrams.
@@ -21,6 +26,16 @@ struct LinkNews: ~Copyable {
 
   /// The time that news wait for others to share their datagram. Chosen here: well below a hop of the internet.
   private static var delay: Nanoseconds { 5_000_000 }
+
+  /// Rounds that are sent without a pause. Chosen here: the news of a few members that join or fail.
+  private static var burst: UInt64 { 8 }
+  /// The pause between further rounds, for each member. Chosen here: small clusters hardly wait, and 100 members
+  /// that start at once send each other tens of rounds, not one for each member.
+  private static var pausePerMember: Nanoseconds { 400_000 }
+  /// The longest pause: GossipInterval of memberlist's DefaultLANConfig.
+  private static var longestPause: Nanoseconds { 200_000_000 }
+  /// Pending pieces that are sent without a pause. Chosen here: they fill two datagrams.
+  private static var fullRound: UInt64 { 48 }
 
   init(links: Int) {
     places = FixedTable(count: Self.length)
@@ -38,7 +53,8 @@ struct LinkNews: ~Copyable {
     sources[position] = UInt8(truncatingIfNeeded: (slot ?? -1) + 1)
     head &+= 1
     table.note(place) { $0.latestNews = UInt32(truncatingIfNeeded: head) }
-    due = min(due, now + Self.delay)
+    let isUrgent = place == MemberTable.own || head &- sentThrough >= Self.fullRound
+    due = min(due, max(now + Self.delay, isUrgent ? now : nextRound))
   }
 
   /// A link came up. Its ends compare their tables for earlier news, but that this node lives can be told at once.
@@ -56,8 +72,14 @@ struct LinkNews: ~Copyable {
   /// Whether a link has told everything.
   func hasTold(_ slot: Int) -> Bool { cursors[slot] == head && !introductions.contains(slot) }
 
-  /// Nothing is waited for any longer: every link has told everything.
-  mutating func didTellAll() { due = .never }
+  /// Ends a round: every link has sent everything. Many rounds in a row delay the next, so that more news share a datagram.
+  mutating func didSendAll(members: Int, now: Instant) {
+    let pause = min(Self.longestPause, Self.pausePerMember &* UInt64(members))
+    paidUntil = max(paidUntil, now) + pause
+    let owed = paidUntil.since(now)
+    nextRound = now + (owed - min(owed, pause &* Self.burst))
+    (due, sentThrough) = (.never, head)
+  }
 
   /// Writes the waiting pieces for a link, in order: up to `limit` bytes, and at least one piece if that fits.
   ///

@@ -69,6 +69,7 @@ struct MemberTable: ~Copyable {
   /// The names and tags, a piece for each place; pages of members without any are never touched.
   private let data: FixedTable<UInt8>
   private let index: PlaceIndex
+  private var indexes: MemberIndexes
   private let key: SecretKey
   /// Keys and signatures that prove the members' statements about themselves.
   let proofs: MemberProofs
@@ -83,8 +84,9 @@ struct MemberTable: ~Copyable {
   private(set) var fingerprint: UInt64 = 0
   /// Counts changes of members, also those of their tags.
   private(set) var changes: UInt64 = 0
-  /// Free places below `placesUsed`, the last one linked by `next`.
+  /// The free indexes below `placesUsed`; none of them is below `firstFree`.
   private var freeCount = 0
+  private var firstFree = 1
 
   init(capacity: Int, links: Int = 1, signs: Bool = false, using generator: inout Generator) {
     ways = MemberWays(links: links)
@@ -93,12 +95,13 @@ struct MemberTable: ~Copyable {
     data = FixedTable(count: capacity * MemberData.lengthLimit)
     index = PlaceIndex(growingTo: capacity)
     key = SecretKey(using: &generator)
+    indexes = MemberIndexes(capacity: capacity, key: key)
   }
 
   /// Bytes of a table of `capacity` places.
   static func bytes(capacity: Int) -> Int {
     capacity * (MemoryLayout<MemberEntry>.stride + MemberData.lengthLimit)
-      + PlaceIndex.bytes(capacity: capacity)
+      + PlaceIndex.bytes(capacity: capacity) + MemberIndexes.bytes(capacity: capacity)
   }
 
   var capacity: Int { entries.count }
@@ -129,9 +132,30 @@ struct MemberTable: ~Copyable {
     return mixed ^ (mixed >> 31)
   }
 
-  /// The place of the living member of the given run, other than this node; looks through all of them.
+  /// Returns the index of the living member of a run, other than this node.
   func place(ofRun run: UInt64) -> Int? {
-    (1..<max(1, placesUsed)).first { entries[$0].run == run && entries[$0].isLiving }
+    indexes.place(ofRun: run, in: entries, used: placesUsed) { $0 != Self.own && entries[$0].isLiving }
+  }
+
+  /// Returns the index of the member of a run, whatever its status.
+  func place(ofAnyRun run: UInt64) -> Int? {
+    indexes.place(ofRun: run, in: entries, used: placesUsed) { _ in true }
+  }
+
+  /// Returns the index of the member of a part that follows `previous`, or of the first one when that is nil.
+  func place(in part: MemberPart, after previous: Int?) -> Int? {
+    indexes.place(in: part, after: previous, of: entries, used: placesUsed)
+  }
+
+  /// Returns the hash of the living members of a part.
+  func hash(of part: MemberPart) -> UInt32 {
+    guard part.bits > 0 else { return MemberPart.hash(print: fingerprint) }
+    if let stored = indexes.hash(of: part) { return stored }
+    var (hash, previous): (UInt32, Int?) = (0, nil)
+    while let place = place(in: part, after: previous) {
+      (hash, previous) = (hash ^ MemberPart.hash(of: entries[place]), place)
+    }
+    return hash
   }
 
   /// The number of other living members with matching tags.
@@ -142,10 +166,11 @@ struct MemberTable: ~Copyable {
   /// Changes an entry but not its id.
   mutating func update(_ place: Int, _ change: (inout MemberEntry) -> Void) {
     changes &+= 1
-    count(entries[place], by: -1)
-    fingerprint ^= Self.print(of: entries[place])
+    let old = entries[place]
     change(&entries[place])
-    fingerprint ^= Self.print(of: entries[place])
+    fingerprint ^= Self.print(of: old) ^ Self.print(of: entries[place])
+    indexes.replace(old, with: entries[place], at: place)
+    count(old, by: -1)
     count(entries[place], by: 1)
   }
 
@@ -173,11 +198,12 @@ struct MemberTable: ~Copyable {
   mutating func add(_ entry: MemberEntry) -> (place: Int, forgotten: MemberEntry?)? {
     var place = placesUsed
     var forgotten: MemberEntry?
-    if freeCount > 0, let free = (1..<placesUsed).first(where: { entries[$0].isFree }) {
-      place = free
+    if freeCount > 0, let free = (firstFree..<placesUsed).first(where: { entries[$0].isFree }) {
+      (place, firstFree) = (free, free)
       freeCount -= 1
     } else if place < entries.count {
       placesUsed += 1
+      indexes.grow(with: entries, used: placesUsed)
     } else if let oldest = longestGone() {
       forgotten = entries[oldest]
       remove(oldest)
@@ -252,6 +278,7 @@ struct MemberTable: ~Copyable {
       $0.isListed = isListed
     }
     freeCount += 1
+    firstFree = min(firstFree, place)
   }
 
   /// A random living member, but for this node and those excepted; nil when there is none.

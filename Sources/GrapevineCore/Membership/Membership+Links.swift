@@ -43,6 +43,6 @@ extension Membership {
   @inline(__always)
   mutating func didFlush(_ up: SlotSet, now: Instant) {
     guard linkNews.due <= now, hasTold(up) else { return }
-    linkNews.didTellAll()
+    linkNews.didSendAll(members: table.livingCount, now: now)
   }
 }

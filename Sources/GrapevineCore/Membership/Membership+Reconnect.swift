@@ -30,9 +30,14 @@ extension Membership {
 
   /// Forgets members that have been gone for too long.
   private mutating func forget(now: Instant) {
-    guard table.goneCount > 0 else { return }
+    guard table.goneCount > 0, now >= forgetAt else { return }
     let memory = rules.memory.asNanoseconds
-    for place in 1..<table.placesUsed where table[place].isGone && now.since(table[place].since) > memory {
+    forgetAt = now + memory
+    for place in 1..<table.placesUsed where table[place].isGone {
+      guard now.since(table[place].since) > memory else {
+        forgetAt = min(forgetAt, table[place].since + memory)
+        continue
+      }
       news.remove(place)
       unhint(place)
       table.remove(place)
@@ -43,9 +48,12 @@ extension Membership {
   /// share says.
   private mutating func lostMember(now: Instant) -> Int? {
     guard table.counts.failed > 0 else { return nil }
+    // No share is above 1, so most draws need no scan of the table.
+    let draw = Double(generator.next() >> 11) * 0x1p-53 * Double(max(1, table.livingCount))
+    guard draw < Double(table.counts.failed) else { return nil }
     var sum = 0.0
     for place in 1..<table.placesUsed where isMissed(place) { sum += share(place, now: now) }
-    guard generator.chance(sum / Double(max(1, table.livingCount))) else { return nil }
+    guard draw < sum else { return nil }
     var left = sum * Double(generator.next() >> 11) * 0x1p-53
     var last: Int?
     for place in 1..<table.placesUsed where isMissed(place) {
@@ -60,13 +68,12 @@ extension Membership {
 
   /// A contact that is no member's address, if it is this node's turn to look for it.
   private mutating func strangeContact(of links: borrowing Links) -> Endpoint? {
-    guard !links.up.isEmpty else { return nil }
+    let chance = max(Self.leastShare, 1 / Double(max(1, table.livingCount)))
+    guard !links.up.isEmpty, !links.contacts.isEmpty, generator.chance(chance) else { return nil }
     let strangers = links.contacts.filter { contact in
       links.slot(of: contact) == nil && !hasLivingMember(at: contact)
     }
-    let chance = max(Self.leastShare, 1 / Double(max(1, table.livingCount)))
-    guard !strangers.isEmpty, generator.chance(chance) else { return nil }
-    return strangers[generator.below(strangers.count)]
+    return strangers.isEmpty ? nil : strangers[generator.below(strangers.count)]
   }
 
   private func hasLivingMember(at endpoint: Endpoint) -> Bool {

@@ -36,13 +36,11 @@ extension Membership {
   static var firstPause: Nanoseconds { 25_000_000 }
   private static var attemptLimit: Int { 5 }
   private static var retryTime: Nanoseconds { 250_000_000 }
-  /// Parts compared at once, members in each on average, and the bits of the greatest number of parts.
+  /// Parts compared at once: one for each bit of a word.
   private static var partsAtOnce: Int { 64 }
-  private static var membersPerPart: Int { 8 }
-  private static var bitsLimit: UInt8 { 16 }
   /// Datagrams in one answer. Chosen here: as many as the smallest receive buffer holds for one neighbour.
   private static var framesPerAnswer: Int { 12 }
-  /// Comparisons that a neighbour may ask for. Chosen here: each takes some ten microseconds for 1,000 members.
+  /// Comparisons that a neighbour may ask for. Chosen here: each takes some microseconds.
   private static var comparisonInterval: Nanoseconds { 2_000_000 }
   private static var comparisonBurst: UInt64 { 256 }
   /// Time for which neighbours are told of members that are gone. Chosen here: a member without the news has asked
@@ -102,19 +100,9 @@ extension Membership {
     }
   }
 
-  private static func part(of id: UInt64, bits: UInt8) -> Int {
-    bits == 0 ? 0 : Int(truncatingIfNeeded: id >> (64 - UInt64(bits)))
-  }
-
-  /// The hashes of `count` parts of the table from `first` on, at most 64.
+  /// Returns the hashes of `count` parts of the table from `first` on, at most 64.
   private func hashes(bits: UInt8, first: Int, count: Int) -> InlineArray<64, UInt32> {
-    var hashes = InlineArray<64, UInt32>(repeating: 0)
-    for place in 0..<table.placesUsed where table[place].isLiving {
-      let part = Self.part(of: table[place].id, bits: bits) - first
-      guard part >= 0, part < count else { continue }
-      hashes[part] ^= UInt32(truncatingIfNeeded: MemberTable.print(of: table[place]) >> 16)
-    }
-    return hashes
+    InlineArray { $0 < count ? table.hash(of: MemberPart(bits: bits, number: first + $0)) : 0 }
   }
 
   /// COMPARE of a neighbour: sends the parts that differ, and says how far that went.
@@ -123,7 +111,7 @@ extension Membership {
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) {
     let bits = try cursor.read(UInt8.self)
-    guard bits <= Self.bitsLimit else { throw .outOfRange }
+    guard bits <= MemberPart.bitsLimit else { throw .outOfRange }
     let first = Int(truncatingIfNeeded: try cursor.readVariable(in: 0...(1 << UInt64(bits)) - 1))
     let count = Int(
       truncatingIfNeeded: try cursor.readVariable(
@@ -171,7 +159,7 @@ extension Membership {
     now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Int {
     var part = 0
-    var place = 0
+    var previous: Int?
     for _ in 0..<Self.framesPerAnswer {
       while part < count, differs & 1 << UInt64(part) == 0 { part += 1 }
       guard part < count, effects.datagrams.hasRoom else { break }
@@ -180,18 +168,13 @@ extension Membership {
       links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
         writer.write(MessageKind.contents)
         while part < count {
-          if differs & 1 << UInt64(part) != 0 {
-            while place < table.placesUsed {
-              guard isTold(place, bits: bits, part: first + part, now: now) else {
-                place += 1
-                continue
-              }
-              guard table.writeNews(place, to: &writer, counters: &sent) else { return }
-              place += 1
-            }
+          let members = MemberPart(bits: bits, number: first + part)
+          while differs & 1 << UInt64(part) != 0, let place = table.place(in: members, after: previous) {
+            guard !isCompared(table[place], now: now) || table.writeNews(place, to: &writer, counters: &sent)
+            else { return }
+            previous = place
           }
-          place = 0
-          part += 1
+          (previous, part) = (nil, part + 1)
         }
       }
       counters.newsSent &+= sent.newsSent
@@ -201,11 +184,9 @@ extension Membership {
     return first + part
   }
 
-  /// Whether a place is sent to a neighbour with a differing part.
-  private func isTold(_ place: Int, bits: UInt8, part: Int, now: Instant) -> Bool {
-    let entry = table[place]
-    guard !entry.isFree, Self.part(of: entry.id, bits: bits) == part else { return false }
-    return entry.isLiving || now.since(entry.since) < Self.tombstoneTime
+  /// Returns whether a member is sent to a neighbour whose part differs.
+  private func isCompared(_ entry: MemberEntry, now: Instant) -> Bool {
+    entry.isLiving || now.since(entry.since) < Self.tombstoneTime
   }
 
   /// COMPARED: continues or ends the comparison.
@@ -222,9 +203,7 @@ extension Membership {
         syncPace.rest()
         return endSync()
       }
-      let most = max(table.livingCount, Int(clamping: members))
-      let parts = UInt64(min(most, 1 << 20) / Self.membersPerPart + 1)
-      sync.bits = min(Self.bitsLimit, max(1, UInt8(64 - parts.leadingZeroBitCount)))
+      sync.bits = MemberPart.bits(members: max(table.livingCount, Int(clamping: members)))
       sync.next = 0
     } else {
       guard next > UInt64(sync.next), next < 1 << UInt64(bits) else { return endSync() }

@@ -69,6 +69,8 @@ struct Membership: ~Copyable {
   /// When suspects of our own are asked again, and members that failed.
   var againAt = Instant.never
   var reconnectAt = Instant.never
+  /// No member has been gone for `rules.memory` before this time.
+  var forgetAt = Instant()
   /// A contact at which nobody is known, to be greeted.
   var strangeContact: Endpoint?
   /// The address of a member of another cluster, to be left alone.
@@ -195,6 +197,7 @@ extension Membership {
     // The machine may be elsewhere by now.
     address = advertised
     isNewcomer = !isFounder
+    forgetAt = now
     doubt.reset(now: now)
     // Members from an earlier run count as gone since now.
     for place in 1..<max(1, table.placesUsed) where table[place].isRecalled && table[place].since == Instant()

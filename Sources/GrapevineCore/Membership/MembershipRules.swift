@@ -17,9 +17,9 @@ public struct MembershipRules: Sendable, Equatable {
   /// Members remembered at most, the failed and those that left among them; 4 to 2^20.
   ///
   /// When the table is full, the member that has been gone longest makes room. When all are alive, the newcomer is
-  /// not listed, and `Counters.membersRefused` counts it. Default: 4,096, chosen here: thousands, in 1.8 MiB when all
-  /// have long names and many tags.
-  public var capacity = 4_096
+  /// not listed, and `Counters.membersRefused` counts it. Default: 16,384, chosen here: ten thousand members and those
+  /// that they replaced. Memory is allocated as members join: about 170 bytes for each, and 320 more with a name or tags.
+  public var capacity = 16_384
 
   /// SWIM's protocol period T': one member is probed in each.
   ///

@@ -53,6 +53,9 @@ extension Node {
   /// How many members there are, without making a list of them.
   public var memberCounts: MemberCounts { membership.table.counts }
 
+  /// A hash of the ids, runs and incarnations of the living members.
+  package var memberFingerprint: UInt64 { membership.table.fingerprint }
+
   /// Lifeguard's local health multiplier, which is how much this node doubts itself: 0, well, to 8.
   public var localHealth: Int { membership.doubt.multiplier }
 
@@ -90,6 +93,7 @@ extension Node {
   @inline(__always)
   mutating func advanceMembership(now: Instant, into effects: inout Effects) {
     membership.advance(&links, now: now, counters: &counters, into: &effects)
+    broadcasts.streams.reserve(members: membership.table.livingCount)
     if !membership.doubted.isEmpty {
       for slot in membership.doubted { links[slot].suspect(now: now) }
       membership.doubted = []
