@@ -17,6 +17,9 @@ extension Coordinates {
   /// The time between two frames with coordinates on a link. Chosen here: at most 2.4 KB a second.
   private static var pause: Nanoseconds { 250_000_000 }
 
+  /// Positions that a node sends before `CoordinateRules.bytesPerSecond` applies. Chosen here: 30 members settle with them.
+  private static var burst: UInt64 { 256 }
+
   /// A link came up. Its other end is told all positions, unless it tells them first.
   mutating func linkUp(_ slot: Int, hearsCoordinates: Bool) {
     linkDown(slot)
@@ -102,6 +105,7 @@ extension Coordinates {
     writer.write(UInt8(0))
     var count: UInt8 = 0
     while count < ToldCoordinate.countLimit, writer.remaining >= ToldCoordinate.length,
+      talkers.contains(slot), isPressing || budget.pay(interval: cost, burst: Self.burst, now: now),
       let place = nextPlace(slot)
     {
       didTell(place, on: slot)
@@ -113,7 +117,8 @@ extension Coordinates {
 
   /// The next place that a link has to tell; nil when there is none.
   private func nextPlace(_ slot: Int) -> Int? {
-    guard talkers.contains(slot) else { return nil }
+    // Neighbours measure against this node most often, so they receive its position first.
+    guard untold[word(MemberTable.own, slot)] & 1 == 0 else { return MemberTable.own }
     let start = Int(links[slot].place) < placesUsed ? Int(links[slot].place) : 0
     var group = start / 64
     var places = untold[word(start, slot)] & .max << UInt64(start % 64)

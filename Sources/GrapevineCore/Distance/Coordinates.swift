@@ -24,6 +24,11 @@ struct Coordinates: ~Copyable {
   private var nextAt = Instant()
   /// Positions in a row that were told after a short way, up to `longestRest`.
   private var rest: UInt64 = 0
+  /// Limits the new positions of this node, and the positions of all members that it sends.
+  private var announcements = Allowance()
+  var budget = Allowance()
+  /// The time that `budget` needs for one position.
+  let cost: Nanoseconds
 
   let entries: FixedTable<ToldCoordinate>
   /// The places that each link has yet to tell: a word for 64 places and a link, the words of one place together.
@@ -45,9 +50,15 @@ struct Coordinates: ~Copyable {
   private static var longestRest: UInt64 { 4 }
   private static var longShare: Double { 0.2 }
   private static var leastLongWay: Double { 2 }
-  /// Earlier round trips that move the node with each new one. Chosen here: a new cluster then needs fewer
-  /// measurements.
+  /// Earlier round trips that move the node with each new one, and the time after its last announcement for which they do.
+  /// Chosen here: a new cluster then needs fewer measurements, and a settled one little processor time.
   private static var repetitions: Int { 8 }
+  private static var repetitionTime: Nanoseconds { 300_000_000_000 }
+  /// New positions that a node announces at the pace of `interval`. Chosen here: a newcomer has settled by then.
+  private static var announcementBurst: UInt64 { 8 }
+  /// Further announcements wait for as long as this many positions of each member cost. Chosen here: a member sends each
+  /// position 2.5 times on average, so half of the budget remains for newcomers.
+  private static var announcementCost: UInt64 { 5 }
   /// The longest round trip that counts. Chosen here: positions reach a second from the origin, and hardly any network
   /// takes longer; serf has 10 s.
   private static var longest: Nanoseconds { 2_000_000_000 }
@@ -61,6 +72,8 @@ struct Coordinates: ~Copyable {
   init(configuration: Configuration, seed: UInt64) {
     isOn = configuration.tellsCoordinates
     interval = configuration.coordinates?.interval.asNanoseconds ?? .max
+    let rate = UInt64(max(1, configuration.coordinates?.bytesPerSecond ?? 1))
+    cost = UInt64(ToldCoordinate.length) * 1_000_000_000 / rate
     generator = Generator(seed: seed)
     measurements = Measurements(isOn: isOn)
     let capacity = isOn ? configuration.membership?.capacity ?? 1 : 1
@@ -115,9 +128,15 @@ extension Coordinates {
     usualRoundTrip += (usual - usualRoundTrip) / (usualRoundTrip == 0 ? 1 : 16)
     if let position = position(of: member) {
       move(by: usual, from: position)
-      for _ in 0..<Self.repetitions { repeatAny() }
+      if now < nextAt + Self.repetitionTime { for _ in 0..<Self.repetitions { repeatAny() } }
     }
-    if now >= nextAt, hasMoved { tellOwn(own, now: now) }
+    if now >= nextAt, hasMoved, mayAnnounce(now: now) { tellOwn(own, now: now) }
+  }
+
+  /// Charges an announcement. Every member receives it, so the pause between two grows with the number of members.
+  private mutating func mayAnnounce(now: Instant) -> Bool {
+    let pause = cost &* Self.announcementCost &* UInt64(placesUsed)
+    return isPressing || announcements.pay(interval: pause, burst: Self.announcementBurst, now: now)
   }
 
   /// Moves by a round trip of the last minutes.
