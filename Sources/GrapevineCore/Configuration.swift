@@ -109,9 +109,10 @@ public struct Configuration: Sendable, Equatable {
   /// Streams (an origin and a delivery level) remembered at most; at least 8.
   ///
   /// When there are more, the one that has been idle longest is forgotten. The floors of forgotten streams are kept, so that
-  /// their messages are not delivered again. Default: 8,192, chosen here: two for each member that `membership.capacity`
-  /// allows. Memory is allocated as they are used: 11 MiB when all are active.
-  public var streamCapacity = 8_192
+  /// their messages are not delivered again. Beyond 8,192 streams, the table only grows for members and active senders.
+  /// Default: 32,768, chosen here: two for each member that `membership.capacity` allows. Memory is allocated as streams are
+  /// used: 1.4 KiB for an active one.
+  public var streamCapacity = 32_768
 
   /// How far the messages of one origin may run ahead of the oldest one missing; a power of two from 64 to
   /// 65,536.

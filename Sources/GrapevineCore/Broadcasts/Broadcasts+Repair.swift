@@ -308,7 +308,7 @@ extension Broadcasts {
     // One neighbour alone cannot make us believe that messages existed and are gone, unless they are its own.
     let isForgotten = supply.isForgottenByOrigin || supply.forgetful * 2 > up.count
     let isBlocked = supply.isOriginAhead || supply.ahead * 2 > up.count
-    let isCrowded = streams.count == capacity && now >= streams[place].lastActive + StreamTable.retention
+    let isCrowded = streams.isFull && now >= streams[place].lastActive + StreamTable.retention
     let isCertain = isForgotten || isBlocked || isCrowded
     // Where most neighbours merely lack it too, it may still come from the other side of a partition. They would wait for
     // each other for ever.

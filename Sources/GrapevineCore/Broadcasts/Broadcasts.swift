@@ -361,7 +361,8 @@ extension Broadcasts {
   ) -> Int? {
     // Numbers of ours that we do not know are a forgery or of a former run with our id; both are refused.
     guard origin != identity else { return nil }
-    if streams.count == capacity {
+    streams.growIfAllActive(now: now, own: identity)
+    if streams.isFull {
       guard let victim = forgettableStream(now: now) else {
         counters.droppedStreams &+= 1
         refused.refuse(origin, now: now)

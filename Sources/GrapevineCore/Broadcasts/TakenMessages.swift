@@ -59,7 +59,7 @@ package struct TakenMessages: Sendable, Equatable {
 
 extension Broadcasts {
   /// Origins remembered over a restart at most: half of the streams, so that new ones find room.
-  private var recallLimit: Int { capacity / 2 }
+  private var recallLimit: Int { streams.limit / 2 }
 
   /// The messages received or given up of each reliable stream, the longest idle streams first.
   var taken: TakenMessages {
@@ -68,7 +68,7 @@ extension Broadcasts {
         && (streams[place].floor > 0 || streams[place].ahead > 0)
     }
     // The latest: all would make the file several times as long.
-    let forgotten = streams.forgotten.suffix(2 * capacity).map {
+    let forgotten = streams.forgotten.suffix(2 * streams.limit).map {
       TakenMessages.Origin(member: MemberID($0.origin), floor: $0.floor)
     }
     let present = places.sorted { streams[$0].lastActive < streams[$1].lastActive }.map { place in

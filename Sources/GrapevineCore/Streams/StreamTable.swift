@@ -33,6 +33,14 @@ struct StreamTable: ~Copyable {
   /// Places from here on were never used.
   private(set) var placesUsed = 0
   private var lastFound = 0
+  /// The highest number of this node's reliable stream that a former neighbour confirmed.
+  private(set) var ownConfirmed: UInt64 = 0
+  /// Streams beyond which idle ones are forgotten. It grows up to the capacity, so that senders that are long gone do not fill
+  /// a large table.
+  private(set) var limit: Int
+
+  /// The first `limit`. Chosen here: 2 MiB of idle streams.
+  private static var firstLimit: Int { 8_192 }
 
   /// Streams that are idle for this long are forgotten first. Chosen here: no repair comes later than this.
   static var retention: Nanoseconds { 60_000_000_000 }
@@ -46,6 +54,7 @@ struct StreamTable: ~Copyable {
     index = PlaceIndex(growingTo: capacity)
     memories = FixedTable(count: Self.memoryCount(capacity: capacity))
     self.seed = seed | 1
+    limit = min(capacity, max(Self.firstLimit, capacity / 4))
   }
 
   /// Bytes that a full table takes.
@@ -70,7 +79,8 @@ struct StreamTable: ~Copyable {
   }
 
   /// Forgets which messages a neighbour has.
-  func forget(_ slot: Int) {
+  mutating func forget(_ slot: Int) {
+    ownConfirmed = max(ownConfirmed, self[0, on: slot].floor)
     for place in 0..<placesUsed { self[place, on: slot] = LinkProgress() }
   }
 
@@ -103,8 +113,9 @@ struct StreamTable: ~Copyable {
 
   /// The memories of reliable streams that were forgotten, the earliest first.
   var forgotten: [ForgottenStream] {
-    (0..<memories.count).map { memories[$0] }.filter { $0.origin != 0 && $0.level == .reliable }
-      .sorted { $0.number < $1.number }
+    guard forgottenCount > 0 else { return [] }
+    return (0..<memories.count).filter { memories[$0].origin != 0 && memories[$0].level == .reliable }
+      .map { memories[$0] }.sorted { $0.number < $1.number }
   }
 
   /// Remembers the floor of a stream that is not there.
@@ -147,18 +158,29 @@ struct StreamTable: ~Copyable {
     }
   }
 
+  /// Whether a stream has to be forgotten, or the table has to grow, before another is added.
+  var isFull: Bool { count >= limit }
+
+  /// Makes room for a stream of each level for each member.
+  @inline(__always)
+  mutating func reserve(members: Int) { limit = min(streams.count, max(limit, 2 * members)) }
+
+  /// Makes room for more streams, unless one has been idle for `retention` or the capacity is reached.
+  mutating func growIfAllActive(now: Instant, own: UInt64) {
+    guard isFull, limit < streams.count else { return }
+    let oldest = forgettable(now: now, own: own)
+    guard oldest.map({ now < streams[$0].lastActive + Self.retention }) ?? true else { return }
+    limit = min(streams.count, limit + limit / 8)
+  }
+
   /// Adds a stream that is not there yet.
   ///
   /// - Returns: Its place, or nil when the table is full.
   mutating func add(_ origin: UInt64, _ level: DeliveryLevel, now: Instant) -> Int? {
-    guard count < streams.count else { return nil }
-    var place = placesUsed
-    if place == streams.count {
-      guard let free = (0..<streams.count).first(where: { streams[$0].origin == 0 }) else { return nil }
-      place = free
-    } else {
-      placesUsed += 1
-    }
+    guard !isFull else { return nil }
+    let free = count < placesUsed ? (0..<placesUsed).first { streams[$0].origin == 0 } : nil
+    let place = free ?? placesUsed
+    placesUsed = max(placesUsed, place + 1)
     var stream = Stream()
     stream.origin = origin
     stream.level = level
