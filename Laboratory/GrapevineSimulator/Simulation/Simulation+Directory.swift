@@ -31,12 +31,9 @@ extension Simulation {
     guard !directory.isFull else { return }
     if !isComplete { directory.members = node.pointee.memberSnapshot }
     let time = machineTime(of: process, since: boot)
-    var messages = StoredMessages(
-      isComplete: isComplete, joinedAt: directory.messages?.joinedAt ?? time.timeOfDay,
-      taken: node.pointee.takenMessages(without: []))
-    messages.gone = directory.messages?.gone ?? []
-    _ = messages.noteGone(node.pointee, timeOfDay: time.timeOfDay, now: clock(of: process))
-    messages.date(time)
+    var messages = directory.messages ?? StoredMessages(joinedAt: time.timeOfDay)
+    (messages.isComplete, messages.taken) = (isComplete, node.pointee.takenMessages(without: []))
+    _ = messages.noteGone(node.pointee, at: time, now: clock(of: process))
     directory.messages = messages
   }
 

@@ -35,7 +35,9 @@ final class TakenKeeper {
     recalled = stored ?? (hadMembers || setAside != nil ? StoredMessages(writtenAt: .max, joinedAt: 1) : nil)
     written.joinedAt = recalled?.joinedAt ?? 0
     written.taken = recalled?.taken ?? TakenMessages()
-    written.gone = recalled?.gone ?? []
+    (written.gone, written.writtenAt, written.uptime) = (
+      stored?.gone ?? [], stored?.writtenAt ?? 0, stored?.uptime ?? 0
+    )
     written.date(.now)
     // From here on this run may be killed.
     writer.writeNow(written)
@@ -88,11 +90,10 @@ final class TakenKeeper {
     hasUnread = !unread.isEmpty
     let taken = node.takenMessages(without: unread)
     let hasOtherGone = written.noteGone(
-      node, timeOfDay: WallClock.milliseconds(), now: MonotonicClock.now())
+      node, at: .now, now: MonotonicClock.now())
     guard taken != written.taken || hasJoined || hasOtherGone else { return nil }
     hasJoined = false
     written.taken = taken
-    written.date(.now)
     return written
   }
 }

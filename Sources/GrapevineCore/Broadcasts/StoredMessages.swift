@@ -41,8 +41,15 @@ package struct StoredMessages: Sendable, Equatable {
   /// messages wait for readers up to four seconds.
   private static var unnoted: UInt64 { 5_000 }
 
-  /// Notes that it is written now.
-  package mutating func date(_ time: MachineTime) { (writtenAt, uptime) = (time.timeOfDay, time.uptime) }
+  /// Notes that it is written now. The times of `gone` move with the clock, so that a correction makes no member older.
+  package mutating func date(_ time: MachineTime) {
+    let passed = age(at: time)
+    for index in gone.indices {
+      let age = writtenAt - min(gone[index].since, writtenAt) &+ passed
+      gone[index].since = time.timeOfDay - min(age, time.timeOfDay)
+    }
+    (writtenAt, uptime) = (time.timeOfDay, time.uptime)
+  }
 
   /// Milliseconds since it was written, or fewer: a time of day may have been set forward.
   private func age(at time: MachineTime) -> UInt64 {
@@ -64,14 +71,15 @@ package struct StoredMessages: Sendable, Equatable {
 }
 
 extension StoredMessages {
-  /// Notes the members that have failed by now.
+  /// Dates the record, and notes the members that have failed by now.
   ///
   /// - Returns: Whether they are others than before.
-  package mutating func noteGone(_ node: borrowing Node, timeOfDay: UInt64, now: Instant) -> Bool {
+  package mutating func noteGone(_ node: borrowing Node, at time: MachineTime, now: Instant) -> Bool {
+    date(time)
     let before = Dictionary(gone.map { ($0.id, $0.since) }) { first, _ in first }
     let present = node.membership.table.failed.map { member in
       let age = now.since(member.since) / 1_000_000
-      return GoneMember(id: member.id, since: before[member.id] ?? timeOfDay - min(age, timeOfDay))
+      return GoneMember(id: member.id, since: before[member.id] ?? writtenAt - min(age, writtenAt))
     }
     defer { gone = present }
     return present.map(\.id) != gone.map(\.id)
@@ -89,7 +97,9 @@ extension MemberTable {
 extension Node {
   /// Takes no message again that the earlier run took; before joining.
   package mutating func recall(_ stored: StoredMessages, at time: MachineTime, now: Instant) {
-    membership.recall(stored.gone, timeOfDay: time.timeOfDay, now: now)
+    var dated = stored
+    dated.date(time)
+    membership.recall(dated.gone, timeOfDay: time.timeOfDay, now: now)
     recall(
       stored.taken, memberFor: stored.memberFor(at: time), killedFor: stored.killedFor(at: time), now: now)
   }

@@ -44,23 +44,37 @@ struct ReturnTests {
     #expect(Set(contacts).isSuperset(of: first))
   }
 
-  @Test("a member that failed long before a restart is forgotten on time")
-  func longGone() throws {
-    let world = World()
+  /// Returns whether a restarted node with a memory of an hour remembers a member that had been gone for 40 minutes.
+  private func remembers(after times: [MachineTime]) throws -> Bool {
     var configuration = World.tuples
     configuration.membership?.memory = .seconds(3_600)
+    let world = World()
     let member = try world.add(1, configuration: configuration, knowsAddress: true)
-    let gone = RememberedMember(
-      run: MemberID(9), name: "old", endpoint: World.endpoint(9), incarnation: 1)
+    let gone = RememberedMember(run: MemberID(9), name: "old", endpoint: World.endpoint(9), incarnation: 1)
     member.node.recall(MemberSnapshot(incarnation: 1, members: [gone]))
-    var stored = StoredMessages()
-    stored.gone = [GoneMember(id: gone.id.value, since: 1_000_000)]
-    let time = MachineTime(timeOfDay: 1_000_000 + 3_000_000, uptime: 1_000)
-    member.node.recall(stored, at: time, now: world.now)
-    #expect(member.node.memberCounts.failed == 1)
-    let later = try world.add(2, configuration: configuration, knowsAddress: true)
-    later.node.recall(MemberSnapshot(incarnation: 1, members: [gone]))
-    later.node.recall(stored, at: MachineTime(timeOfDay: 5_000_000, uptime: 1_000), now: world.now)
-    #expect(later.node.memberCounts.failed == 0)
+    var stored = StoredMessages(writtenAt: 10_000_000, uptime: 5_000_000)
+    stored.gone = [GoneMember(id: gone.id.value, since: 10_000_000 - 2_400_000)]
+    for time in times.dropLast() { stored.date(time) }
+    member.node.recall(stored, at: try #require(times.last), now: world.now)
+    return member.node.memberCounts.failed == 1
+  }
+
+  @Test("a member that failed long before a restart is forgotten on time")
+  func longGone() throws {
+    #expect(try remembers(after: [MachineTime(timeOfDay: 10_600_000, uptime: 5_600_000)]))
+    #expect(try !remembers(after: [MachineTime(timeOfDay: 11_800_000, uptime: 6_800_000)]))
+    let boots = [
+      MachineTime(timeOfDay: 10_900_000, uptime: 800_000),
+      MachineTime(timeOfDay: 11_800_000, uptime: 700_000),
+    ]
+    #expect(try !remembers(after: boots))
+  }
+
+  @Test("a clock that is set forward by days makes a node forget no member")
+  func clockCorrection() throws {
+    let corrected: UInt64 = 900_000_000
+    #expect(try remembers(after: [MachineTime(timeOfDay: corrected, uptime: 10_000)]))
+    let during = [1, 2].map { MachineTime(timeOfDay: corrected + $0 * 1_000, uptime: 5_000_000 + $0 * 1_000) }
+    #expect(try remembers(after: during))
   }
 }
