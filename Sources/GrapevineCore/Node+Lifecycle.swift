@@ -154,6 +154,7 @@ extension Node {
       return
     }
     if isHandedOver, !links.up.isEmpty { tuples.didPart(up: links.up, now: now) }
+    reportUnsafeMessages(heirs: heirs, now: now, into: &effects)
     disconnect(now: now, into: &effects)
   }
 
@@ -162,10 +163,15 @@ extension Node {
   /// Neighbours that leave too may go before they have passed a message on, and a full member gives up its youngest
   /// neighbours for newcomers. Then another neighbour is looked for.
   private func isInherited(now: Instant) -> Bool {
-    var heirs = links.up
-    for slot in links.up where !membership.isListed(run: links[slot].peer) { heirs.remove(slot) }
     guard !heirs.isEmpty || membership.knowsOthers else { return true }
     return broadcasts.isInherited(by: heirs, now: now)
+  }
+
+  /// The links to members that stay.
+  private var heirs: SlotSet {
+    var heirs = links.up
+    for slot in links.up where !membership.isListed(run: links[slot].peer) { heirs.remove(slot) }
+    return heirs
   }
 
   mutating func disconnect(now: Instant, into effects: inout Effects) {

@@ -16,7 +16,7 @@ public struct LifeCampaign: Campaign {
   public var isShort: Bool
   /// Whether it lasts a month, with the usual horizon and member memory, and not a day with shorter ones.
   public var isMonth = false
-  /// Whether a life that fails is shortened to the events that it takes.
+  /// Whether a life that fails is shortened to the events that it needs. A life with a log is not.
   public var isShrinking = true
   /// Rules that are left out on purpose.
   package var ablations: Ablations = []
@@ -43,6 +43,8 @@ public struct LifeReport: CampaignReport, Equatable {
   public var jobs = 0
   /// Writes and removals of settings.
   public var writes = 0
+  /// Messages that nobody had received when their sender left, and that it reported.
+  public var reportedLosses = 0
   /// Simulated days.
   public var days = 0.0
   /// Events handled.
@@ -60,7 +62,8 @@ extension LifeCampaign {
   /// - Parameter log: Told everything that happens, when it is wanted.
   public func run(log: ((String) -> Void)?) throws(ConfigurationError) -> LifeReport {
     var (report, broken) = try live(plan, log: log)
-    if let promise = broken.first, isShrinking { report.cause = try cause(of: promise).map(\.description) }
+    guard let promise = broken.min(), isShrinking, log == nil else { return report }
+    report.cause = try cause(of: promise, until: Int(report.days * 86_400)).map(\.description)
     return report
   }
 
@@ -107,11 +110,12 @@ extension LifeCampaign {
     run.log = simulation.timed(log)
     simulation.observer = { [unowned run] in run.observe($0, $1) }
     simulation.changeObserver = { [unowned run] in run.observe($0, $1) }
+    simulation.noticeObserver = { [unowned run] in run.observe($0, $1) }
     run.begin()
     for second in plan.checks where run.failures.isEmpty { run.check(at: second) }
     var report = LifeReport()
     (report.failures, report.happenings) = (run.failures, plan.events.count)
-    (report.jobs, report.writes) = (run.jobs, run.settings.count)
+    (report.jobs, report.writes, report.reportedLosses) = (run.jobs, run.settings.count, run.reportedLosses)
     report.days = Double(simulation.now.nanoseconds) / 86_400e9
     (report.events, report.trace) = (simulation.eventCount, simulation.trace)
     return (report, run.broken)
@@ -119,8 +123,10 @@ extension LifeCampaign {
 
   /// The events without any of which a promise is not broken, found by leaving out ever smaller parts (Zeller and
   /// Hildebrandt, "Simplifying and isolating failure-inducing input", IEEE TSE 2002).
-  private func cause(of promise: LifePromise) throws(ConfigurationError) -> [TimedLifeEvent] {
+  private func cause(of promise: LifePromise, until end: Int) throws(ConfigurationError) -> [TimedLifeEvent] {
     var plan = plan
+    plan.events.removeAll { $0.second > end }
+    plan.checks.removeAll { $0 > end }
     var size = max(1, plan.events.count / 2)
     while true {
       var start = 0

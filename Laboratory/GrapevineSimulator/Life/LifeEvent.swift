@@ -3,7 +3,7 @@
 import GrapevineCore
 
 /// The promises of the documentation that are checked.
-enum LifePromise {
+enum LifePromise: Comparable {
   case oneCluster, settings, messages, removals, idle
 }
 

@@ -68,9 +68,10 @@ struct MessageLedger {
   private struct Sent {
     /// The member that sent it; nil for others.
     var sender: Int?
+    var process: Int
+    var number: Int
     /// Members that were there when it was sent.
     var due: Set<Int>
-    var second: UInt64
   }
 
   private var sent: [[UInt8]: Sent] = [:]
@@ -78,11 +79,13 @@ struct MessageLedger {
   private var came: [Int: [[UInt8]: UInt64]] = [:]
   /// Losses that members reported.
   private var reported: [Int: UInt64] = [:]
+  private var noted = 0
   private(set) var twice: [String] = []
   var count: Int { sent.count }
 
-  mutating func note(_ text: [UInt8], from sender: Int?, to members: Set<Int>, second: UInt64) {
-    sent[text] = Sent(sender: sender, due: members, second: second)
+  mutating func note(_ text: [UInt8], from sender: Int?, process: Int, to members: Set<Int>) {
+    noted += 1
+    sent[text] = Sent(sender: sender, process: process, number: noted, due: members)
   }
 
   /// A sender was killed. What nobody has heard is gone with it, as when it was cut off.
@@ -90,6 +93,16 @@ struct MessageLedger {
     sent = sent.filter { text, message in
       message.sender != sender || came.contains { $0 != sender && $1[text] != nil }
     }
+  }
+
+  /// A process reported that its last `count` messages may be lost.
+  ///
+  /// - Returns: The number of messages that nobody has received.
+  mutating func excuse(_ count: Int, of process: Int) -> Int {
+    let last = sent.filter { $0.value.process == process }.sorted { $0.value.number < $1.value.number }
+      .suffix(count)
+    for (text, _) in last { sent[text] = nil }
+    return last.count { text, _ in !came.values.contains { $0[text] != nil } }
   }
 
   mutating func noteDelivery(_ text: [UInt8], to member: Int, second: UInt64) {
@@ -109,7 +122,7 @@ struct MessageLedger {
   /// The messages that members neither got nor reported as lost; later ones are asked for the next time.
   mutating func missing() -> [String] {
     var missing: [String] = []
-    for (text, message) in sent.sorted(by: { $0.value.second < $1.value.second }) {
+    for (text, message) in sent.sorted(by: { $0.value.number < $1.value.number }) {
       for member in message.due.sorted() where came[member]?[text] == nil {
         if let left = reported[member], left > 0 {
           reported[member] = left - 1

@@ -75,8 +75,9 @@ extension LifeRun {
 
   private func send(_ kind: String, from process: Int, except sender: Int? = nil) {
     let text = text(kind)
+    log?("process \(process) sends \(name(text))")
     guard simulation.broadcast(text, from: process) != nil else { return }
-    messages.note(text, from: sender, to: Set(up.filter { $0 != sender }), second: time)
+    messages.note(text, from: sender, process: process, to: Set(up.filter { $0 != sender }))
   }
 
   /// Writes or removes a setting at any member.

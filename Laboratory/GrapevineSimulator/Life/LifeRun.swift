@@ -39,6 +39,8 @@ final class LifeRun {
   /// When all members last stopped at once.
   var lastPowerCut = Instant()
   var jobs = 0
+  /// Messages that nobody had received when their sender left and reported them.
+  var reportedLosses = 0
   /// Datagrams of a member in a second when nothing had happened yet.
   var baseline: Double?
 
@@ -202,6 +204,12 @@ extension LifeRun {
       if let member = memberOf[process] { messages.noteLoss(missing, at: member) }
     case .event: break
     }
+  }
+
+  func observe(_ process: Int, _ notice: Notice) {
+    log?("process \(process): \(notice)")
+    guard notice.kind == .messagesNotHandedOver else { return }
+    reportedLosses += messages.excuse(notice.count ?? 0, of: process)
   }
 
   func observe(_ process: Int, _ change: TupleObservation) {

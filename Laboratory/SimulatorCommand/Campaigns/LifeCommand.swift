@@ -44,6 +44,7 @@ struct LifeTally: CampaignTally {
     total.days += report.days
     total.happenings += report.happenings
     total.jobs += report.jobs
+    total.reportedLosses += report.reportedLosses
     total.writes += report.writes
   }
 
@@ -53,6 +54,7 @@ struct LifeTally: CampaignTally {
       ("simulated days", Fixed.text(total.days, decimals: 1)),
       ("events in them", "\(total.happenings), and \(total.jobs) short-lived senders"),
       ("settings", "\(total.writes) written or removed"),
+      ("messages", "\(total.reportedLosses) unconfirmed when their sender left, and reported by it"),
     ]
   }
 

@@ -10,11 +10,11 @@ struct Farewell: Sendable {
   /// The possible losses, as sentences.
   var warnings: [String] = []
 
-  /// Makes a node leave, and notes the tuples that it could not hand over.
+  /// Makes a node leave, and notes the messages and tuples that it could not hand over.
   mutating func leave(_ node: GossipNode) async {
     let notices = node.notices
     await node.leave()
-    for await notice in notices where notice.kind == .tuplesNotHandedOver {
+    for await notice in notices where [.tuplesNotHandedOver, .messagesNotHandedOver].contains(notice.kind) {
       isHandedOver = false
       warnings.append(notice.description)
     }

@@ -48,7 +48,7 @@ extension Broadcasts {
   }
 
   /// Whether others may lack messages of a stream that this node has.
-  private func isRecent(_ place: Int, now: Instant) -> Bool {
+  func isRecent(_ place: Int, now: Instant) -> Bool {
     let lastActive = place == 0 ? pace.lastMessage : streams[place].lastActive
     return streams[place].level == .reliable && streams[place].logged > 0
       && now < lastActive + Self.handoverPeriod

@@ -1,0 +1,44 @@
+// Reports messages that may be lost because this node leaves.
+
+extension Node {
+  /// Adds a notice if no member that stays is known to hold some messages.
+  ///
+  /// - Parameter heirs: The links to members that stay.
+  func reportUnsafeMessages(heirs: SlotSet, now: Instant, into effects: inout Effects) {
+    let counts = membership.table.counts
+    guard membership.knowsOthers || counts.failed > 0 else { return }
+    var notice = Notice(.messagesNotHandedOver)
+    // Where all members leave at once, a message is safe once a neighbour has confirmed it.
+    notice.count = broadcasts.unsafeCount(heirs: counts.alive > 0 ? heirs : nil, up: links.up, now: now)
+    if notice.count != 0 { effects.add(notice) }
+  }
+}
+
+extension Broadcasts {
+  /// Counts the application's messages that no neighbour has confirmed, and the recent ones that no heir has.
+  fileprivate func unsafeCount(heirs: SlotSet?, up: SlotSet, now: Instant) -> Int {
+    let confirmed = up.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].floor) }
+    return (log.tail..<log.head).count { index in
+      let (place, sequence) = (Int(log[index].stream), log[index].sequence)
+      guard isFromApplication(index) else { return false }
+      guard place != 0 || sequence <= confirmed else { return true }
+      guard let heirs, isRecent(place, now: now) else { return false }
+      return !heirs.contains { streams[place, on: $0].floor >= sequence }
+    }
+  }
+
+  /// Returns whether a log entry is a message of the application, and not a tuple or a control message.
+  private func isFromApplication(_ index: UInt64) -> Bool {
+    let payload = log.payload(of: log[index])
+    guard log[index].isTagged, payload.count > 1, payload[0] == 0 else { return true }
+    return SystemMessage.ordered.contains(payload[1])
+  }
+}
+
+extension Notice.Kind {
+  /// This node left before a member that stays confirmed `count` reliable messages.
+  public static let messagesNotHandedOver = Notice.Kind("messagesNotHandedOver") { notice in
+    "\(notice.count ?? 0) messages may be lost: no other member confirmed them before this node left. Check the network, "
+      + "or raise leaveTimeout"
+  }
+}
