@@ -15,6 +15,7 @@ public enum PaperTables {
     ] + EnduranceTables.all + [
       ScaleTables.cost,
       ScaleTables.scale,
+      GrowthTable.all,
       ReconciliationTable.all,
       LargeTable.all,
     ]
