@@ -14,15 +14,15 @@ public struct DeliveryTraits: OptionSet, Sendable, BitwiseCopyable {
   public static let large = DeliveryTraits(rawValue: 2)
   /// It was sent before this member first joined.
   public static let history = DeliveryTraits(rawValue: 4)
-  /// The application may have taken it in an earlier run, which was killed before it could note that.
+  /// The application may have received it in an earlier run, which was killed before it could record that.
   public static let repeated = DeliveryTraits(rawValue: 8)
 }
 
 /// When a message was sent, and the traits that follow from that.
 package struct Arrival: Equatable, Sendable, BitwiseCopyable {
-  /// When it was sent, by the ages that the members on its way told.
+  /// When it was sent, computed from the ages that the forwarding members reported.
   package var sentAt = CoarseTime()
-  /// `history` and `repeated`, where they hold.
+  /// `history` and `repeated`, where they apply.
   package var traits: DeliveryTraits = []
 
   package init(sentAt: CoarseTime = CoarseTime(), traits: DeliveryTraits = []) {
@@ -37,13 +37,15 @@ struct MemberPast {
   /// When this run was created, and how long before that the member had first joined; 0 for a new one.
   var recalledAt = Instant()
   var memberFor: Nanoseconds = 0
-  /// How long before `recalledAt` an earlier run was killed; nil when it was not, or had noted all.
+  /// How long before `recalledAt` an earlier run was killed; nil when it was not, or had recorded every
+  /// delivery.
   var killedFor: Nanoseconds?
 
-  /// By how much ages may be told too short: two units for each member that held the message. Chosen here: two members.
+  /// How much too short a reported age may be: two units for each member that held the message. Chosen here:
+  /// two members.
   private static var slack: Nanoseconds { 4 << CoarseTime.shift }
 
-  /// The traits of a message that is at least `age` old.
+  /// Returns the traits of a message that is at least `age` old.
   func traits(age: Nanoseconds, now: Instant) -> DeliveryTraits {
     var traits: DeliveryTraits = []
     let memberFor =

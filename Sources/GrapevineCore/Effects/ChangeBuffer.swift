@@ -1,26 +1,26 @@
-// Changes of tuples on their way to watchers and stores.
+// Buffers changes of tuples for watchers and stores.
 
 /// A caller-owned buffer of changes: records, and the bytes of their keys and values.
 public struct ChangeBuffer: ~Copyable {
   /// One change.
   public struct Record: BitwiseCopyable, Sendable {
-    /// The change.
+    /// The kind of change.
     public var kind: TupleChangeKind
-    /// Whether it is now a memory of a removal, without a value.
+    /// Whether the entry is a tombstone, without a value.
     public var isTombstone: Bool
     /// Whether it is bound to its writer's membership.
     public var isEphemeral: Bool
-    /// Whether watchers of the key are told, because the tuple that they see has changed.
+    /// Whether watchers of the key are notified, because the tuple that they see has changed.
     public var isTold: Bool
-    /// Whether a store is told: it keeps the record in place of an older one of the key, or forgets the key when
-    /// `kind` is `forgotten` and nothing else came of it since.
+    /// Whether the store is updated. The record replaces an older one of the key. When `kind` is `forgotten`,
+    /// the store removes the key, unless it has received a later change of it.
     public var isStored: Bool
     /// The version of the tuple, or of its removal.
     public var version: TupleVersion
     /// When the tuple expires, in milliseconds since 1970 (UTC); 0 when it does not.
     public var expiresAt: UInt64
-    /// Milliseconds by which `version` and `expiresAt` are too late, as far as the neighbours' clocks tell: this node's is
-    /// ahead. 0 for times that others accept as they are.
+    /// Milliseconds by which `version` and `expiresAt` are ahead of the neighbours' clocks, because this
+    /// node's clock is fast. 0 for times that others accept unchanged.
     public var lead: UInt64 = 0
     /// A hash of the value that watchers saw before; 0 when they saw none, or `valueKey` is nil.
     package var replaced: UInt64 = 0
@@ -35,7 +35,7 @@ public struct ChangeBuffer: ~Copyable {
 
   /// The number of changes in the buffer.
   public private(set) var count = 0
-  /// Whether anybody wants changes. While nobody does, none are written.
+  /// Whether changes have a consumer. Without one, none are written.
   public internal(set) var isWanted = true
   /// The key for hashes of replaced values, for callers that must recognise these values; nil when no hashes are
   /// needed.
@@ -44,8 +44,8 @@ public struct ChangeBuffer: ~Copyable {
   /// Creates a buffer; memory becomes resident as it is used.
   ///
   /// - Parameters:
-  ///   - changes: Changes it holds at most.
-  ///   - bytes: Bytes of keys and values it holds at most; no less than the longest key and value together.
+  ///   - changes: The maximum number of changes.
+  ///   - bytes: The maximum bytes of keys and values; no less than the longest key and value together.
   public init(changes: Int = 8_192, bytes: Int = 1 << 20) {
     records = FixedTable(count: changes)
     storage = FixedTable(count: bytes)
@@ -57,7 +57,7 @@ public struct ChangeBuffer: ~Copyable {
     !isWanted || count &+ changes <= records.count && storage.count &- bytesUsed >= length
   }
 
-  /// The hash of a value as changes tell it; 0 when nobody wants it.
+  /// Returns the hash of a value, as records report it; 0 when no hashes are needed.
   package func hash(of value: UnsafeRawBufferPointer) -> UInt64 {
     guard let valueKey else { return 0 }
     var hash = SipHash(key: valueKey)
@@ -70,26 +70,27 @@ public struct ChangeBuffer: ~Copyable {
     max(Double(count) / Double(records.count), Double(bytesUsed) / Double(storage.count))
   }
 
-  /// The change at `index`, which must be below `count`.
+  /// Returns the change at `index`, which must be below `count`.
   public func record(_ index: Int) -> Record {
     precondition(index < count, "change index out of range")
     return records[index]
   }
 
-  /// The key of the change at `index`; valid until the buffer changes.
+  /// Returns the key of the change at `index`; valid until the buffer changes.
   public func key(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     return UnsafeRawBufferPointer(start: storage.pointer(at: record.offset), count: record.keyLength)
   }
 
-  /// The new value of the change at `index`, empty when there is none; valid until the buffer changes.
+  /// Returns the new value of the change at `index`, empty when there is none; valid until the buffer
+  /// changes.
   public func value(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     return UnsafeRawBufferPointer(
       start: storage.pointer(at: record.offset + record.keyLength), count: record.valueLength)
   }
 
-  /// Forgets all changes: they were carried out.
+  /// Removes all changes. Call it after handling them.
   public mutating func removeAll() {
     count = 0
     bytesUsed = 0
@@ -114,7 +115,7 @@ public struct ChangeBuffer: ~Copyable {
 }
 
 extension ChangeBuffer.Record {
-  /// The version that a store keeps: after a restart by a clock that is right, others take it.
+  /// The version that a store keeps. Others accept it after a restart with a correct clock.
   public var storedVersion: TupleVersion {
     TupleVersion(clock: TupleClock(bits: version.clock.bits - lead << 16), writer: version.writer)
   }

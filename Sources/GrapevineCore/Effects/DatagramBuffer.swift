@@ -1,17 +1,18 @@
-// Datagrams on their way out, as the driver finds them.
+// Buffers outgoing datagrams for the driver.
 
-/// A caller-owned buffer of encoded datagrams: one block of bytes, and where each datagram lies and goes.
+/// A caller-owned buffer of encoded datagrams: one block of bytes, and each datagram's position and
+/// destination.
 ///
-/// The core fills it, and a driver sends the datagrams and empties it; nothing is allocated between. Datagrams lie
-/// one behind the other, so that a train of equal-sized ones to one destination can leave in one system call.
+/// The core fills it, and a driver sends the datagrams and empties it; neither allocates. Datagrams are
+/// contiguous, so one system call can send a batch of equal-sized ones to one destination.
 public struct DatagramBuffer: ~Copyable {
   /// One datagram of the buffer.
   public struct Record: BitwiseCopyable, Sendable {
-    /// Where its first byte lies in the buffer.
+    /// The offset of its first byte in the buffer.
     public var offset: Int
     /// Its length in bytes.
     public var length: Int
-    /// Where it goes.
+    /// The address to send it to.
     public var destination: Endpoint
   }
 
@@ -22,7 +23,7 @@ public struct DatagramBuffer: ~Copyable {
   /// The number of datagrams in the buffer.
   public private(set) var count = 0
 
-  /// The length that no datagram of this buffer exceeds, in bytes.
+  /// The maximum length of a datagram in this buffer, in bytes.
   public let datagramLimit: Int
 
   /// Creates a buffer for up to `datagrams` datagrams of up to `datagramLimit` bytes each.
@@ -35,31 +36,31 @@ public struct DatagramBuffer: ~Copyable {
   /// Whether one more datagram of any allowed length fits.
   public var hasRoom: Bool { count < records.count && storage.count - bytesUsed >= datagramLimit }
 
-  /// The datagram at `index`, which must be below `count`.
+  /// Returns the datagram at `index`, which must be below `count`.
   public func record(_ index: Int) -> Record {
     precondition(index < count, "datagram index out of range")
     return records[index]
   }
 
-  /// The bytes of the datagram at `index`; valid until the buffer changes.
+  /// Returns the bytes of the datagram at `index`; valid until the buffer changes.
   public func bytes(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     return UnsafeRawBufferPointer(start: storage.pointer(at: record.offset), count: record.length)
   }
 
-  /// Forgets all datagrams.
+  /// Removes all datagrams.
   public mutating func removeAll() {
     count = 0
     bytesUsed = 0
   }
 
-  /// The free bytes where the next datagram will lie: `datagramLimit` of them; call only when `hasRoom`.
+  /// Returns the `datagramLimit` free bytes for the next datagram; call only when `hasRoom`.
   package func nextDatagram() -> UnsafeMutableRawBufferPointer {
     precondition(hasRoom, "no room in the datagram buffer")
     return UnsafeMutableRawBufferPointer(start: storage.pointer(at: bytesUsed), count: datagramLimit)
   }
 
-  /// Makes the first `length` bytes of `nextDatagram()` a datagram.
+  /// Appends the first `length` bytes of `nextDatagram()` as a datagram.
   package mutating func commit(length: Int, to destination: Endpoint) {
     precondition(hasRoom && length <= datagramLimit, "no room in the datagram buffer")
     records[count] = Record(offset: bytesUsed, length: length, destination: destination)

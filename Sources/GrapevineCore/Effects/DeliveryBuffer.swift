@@ -1,4 +1,4 @@
-// Messages on their way to the application.
+// Buffers messages for the application.
 
 /// A caller-owned buffer of delivered messages: one block of payload bytes, and a record of each message.
 public struct DeliveryBuffer: ~Copyable {
@@ -8,7 +8,7 @@ public struct DeliveryBuffer: ~Copyable {
     public var origin: MemberID
     /// Its number among the origin's messages of this level, from 1.
     public var sequence: UInt64
-    /// Where its payload lies in the buffer.
+    /// The offset of its payload in the buffer.
     public var offset: UInt32
     /// The length of its payload in bytes.
     public var length: UInt32
@@ -18,9 +18,9 @@ public struct DeliveryBuffer: ~Copyable {
     public var traits: DeliveryTraits
     /// The level it was broadcast at.
     public var level: DeliveryLevel
-    /// The hops it came: 1 from the origin itself, at most 15.
+    /// The hops it travelled: 1 from the origin itself, at most 15.
     public var hops: UInt8
-    /// The length of its topic in bytes, which lie before the payload; 0 when it has none.
+    /// The length of its topic in bytes; 0 when it has none. The topic precedes the payload.
     public var topicLength: UInt8
 
     /// Whether the payload begins with a tag; see `Node.broadcast`.
@@ -29,13 +29,13 @@ public struct DeliveryBuffer: ~Copyable {
       set { if newValue { traits.insert(.tagged) } else { traits.remove(.tagged) } }
     }
 
-    /// Whether its payload lies outside of the buffer; then `offset` says which of `larges` it is.
+    /// Whether its payload is outside of the buffer; then `offset` is an index into `larges`.
     public var isLarge: Bool {
       get { traits.contains(.large) }
       set { if newValue { traits.insert(.large) } else { traits.remove(.large) } }
     }
 
-    /// Its name among the messages of its level.
+    /// Its id among the messages of its level.
     package var id: MessageID { MessageID(origin: origin, sequence: sequence) }
 
     /// When it was sent, and the traits that follow from that.
@@ -59,8 +59,8 @@ public struct DeliveryBuffer: ~Copyable {
   /// Creates a buffer; memory becomes resident as it is used.
   ///
   /// - Parameters:
-  ///   - messages: Messages it holds at most.
-  ///   - bytes: Payload bytes it holds at most; below 2^32.
+  ///   - messages: The maximum number of messages.
+  ///   - bytes: The maximum bytes of payloads; below 2^32.
   public init(messages: Int = 8_192, bytes: Int = 1 << 20) {
     records = FixedTable(count: messages)
     storage = FixedTable(count: min(bytes, Int(UInt32.max)))
@@ -84,20 +84,20 @@ public struct DeliveryBuffer: ~Copyable {
     (UnsafePointer(records.pointer(at: 0)), UnsafePointer(storage.pointer(at: 0)))
   }
 
-  /// The message at `index`, which must be below `count`.
+  /// Returns the message at `index`, which must be below `count`.
   public func record(_ index: Int) -> Record {
     precondition(index < count, "delivery index out of range")
     return records[index]
   }
 
-  /// The payload of the message at `index`; valid until the buffer changes.
+  /// Returns the payload of the message at `index`; valid until the buffer changes.
   public func payload(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     if record.isLarge { return larges[Int(record.offset)].bytes }
     return UnsafeRawBufferPointer(start: storage.pointer(at: Int(record.offset)), count: Int(record.length))
   }
 
-  /// The topic of the message at `index`, empty when it has none; valid until the buffer changes.
+  /// Returns the topic of the message at `index`, empty when it has none; valid until the buffer changes.
   public func topic(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     let length = Int(record.topicLength)
@@ -107,7 +107,7 @@ public struct DeliveryBuffer: ~Copyable {
     return UnsafeRawBufferPointer(start: storage.pointer(at: Int(record.offset) - length), count: length)
   }
 
-  /// Forgets all messages.
+  /// Removes all messages.
   public mutating func removeAll() {
     count = 0
     bytesUsed = 0

@@ -1,4 +1,4 @@
-// Messages, questions and answers of other members, on their way to the application.
+// Buffers received direct messages, questions and answers for the application.
 
 /// The kinds of direct messages.
 public enum DirectKind: UInt8, Sendable, BitwiseCopyable {
@@ -12,7 +12,7 @@ public enum DirectKind: UInt8, Sendable, BitwiseCopyable {
 
 /// A caller-owned buffer of messages, questions and answers: one block of payload bytes, and a record of each.
 public struct DirectBuffer: ~Copyable {
-  /// One of them.
+  /// One message, question or answer.
   public struct Record: BitwiseCopyable, Sendable {
     /// Its kind.
     public var kind: DirectKind
@@ -41,34 +41,34 @@ public struct DirectBuffer: ~Copyable {
   private var bodies: [[UInt8]] = []
   private(set) var bodyBytes = 0
 
-  /// How many there are.
+  /// The number of records in the buffer.
   public private(set) var count = 0
 
   /// Creates a buffer; memory becomes resident as it is used.
   ///
   /// - Parameters:
-  ///   - records: How many it holds at most.
-  ///   - bytes: Payload bytes it holds at most; no less than a datagram.
+  ///   - records: The maximum number of records.
+  ///   - bytes: The maximum bytes of payloads; no less than a datagram.
   public init(records: Int = 1_024, bytes: Int = 256 << 10) {
     self.records = FixedTable(count: records)
     storage = FixedTable(count: bytes)
   }
 
-  /// Whether a payload of `length` bytes fits. The last quarter is for answers and actors, which somebody waits for:
-  /// messages and questions that nobody reads must not keep them out.
+  /// Whether a payload of `length` bytes fits. The last quarter is reserved for answers and actors, which
+  /// have a waiting caller. Unread messages and questions must not block them.
   func hasRoom(for length: Int, isAwaited: Bool = false) -> Bool {
     let (places, bytes) =
       isAwaited ? (records.count, storage.count) : (records.count * 3 / 4, storage.count * 3 / 4)
     return count < places && bytes &- bytesUsed >= length
   }
 
-  /// The record at `index`, which must be below `count`.
+  /// Returns the record at `index`, which must be below `count`.
   public func record(_ index: Int) -> Record {
     precondition(index < count, "index out of range")
     return records[index]
   }
 
-  /// The payload of the one at `index`; valid until the buffer changes.
+  /// Returns the payload of the record at `index`; valid until the buffer changes.
   public func payload(_ index: Int) -> UnsafeRawBufferPointer {
     // The storage of an array stays in place while `bodies` holds it.
     body(index)?.withUnsafeBytes { $0 } ?? head(index)
@@ -80,20 +80,20 @@ public struct DirectBuffer: ~Copyable {
     return body < 0 ? nil : bodies[Int(body)]
   }
 
-  /// Returns the payload of a short message, or the bytes that came with the offer of a long one.
+  /// Returns the payload of a short message, or the bytes received with the offer of a long one.
   package func head(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     return UnsafeRawBufferPointer(start: storage.pointer(at: record.offset), count: record.length)
   }
 
-  /// Forgets all of them.
+  /// Removes all records.
   public mutating func removeAll() {
     count = 0
     bytesUsed = 0
     if bodyBytes > 0 { (bodies, bodyBytes) = ([], 0) }
   }
 
-  /// Forgets all of them except those at `indices`, which must ascend; these move to the front.
+  /// Removes all records except those at `indices`, which must ascend; these move to the front.
   mutating func removeAll(except indices: [Int]) {
     guard indices.count < count else { return }
     let kept = indices.map { (record: record($0), head: head($0), body: body($0)) }
@@ -101,7 +101,7 @@ public struct DirectBuffer: ~Copyable {
     for (record, head, body) in kept { append(record, payload: head, body: body) }
   }
 
-  /// Appends one; call only when `hasRoom(for:)` its payload.
+  /// Appends a record; call only when `hasRoom(for:)` its payload.
   mutating func append(_ record: Record, payload: UnsafeRawBufferPointer, body: [UInt8]?) {
     precondition(hasRoom(for: payload.count, isAwaited: true), "no room in the buffer")
     var record = record
@@ -124,26 +124,26 @@ public struct DirectBuffer: ~Copyable {
 
 /// The outcome of a message or question of this node.
 public enum DirectOutcome: Equatable, Sendable {
-  /// The member has the message that `Node.send` or `Node.answer` returned this number for.
+  /// The member has received the message that `Node.send` or `Node.answer` returned this number for.
   case received(UInt64)
   /// The message did not arrive, as far as is known.
   case failed(UInt64, DirectFailure)
-  /// So many members besides this one are known to have the message that `Node.requestReceipts` returned this number
-  /// for; said again whenever it changes.
+  /// So many other members are known to have the message that `Node.requestReceipts` returned this number
+  /// for. It is reported again whenever the count changes.
   case receipts(UInt64, count: Int)
 }
 
-/// Why a message to a member was given up.
+/// Why a direct message failed.
 public enum DirectFailure: UInt8, Error, Sendable {
-  /// It did not confirm it for `DirectRules.patience`; it may have got it.
+  /// The member did not acknowledge it within `DirectRules.patience`, but may have received it.
   case timedOut
-  /// It has failed, left, or begun another run.
+  /// The member has failed, left, or restarted.
   case gone
 }
 
-/// Why nothing can be said to a member, asked or answered now.
+/// Why a direct message, question or answer cannot be sent.
 public enum DirectError: Error, Equatable, Sendable {
-  /// Too much waits for being confirmed. Try again later.
+  /// Too many messages are unacknowledged. Try again later.
   case wouldBlock
   /// The payload is longer than `limit` bytes, or a question names more than `limit` members: ask these by a tag.
   case tooLarge(limit: Int)
@@ -151,8 +151,8 @@ public enum DirectError: Error, Equatable, Sendable {
   case notConnected
   /// The node has no list of members, or no direct messages: see `Configuration`.
   case disabled
-  /// Nobody living is known by this id.
+  /// No living member has this id.
   case unknownMember
-  /// The question is answered already, or its time is over.
+  /// The question is already answered, or has timed out.
   case notOpen
 }

@@ -2,12 +2,13 @@
 
 /// The bytes of a message that is longer than a datagram, shared by reference.
 ///
-/// Readers get it when it is complete, and its bytes do not change after that.
+/// Readers receive it when it is complete, and its bytes do not change after that.
 public final class LargeContent: @unchecked Sendable {
   let base: UnsafeMutableRawPointer
   /// The number of bytes.
   public let count: Int
-  /// Bytes before the first one: a topic lies there, at their end, as topics lie before the payloads of other messages.
+  /// Bytes reserved before the first one. The topic is stored at their end, so it precedes the payload as in
+  /// other messages.
   static let margin = 256
 
   /// Copies bytes.
@@ -22,7 +23,7 @@ public final class LargeContent: @unchecked Sendable {
     base.copyMemory(from: source, byteCount: bytes.count)
   }
 
-  /// Room for `count` bytes, which become resident as they are written; nil when there is none.
+  /// Allocates `count` bytes, which become resident as they are written; returns nil when that fails.
   init?(count: Int) {
     guard count > 0, let memory = ZeroedMemory.tryAllocate(bytes: Self.margin + count) else { return nil }
     base = memory + Self.margin
@@ -31,16 +32,16 @@ public final class LargeContent: @unchecked Sendable {
 
   deinit { ZeroedMemory.free(base - Self.margin, bytes: Self.margin + count) }
 
-  /// Writes the topic before the bytes; only before anybody else reads them.
+  /// Writes the topic before the bytes. Call it only before the content is shared with readers.
   func setTopic(_ topic: UnsafeRawBufferPointer) {
     guard let source = topic.baseAddress, topic.count <= Self.margin else { return }
     (base - topic.count).copyMemory(from: source, byteCount: topic.count)
   }
 
-  /// The bytes; valid as long as somebody holds the content.
+  /// The bytes; valid as long as the content is retained.
   public var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
 
-  /// A 64-bit checksum of the bytes: finds damage, and is no authentication.
+  /// A 64-bit checksum of the bytes. It detects damage, but does not authenticate.
   ///
   /// Folded 64 x 64 bit multiplications in four lanes, as the checksum of frames.
   public var checksum: UInt64 {

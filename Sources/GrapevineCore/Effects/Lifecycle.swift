@@ -1,14 +1,14 @@
-// The stages of a node's life, the same for nodes of every wire.
+// The lifecycle states of a node, the same for every wire protocol.
 
-/// Where a node is in its life.
+/// The lifecycle state of a node.
 public enum Lifecycle: UInt8, Sendable, CaseIterable {
   /// Created; it has not joined yet.
   case initialized
-  /// Looking for a contact that takes it in.
+  /// Looking for a contact that accepts it.
   case joining
   /// A member.
   case connected
-  /// Sending neighbours the messages that they lack, before it goes.
+  /// Sending neighbours the messages that they lack, before it disconnects.
   case leaving
   /// No longer a member; it may join again.
   case disconnected

@@ -1,9 +1,9 @@
 // Notices for people: problems of the cluster that a person can solve.
 //
-// `Event` is closed, so programs may switch over it; notices are open. A new kind is one static member, with its
-// text, in the folder of the feature that gives it.
+// `Event` is closed, so programs may switch over it; notices are open. A new kind is one static member, with
+// its text, in the folder of the feature that reports it.
 
-/// Something that a person should know, said once.
+/// Something that a person should know, reported once.
 public struct Notice: Sendable, Equatable, CustomStringConvertible {
   /// The kind of a notice. Later versions may add kinds: print the `description` of an unknown one.
   public struct Kind: Hashable, Sendable, CustomStringConvertible {
@@ -28,7 +28,7 @@ public struct Notice: Sendable, Equatable, CustomStringConvertible {
   public var kind: Kind
   /// The run of the member that it is about; nil when it is about this node.
   public var member: MemberID?
-  /// The address that it is about, until somebody has written it as a name.
+  /// The address that it is about, until it is formatted as a name.
   package var endpoint: Endpoint?
   /// The name or the address of that member, when it is known.
   public var name: String?
@@ -54,7 +54,7 @@ public struct Notice: Sendable, Equatable, CustomStringConvertible {
   /// One sentence for people, without a full stop.
   public var description: String { kind.text(self) }
 
-  /// The member as people know it.
+  /// The member's name for display.
   package var label: String { name ?? member.map { String($0.description.prefix(8)) } ?? "this node" }
 
   /// The amount in its two largest units: `1 h 0 min`.

@@ -1,7 +1,7 @@
 // The state and the counters of a member for programs that collect metrics.
 //
-// Sources: OpenMetrics 1.0, "Text Format"; Prometheus' "Exposition formats", text format 0.0.4. The second knows no family
-// by the name without "_total", so each has its own way to declare counters.
+// Sources: OpenMetrics 1.0, "Text Format"; Prometheus' "Exposition formats", text format 0.0.4. The formats
+// declare counters differently: in the second, the family's name includes "_total".
 
 /// Metrics in a text format.
 package struct OpenMetrics: Sendable {
@@ -26,17 +26,17 @@ package struct OpenMetrics: Sendable {
     package var name: String
     package var type: String
     package var help: String
-    /// What follows the name of each sample, labels included, and its value.
+    /// Each sample's suffix, labels included, and its value.
     package var samples: [(suffix: String, value: String)]
   }
 
   package private(set) var families: [Family] = []
-  /// The meaning of counters, by the names that lead to them, such as `transport.receiveDrops`.
+  /// The help texts of counters, by path, such as `transport.receiveDrops`.
   package var meanings: [String: String] = [:]
 
   package init() {}
 
-  /// The text, with the end mark that tells readers that nothing is missing.
+  /// Returns the text, with the end mark by which readers detect truncation.
   package func text(_ format: Format = .openMetrics) -> String {
     var text = ""
     for family in families {
@@ -64,7 +64,7 @@ package struct OpenMetrics: Sendable {
         ["ready"], isReady ? 1 : 0, help: "Whether the agent is a member and has the tuples of its cluster.")
     }
     add(
-      "members", "gauge", "Members that the agent knows, by what it thinks of them.",
+      "members", "gauge", "Members that the agent knows, by status.",
       MemberStatus.allCases.map { ("{status=\"\($0)\"}", "\(members($0))") })
     let others = [
       ("localHealth", "How much the agent doubts itself: 0, well, to 8."),
@@ -75,12 +75,12 @@ package struct OpenMetrics: Sendable {
     }
   }
 
-  /// Adds a number that goes up and down.
+  /// Adds a gauge.
   package mutating func addGauge(_ path: [String], _ value: UInt64, help: String? = nil) {
     add(Self.name(path), "gauge", help ?? Self.help(path), [("", "\(value)")])
   }
 
-  /// Adds a counter. The few that count what is there at present become gauges.
+  /// Adds a counter. The few that hold a current amount become gauges.
   package mutating func addCounter(_ path: [String], _ value: UInt64) {
     let help = meanings[path.joined(separator: ".")] ?? Self.help(path)
     guard !Self.gauges.contains(path.last ?? "") else { return addGauge(path, value, help: help) }
@@ -96,10 +96,10 @@ package struct OpenMetrics: Sendable {
 
   private static var gauges: [String] { ["pending", "peersByStream", "connections"] }
 
-  /// `transport`, `datagramsSent` as `transport_datagrams_sent`.
+  /// Returns a metric's name: `transport`, `datagramsSent` becomes `transport_datagrams_sent`.
   private static func name(_ path: [String]) -> String { words(path, separator: "_") }
 
-  /// The same for people; Docs/operations.md has a table of all.
+  /// Returns the default help text for a path; Docs/operations.md has a table of all metrics.
   private static func help(_ path: [String]) -> String {
     let text = path.map { words([$0], separator: " ") }.joined(separator: ": ")
     return text.prefix(1).uppercased() + text.dropFirst() + "."
