@@ -9,9 +9,9 @@
 
 /// The messages to be named as dependencies: at most one of each stream.
 struct CausalPast: ~Copyable {
-  /// By the place of the stream: the number of the message; 0 for none.
+  /// The message's sequence number, by stream index; 0 for none.
   private let sequences: FixedTable<UInt64>
-  /// The places that have one, and by place where it stands among these.
+  /// The indices of the streams that have a dependency, and each stream's position in that list.
   private let places: FixedTable<UInt32>
   private let positions: FixedTable<UInt32>
   private(set) var count = 0
@@ -24,13 +24,13 @@ struct CausalPast: ~Copyable {
 
   static func bytes(streams: Int) -> Int { streams * (8 + 4 + 4) }
 
-  /// The place of the stream at a position below `count`, and the number of its message.
+  /// Returns the stream index and the sequence number of the dependency at a position below `count`.
   func dependency(_ position: Int) -> (place: Int, sequence: UInt64) {
     let place = Int(places[position])
     return (place, sequences[place])
   }
 
-  /// Notes a message that was delivered.
+  /// Records a delivered message.
   mutating func note(_ sequence: UInt64, at place: Int) {
     if sequences[place] == 0 {
       places[count] = UInt32(truncatingIfNeeded: place)
@@ -40,7 +40,7 @@ struct CausalPast: ~Copyable {
     sequences[place] = max(sequences[place], sequence)
   }
 
-  /// Forgets the message of a stream when it is none after `sequence`: another one stands for it.
+  /// Removes a stream's dependency unless it is newer than `sequence`: another message implies it.
   mutating func discard(_ sequence: UInt64, at place: Int) {
     guard sequences[place] != 0, sequences[place] <= sequence else { return }
     count -= 1
@@ -50,10 +50,10 @@ struct CausalPast: ~Copyable {
     sequences[place] = 0
   }
 
-  /// Forgets a stream.
+  /// Removes a stream's dependency.
   mutating func forget(_ place: Int) { discard(.max, at: place) }
 
-  /// Forgets the last one.
+  /// Removes the last dependency.
   mutating func removeLast() {
     guard count > 0 else { return }
     forget(Int(places[count - 1]))

@@ -1,24 +1,24 @@
-// Messages that are here and must wait for others.
+// The hold-back buffer: received messages that wait for their dependencies.
 //
-// Each waits for one message at a time: the first of its dependencies that is missing. When that one has been
-// delivered, the search goes on from there, since messages found before stay delivered. So an arriving message costs
-// one look into an index, however many others wait, and a waiting message costs one look for each dependency.
+// Each waits for one message at a time: its first missing dependency. When that one is delivered, the scan
+// resumes from there, since earlier dependencies stay delivered. So a received message costs one index
+// lookup, however many others wait. A held message costs one lookup for each dependency.
 
-/// The dependencies of a message, and how many of them were found to be here.
+/// The dependencies of a message, and how many of them are known to be satisfied.
 struct OrderScan: BitwiseCopyable {
   /// See `OrderedMessage`.
   var predecessor = OrderedMessage.Predecessor.none
-  /// Where in its bytes the next dependency to look at lies, and where they end.
+  /// The offsets of the next dependency to check, and of the end of the dependencies.
   var position: UInt32 = 0
   var end: UInt32 = 0
   var isPastPredecessor = false
   var isCausal = false
-  /// Some dependencies were forgotten before this node joined, and will not come.
+  /// Whether some dependencies were discarded before this node joined, and will never arrive.
   var namesHistory = false
 
   init() {}
 
-  /// Nothing was looked at.
+  /// Creates a scan at the first dependency.
   init(_ message: OrderedMessage) {
     predecessor = message.predecessor
     isCausal = message.order == .causal
@@ -27,9 +27,9 @@ struct OrderScan: BitwiseCopyable {
   }
 }
 
-/// A message that waits.
+/// A held-back message.
 struct HeldMessage: BitwiseCopyable {
-  /// Its origin and number; the origin is 0 when the place is free.
+  /// Its origin and sequence number; the origin is 0 when the slot is free.
   var origin: UInt64 = 0
   var sequence: UInt64 = 0
   /// The message it waits for; the origin is 0 when it is ready.
@@ -37,25 +37,25 @@ struct HeldMessage: BitwiseCopyable {
   var awaitedSequence: UInt64 = 0
   var heldAt = Instant()
   var scan = OrderScan()
-  /// Where its bytes lie.
+  /// The position of its bytes.
   var offset: UInt32 = 0
   var length: UInt32 = 0
-  /// The places of those held before and after it, of the next that waits for the same or is ready as well, or of the
-  /// next free place; each one more than the place, 0 for none.
+  /// List links, each a slot plus one, 0 for none: the messages held before and after it, and the next in its
+  /// chain. A chain holds the waiters for one message, the ready messages, or the free slots.
   var older: UInt32 = 0
   var newer: UInt32 = 0
   var next: UInt32 = 0
-  /// The place of its origin's share, and the places of those of that origin that are held before and after it.
+  /// The slot of its origin's share, and the links to that origin's messages held before and after it.
   var share: UInt32 = 0
   var olderOfOrigin: UInt32 = 0
   var newerOfOrigin: UInt32 = 0
   var hops: UInt8 = 0
   var arrival = Arrival()
-  /// Its topic is not heard here. It is held without its body, for the order of later messages.
+  /// Whether its topic has no subscription here. It is held without its body, to order later messages.
   var isGhost = false
-  /// It announces a large message, and waits for all of that too.
+  /// Whether it announces a large message, and also waits for the complete content.
   var isLarge = false
-  /// It goes on, although messages are missing.
+  /// Whether it is released although dependencies are missing.
   var isForced = false
 
   init() {}
@@ -66,18 +66,18 @@ struct HeldMessage: BitwiseCopyable {
   }
 
   var name: MessageName { (origin, sequence) }
-  /// Where it came from; only reliable messages wait.
+  /// Its source; only reliable messages are held back.
   var source: MessageSource {
     MessageSource(name: name, level: .reliable, hops: hops, arrival: arrival)
   }
 }
 
-/// A bounded buffer of messages that wait.
+/// A bounded buffer of held-back messages.
 struct HoldBack: ~Copyable {
   private let messages: FixedTable<HeldMessage>
   private let bytes: FixedTable<UInt8>
   private let byName: PlaceIndex
-  /// Of all that wait for one message, the first.
+  /// The first waiter for each awaited message.
   private let byAwaited: PlaceIndex
   private let key: SecretKey
   private let byteLimit: Int
@@ -87,10 +87,10 @@ struct HoldBack: ~Copyable {
   private var bytesEnd = 0
   private var placesUsed = 0
   private var free: UInt32 = 0
-  /// In the order of their coming.
+  /// The ends of the list in order of arrival.
   private var oldestLink: UInt32 = 0
   private var newestLink: UInt32 = 0
-  /// Those that may be ready, in the order in which they became so.
+  /// The ends of the ready queue: messages that may be ready, in the order in which they were woken.
   private var readyFirst: UInt32 = 0
   private var readyLast: UInt32 = 0
 
@@ -98,7 +98,7 @@ struct HoldBack: ~Copyable {
     self.key = key
     byteLimit = rules.holdBackBytes
     messages = FixedTable(count: rules.holdBackMessages)
-    // Twice as many as are held, so that they are moved together no more often than all of them are replaced.
+    // Twice the limit, so that compaction runs at most once per turnover of the buffer.
     bytes = FixedTable(count: 2 * rules.holdBackBytes)
     byName = PlaceIndex(capacity: rules.holdBackMessages)
     byAwaited = PlaceIndex(capacity: rules.holdBackMessages)
@@ -127,7 +127,7 @@ struct HoldBack: ~Copyable {
     } != nil
   }
 
-  /// The number of a message of `origin` that is held and comes before `sequence`; nil when there is none.
+  /// Returns the number of a held message of `origin` before `sequence`; nil when there is none.
   func earlier(of origin: UInt64, than sequence: UInt64) -> UInt64? {
     guard let share = shares.find(origin) else { return nil }
     var link = shares[share].oldest
@@ -141,11 +141,11 @@ struct HoldBack: ~Copyable {
 
   func hasRoom(for length: Int) -> Bool { count < messages.count && bytesHeld + length <= byteLimit }
 
-  /// The weight of a message: its share of the places and of the bytes, in places.
+  /// Returns the weight of a message: its share of the slots and of the bytes, in slots.
   private func weight(_ length: Int) -> Int { 1 + length * messages.count / byteLimit }
 
-  /// The message that gives way to another one for which there is no room: the oldest of the origin that takes the
-  /// most with that one, which may be its own.
+  /// Returns the message to release when a new one does not fit: the oldest of the heaviest origin. The new
+  /// message counts towards its own origin's weight.
   func victim(for origin: UInt64, length: Int) -> Int? {
     guard let heaviest = shares.heaviest else { return nil }
     if let own = shares.find(origin), Int(shares[own].weight) + weight(length) >= Int(shares[heaviest].weight)
@@ -155,7 +155,7 @@ struct HoldBack: ~Copyable {
     return Int(shares[heaviest].oldest) - 1
   }
 
-  /// The bytes of a message that is held; valid until another one is.
+  /// Returns the bytes of a held message; valid until the next one is held.
   func payload(_ place: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(
       start: bytes.pointer(at: Int(messages[place].offset)), count: Int(messages[place].length))
@@ -221,7 +221,7 @@ struct HoldBack: ~Copyable {
     shares.remove(share, weight: weight(Int(held.length)))
   }
 
-  /// Moves all bytes together: they lie in the order in which their messages came.
+  /// Closes the gaps between the payloads, which are stored in order of arrival.
   private mutating func compact() {
     var end = 0
     var link = oldestLink
@@ -237,7 +237,7 @@ struct HoldBack: ~Copyable {
     bytesEnd = end
   }
 
-  /// Notes how many dependencies of a message are here.
+  /// Updates the scan of a message's dependencies.
   mutating func note(_ scan: OrderScan, _ place: Int) { messages[place].scan = scan }
 
   private func firstWaiting(for awaited: MessageName) -> Int? {
@@ -250,7 +250,7 @@ struct HoldBack: ~Copyable {
     byAwaited.leave(place) { hash(messages[$0].awaitedOrigin, messages[$0].awaitedSequence) }
   }
 
-  /// Lets a message that is not ready, or is no longer, wait for another one.
+  /// Registers a message that is not in the ready queue as a waiter for another one.
   mutating func wait(for awaited: MessageName, _ place: Int) {
     let first = firstWaiting(for: awaited)
     (messages[place].awaitedOrigin, messages[place].awaitedSequence) = awaited
@@ -263,7 +263,7 @@ struct HoldBack: ~Copyable {
     }
   }
 
-  /// A message has come and is not held, or no longer: messages that waited for it may be ready.
+  /// Moves the waiters for a message to the ready queue. That message was received, and is not held back.
   mutating func wake(_ awaited: MessageName) {
     guard let first = firstWaiting(for: awaited) else { return }
     leaveAwaited(first)
@@ -275,14 +275,14 @@ struct HoldBack: ~Copyable {
     }
   }
 
-  /// Missing messages of `origin` up to `floor` were given up: messages that waited for them may be ready.
+  /// Wakes the waiters for messages of `origin` up to `floor`, which were abandoned.
   mutating func wake(origin: UInt64, through floor: UInt64) {
     var link = oldestLink
     while link != 0 {
       let held = messages[Int(link) - 1]
       link = held.newer
       if held.awaitedOrigin == origin, held.awaitedSequence <= floor {
-        // Others of its chain become ready with it.
+        // This wakes the rest of its chain too.
         wake((origin, held.awaitedSequence))
       }
     }
@@ -296,10 +296,10 @@ struct HoldBack: ~Copyable {
     readyLast = link
   }
 
-  /// The first that may be ready; it stays so until `wait` or `remove` says otherwise.
+  /// The head of the ready queue; it stays there until `unready` removes it.
   var ready: Int? { readyFirst == 0 ? nil : Int(readyFirst) - 1 }
 
-  /// Takes the first off those that may be ready.
+  /// Removes the head of the ready queue.
   mutating func unready() {
     guard let place = ready else { return }
     readyFirst = messages[place].next
@@ -307,13 +307,13 @@ struct HoldBack: ~Copyable {
     messages[place].next = 0
   }
 
-  /// The one held longest.
+  /// The message held longest.
   var oldest: Int? { oldestLink == 0 ? nil : Int(oldestLink) - 1 }
 
-  /// The one that came after another one; nil for the last.
+  /// Returns the message received after another one; nil for the last.
   func newer(than place: Int) -> Int? { messages[place].newer == 0 ? nil : Int(messages[place].newer) - 1 }
 
-  /// Lets a message wait no longer.
+  /// Moves a message to the ready queue although its dependencies are missing.
   mutating func force(_ place: Int) {
     guard messages[place].awaitedOrigin != 0 else { return }
     let awaited = (messages[place].awaitedOrigin, messages[place].awaitedSequence)
@@ -333,7 +333,7 @@ struct HoldBack: ~Copyable {
     becomeReady(place)
   }
 
-  /// Frees the place of a message that was taken off those that are ready.
+  /// Frees the slot of a message that was removed from the ready queue.
   mutating func remove(_ place: Int) {
     byName.leave(place) { hash(messages[$0].origin, messages[$0].sequence) }
     let held = messages[place]

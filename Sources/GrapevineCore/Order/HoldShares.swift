@@ -1,33 +1,33 @@
 // The shares of origins in the hold-back buffer.
 //
-// When the buffer is full, the oldest message of the origin with the largest share gives way. So each origin has a
-// share that others cannot take: as much as every other one, when it needs that much (max-min fairness; Demers,
-// Keshav, Shenker, "Analysis and Simulation of a Fair Queueing Algorithm", SIGCOMM 1989, drop from the longest
-// queue). A single origin may still take all. Finding the largest share costs the same for any number of origins:
-// they lie in lists by weight.
+// When the buffer is full, the oldest message of the origin with the largest share is released. So each
+// origin is guaranteed an equal share, when it needs that much (max-min fairness; Demers, Keshav, Shenker,
+// "Analysis and Simulation of a Fair Queueing Algorithm", SIGCOMM 1989, drop from the longest queue). A
+// single origin may still fill the buffer. Origins are listed by weight, so finding the largest share costs
+// the same for any number of them.
 //
-// An origin that names messages which do not exist delays only its own messages, and those that depend on them, for
-// `OrderRules.patience`. A member that speaks under many identities has a share under each.
+// An origin that names messages which do not exist delays only its own messages, and those that depend on
+// them, for `OrderRules.patience`. A member that sends under many identities has a share under each.
 
 /// One origin's share of the buffer.
 struct HoldShare: BitwiseCopyable {
-  /// 0 when the place is free.
+  /// 0 when the slot is free.
   var origin: UInt64 = 0
   var weight: UInt32 = 0
-  /// Its first and its last message in the order of their coming; one more than the place, 0 for none.
+  /// Its first and its last message in order of arrival; each a slot plus one, 0 for none.
   var oldest: UInt32 = 0
   var newest: UInt32 = 0
-  /// The origins before and after it in the list of its weight, or the next free place; one more than the place.
+  /// The origins before and after it in the list of its weight, or the next free slot; each a slot plus one.
   var previous: UInt32 = 0
   var next: UInt32 = 0
 
   init() {}
 }
 
-/// All origins of which something is held.
+/// The shares of all origins with held messages.
 struct HoldShares: ~Copyable {
   private let shares: FixedTable<HoldShare>
-  /// By weight: the first and the last origin of that weight; one more than the place, 0 for none.
+  /// By weight: the first and the last origin of that weight; each a slot plus one, 0 for none.
   private let firsts: FixedTable<UInt32>
   private let lasts: FixedTable<UInt32>
   private let index: PlaceIndex
@@ -36,7 +36,7 @@ struct HoldShares: ~Copyable {
   private var free: UInt32 = 0
   private var mostWeight = 0
 
-  /// - Parameter messages: The messages held at most; all together weigh twice as much at most.
+  /// - Parameter messages: The maximum number of held messages. Their total weight is at most twice that.
   init(messages: Int, key: SecretKey) {
     self.key = key
     shares = FixedTable(count: messages)
@@ -50,7 +50,7 @@ struct HoldShares: ~Copyable {
       + PlaceIndex.bytes(capacity: messages)
   }
 
-  /// The share at a place; its messages may be changed, and nothing else.
+  /// Accesses the share in a slot. Callers may change only its links to messages.
   subscript(place: Int) -> HoldShare {
     @inline(__always) _read { yield shares[place] }
     @inline(__always) nonmutating _modify { yield &shares[place] }
@@ -62,15 +62,15 @@ struct HoldShares: ~Copyable {
     return hash.finish()
   }
 
-  /// The place of an origin of which something is held.
+  /// Returns the slot of an origin with held messages.
   func find(_ origin: UInt64) -> Int? { index.find(hash(origin)) { shares[$0].origin == origin } }
 
-  /// An origin of those that take the most: the one that does so longest.
+  /// The origin with the largest share; in a tie, the one that has had it longest.
   var heaviest: Int? { mostWeight == 0 ? nil : Int(firsts[mostWeight]) - 1 }
 
-  /// A message of an origin is held from now on.
+  /// Adds a held message to its origin's share.
   ///
-  /// - Returns: The place of the origin.
+  /// - Returns: The slot of the origin.
   mutating func add(_ origin: UInt64, weight: Int) -> Int {
     let place = find(origin) ?? enter(origin)
     move(place, to: Int(shares[place].weight) + weight)
@@ -91,7 +91,7 @@ struct HoldShares: ~Copyable {
     return place
   }
 
-  /// A message of the origin at a place is not held any more; the place is free when it was the last one.
+  /// Removes a message from the share in a slot, and frees the slot if it was the last one.
   mutating func remove(_ place: Int, weight: Int) {
     move(place, to: Int(shares[place].weight) - weight)
     guard shares[place].weight == 0 else { return }
@@ -127,7 +127,7 @@ struct HoldShares: ~Copyable {
       lasts[weight] = link
     }
     mostWeight = max(mostWeight, weight)
-    // No more steps than the origin lost weight, which it had gained before.
+    // Amortised: the loop runs no more steps than the weight that the origin gained before.
     while mostWeight > 0, firsts[mostWeight] == 0 { mostWeight -= 1 }
   }
 }

@@ -1,10 +1,10 @@
-// Topics and order, as the driver of a node asks for them.
+// The node's API for topics and order.
 
 extension Node {
-  /// Hears a topic from now on.
+  /// Subscribes to a topic.
   ///
-  /// Every member passes on the messages of all topics, and delivers those of the topics that it is subscribed to and
-  /// those that have none.
+  /// Every member forwards the messages of all topics. It delivers those of its subscribed topics, and those
+  /// without a topic.
   ///
   /// - Parameter topic: 1 to 255 bytes; copied.
   /// - Throws: `TopicError`; nothing changed.
@@ -12,7 +12,7 @@ extension Node {
     try order.topics.insert(topic)
   }
 
-  /// Hears a topic no longer; does nothing when it was not subscribed to.
+  /// Removes the subscription to a topic, if there is one.
   public mutating func unsubscribe(_ topic: UnsafeRawBufferPointer) {
     order.topics.remove(topic)
   }
@@ -20,7 +20,7 @@ extension Node {
   /// The number of topics that this node is subscribed to.
   public var topicCount: Int { order.topics.count }
 
-  /// The number of messages that wait for others to be delivered before them.
+  /// The number of messages that are held back until their dependencies are delivered.
   public var heldBackCount: Int { order.held.count }
 
   /// Broadcasts a message to the members that are subscribed to a topic, or to all, in the order asked for.
@@ -29,8 +29,8 @@ extension Node {
   ///   - payload: Up to `configuration.orderedPayloadLimit(topicLength:)` bytes; copied.
   ///   - topic: Up to 255 bytes; none for a message to all members.
   ///   - order: Its order among other messages; other than `.unordered` for the reliable level only.
-  ///   - level: The cluster's promise for it.
-  ///   - isTagged: Marks payloads that begin with a tag, for the receivers' sake; the core does not look.
+  ///   - level: Its delivery guarantee.
+  ///   - isTagged: Marks payloads that begin with a tag, for the receivers; the core does not read the tag.
   /// - Returns: Its sequence number among this node's messages of the level. Some numbers belong to messages that
   ///   applications never see.
   /// - Throws: `BroadcastError`; nothing of it was sent.
@@ -48,7 +48,7 @@ extension Node {
       payload, topic: topic, order, level, isTagged: isTagged && payload.first != 0, now: now)
   }
 
-  /// Sends a message with a topic or an order, after those that carry dependencies for which it has no room.
+  /// Sends a message with a topic or an order. Dependencies that do not fit are sent ahead in barriers.
   mutating func send(
     _ body: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, _ wanted: MessageOrder,
     _ level: DeliveryLevel = .reliable, isTagged: Bool, now: Instant
@@ -79,7 +79,7 @@ extension Node {
 }
 
 extension Node {
-  /// A message with a topic or an order, which may announce a large one.
+  /// Handles a received message with a topic or an order, which may announce a large one.
   mutating func onOrdered(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {

@@ -1,24 +1,25 @@
-// Messages from before a node joined that it will never have.
+// Messages from before a node joined that it will never receive.
 //
-// A newcomer takes the messages that its neighbours' logs still hold, and gives up the rest as history. The
-// dependencies of a forgotten message are unknown, so a message that names one may depend on others that are still on
-// their way. It waits until all messages are here that neighbours had shown when the forgotten one was given up. Then
-// it goes on, with an event that names the forgotten message (see `Event.orderGap`).
+// A newcomer receives the messages that its neighbours' logs still hold, and abandons the rest as history.
+// The dependencies of an abandoned message are unknown, so a message that names one may depend on others that
+// are still in flight. It waits for all messages that neighbours had advertised when the history was
+// abandoned. Then it is released, with an event that names the abandoned message (see `Event.orderGap`).
 
-/// The messages of a stream that were given up as history.
+/// The messages of a stream that were abandoned as history.
 struct StreamHistory: BitwiseCopyable {
-  /// All up to `end`, and all from `holeFirst` to `holeLast`; messages between two holes count as given up.
+  /// All up to `end`, and all from `holeFirst` to `holeLast`; messages between two holes count as abandoned.
   var end: UInt64 = 0
   var holeFirst: UInt64 = 0
   var holeLast: UInt64 = 0
-  /// A causal message after all of that went on: those after it come after nothing of it that was not announced.
+  /// Whether a causal message after this history was released. Its successors then depend on no unreported
+  /// history.
   var isSettled = false
-  /// Whether the application was told of it.
+  /// Whether the application was notified of this history.
   var isNamed = false
 
   init() {}
 
-  /// The last number that was given up; 0 when none was.
+  /// The last abandoned sequence number; 0 for none.
   var last: UInt64 { max(end, holeLast) }
 
   func contains(_ sequence: UInt64) -> Bool {
@@ -38,17 +39,17 @@ struct StreamHistory: BitwiseCopyable {
   }
 }
 
-/// The history of all streams, and the messages to wait for before ones that name some of it.
+/// The history of all streams, and the messages to receive before any that depends on history is released.
 struct OrderHistory: ~Copyable {
-  /// By the place of the stream.
+  /// By stream index.
   let streams: FixedTable<StreamHistory>
-  /// By the place of the stream: the number up to which neighbours showed messages when something was given up.
+  /// By stream index: the highest number that neighbours had advertised when history was abandoned.
   let shown: FixedTable<UInt64>
-  /// Whether there is any.
+  /// Whether no stream has history.
   private(set) var isEmpty = true
-  /// Whether messages that name history wait for those that neighbours had shown.
+  /// Whether messages that depend on history wait for those that neighbours had advertised.
   var isCatchingUp = false
-  /// When this node stops being a newcomer, and whether the work of that moment is still to be done.
+  /// When this node stops being a newcomer, and whether that deadline is still to be handled.
   private(set) var newcomerUntil = Instant.never
   private(set) var isNewcomer = true
 
@@ -59,44 +60,44 @@ struct OrderHistory: ~Copyable {
 
   static func bytes(streams: Int) -> Int { streams * (MemoryLayout<StreamHistory>.stride + 8) }
 
-  /// Notes messages that were given up.
+  /// Records abandoned messages.
   mutating func add(_ range: ClosedRange<UInt64>, at place: Int) {
     isEmpty = false
     isCatchingUp = true
     streams[place].add(range)
   }
 
-  /// Whether a message was given up.
+  /// Whether a message was abandoned as history.
   func contains(_ sequence: UInt64, at place: Int) -> Bool { !isEmpty && streams[place].contains(sequence) }
 
-  /// Whether a message that comes after all of a stream's comes after some that was given up, and after none that
-  /// says so in its place.
+  /// Whether a stream has history that no released causal message covers. A message that depends on the whole
+  /// stream then depends on that history.
   func isOpen(at place: Int) -> Bool { !isEmpty && streams[place].last > 0 && !streams[place].isSettled }
 
-  /// Notes that the application is told of a stream's history.
+  /// Records that the application is notified of a stream's history.
   ///
-  /// - Returns: False when it has been told before.
+  /// - Returns: False when it was notified before.
   mutating func name(_ place: Int) -> Bool {
     defer { streams[place].isNamed = true }
     return !streams[place].isNamed
   }
 
-  /// A causal message went on.
+  /// Records the release of a causal message.
   mutating func note(_ sequence: UInt64, at place: Int) {
     guard !isEmpty, streams[place].last > 0, sequence > streams[place].last else { return }
     streams[place].isSettled = true
   }
 
-  /// The node joined.
+  /// Starts the newcomer period, when the node joins.
   mutating func begin(until: Instant) {
     newcomerUntil = until
     isNewcomer = true
   }
 
-  /// The node is a newcomer no longer.
+  /// Ends the newcomer period.
   mutating func endNewcomer() { isNewcomer = false }
 
-  /// Forgets a stream.
+  /// Removes a stream's history.
   mutating func forget(_ place: Int) {
     streams[place] = StreamHistory()
     shown[place] = 0

@@ -1,22 +1,22 @@
-// Large messages among the others: their places in the order.
+// Orders large messages among the others.
 //
-// The announcement of a large message travels as the body of an ordinary message with the same topic and order, and
-// has that one's place: later messages wait until the content is here and delivered. The engine for large messages
-// fetches the content, and `Node` says here when it is complete or lost.
+// A large message is announced in the body of an ordinary message with the same topic and order. The
+// announcement sets its position: later messages wait until the content is received and delivered. The engine
+// for large messages fetches the content, and `Node` notifies this engine when it is complete or lost.
 
 extension OrderKeeper {
-  /// A held announcement waits last for the content of its large message. This name stands for the content; no
-  /// message has its number.
+  /// Returns the name that stands for a large message's content; no message has its number. A held
+  /// announcement waits for this name last.
   static func content(of name: MessageName) -> MessageName { (name.origin, name.sequence | 1 << 63) }
 
-  /// The number of the message itself, of its own or of its content's.
+  /// Returns a message's sequence number, from that number or from the number of its content.
   static func messageNumber(_ sequence: UInt64) -> UInt64 { sequence & ~(1 << 63) }
 
-  /// The content of a large message with a topic or an order is complete, or will not come.
+  /// Handles the content of a large message with a topic or an order, once it is complete or lost.
   ///
   /// May be called again for the same message; the last call counts.
   ///
-  /// - Returns: False when the application has no room for it: it must come again.
+  /// - Returns: False when the application has no room for it: the caller must retry.
   mutating func settle(
     _ announcement: Announcement, _ content: LargeContent?, _ streams: borrowing StreamTable,
     counters: inout Counters, into effects: inout Effects
@@ -31,7 +31,7 @@ extension OrderKeeper {
       return true
     }
     guard let content else { return true }
-    // It has no order, or nobody waits for it in its order any more.
+    // The message has no order, or its announcement was already released.
     return announcement.topic.withUnsafeBytes { topic in
       guard isWanted(announcement.arrival), topic.isEmpty || topics.contains(topic) else {
         counters.messagesUnwanted &+= 1
@@ -49,26 +49,26 @@ extension OrderKeeper {
     }
   }
 
-  /// The settled content of a message; nil when it is not settled.
+  /// Returns the content of a message that is complete or lost; nil while it is pending.
   private func settledContent(_ name: MessageName) -> SettledContent? { contents.first { $0.name == name } }
 
-  /// The content that a held message waits for when all messages before it are here; nil unless it is a large one
-  /// with unsettled content.
+  /// Returns the content that a held message waits for after its dependencies; nil unless it is a large
+  /// message with pending content.
   func missingContent(_ waiting: HeldMessage) -> MessageName? {
     waiting.isLarge && settledContent(waiting.name) == nil ? Self.content(of: waiting.name) : nil
   }
 
-  /// Whether the application has room for a large message, or there is nothing to hand to it.
+  /// Whether the application has room for a large message, or there is nothing to deliver.
   func hasRoom(forLarge name: MessageName, in effects: borrowing Effects) -> Bool {
     guard let content = settledContent(name)?.content else { return true }
     return effects.deliveries.hasRoom(forLarge: content)
   }
 
-  /// Lets go of the content of a message that was delivered, or that nobody here wants.
+  /// Removes the content of a message that was delivered or is unwanted.
   private mutating func dropContent(_ name: MessageName) { contents.removeAll { $0.name == name } }
 
-  /// Delivers a large message that is held, when its content is here; or says that it will not come, or not in order.
-  /// Call only when there is room for it.
+  /// Delivers a held large message, or reports a gap if its content is lost or still pending. Call only when
+  /// there is room for it.
   mutating func deliverLarge(
     _ message: OrderedMessage, _ waiting: HeldMessage, _ streams: borrowing StreamTable,
     counters: inout Counters, into effects: inout Effects
@@ -81,7 +81,7 @@ extension OrderKeeper {
       return
     }
     guard let settled, let content = settled.content else {
-      // Its content is lost, or it waits no longer: then it is delivered late.
+      // The content is lost, or the message was released without it. In that case it is delivered late.
       counters.orderGaps &+= 1
       return report(name, before: name, into: &effects)
     }

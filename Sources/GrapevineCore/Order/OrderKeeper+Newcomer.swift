@@ -1,17 +1,18 @@
-// Order for a node that joins: earlier messages come in any order, and some of them never.
+// Order for a node that joins: it receives earlier messages in any order, and some of them never.
 
 extension OrderKeeper {
-  /// Stands for all messages that neighbours had shown, so that others can wait for these. No message has this name.
+  /// The name that stands for all messages that neighbours had advertised, so that others can wait for these.
+  /// No message has this name.
   var historyName: MessageName { (identity, .max) }
 
-  /// Whether a message was forgotten everywhere before this node joined.
+  /// Whether a message was discarded everywhere before this node joined.
   mutating func isHistory(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
     guard !history.isEmpty, let place = place(of: name.origin, in: streams) else { return false }
     return history.contains(name.sequence, at: place)
   }
 
-  /// The last forgotten message of an origin, for one that comes after all that it sent; nil when none was forgotten,
-  /// or when another one that went on since came after it too.
+  /// Returns an origin's last abandoned message, for a message that depends on all that the origin sent.
+  /// Returns nil when there is none, or when a message released since covers it.
   mutating func lastHistory(of origin: UInt64, _ streams: borrowing StreamTable) -> MessageName? {
     guard !history.isEmpty, let place = place(of: origin, in: streams), history.isOpen(at: place) else {
       return nil
@@ -19,19 +20,20 @@ extension OrderKeeper {
     return (origin, history.streams[place].last)
   }
 
-  /// The last forgotten message of an origin, unless that was named before; then it counts as named.
+  /// Returns an origin's last abandoned message and marks it as reported; nil when it was reported before.
   mutating func newHistory(of origin: UInt64, _ streams: borrowing StreamTable) -> MessageName? {
     guard let place = place(of: origin, in: streams), history.name(place) else { return nil }
     return (origin, history.streams[place].last)
   }
 
-  /// A causal message went on, with all announced that it did not wait for.
+  /// Records the release of a causal message, whose missing dependencies were all reported.
   mutating func didGoOn(_ name: MessageName, _ streams: borrowing StreamTable) {
     guard !history.isEmpty, let place = place(of: name.origin, in: streams) else { return }
     history.note(name.sequence, at: place)
   }
 
-  /// Messages of a stream were given up as history. Messages that name them wait for all that neighbours show by now.
+  /// Records messages of a stream as history. Messages that depend on them wait for all that neighbours have
+  /// advertised so far.
   mutating func didForget(
     _ range: ClosedRange<UInt64>, at place: Int, _ streams: borrowing StreamTable
   ) {
@@ -43,7 +45,7 @@ extension OrderKeeper {
     }
   }
 
-  /// Whether something that neighbours had shown is still missing.
+  /// Whether a message that neighbours had advertised is still missing.
   private mutating func isBehind(_ streams: borrowing StreamTable) -> Bool {
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
@@ -53,8 +55,8 @@ extension OrderKeeper {
     return false
   }
 
-  /// Lets messages that name history go on when all messages that neighbours had shown are here, or at the latest
-  /// when this node is no longer a newcomer. Then messages that wait for ones that no neighbour has go on, too.
+  /// Releases messages that depend on history, once all that neighbours had advertised is received, or when
+  /// the newcomer period ends. That end also releases messages that wait for ones that no neighbour has.
   mutating func advanceHistory(
     _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -66,7 +68,7 @@ extension OrderKeeper {
     if goOnWithoutUnknown(streams, counters: &counters, into: &effects) { history.endNewcomer() }
   }
 
-  /// Lets messages that name history go on.
+  /// Releases the messages that depend on history.
   private mutating func endCatchUp(
     _ streams: borrowing StreamTable, counters: inout Counters, into effects: inout Effects
   ) {
@@ -76,12 +78,12 @@ extension OrderKeeper {
     releaseReady(streams, counters: &counters, into: &effects)
   }
 
-  /// Lets messages go on that wait for ones that no neighbour is known to have.
+  /// Releases messages that wait for ones that no neighbour is known to have.
   ///
-  /// Members wait longer for these, since the other side of a partition may have them. Their waiting began before
-  /// this node came.
+  /// Other members wait longer for these, since the other side of a partition may have them. Their wait began
+  /// before this node joined.
   ///
-  /// - Returns: Whether all of them went on; otherwise the rest does in the next step.
+  /// - Returns: Whether all were released; otherwise the next step releases the rest.
   private mutating func goOnWithoutUnknown(
     _ streams: borrowing StreamTable, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
@@ -94,16 +96,16 @@ extension OrderKeeper {
       guard goOn(place, streams, counters: &counters, into: &effects), held.ready == nil,
         looks &- looksBefore < Self.stepLimit
       else { return false }
-      // Others may have gone on, or have come to wait for something else.
+      // Others may have been released, or may wait for another dependency.
       next = held.oldest
     }
     return true
   }
 
-  /// Whether a message that is not delivered is here, or is known to be at a neighbour.
+  /// Whether an undelivered message is held here, or is known to be at a neighbour.
   private mutating func isComing(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
     looks &+= 1
-    // The content of a large message is on its way, and given up by a rule of its own, while its announcement is held.
+    // While an announcement is held, its content is in flight, and the transfer has its own timeout.
     return held.contains(name.origin, Self.messageNumber(name.sequence)) || streams.isShown(name)
   }
 }

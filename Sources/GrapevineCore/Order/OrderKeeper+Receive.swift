@@ -1,6 +1,6 @@
-// Taking new messages with a topic or an order.
+// Handles received messages with a topic or an order.
 
-/// Where a new message comes from.
+/// The identity of a received message, and how it arrived.
 struct MessageSource {
   var name: MessageName
   var level: DeliveryLevel
@@ -9,22 +9,22 @@ struct MessageSource {
 }
 
 extension OrderKeeper {
-  /// Reads a new message with a topic or an order; nil when it makes no sense.
+  /// Decodes a received message with a topic or an order; returns nil when it is invalid.
   func read(_ payload: UnsafeRawBufferPointer, _ source: MessageSource) -> OrderedMessage? {
     guard let message = try? OrderedMessage(payload, sequence: source.name.sequence) else { return nil }
     return source.level == .reliable || message.order == .unordered && !message.isLarge ? message : nil
   }
 
-  /// Takes a new message with a topic or an order: delivers it, holds it back, or drops it when its topic is not
-  /// heard here. A large one is not delivered before its content has come.
+  /// Handles a received message with a topic or an order: delivers it, holds it back, or drops it when its
+  /// topic has no subscription. A large one is not delivered before its content is received.
   ///
-  /// - Returns: Whether there was room for it; if not, it must come again.
+  /// - Returns: Whether there was room for it; if not, it must be received again.
   mutating func take(
     _ message: OrderedMessage, _ payload: UnsafeRawBufferPointer, _ source: MessageSource,
     _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     let isWanted = isWanted(message) && isWanted(source.arrival)
-    // The content of a large message comes later, and the application waits for it.
+    // The content of a large message arrives later, and the application waits for it.
     let awaitsContent = message.isLarge && isWanted
     var scan = OrderScan(message)
     while message.order != .unordered, !isIgnored,
@@ -36,7 +36,7 @@ extension OrderKeeper {
         var new = HeldMessage(source)
         (new.scan, new.isGhost, new.isLarge) = (scan, !isWanted, awaitsContent)
         held.hold(new, bytes, awaiting: awaited, now: now)
-        // One that waits for nothing but its own content has overtaken nothing.
+        // A message that waits only for its own content is not out of order.
         if awaited.sequence != Self.content(of: source.name).sequence { counters.heldBack &+= 1 }
         return true
       }
@@ -49,21 +49,21 @@ extension OrderKeeper {
         of: message, source.name, isForced: false, streams, counters: &counters, into: &effects)
     }
     guard !message.isLarge else {
-      // Where nobody wants it, its place in the order is passed.
+      // An unwanted large message does not block later ones.
       if isPassedOver(message, source) { counters.messagesUnwanted &+= 1 }
       return true
     }
     return deliver(message, source, isWanted, streams, counters: &counters, into: &effects)
   }
 
-  /// Whether the application is to have a message.
+  /// Whether a message is for the application.
   func isWanted(_ message: OrderedMessage) -> Bool {
     !message.isBarrier && (message.topic.isEmpty || topics.contains(message.topic))
   }
 
   func isWanted(_ arrival: Arrival) -> Bool { deliversHistory || !arrival.traits.contains(.history) }
 
-  /// Whether nobody here wants a new message that has a place in an order.
+  /// Whether a received message is ordered, but unwanted here.
   func isPassedOver(_ message: OrderedMessage, _ source: MessageSource) -> Bool {
     message.order != .unordered && !(isWanted(message) && isWanted(source.arrival))
   }
@@ -90,12 +90,12 @@ extension OrderKeeper {
     return true
   }
 
-  /// Whether a message can be delivered now, or is not to be.
+  /// Whether a message fits into the delivery buffer, or is unwanted.
   func hasRoom(for message: OrderedMessage, _ isWanted: Bool, in effects: borrowing Effects) -> Bool {
     !isWanted || effects.deliveries.hasRoom(for: message.body.count + message.topic.count)
   }
 
-  /// Notes a delivered causal message as a dependency of our next one, in place of its own dependencies.
+  /// Records a delivered causal message as a dependency of our next one, in place of its own dependencies.
   mutating func didDeliver(
     _ message: OrderedMessage, _ name: MessageName, _ streams: borrowing StreamTable
   ) {

@@ -1,7 +1,7 @@
-// Messages that waited go on.
+// Releases held-back messages.
 
 extension OrderKeeper {
-  /// A message was received: if it is not held, messages that waited for it go on.
+  /// Releases the waiters for a received message, unless that is held back itself.
   mutating func didTake(
     _ name: MessageName, _ streams: borrowing StreamTable, counters: inout Counters,
     into effects: inout Effects
@@ -11,7 +11,7 @@ extension OrderKeeper {
     releaseReady(streams, counters: &counters, into: &effects)
   }
 
-  /// Missing messages of a stream were given up: messages that waited for them go on.
+  /// Releases the waiters for a stream's missing messages, which were abandoned.
   mutating func didGiveUp(
     _ lost: GivenUpMessages, _ streams: borrowing StreamTable, counters: inout Counters,
     into effects: inout Effects
@@ -25,7 +25,7 @@ extension OrderKeeper {
     releaseReady(streams, counters: &counters, into: &effects)
   }
 
-  /// Delivers all that is ready, until the application has no more room or the step was long enough.
+  /// Delivers ready messages, until the application has no more room or the step reaches its limit.
   mutating func releaseReady(
     _ streams: borrowing StreamTable, counters: inout Counters, into effects: inout Effects
   ) {
@@ -36,7 +36,7 @@ extension OrderKeeper {
     retryAt = .never
   }
 
-  /// Delivers a message that may be ready, or lets it wait for the next one that it finds missing.
+  /// Delivers a message from the ready queue, or registers it as a waiter for its next missing dependency.
   ///
   /// - Returns: Whether there was room for it.
   private mutating func releaseOne(
@@ -53,7 +53,7 @@ extension OrderKeeper {
       return true
     }
     held.note(scan, place)
-    // It was read once when it came.
+    // It was validated when it was received.
     guard let message = try? OrderedMessage(held.payload(place), sequence: waiting.sequence) else {
       held.unready()
       held.remove(place)
@@ -83,24 +83,23 @@ extension OrderKeeper {
     return true
   }
 
-  /// Makes room for a message of `origin`: lets the oldest message of the origin go on that takes the most of the
-  /// buffer.
+  /// Makes room for a message of `origin`: releases the oldest message of the origin with the largest share.
   ///
-  /// - Returns: Whether it did something: while the application has no room, nothing can.
+  /// - Returns: Whether it made progress, which needs room in the application's buffer.
   mutating func makeRoom(
     for origin: UInt64, _ length: Int, _ streams: borrowing StreamTable, counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
-    // Those that are ready go first.
+    // Ready messages are delivered first.
     guard retryAt == .never, held.ready == nil, let victim = held.victim(for: origin, length: length) else {
       return false
     }
     return goOn(victim, streams, counters: &counters, into: &effects)
   }
 
-  /// Lets a message that waits go on.
+  /// Releases a held message although dependencies are missing.
   ///
-  /// - Returns: Whether there was room for all that is ready now.
+  /// - Returns: Whether there was room for all ready messages.
   mutating func goOn(
     _ place: Int, _ streams: borrowing StreamTable, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
@@ -112,12 +111,12 @@ extension OrderKeeper {
 
 // Gaps.
 extension OrderKeeper {
-  /// Origins with missing messages that are named for one message. Chosen here: more than most messages depend on,
-  /// and few enough that a forged message cannot bury the reports of others.
+  /// The maximum number of origins reported as missing for one message. Chosen here: more than most messages
+  /// depend on, and few enough that a forged message cannot bury the reports of others.
   private static var namesLimit: Int { 8 }
 
-  /// Reports the missing messages that a message did not wait for, and the forgotten ones from before this node
-  /// joined. The newest of an origin stands for all earlier ones.
+  /// Reports a released message's missing dependencies, and those discarded before this node joined. The
+  /// newest of an origin stands for all earlier ones.
   mutating func reportGaps(
     of message: OrderedMessage, _ name: MessageName, isForced: Bool, _ streams: borrowing StreamTable,
     counters: inout Counters, into effects: inout Effects
@@ -132,7 +131,7 @@ extension OrderKeeper {
       } else if missing.count < Self.namesLimit {
         missing.append(one)
       } else if missing.count == Self.namesLimit {
-        // There are more than are named.
+        // The message's own name stands for the origins beyond the limit.
         missing.append(name)
       }
     }

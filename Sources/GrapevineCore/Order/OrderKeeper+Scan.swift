@@ -1,7 +1,7 @@
-// Finding the messages that must be delivered before another one.
+// Finds the messages that must be delivered before another one.
 
 extension OrderKeeper {
-  /// The first message found that one has to wait for, from where the scan of its bytes stopped; nil when there is none.
+  /// Resumes the scan of a message and returns its first unsatisfied dependency; nil when there is none.
   mutating func obstacle(
     of name: MessageName, _ payload: UnsafeRawBufferPointer, _ scan: inout OrderScan,
     _ streams: borrowing StreamTable
@@ -18,7 +18,7 @@ extension OrderKeeper {
     guard start < Int(scan.end), Int(scan.end) <= payload.count else { return nil }
     let rest = UnsafeRawBufferPointer(rebasing: payload[start..<Int(scan.end)])
     var cursor = Cursor(RawSpan(_unsafeBytes: rest))
-    // They were read once when the message came.
+    // They were validated when the message was received.
     while cursor.remaining > 0, let dependency = try? OrderedMessage.readDependency(from: &cursor) {
       if let awaited = pending(dependency, streams) { return awaited }
       if isHistory(dependency, streams) {
@@ -30,11 +30,12 @@ extension OrderKeeper {
     return nil
   }
 
-  /// The message to wait for before a later one can go on: `name` itself, while it is missing or held back. If it may
-  /// have been given up, its own dependencies are unknown; then an earlier message of its origin that is held back.
+  /// Returns the message that a dependency on `name` waits for: `name` itself, while it is missing or held
+  /// back. If it may have been abandoned, its own dependencies are unknown, so this returns an earlier held
+  /// message of its origin.
   mutating func pending(_ name: MessageName, _ streams: borrowing StreamTable) -> MessageName? {
     looks &+= 1
-    // Our own messages are always in order. A false one, which only claims to be ours, never comes.
+    // Our own messages are always in order. A forged dependency on one of ours would never arrive.
     guard name.origin != identity else { return nil }
     if !streams.hasTaken(name) || holds(name) { return name }
     guard held.count > 0, let place = place(of: name.origin, in: streams), name.sequence <= givenUp[place]
@@ -42,14 +43,15 @@ extension OrderKeeper {
     return heldBefore(name)
   }
 
-  /// A message of the same origin that is held back and was sent before; nil when there is none.
+  /// Returns a held message that the same origin sent earlier; nil when there is none.
   private mutating func heldBefore(_ name: MessageName) -> MessageName? {
-    // One of many steps through a list costs much less than a look into an index.
+    // A step through a list costs much less than an index lookup.
     looks &+= UInt64(held.count / 16)
     return held.earlier(of: name.origin, than: name.sequence).map { (name.origin, $0) }
   }
 
-  /// The message of the same origin that one with this predecessor has to wait for; nil when there is none.
+  /// Returns the message of the same origin that a message with this predecessor waits for; nil when there is
+  /// none.
   mutating func predecessor(
     _ predecessor: UInt64, of name: MessageName, _ streams: borrowing StreamTable
   ) -> MessageName? {
@@ -65,8 +67,7 @@ extension OrderKeeper {
     }
   }
 
-  /// The message of the same origin that one with this predecessor comes after and that was forgotten before this node
-  /// joined; nil when there is none.
+  /// Returns the predecessor from the same origin if it was discarded before this node joined; otherwise nil.
   mutating func forgottenPredecessor(
     _ predecessor: UInt64, of name: MessageName, _ streams: borrowing StreamTable
   ) -> MessageName? {

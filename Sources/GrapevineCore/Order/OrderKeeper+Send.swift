@@ -1,25 +1,25 @@
-// Writing messages of our own that have a topic or an order.
+// Encodes outgoing messages with a topic or an order.
 
-/// A message that was written and is to be sent.
+/// An encoded message, ready to send.
 struct WrittenMessage {
   /// Its bytes, valid until the next one is written.
   var payload: UnsafeRawBufferPointer
   var order: MessageOrder
-  /// The hash of its topic; nil for one without content.
+  /// The hash of its topic; nil for a barrier.
   var topic: UInt64?
   /// How many dependencies it names, from the last one backwards.
   var named: Int
-  /// The bytes that the order takes.
+  /// The size of its ordering header in bytes.
   var overhead: Int
 }
 
 extension OrderKeeper {
-  /// The longest body of a message with a topic or an order.
+  /// Returns the maximum length of the body of a message with a topic or an order.
   func bodyLimit(_ topic: UnsafeRawBufferPointer) -> Int {
     payloadLimit - OrderedMessage.headLimit - topic.count
   }
 
-  /// Writes a message, with all dependencies for which there is room when it is causal.
+  /// Encodes a message. A causal one includes all dependencies that fit.
   ///
   /// - Parameter sequence: The number that it will have.
   func write(
@@ -37,8 +37,9 @@ extension OrderKeeper {
     return write(message, body, hash)
   }
 
-  /// Writes a message without content that carries dependencies, if not all of them fit into one with a body of `length`
-  /// bytes. That one comes after it, as after any causal message of ours, and so after all that it names.
+  /// Encodes a barrier, a message with only dependencies, if they do not all fit beside a body of `length`
+  /// bytes. That message follows the barrier, like any causal message of ours, and so follows its
+  /// dependencies.
   ///
   /// - Returns: Nil when the rest fits.
   func writeBarrier(
@@ -53,7 +54,7 @@ extension OrderKeeper {
     return write(barrier, UnsafeRawBufferPointer(start: nil, count: 0), nil)
   }
 
-  /// A message was sent: others come after it.
+  /// Records a sent message as the predecessor of later ones.
   mutating func didSend(_ message: WrittenMessage, as sequence: UInt64) {
     for _ in 0..<message.named { past.removeLast() }
     guard let topic = message.topic else { return tails.noteBarrier(sequence) }
@@ -82,7 +83,7 @@ extension OrderKeeper {
       payload: writer.written(from: 0), order: message.order, topic: topic, named: named, overhead: overhead)
   }
 
-  /// How many dependencies, from the last one backwards, fit into `room` bytes with their count.
+  /// Returns how many dependencies, from the last one backwards, fit into `room` bytes with their count.
   private func dependenciesFitting(in room: Int) -> Int {
     var left = room - 2
     var named = 0
@@ -96,6 +97,6 @@ extension OrderKeeper {
 }
 
 extension OrderedMessage {
-  /// The bytes that the topic takes.
+  /// The encoded size of the topic in bytes.
   fileprivate var topicBytes: Int { topic.isEmpty ? 0 : 1 + topic.count }
 }

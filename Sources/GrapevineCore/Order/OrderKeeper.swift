@@ -1,24 +1,24 @@
-// The engine for topics and order: which messages the application gets now, and which wait for others.
+// The engine for topics and order: decides which messages are delivered and which are held back.
 //
-// A message is held back until all messages that belong before it are here or given up, and none of them is held back
-// itself. The table of streams knows which messages are here, so nothing is stored about topics or senders in them.
-// Nothing waits for ever: messages that repair gives up count as here. Messages that wait too long, or are too many, go
-// on with an event that names the missing ones.
+// A message is held back until all its dependencies are received or abandoned, and none of them is held back
+// itself. The table of streams records which messages were received, so nothing is stored per topic or
+// sender. Every wait ends: messages that repair abandons count as received. On a timeout or a full buffer, a
+// message is released with an event that names the missing ones.
 //
-// Ordered messages of topics without a subscription are held back too, without their bodies: the messages before them
-// also belong before the ones after them, and a later subscriber finds order. So "is here and not held back" means
-// that all earlier messages that are heard here were delivered, by induction along the dependencies, which lead to
-// messages sent before.
+// Ordered messages of topics without a subscription are held back too, without their bodies: they order the
+// messages before and after them, and a later subscriber finds that order. So "received and not held back"
+// implies that all earlier messages of subscribed topics were delivered. This follows by induction along the
+// dependencies, which point to messages sent earlier.
 
-/// A held large message with settled content.
+/// A held large message whose content is complete or lost.
 struct SettledContent {
   var name: MessageName
-  /// All of it; nil when it will not come.
+  /// The complete content; nil when it is lost.
   var content: LargeContent?
   var isTagged: Bool
 }
 
-/// The topics that a node hears, the messages that wait, and the dependencies of its own next messages.
+/// A node's subscriptions, its held-back messages, and the dependencies of the next messages that it sends.
 struct OrderKeeper: ~Copyable {
   private let inPlace = InPlace()
   let identity: UInt64
@@ -29,24 +29,23 @@ struct OrderKeeper: ~Copyable {
   var held: HoldBack
   var past: CausalPast
   var tails = TopicTails()
-  /// By the place of a stream: the origin that the rest is about, and the last number up to which something was given
-  /// up.
+  /// By stream index: the origin that the other tables describe, and the highest abandoned sequence number.
   private let origins: FixedTable<UInt64>
   let givenUp: FixedTable<UInt64>
-  /// Messages that were forgotten everywhere before this node joined.
+  /// Messages that were discarded everywhere before this node joined.
   var history: OrderHistory
-  /// Held large messages with settled content.
+  /// Held large messages whose content is complete or lost.
   var contents: [SettledContent] = []
   let patience: Nanoseconds
-  /// A message is being made here.
+  /// The buffer for encoding an outgoing message.
   let scratch: FixedTable<UInt8>
-  /// When to try again, after the application had no room for ready messages; else `never`.
+  /// When to retry after the application had no room for ready messages; else `never`.
   var retryAt = Instant.never
-  /// Looks at dependencies, about, in all and up to the last step; see `stepLimit`.
+  /// The approximate number of dependency lookups, in total and before this step; see `stepLimit`.
   var looks: UInt64 = 0
   var looksBefore: UInt64 = 0
 
-  /// Looks in one step; messages that are ready after that wait for the next step.
+  /// The maximum number of lookups in one step; the remaining ready messages wait for the next step.
   ///
   /// Chosen here: a few milliseconds' worth, and all the dependencies of a hundred of the longest messages.
   static let stepLimit: UInt64 = 16_384
@@ -67,7 +66,7 @@ struct OrderKeeper: ~Copyable {
     scratch = FixedTable(rarelyWritten: configuration.payloadLimit)
   }
 
-  /// Bytes that the tables take when all are full.
+  /// Returns the size of the full tables in bytes.
   static func bytes(_ configuration: Configuration) -> Int {
     let (rules, streams) = (configuration.order, configuration.streamCapacity)
     return HoldBack.bytes(rules) + CausalPast.bytes(streams: streams) + 16 * streams
@@ -75,8 +74,8 @@ struct OrderKeeper: ~Copyable {
       + configuration.payloadLimit
   }
 
-  /// The place of an origin's reliable stream, nil when there is none. When another stream had the place before, what
-  /// was noted there is forgotten.
+  /// Returns the index of an origin's reliable stream, nil when there is none. Resets the index's state if it
+  /// belonged to another stream.
   mutating func place(of origin: UInt64, in streams: borrowing StreamTable) -> Int? {
     guard let place = streams.place(of: origin, .reliable) else { return nil }
     claim(place, for: origin)
@@ -91,7 +90,7 @@ struct OrderKeeper: ~Copyable {
     origins[place] = origin
   }
 
-  /// Forgets dependencies of streams that were forgotten: newcomers have never heard of these, and would wait for them.
+  /// Removes dependencies on evicted streams: newcomers do not know these, and would wait for them.
   mutating func forgetGone(_ streams: borrowing StreamTable) {
     for position in (0..<past.count).reversed() {
       let place = past.dependency(position).place
@@ -99,13 +98,13 @@ struct OrderKeeper: ~Copyable {
     }
   }
 
-  /// The origin of a dependency of our next causal message, and its number.
+  /// Returns the origin and number of a dependency of our next causal message.
   func dependency(_ position: Int) -> MessageName {
     let (place, sequence) = past.dependency(position)
     return (origins[place], sequence)
   }
 
-  /// Whether a message is here and waits.
+  /// Whether a message is held back.
   func holds(_ name: MessageName) -> Bool { held.contains(name.origin, name.sequence) }
 
   /// Messages that were received and wait for others.
@@ -123,29 +122,29 @@ struct OrderKeeper: ~Copyable {
 
 // Time.
 extension OrderKeeper {
-  /// Time after which delivering is tried again when the application had no room and has not said that it has. Chosen
-  /// here.
+  /// The delay before delivery is retried, when the application had no room and has not reported any since.
+  /// Chosen here.
   private static var retryDelay: Nanoseconds { 100_000_000 }
 
-  /// Whether a step has anything to look at: there are waiting messages, or the node is no newcomer any more.
+  /// Whether a step has work: messages are held back, or the newcomer period has ended.
   @inline(__always)
   func isAwake(now: Instant) -> Bool {
     held.count > 0 || history.isCatchingUp || looks != looksBefore
       || history.isNewcomer && now >= history.newcomerUntil
   }
 
-  /// When waiting messages need work.
+  /// When held-back messages next need work.
   var nextDeadline: Instant {
     guard let oldest = held.oldest else { return .never }
-    // Ready messages go first: while the application has no room, no message's patience ends. Work that was too long
-    // for one step goes on at once.
+    // Ready messages are delivered first: while the application has no room, no message times out. Work that
+    // exceeded one step continues at once.
     if retryAt == .never, held.ready != nil { return Instant() }
     if retryAt != .never { return retryAt }
     let patienceEnd = held[oldest].heldAt + patience
     return history.isNewcomer ? min(patienceEnd, history.newcomerUntil) : patienceEnd
   }
 
-  /// Does the due work for waiting messages.
+  /// Handles the retries and timeouts of held-back messages.
   mutating func advance(
     _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -164,7 +163,7 @@ extension OrderKeeper {
     if retryAt != .never { retryAt = now + Self.retryDelay }
   }
 
-  /// The application has room again.
+  /// Schedules an immediate retry, because the application has room again.
   mutating func resume(now: Instant) {
     if retryAt != .never { retryAt = now }
   }

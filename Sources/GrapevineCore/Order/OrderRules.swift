@@ -1,8 +1,8 @@
-// The order that a sender can choose for its messages, and the limits for messages that wait for others.
+// The order that a sender can choose for its messages, and the limits of the hold-back buffer.
 
 /// The order in which members deliver messages.
 public enum MessageOrder: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// None: each message as soon as it is there.
+  /// No order: each message is delivered as soon as it is received.
   case unordered = 0
   /// The ordered messages that one member sends in one topic are delivered in the order in which it sent them.
   case fifo = 1
@@ -13,26 +13,27 @@ public enum MessageOrder: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
 /// The parameters of order and topics.
 public struct OrderRules: Sendable, Equatable {
-  /// Messages that wait for others to come first, at most; 1 to 2^20.
+  /// The maximum number of messages held back for their dependencies; 1 to 2^20.
   ///
-  /// When there are more, the origin with the most of them gives way: its oldest waiting message is delivered, with
-  /// an `Event.orderGap`. So no origin can take the equal share of another one. Default: 1,024, chosen here: a
-  /// second's messages of an origin that sends 1,000 a second, which is time for several repairs.
+  /// When there are more, the oldest held message of the origin with the most is delivered, with an
+  /// `Event.orderGap`. So every origin is guaranteed an equal share. Default: 1,024, chosen here: a second's
+  /// messages of an origin that sends 1,000 a second, which is time for several repairs.
   public var holdBackMessages = 1_024
 
-  /// Bytes of these, at most; 4 KiB to 1 GiB.
+  /// The maximum bytes of held-back messages; 4 KiB to 1 GiB.
   ///
   /// Default: 1 MiB, chosen here: 1,024 messages of the longest.
   public var holdBackBytes = 1 << 20
 
-  /// Time that a message waits for others at most.
+  /// The timeout for a message that is held back for its dependencies.
   ///
-  /// This limit matters for messages on the other side of a partition; those that repair gives up are not waited for
-  /// in any case. Messages that no neighbour is known to have are waited for until five seconds after joining at
-  /// most, if they were missing before that. Default: 30 s, chosen here: six times `Configuration.gapPatience`.
+  /// It matters for dependencies on the other side of a partition; those that repair abandons are never
+  /// waited for. Dependencies that no neighbour is known to have are waited for until five seconds after
+  /// joining at most, if they were missing before that. Default: 30 s, chosen here: six times
+  /// `Configuration.gapPatience`.
   public var patience = Duration.seconds(30)
 
-  /// Topics that a node subscribes to at most; 1 to 65,536.
+  /// The maximum number of subscribed topics; 1 to 65,536.
   ///
   /// Default: 1,024, chosen here.
   public var topics = 1_024
@@ -61,9 +62,10 @@ extension OrderRules {
 }
 
 extension Configuration {
-  /// The longest payload of a message with a topic of `topicLength` bytes or with an order, in bytes.
+  /// Returns the maximum payload length in bytes of a message with an order, or with a topic of `topicLength`
+  /// bytes.
   ///
-  /// Dependencies never make it shorter: those for which there is no room travel ahead.
+  /// Dependencies never reduce it: those that do not fit are sent ahead.
   public func orderedPayloadLimit(topicLength: Int) -> Int {
     payloadLimit - OrderedMessage.headLimit - topicLength
   }

@@ -1,14 +1,14 @@
-// The topics that a node hears.
+// A node's subscribed topics.
 
 /// Why a topic cannot be used.
 public enum TopicError: Error, Equatable, Sendable {
   /// A topic has from 1 to 255 bytes.
   case invalidLength
-  /// The node is subscribed to as many topics as it may be.
+  /// The node has reached its limit of subscriptions.
   case tooMany(limit: Int)
 }
 
-/// A bounded set of topics, asked for every message that has one.
+/// A bounded set of topics, queried for every message that has one.
 struct TopicSet: ~Copyable {
   private var names: [[UInt8]] = []
   private let index: PlaceIndex
@@ -21,14 +21,14 @@ struct TopicSet: ~Copyable {
     index = PlaceIndex(capacity: limit)
   }
 
-  /// Bytes of a set of `limit` topics, each as long as can be.
+  /// Returns the size in bytes of a set of `limit` topics of the maximum length.
   static func bytes(limit: Int) -> Int {
     PlaceIndex.bytes(capacity: limit) + limit * (OrderedMessage.topicLimit + 40)
   }
 
   var count: Int { names.count }
 
-  /// A hash that others cannot foresee.
+  /// Returns a keyed hash, which others cannot predict.
   func hash(_ topic: UnsafeRawBufferPointer) -> UInt64 {
     var hash = SipHash(key: key)
     hash.add(topic)
@@ -50,7 +50,7 @@ struct TopicSet: ~Copyable {
     index.enter(names.count - 1, hash(topic))
   }
 
-  /// Takes a topic out; does nothing when it is not there.
+  /// Removes a topic, if it is there.
   mutating func remove(_ topic: UnsafeRawBufferPointer) {
     guard let place = place(topic) else { return }
     leave(place)

@@ -4,20 +4,20 @@
 struct TopicTail: BitwiseCopyable {
   /// The topic's hash.
   var hash: UInt64 = 0
-  /// Its number; 0 when the place is free.
+  /// Its sequence number; 0 when the slot is free.
   var sequence: UInt64 = 0
   var isCausal = false
 
   init() {}
 }
 
-/// The last ordered messages of many topics, in bounded memory. A new topic takes the place of the one with the
-/// oldest last message, among the few that share a row.
+/// The last ordered messages of many topics, in a set-associative cache. A new topic evicts the one in its
+/// row with the oldest last message.
 struct TopicTails: ~Copyable {
   private static let rows = 256
   private static let width = 4
   private let tails = FixedTable<TopicTail>(count: TopicTails.rows * TopicTails.width)
-  /// Whether a topic was forgotten that a FIFO or a causal message was the last of.
+  /// Whether a topic was evicted whose last message was FIFO, or causal.
   private var hasForgottenFIFO = false
   private var hasForgottenCausal = false
   /// The last causal message of any topic; 0 before the first.
@@ -30,12 +30,11 @@ struct TopicTails: ~Copyable {
     return first..<first + width
   }
 
-  /// The predecessor field of the next message, of number `sequence`; see `OrderedMessage`.
+  /// Returns the predecessor field of the next message, of number `sequence`; see `OrderedMessage`.
   ///
-  /// A FIFO message comes after the last ordered one of its topic. A causal one comes after the last causal one of
-  /// any topic, which came after all causal ones before it, and after the last one of its topic. The wire has room for
-  /// one predecessor. When neither of the two implies the other, or the topic was forgotten, the message comes after
-  /// everything.
+  /// A FIFO message follows the last ordered one of its topic. A causal one also follows the last causal one
+  /// of any topic, which follows all earlier causal ones. The wire has room for one predecessor. When neither
+  /// of the two implies the other, or the topic was evicted, the message follows everything.
   func predecessor(of sequence: UInt64, hash: UInt64, order: MessageOrder) -> UInt64 {
     let found = Self.row(hash).first { tails[$0].sequence != 0 && tails[$0].hash == hash }
     let tail = found.map { tails[$0] } ?? TopicTail()
@@ -48,14 +47,14 @@ struct TopicTails: ~Copyable {
     return isUnknown ? OrderedMessage.Predecessor.everything : distance(from: tail.sequence, to: sequence)
   }
 
-  /// The same of a causal message that is of no topic and that nobody delivers.
+  /// Returns the predecessor field of a barrier: a causal message without a topic, which is never delivered.
   func barrierPredecessor(of sequence: UInt64) -> UInt64 { distance(from: lastCausal, to: sequence) }
 
   private func distance(from earlier: UInt64, to sequence: UInt64) -> UInt64 {
     earlier == 0 ? OrderedMessage.Predecessor.none : sequence &- earlier &+ 1
   }
 
-  /// Notes that a message was sent.
+  /// Records a sent message.
   mutating func note(_ sequence: UInt64, hash: UInt64, order: MessageOrder) {
     if order == .causal { lastCausal = sequence }
     let row = Self.row(hash)
@@ -75,6 +74,6 @@ struct TopicTails: ~Copyable {
     tails[chosen].isCausal = order == .causal
   }
 
-  /// Notes one.
+  /// Records a sent barrier.
   mutating func noteBarrier(_ sequence: UInt64) { lastCausal = sequence }
 }
