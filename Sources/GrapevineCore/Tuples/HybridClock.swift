@@ -1,30 +1,31 @@
-// Dating writes: the time of day, made to respect cause and effect.
+// Timestamps for writes: the time of day, adjusted to respect causality.
 
-/// A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, OPODIS 2014, §3.3) over a time of day that the
-/// driver tells.
+/// A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, OPODIS 2014, §3.3) over a time of day
+/// that the driver provides.
 ///
-/// A time of day that is set back by more than `skew` is in question: the clock goes on as before until `follow` is called.
+/// A time of day that is set back by more than `skew` is in question: the clock ignores it until `follow` is
+/// called.
 struct HybridClock {
-  /// Dates of others may be at most this far ahead of the time of day, in milliseconds.
+  /// How far timestamps of others may be ahead of the time of day, in milliseconds.
   let skew: UInt64
-  /// The greatest reading that was given or observed.
+  /// The greatest reading that was issued or observed.
   private(set) var last = TupleClock(bits: 0)
   /// The time of day at the driver's origin, in milliseconds since 1970.
   private(set) var origin: Int64 = 0
-  /// The same by the driver's last time.
+  /// The same according to the driver's last update.
   private(set) var told: Int64 = 0
-  /// The greatest `origin` since the clock last began anew: many small steps back are a large one.
+  /// The greatest `origin` since the last `follow`: many small steps back add up to a large one.
   private(set) var latest = Int64.min / 2
-  /// Whether it goes by the time of a store, which the time of day is behind.
+  /// Whether the clock uses the time of a store, which is ahead of the time of day.
   private(set) var isResumed = false
-  /// The dates that it skipped when the time of day was set right after a start with an old one: from that of the store to
-  /// the first one after, in milliseconds.
+  /// The timestamps that it skipped when the time of day was corrected after a start with an old one, in
+  /// milliseconds: from the store's time to the first corrected one.
   private(set) var leap: Range<UInt64> = 0..<0
-  /// How often it began anew, up to `lastEpoch`, from where it goes on with 0.
+  /// How often it followed a step back; wraps to 0 after `lastEpoch`.
   private var epoch: UInt64 = 0
 
-  /// The part of a count that says in which epoch a reading was given. Chosen here: 4,096 writes a millisecond
-  /// remain, and clocks are seldom set back by much 16 times in the life of a process.
+  /// The bits of a count that hold the epoch in which a reading was issued. Chosen here: 4,096 writes a
+  /// millisecond remain, and clocks are seldom set back by much 16 times in one run.
   private static let (epochShift, lastEpoch): (UInt64, UInt64) = (12, 15)
 
   init(skew: Duration) {
@@ -41,8 +42,8 @@ struct HybridClock {
     isResumed = false
   }
 
-  /// Continues at a time that a store kept, when the time of day is behind it: machines without a battery start with an
-  /// old time. To the clock that is a time of day that was set back.
+  /// Continues at a time that a store kept, when the time of day is behind it: machines without a battery
+  /// start with an old time. The clock handles that like a time of day that was set back.
   mutating func resume(at milliseconds: UInt64, now: Instant) {
     let kept = Self.origin(milliseconds, now)
     guard kept > latest, kept > told &+ Int64(clamping: skew) else { return }
@@ -50,47 +51,48 @@ struct HybridClock {
     leap = milliseconds..<milliseconds
   }
 
-  /// The time of day at the driver's origin when it is `milliseconds` at `now`.
+  /// Returns the time of day at the driver's origin, if it is `milliseconds` at `now`.
   static func origin(_ milliseconds: UInt64, _ now: Instant) -> Int64 {
     Int64(truncatingIfNeeded: min(milliseconds, TupleClock.lastMillisecond))
       - Int64(truncatingIfNeeded: now.nanoseconds / 1_000_000)
   }
 
-  /// Whether the driver has set the time of day back by more than others put up with.
+  /// Whether the driver has set the time of day back by more than others tolerate.
   var isInQuestion: Bool { latest > told &+ Int64(truncatingIfNeeded: min(skew, TupleClock.lastMillisecond)) }
 
-  /// Whether it goes by a store of a time that cannot be: a decade ahead of a clock that is right as far as one can tell.
+  /// Whether the clock uses an implausible time from a store: a decade ahead of a plausible time of day.
   /// Chosen here: no machine is switched off for so long.
   func isBeyondReason(_ now: Instant) -> Bool {
     isResumed && setBack > 10 * 365 * 86_400_000 && toldMilliseconds(now) > Self.firstRelease
   }
 
-  /// 2026-11-22, when the first release came out. A clock that is behind this date is wrong for certain.
+  /// 2026-11-22, the date of the first release. A clock that is behind this date is wrong for certain.
   static var firstRelease: UInt64 { 1_795_305_600_000 }
 
   /// Milliseconds by which the driver has set the time of day back.
   var setBack: UInt64 { UInt64(max(0, latest &- told)) }
 
-  /// Begins anew at the time of day that was set back. Others would refuse dates that follow `last`.
+  /// Restarts at the time of day that was set back. Others would refuse timestamps that follow `last`.
   mutating func follow(_ now: Instant) {
     (origin, latest, isResumed) = (told, told, false)
     epoch = epoch < Self.lastEpoch ? epoch + 1 : 0
     last = TupleClock(milliseconds: milliseconds(now))
   }
 
-  /// The time of day, in milliseconds since 1970.
+  /// Returns the time of day, in milliseconds since 1970.
   func milliseconds(_ now: Instant) -> UInt64 { Self.milliseconds(origin, now) }
 
-  /// The time of day as the driver tells it, in milliseconds since 1970.
+  /// Returns the time of day as the driver reports it, in milliseconds since 1970.
   func toldMilliseconds(_ now: Instant) -> UInt64 { Self.milliseconds(told, now) }
 
-  /// The time of day at `now` when it is `origin` at the driver's origin.
+  /// Returns the time of day at `now`, if it is `origin` at the driver's origin.
   static func milliseconds(_ origin: Int64, _ now: Instant) -> UInt64 {
     let time = origin &+ Int64(truncatingIfNeeded: now.nanoseconds / 1_000_000)
     return min(UInt64(max(0, time)), TupleClock.lastMillisecond)
   }
 
-  /// The first instant at which the time of day is `milliseconds`; the driver's origin when it was that before.
+  /// Returns the first instant at which the time of day is `milliseconds`; the driver's origin for earlier
+  /// times.
   func instant(of milliseconds: UInt64) -> Instant {
     let (rest, isEarlier) = Int64(truncatingIfNeeded: min(milliseconds, TupleClock.lastMillisecond))
       .subtractingReportingOverflow(origin)
@@ -99,7 +101,8 @@ struct HybridClock {
     return isNever ? .never : Instant(nanoseconds: nanoseconds)
   }
 
-  /// The reading for a write: greater than every one before, and none that was given before the clock began anew.
+  /// Returns the reading for a write: greater than all since the last `follow`, and different from those
+  /// issued before it.
   mutating func next(_ now: Instant) -> TupleClock {
     let least = max(TupleClock(milliseconds: milliseconds(now)).bits, last.bits &+ 1)
     let present = least >> Self.epochShift & Self.lastEpoch
@@ -112,14 +115,14 @@ struct HybridClock {
     return last
   }
 
-  /// The present reading, without a write.
+  /// Returns the current reading, without advancing the clock.
   func reading(_ now: Instant) -> TupleClock { max(last, TupleClock(milliseconds: milliseconds(now))) }
 
-  /// Whether a reading was close enough to the time of day to be taken when it was given, `age` ago.
+  /// Whether a reading was acceptably close to the time of day when it was issued, `age` ago.
   func accepts(_ clock: TupleClock, _ now: Instant, age: Nanoseconds = 0) -> Bool {
     clock.milliseconds &+ age / 1_000_000 <= milliseconds(now) &+ skew
   }
 
-  /// Notes a reading that was accepted.
+  /// Updates the clock with an accepted reading.
   mutating func observe(_ clock: TupleClock) { last = max(last, clock) }
 }

@@ -2,23 +2,23 @@
 
 /// How long a tuple lives.
 public enum TupleLifetime: Hashable, Sendable, BitwiseCopyable {
-  /// Until it is removed or written over.
+  /// Until it is removed or overwritten.
   case permanent
-  /// For the given time after it was written, 1 ms to 10 years; its writer may write it again before.
+  /// For this time after it was written, 1 ms to 10 years; its writer may write it again before.
   case expires(after: Duration)
-  /// As `expires`, and its writer's node writes it again in time, for as long as that node runs.
+  /// As `expires`, and its writer's node renews it in time, for as long as that node runs.
   case renewed(every: Duration)
-  /// While its writer is a member: when that leaves, fails or starts anew, the tuple vanishes.
+  /// While its writer is a member: when that leaves, fails or restarts, the tuple vanishes.
   case ephemeral
 }
 
-/// A tuple: a key, its present value, and which write that is.
+/// A tuple: a key, its present value, and its version.
 public struct Tuple: Sendable, Equatable {
   /// The key, up to 255 bytes.
   public var key: [UInt8]
   /// The value.
   public var value: [UInt8]
-  /// Which write it is.
+  /// The version of the write.
   public var version: TupleVersion
   /// When it expires, in milliseconds since 1970 (UTC); nil when it does not.
   public var expiresAt: UInt64?
@@ -37,11 +37,11 @@ public struct Tuple: Sendable, Equatable {
   }
 }
 
-/// A store's record of one key: its tuple, or the memory of its removal.
+/// A store's record of one key: its tuple, or the tombstone of its removal.
 public struct StoredTuple: Sendable, Equatable {
   /// The tuple; without a value when it was removed.
   public var tuple: Tuple
-  /// Whether this is the memory of a removal.
+  /// Whether this is the tombstone of a removal.
   public var isTombstone: Bool
 
   /// Creates a record.
@@ -53,8 +53,8 @@ public struct StoredTuple: Sendable, Equatable {
 
 /// The condition of a write, checked against the tuples that this node knows.
 ///
-/// Another member may write the same key at the same time: both succeed, each by what it knew, and the greater
-/// version counts in the end. It is not consensus.
+/// Another member may write the same key at the same time. Both writes succeed, each checked against its own
+/// map, and the greater version wins in the end. It is not consensus.
 public enum TupleCondition: Hashable, Sendable {
   /// The key has no value.
   case ifAbsent
@@ -64,17 +64,17 @@ public enum TupleCondition: Hashable, Sendable {
 
 /// A change of a tuple.
 public enum TupleChangeKind: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// It has a value, or another one than before.
+  /// It was created, or its value changed.
   case published = 1
-  /// The same value was written again: its version, and perhaps its lifetime, are others than before.
+  /// The same value was written again: its version changed, and perhaps its lifetime.
   case renewed
   /// It was removed.
   case removed
-  /// Its time is over.
+  /// Its lifetime ended.
   case expired
-  /// Its writer is no longer a member. It is back with `published` when the writer is.
+  /// Its writer is no longer a member. The tuple returns with `published` when the writer does.
   case departed
-  /// The memory of its removal was given up. Only stores are told.
+  /// Its tombstone was dropped. Only stores are notified.
   case forgotten
 }
 
@@ -88,13 +88,13 @@ public enum TupleError: Error, Equatable, Sendable {
   case lifetimeOutOfRange
   /// The map holds as many tuples or bytes as its limits allow.
   case full
-  /// The outbox is full: neighbours have not taken the earlier messages. Try again later.
+  /// The outbox is full: neighbours have not received the earlier messages. Try again later.
   case wouldBlock
   /// The condition does not hold: the key's present version, nil when it has none.
   case conditionFailed(present: TupleVersion?)
   /// The node keeps no list of members, which ephemeral tuples need.
   case membershipNeeded
-  /// The node keeps no tuples: its configuration says so.
+  /// Tuples are disabled in the node's configuration.
   case disabled
   /// The node was destroyed.
   case ended

@@ -1,13 +1,13 @@
-// The bytes of keys and values, one block behind the other.
+// The bytes of keys and values, in consecutive blocks.
 
-/// Memory for blocks of any size, from which the dead ones are squeezed out now and then.
+/// A compacting arena for blocks of any size.
 ///
-/// A block begins with the place of the tuple it belongs to, its size in units and the tuple's traits; that is how
-/// the living are found when the arena is compacted. Then come, of a tuple that expires, the time and its position
-/// among those that do; then the key; then the value.
+/// A block begins with its tuple's table index, its size in units and the tuple's traits; compaction finds
+/// the live blocks by these. A tuple that expires continues with its expiry and its position in the heap of
+/// timers. The key and the value follow.
 struct TupleArena: ~Copyable {
   private let memory: FixedTable<UInt8>
-  /// The first unit that was never used since the last compaction. Unit 0 is nobody's.
+  /// The first unit that was never used since the last compaction. Unit 0 is reserved.
   private var top = 1
   private(set) var liveUnits = 0
 
@@ -15,29 +15,30 @@ struct TupleArena: ~Copyable {
   static var unit: Int { 8 }
   private static var header: Int { 8 }
   private static var timing: Int { 16 }
-  /// Dead units that are put up with however few the living are. Chosen here: 1 MiB.
+  /// Dead units that never trigger a compaction, however few are live. Chosen here: 1 MiB.
   private static var leastGarbage: Int { (1 << 20) / unit }
 
-  /// An arena for `bytes` of living blocks.
+  /// Creates an arena for `bytes` of live blocks.
   init(bytes: Int) {
     memory = FixedTable(count: Self.bytes(bytes))
   }
 
-  /// The bytes that an arena takes when it is full: the living, as many dead, and the next block, of which two fit
-  /// into `bytes`. An arena that may hold nothing takes next to nothing.
+  /// Returns the size of a full arena: the live blocks, as many dead ones, and the next block, of which two
+  /// fit into `bytes`. An arena for no bytes needs almost no memory.
   static func bytes(_ bytes: Int) -> Int {
     bytes == 0 ? 2 * unit : 2 * bytes + bytes / 2 + 2 * leastGarbage * unit
   }
 
-  /// The units that a block takes.
+  /// Returns the size of a block in units.
   static func units(key: Int, value: Int, isTimed: Bool) -> Int {
     (header + (isTimed ? timing : 0) + key + value + unit - 1) / unit
   }
 
-  /// Whether so many dead units lie about that moving the living ones together is worth it.
+  /// Whether enough units are dead to justify a compaction.
   var isWorthCompacting: Bool { top - 1 - liveUnits > max(liveUnits, Self.leastGarbage) }
 
-  /// Takes a block for the tuple at `place`; the caller keeps the living within the limit, and compacts when that is worth it.
+  /// Allocates a block for the tuple at `place`. The caller keeps the live blocks within the limit, and
+  /// compacts when that is worth it.
   mutating func allocate(_ units: Int, for place: Int, traits: TupleTraits) -> UInt32 {
     let block = UInt32(truncatingIfNeeded: top)
     precondition(top + units <= memory.count / Self.unit, "the arena is full")
@@ -50,11 +51,11 @@ struct TupleArena: ~Copyable {
     return block
   }
 
-  /// Gives a block up.
+  /// Frees a block.
   mutating func release(_ block: UInt32) { liveUnits -= units(of: block) }
 
-  /// Moves the living blocks together; `isLiving` says whether a block is that of a place, `moved` learns where it
-  /// is now.
+  /// Moves the live blocks together. `isLiving` returns whether a block belongs to a table index; `moved`
+  /// receives its new position.
   mutating func compact(isLiving: (UInt32, Int) -> Bool, moved: (Int, UInt32) -> Void) {
     var from = 1
     var to = 1
@@ -72,7 +73,7 @@ struct TupleArena: ~Copyable {
     top = to
   }
 
-  /// Forgets all blocks.
+  /// Removes all blocks.
   mutating func removeAll() {
     top = 1
     liveUnits = 0
@@ -85,7 +86,7 @@ struct TupleArena: ~Copyable {
 
   private func place(of block: UInt32) -> Int { Int(pointer(block).load(as: UInt32.self)) }
 
-  /// The units that a block takes.
+  /// Returns the size of a block in units.
   func units(of block: UInt32) -> Int {
     max(1, Int(pointer(block).load(fromByteOffset: 4, as: UInt32.self) >> 8))
   }
@@ -99,7 +100,7 @@ struct TupleArena: ~Copyable {
     pointer(block).storeBytes(of: units | UInt32(traits.rawValue), toByteOffset: 4, as: UInt32.self)
   }
 
-  /// When the tuple of a timed block expires, in milliseconds since 1970.
+  /// Returns when the tuple of a timed block expires, in milliseconds since 1970.
   func expiresAt(_ block: UInt32) -> UInt64 {
     pointer(block).load(fromByteOffset: Self.header, as: UInt64.self)
   }
@@ -108,7 +109,7 @@ struct TupleArena: ~Copyable {
     pointer(block).storeBytes(of: milliseconds, toByteOffset: Self.header, as: UInt64.self)
   }
 
-  /// Where the tuple of a timed block stands among those that expire.
+  /// Returns the position of a timed block's tuple in the heap of timers.
   func position(_ block: UInt32) -> Int {
     Int(pointer(block).load(fromByteOffset: Self.header + 8, as: UInt32.self))
   }
@@ -118,7 +119,7 @@ struct TupleArena: ~Copyable {
       of: UInt32(truncatingIfNeeded: position), toByteOffset: Self.header + 8, as: UInt32.self)
   }
 
-  /// The bytes of a block behind its header.
+  /// Returns the bytes of a block after its header.
   func bytes(_ block: UInt32, count: Int, isTimed: Bool) -> UnsafeMutableRawBufferPointer {
     UnsafeMutableRawBufferPointer(
       start: pointer(block) + Self.header + (isTimed ? Self.timing : 0), count: count)

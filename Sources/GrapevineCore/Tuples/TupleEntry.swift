@@ -1,12 +1,12 @@
-// A tuple as it lies in memory.
+// The layout of a tuple in memory.
 
-/// The fixed part of a tuple; all zero when the place is free.
+/// The fixed part of a tuple; all zero when the entry is free.
 struct TupleEntry: BitwiseCopyable {
   var clock: UInt64 = 0
   var writer: UInt64 = 0
-  /// Which version of which key this is, as sets of tuples are compared by.
+  /// The hash of the key and version, by which sets of tuples are compared.
   var hash: UInt64 = 0
-  /// Where its bytes lie in the arena; 0 when the place is free, and then `lengths` is the next free place, plus 1.
+  /// Its block in the arena; 0 when the entry is free, and then `lengths` is the next free index, plus 1.
   var block: UInt32 = 0
   /// 8 bits of the key's length, 24 of the value's.
   var lengths: UInt32 = 0
@@ -27,22 +27,22 @@ struct TupleEntry: BitwiseCopyable {
 struct TupleTraits: OptionSet, BitwiseCopyable {
   let rawValue: UInt8
 
-  /// A memory of a removal: there is no value.
+  /// It records a removal, and has no value.
   static let tombstone = TupleTraits(rawValue: 1)
   /// It expires.
   static let timed = TupleTraits(rawValue: 2)
   /// It is bound to its writer's membership.
   static let ephemeral = TupleTraits(rawValue: 4)
-  /// This node wrote it and writes it again before it expires. Said to nobody.
+  /// This node wrote it and renews it before it expires. Never sent.
   static let renewed = TupleTraits(rawValue: 8)
-  /// It is ephemeral and its writer is no member now. Said to nobody.
+  /// It is ephemeral and its writer is no member now. Never sent.
   static let hidden = TupleTraits(rawValue: 16)
 
   /// Traits that are the same on all members.
   static let shared: TupleTraits = [.tombstone, .timed, .ephemeral]
 }
 
-/// A version of a tuple on its way into the table: the bytes are somebody else's.
+/// A version of a tuple outside of the table; it borrows its bytes.
 struct TupleRecord {
   var key: UnsafeRawBufferPointer
   var value: UnsafeRawBufferPointer
@@ -54,7 +54,7 @@ struct TupleRecord {
 
   var version: TupleVersion { TupleVersion(clock: clock, writer: MemberID(writer)) }
 
-  /// Turns it into the memory of its own end. All members make the same one.
+  /// Turns it into its own tombstone. All members derive the same one.
   mutating func end() {
     value = UnsafeRawBufferPointer(start: nil, count: 0)
     traits = .tombstone

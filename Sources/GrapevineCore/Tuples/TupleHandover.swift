@@ -1,21 +1,22 @@
-// Leaving with tuples that nobody else has.
+// Hands over tuples that nobody else has, before a node leaves.
 //
-// Short tuples travel as broadcasts, which a leaving node hands over anyway. Long values are fetched after that, and a
-// burst of writes is repaired by comparing maps. And neighbours that are not ready lack what others wrote. So a node
-// compares once more before it goes if it has written since it last agreed with a neighbour, or if no neighbour is ready.
+// Short tuples are sent as broadcasts, which a leaving node hands over anyway. Long values are fetched after
+// that, and a burst of writes is repaired by comparing maps. Neighbours that are not ready also lack what
+// others wrote. So a node compares once more before it leaves if it has written since it last agreed with a
+// neighbour, or if no neighbour is ready.
 
 extension TupleMap {
   /// Begins to hand over what neighbours may lack.
   mutating func beginHandover(up: SlotSet, now: Instant) {
     guard isEnabled, table.count > 0, !up.isEmpty, hasUnshared || isOnlyHolder(up) else { return }
     handoverEnd = now + rules.handoverTimeout.asNanoseconds
-    // Nobody stays who would need the tuples of others from here.
+    // This node is leaving, so it does not need the tuples of others.
     for slot in up { askSummary(slot, at: now) }
   }
 
-  /// Sends all tuples to a neighbour with many more. This node has hardly begun to take them over, and leaves again.
+  /// Sends all tuples to a neighbour with many more: this node leaves before it has received most of the map.
   ///
-  /// The next summary comes after the last tuple, and ends the handover.
+  /// The next summary follows the last tuple, and ends the handover.
   mutating func handOverAll(to slot: Int, now: Instant, counters: inout Counters) {
     guard links[slot].streamAfter == Instant() else { return didHandOver() }
     offerStream(to: slot, now: now, counters: &counters)
@@ -26,10 +27,10 @@ extension TupleMap {
     readiness.isReached && !up.contains { links[$0].isReady }
   }
 
-  /// Notes that a neighbour has all that this node has.
+  /// Ends the handover: a neighbour has all that this node has.
   mutating func didHandOver() { (hasUnshared, handoverEnd) = (false, .never) }
 
-  /// Whether the node may go.
+  /// Whether the node may leave.
   ///
   /// - Returns: False while tuples are handed over.
   mutating func mayLeave(up: SlotSet, now: Instant, into effects: inout Effects) -> Bool {
@@ -42,10 +43,10 @@ extension TupleMap {
     return true
   }
 
-  /// The most versions that a neighbour has.
+  /// Returns the highest number of versions that a neighbour has.
   private func most(_ up: SlotSet) -> Int { up.map { Int(clamping: links[$0].count) }.max() ?? 0 }
 
-  /// The tuples of this node that neighbours may lack.
+  /// The number of this node's tuples that neighbours may lack.
   private var unsharedCount: Int {
     (0..<table.placesUsed).count {
       !table[$0].isFree && table[$0].writer == identity && table[$0].clock > agreedAt.bits
@@ -56,7 +57,7 @@ extension TupleMap {
 extension Notice.Kind {
   /// This node left before a neighbour had `count` of its tuples.
   public static let tuplesNotHandedOver = Notice.Kind("tuplesNotHandedOver") { notice in
-    "\(notice.count ?? 0) tuples may be lost: no neighbour took them before this node left. Give it more time "
-      + "with tuples.handoverTimeout (--tuple-handover of agents), or a store"
+    "\(notice.count ?? 0) tuples may be lost: no neighbour received them before this node left. Raise "
+      + "tuples.handoverTimeout (--tuple-handover of agents), or use a store"
   }
 }

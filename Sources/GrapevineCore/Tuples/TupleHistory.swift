@@ -1,8 +1,8 @@
 // How long a member's map has reflected what all members wrote and removed.
 //
-// Removals are forgotten after a while. A member that was away for longer drops the tuples that others lack. Only a map
-// that has reflected all removals since then proves that they were removed. So this knowledge outlasts restarts, and a
-// newcomer takes it over together with the map.
+// Tombstones are dropped after a while. A member that was away for longer drops the tuples that others lack.
+// Only a map that has reflected all removals since then proves that they were removed. So this history
+// survives restarts, and a newcomer inherits it together with the map.
 
 /// A member's knowledge of removals, which a store keeps together with its tuples.
 public struct TupleHistory: Hashable, Sendable, BitwiseCopyable {
@@ -10,7 +10,8 @@ public struct TupleHistory: Hashable, Sendable, BitwiseCopyable {
   public var sharedAt: TupleClock
   /// Since when its map reflects all removals; 0 when that is unknown.
   public var sharedSince: TupleClock
-  /// Milliseconds for which members may still come back that it does not know to be gone; 0 when it knows all of them.
+  /// Milliseconds for which departed members that it does not know of may still return; 0 when it knows all
+  /// of them.
   public var doubt: UInt64
 
   /// Creates a history; by default that of a new member.
@@ -25,11 +26,12 @@ public struct TupleHistory: Hashable, Sendable, BitwiseCopyable {
 }
 
 extension TupleMap {
-  /// Time after which members nearly always know of each other's failure. Chosen here: three times the usual time.
+  /// The time after which members have nearly always detected each other's failure. Chosen here: three times
+  /// the usual time.
   private static var touchMilliseconds: UInt64 { 30_000 }
 
-  /// The longest absence after which a member still learns who left meanwhile. Chosen here: neighbours tell newcomers for
-  /// ten minutes of members that are gone.
+  /// The longest absence after which a member still learns who left meanwhile. Chosen here: for ten minutes,
+  /// neighbours notify newcomers of departed members.
   private static var awayMilliseconds: UInt64 { 600_000 }
 
   /// The history to keep for the next run.
@@ -41,8 +43,8 @@ extension TupleMap {
       doubt: max(marks.doubt, marks.nextDoubt))
   }
 
-  /// A reading of this node's clock without the time by which the neighbours' clocks say that it was ahead. The next run
-  /// would not know for how long it was away.
+  /// Returns a reading of this node's clock minus its lead over the neighbours' clocks. Otherwise the next
+  /// run would not know for how long it was away.
   private func rightDate(of reading: TupleClock) -> TupleClock {
     guard watch.lead > 0, reading.milliseconds > watch.rightUntil else { return reading }
     return TupleClock(milliseconds: reading.milliseconds - min(reading.milliseconds, watch.lead))
@@ -71,8 +73,8 @@ extension TupleMap {
     return stored.tuple.expiresAt.map { $0 <= present } ?? false
   }
 
-  /// Notes that this node leaves after it has handed over its broadcasts. When the
-  /// neighbours had the same map before, all tuples are shared.
+  /// Records that this node leaves after it has handed over its broadcasts. When the neighbours had the same
+  /// map before, all tuples are shared.
   mutating func didPart(up: SlotSet, now: Instant) {
     guard isEnabled, writers.isInTouch, agreedAt.bits != 0, !isDoubted(now) else { return }
     if up.allSatisfy({ links[$0].agreed != 0 }) { agreedAt = clock.reading(now) }
@@ -86,8 +88,8 @@ extension TupleMap {
     marks.foundedAt = sharedSince
   }
 
-  /// Notes that a neighbour was a member before this node founded the cluster: a restarted founder without a store does not
-  /// know who left.
+  /// Detects a neighbour that was a member before this node founded the cluster: a restarted founder without
+  /// a store does not know who left.
   mutating func noteOlder(_ theirs: TupleSummary, now: Instant) {
     guard marks.foundedAt.bits != 0, theirs.sharedSince.bits != 0, theirs.sharedSince < marks.foundedAt else {
       return
@@ -96,7 +98,7 @@ extension TupleMap {
     marks.beginDoubt(horizon: horizon, now: now)
   }
 
-  /// Notes that a neighbour has the same map.
+  /// Records that a neighbour has the same map.
   mutating func didAgree(with theirs: TupleSummary, now: Instant) {
     inherit(from: theirs, now: now)
     guard writers.isInTouch else { return }
@@ -104,10 +106,11 @@ extension TupleMap {
     didShare(through: agreedAt, since: theirs.sharedSince)
   }
 
-  /// Takes over a neighbour's history together with its map, as a newcomer or after a restart.
+  /// Inherits a neighbour's history together with its map, as a newcomer or after a restart.
   ///
-  /// This node's own history goes on if the neighbour's map reflected all removals while this node was away. Otherwise both
-  /// may lack what was written in that time, and cannot tell it from what was removed.
+  /// This node's own history continues if the neighbour's map reflected all removals while this node was
+  /// away. Otherwise both may lack what was written in that time, and cannot distinguish it from what was
+  /// removed.
   private mutating func inherit(from theirs: TupleSummary, now: Instant) {
     guard theirs.sharedSince.bits != 0, clock.accepts(theirs.sharedAt, now), !hasLost,
       !ablations.contains(.continuity)
@@ -122,11 +125,11 @@ extension TupleMap {
     sharedAt = max(sharedAt, theirs.sharedAt)
   }
 
-  /// Notes that a neighbour has all tuples that were here at one reading of the clock. Its map reflects all removals
-  /// since another reading.
+  /// Records that a neighbour has all tuples that were here at `reading`. Its map reflects all removals from
+  /// `since` on.
   mutating func didShare(through reading: TupleClock, since: TupleClock) {
     guard writers.isInTouch else { return }
-    // It counts once it is clear that the cluster had not come apart by then.
+    // The reading counts once it is clear that the cluster was not partitioned by then.
     let wait = min(Self.touchMilliseconds, horizon / 8)
     guard sharedNext.bits != 0, reading.milliseconds >= sharedNext.milliseconds &+ wait else {
       if sharedNext.bits == 0 { sharedNext = reading }
@@ -139,25 +142,25 @@ extension TupleMap {
   private mutating func settleShare(_ reading: TupleClock, since: TupleClock) {
     defer { sharedAt = max(sharedAt, reading) }
     if hasLost || sharedAt.bits != 0 && isLonger(reading, than: sharedAt) {
-      // After a gap it begins anew.
+      // The history restarts after a gap.
       sharedSince = reading
       hasLost = false
     } else if sharedSince.bits == 0 {
-      // Stores of earlier versions do not say since when.
+      // Stores of earlier versions do not record since when.
       sharedSince = recalledSince.bits == 0 && sharedAt.bits != 0 ? sharedAt : reading
     }
     recalledSince = TupleClock(bits: 0)
     if since.bits != 0 { sharedSince = min(sharedSince, since) }
   }
 
-  /// Whether a reading is so much later than another that removals between them may have been forgotten.
+  /// Whether a reading is so much later than another that tombstones between them may have been dropped.
   ///
-  /// Three quarters of the horizon, so that nobody forgets earlier than this.
+  /// The limit is three quarters of the horizon, so that no member drops them earlier.
   func isLonger(_ reading: TupleClock, than other: TupleClock) -> Bool {
     reading.milliseconds > other.milliseconds &+ (horizon - horizon / 4)
   }
 
-  /// Nobody can have been in touch in the future: by that date all removals would seem forgotten.
+  /// Resets readings of the history that lie in the future: by these, all tombstones would seem expired.
   mutating func distrustFuture(_ now: Instant) {
     guard !clock.accepts(max(max(sharedAt, sharedNext), max(sharedSince, sharedElsewhere)), now) else {
       return

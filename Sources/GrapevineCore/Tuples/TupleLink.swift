@@ -1,62 +1,62 @@
-// A node's due messages about tuples for each neighbour, and the comparison under way.
+// The pending messages about tuples for each neighbour, and the comparison in progress.
 
 /// The state of tuples on one link.
 struct TupleLink: BitwiseCopyable {
-  /// When our summary is to be told; `never` when it is not.
+  /// When to send our summary; `never` when none is pending.
   var summaryAt = Instant.never
-  /// Whether that asks for theirs.
+  /// Whether that summary requests theirs.
   var asks = false
-  /// Whether this node leads when both ends ask at once.
+  /// Whether this node leads when both ends send a request at once.
   var isSenior = false
   /// Comparisons led since the maps were last the same.
   var repeats: UInt8 = 0
-  /// Whether theirs was asked for, and so begins a comparison when it differs.
+  /// Whether we requested their summary, which then begins a comparison when it differs.
   var isAsking = false
-  /// When their answer to a summary is waited for no longer.
+  /// The deadline for their reply to a summary.
   var answerBy = Instant.never
   /// The run of the other end; 0 while there is no link.
   var peer: UInt64 = 0
   /// Its clock, as the time of day at this node's driver's origin; nil while that is not known.
   var clock: Int64?
-  /// Until when an answer tells its clock.
+  /// The deadline for a reply to count as a measurement of its clock.
   var clockBy = Instant()
-  /// Whether it was asked for its clock without being asked for its summary, which is done once.
+  /// Whether its clock was requested. Without a request for its summary, that is done only once.
   var hasAskedClock = false
-  /// Whether it has asked for ours.
+  /// Whether it has requested our clock.
   var owesClock = false
-  /// Whether it does not go by its own clock, which was set back and which its neighbours contradict.
+  /// Whether it ignores its own clock, which was set back and which its neighbours contradict.
   var isSteady = false
-  /// Since when it has gone by its own clock without ever having shared a tuple; `never` when that is not so.
+  /// Since when it has used its own clock without ever having shared a tuple; `never` when that is not so.
   var newSince = Instant.never
   /// Whether that is so recent that its clock counts for nothing against the time of a store.
   var hasNewClock = false
-  /// Up to when it has shared its tuples, in milliseconds since 1970, as it said together with its clock.
+  /// Up to when it has shared its tuples, in milliseconds since 1970, as reported with its clock.
   var sharedAt: UInt64 = 0
   /// The fingerprint of the map when both last had the same; 0 for none, and for the empty one.
   var agreed: UInt64 = 0
 
-  /// The versions they asked for, in the link's part of the ring.
+  /// The versions they requested, in the link's part of the ring.
   var wantedFirst: UInt16 = 0
   var wantedCount: UInt16 = 0
-  /// The symbols they asked for, and in which comparison.
+  /// The symbols they requested, and in which comparison.
   var symbolsNext: UInt32 = 0
   var symbolsEnd: UInt32 = 0
   var symbolsSession: UInt32 = 0
-  /// Of the whole map, the next place to send, plus 1; 0 when it is not being sent.
+  /// The next table index to send of the whole map, plus 1; 0 when it is not being sent.
   var streamNext: UInt32 = 0
   var owesStreamEnd = false
-  /// How many versions it had when it told last.
+  /// The number of versions in its last summary.
   var count: UInt64 = 0
   /// Whether it has the tuples of the cluster.
   var isReady = false
-  /// Until when it counts as sending long values: a little longer than since the last piece came.
+  /// Until when it counts as sending long values: a short time after the last piece was received.
   var sendsUntil = Instant()
-  /// Whether it takes long values behind their records.
+  /// Whether it accepts long values right after their records.
   var takesValues = false
   /// The version whose value is being sent, 0 for none, and how much of it was.
   var sending: UInt64 = 0
   var sent: UInt32 = 0
-  /// Our question for their whole map is to be sent.
+  /// Whether our request for their whole map is pending.
   var wantsStream = false
 
   /// When the whole map may be offered again.
@@ -72,7 +72,7 @@ struct TupleSession {
   enum Phase {
     /// None.
     case idle
-    /// Coded symbols are asked for until the difference is known.
+    /// Coded symbols are requested until the difference is known.
     case comparing
     /// The differences are sent and requested.
     case exchanging
@@ -82,44 +82,45 @@ struct TupleSession {
 
   var phase = Phase.idle
   var slot = 0
-  /// Tells the answers of this comparison from those of an earlier one.
+  /// Distinguishes the replies of this comparison from those of an earlier one.
   var number: UInt32 = 0
-  /// When the present step is tried again.
+  /// When to retry the current step.
   var deadline = Instant.never
   var attempts = 0
   /// Until when other neighbours wait for their turn.
   var heldUntil = Instant()
-  /// Times that one of the maps became another one meanwhile.
+  /// How often it restarted because one of the maps changed.
   var restarts = 0
-  /// The state of the neighbour's sketch that the symbols are of.
+  /// The version of the neighbour's sketch that the symbols belong to.
   var version: UInt32?
-  /// The state of our own sketch that they are compared with.
+  /// The version of our own sketch that they are compared with.
   var ownVersion: UInt32 = 0
-  /// Symbols that are worth asking for at most.
+  /// The maximum number of symbols worth requesting.
   var most = 0
-  /// Symbols up to here were asked for.
+  /// Symbols up to here were requested.
   var asked = 0
-  /// The next question is to be sent.
+  /// Whether the next request is pending.
   var owesQuestion = false
   /// The clock's reading when it began. All tuples of that time are at both ends when it ends.
   var startedAt = TupleClock(bits: 0)
-  /// The neighbour was in touch with the cluster for so much longer that tuples it lacks count as removed.
+  /// Whether the neighbour was in touch with the cluster for so much longer that tuples it lacks count as
+  /// removed.
   var isYielding = false
   /// Since when the neighbour has been in touch.
   var since = TupleClock(bits: 0)
-  /// The tuples that it lacks were forgotten here.
+  /// Whether the tuples that it lacks were dropped here.
   var hasYielded = false
 
-  /// The first differences that were not yet sent, and not yet asked for.
+  /// The next differences to send, and to request.
   var pushNext = 0
   var fetchNext = 0
-  /// Versions asked for that have not come.
+  /// Versions requested and not yet received.
   var outstanding = 0
-  /// Versions of others that this node had taken when the comparison began.
+  /// Versions of others that this node had accepted when the comparison began.
   var acceptedBefore: UInt64 = 0
   /// Whether this node's clock refused any.
   var isRefused = false
-  /// Versions that came since the last way through the differences.
+  /// Versions received since the last pass through the differences.
   var arrivals = 0
 
   init() {}

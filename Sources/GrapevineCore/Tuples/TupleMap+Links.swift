@@ -1,12 +1,14 @@
-// Neighbours' messages about tuples, and the times of messages to them.
+// Handles neighbours' messages about tuples, and schedules the messages to them.
 
 extension TupleMap {
-  /// Time that a neighbour's answer may take before it is asked again. Chosen here: several round trips.
+  /// The timeout for a neighbour's reply, after which the request is retried. Chosen here: several round
+  /// trips.
   static var answerTime: Nanoseconds { 500_000_000 }
-  /// Time from one neighbour's tuples until others are told. Chosen here: tuples come in groups.
+  /// The delay from receiving one neighbour's tuples to notifying the others. Chosen here: tuples arrive in
+  /// bursts.
   private static var gatherTime: Nanoseconds { 20_000_000 }
-  /// Time that a comparison may take while another neighbour waits for one. Chosen here: long enough for a large map
-  /// on a slow link.
+  /// The timeout of a comparison while another neighbour waits for one. Chosen here: long enough for a large
+  /// map on a slow link.
   private static var sessionTime: Nanoseconds { 60_000_000_000 }
   /// Time for which a node that was away for long waits for a neighbour that was not. Chosen here.
   static var doubtTime: Nanoseconds { 30_000_000_000 }
@@ -18,7 +20,7 @@ extension TupleMap {
     links[slot].isSenior = identity < peer
     links[slot].peer = peer
     parts.linkUp(slot)
-    // A node with an empty map has nothing to tell. The other end asks, if it has tuples.
+    // A node with an empty map has nothing to announce. The other end sends a request, if it has tuples.
     if table.count > 0 { askSummary(slot, at: now) }
     findReadiness(slot, now: now)
     guard syncAt == .never else { return }
@@ -40,21 +42,21 @@ extension TupleMap {
     interval / 4 * 3 + UInt64(generator.below(Int(truncatingIfNeeded: interval / 2 + 1)))
   }
 
-  /// Has a neighbour asked how its map compares.
+  /// Schedules a request for a neighbour's summary.
   func askSummary(_ slot: Int, at time: Instant) {
     links[slot].summaryAt = min(links[slot].summaryAt, time)
     links[slot].asks = true
   }
 
-  /// Tells all neighbours but one that there may be something new here.
+  /// Schedules a summary to all neighbours but one, because there may be something new here.
   mutating func askOthers(except slot: Int?, up: SlotSet, now: Instant) {
     touch()
     for other in up where other != slot { askSummary(other, at: now + Self.gatherTime) }
   }
 
-  /// Takes a message about tuples that came on a link.
+  /// Handles a message about tuples that was received on a link.
   ///
-  /// - Returns: Whether it calls for an acknowledgement.
+  /// - Returns: Whether it requires an acknowledgement.
   mutating func onLinkMessage(
     _ kind: UInt8, from slot: Int, _ cursor: inout Cursor, now: Instant, counters: inout Counters,
     into changes: inout ChangeBuffer
@@ -93,7 +95,7 @@ extension TupleMap {
     return false
   }
 
-  /// Whether something short is to be said on a link now.
+  /// Whether a control message is due on a link.
   @inline(__always)
   func owesControl(_ slot: Int, now: Instant) -> Bool {
     guard isEnabled else { return false }
@@ -101,7 +103,7 @@ extension TupleMap {
       || hasPartsQuestion(slot)
   }
 
-  /// Writes the short messages that are due on a link, as many as fit.
+  /// Writes the control messages that are due on a link, as many as fit.
   mutating func writeControl(_ slot: Int, to writer: inout Writer, now: Instant) {
     touch()
     writeSummary(slot, to: &writer, now: now)
@@ -114,9 +116,9 @@ extension TupleMap {
     writeFetch(slot, to: &writer, now: now)
   }
 
-  /// A broadcast about tuples, without its empty tag. Malformed ones are counted.
+  /// Handles a broadcast about tuples. Malformed ones are counted.
   ///
-  /// - Returns: Whether there was room for it; if not, it must come again.
+  /// - Returns: Whether there was room for it; if not, it must be received again.
   mutating func onBroadcast(
     _ payload: UnsafeRawBufferPointer, origin: UInt64, age: Nanoseconds, from slot: Int, now: Instant,
     counters: inout Counters, into changes: inout ChangeBuffer
@@ -135,7 +137,7 @@ extension TupleMap {
           counters.tuplesStale &+= 1
           break
         }
-        // Its writer's clock was wrong then, and may be right by now: it has dated the tuple back.
+        // Its writer's clock was wrong then. If that is corrected by now, the writer has backdated the tuple.
         guard age < ClockWatch.tellTime || clock.accepts(record.clock, now, age: age) else {
           counters.tuplesRefusedClock &+= 1
           break
@@ -152,19 +154,19 @@ extension TupleMap {
     return true
   }
 
-  /// Whether a broadcast of that date counts as news.
+  /// Whether a broadcast with this timestamp is recent enough to apply.
   ///
-  /// Logs repeat broadcasts for as long as they hold them, above all to newcomers. A tuple in an old one may have
-  /// been removed since, and the removal forgotten. So older ones are left to the comparison of maps, which has only
-  /// valid tuples.
+  /// Logs resend broadcasts for as long as they hold them, above all to newcomers. A tuple in an old one may
+  /// have been removed since, and its tombstone dropped. So older ones are left to the comparison of maps,
+  /// which has only valid tuples.
   func isRecent(_ clock: TupleClock, _ now: Instant) -> Bool {
     clock.milliseconds &+ self.clock.skew &+ Self.settleMilliseconds > self.clock.milliseconds(now)
   }
 
-  /// Takes a record, or sees to it that its value is fetched.
+  /// Applies a received record, or starts to fetch its value.
   ///
-  /// - Parameter isRepair: Whether it comes from a neighbour's map, and not in a broadcast.
-  /// - Returns: Whether it is of use: it counts now, or will when its value or room for it has come.
+  /// - Parameter isRepair: Whether it is from a neighbour's map, and not from a broadcast.
+  /// - Returns: Whether it is useful: it was applied, or will be once its value is received or there is room.
   @discardableResult
   mutating func receive(
     _ record: TupleRecord, _ apart: (hash: UInt64, length: Int)?, from slot: Int, isRepair: Bool = false,
@@ -194,7 +196,7 @@ extension TupleMap {
     return true
   }
 
-  /// Records from a neighbour: answers, tuples that we lack, or its whole map.
+  /// Handles records from a neighbour: replies, tuples that we lack, or its whole map.
   private mutating func onRecords(
     _ cursor: inout Cursor, from slot: Int, now: Instant, counters: inout Counters,
     into changes: inout ChangeBuffer
@@ -210,7 +212,7 @@ extension TupleMap {
         record, apart, from: slot, isRepair: true, now: now, counters: &counters, into: &changes)
       guard isOfSession, session.phase == .exchanging || session.phase == .receiving else { continue }
       session.outstanding = max(0, session.outstanding - 1)
-      // A refused record stays missing, and would come again with each request.
+      // A refused record stays missing, and would be resent with each request.
       if isOfUse { session.arrivals += 1 }
     }
     guard isOfSession else { return }
@@ -221,7 +223,7 @@ extension TupleMap {
 
 // Summaries.
 extension TupleMap {
-  /// Our state, as it is told to a neighbour.
+  /// Returns our summary for a neighbour.
   private func summary(to slot: Int, asks: Bool, now: Instant) -> TupleSummary {
     let isBusy = source != nil && source != slot && now < sourceUntil
     var summary = TupleSummary(
@@ -261,7 +263,7 @@ extension TupleMap {
     }
     if theirs.flags & TupleSummary.asks != 0 {
       links[slot].summaryAt = min(links[slot].summaryAt, now)
-      // The answer to this question tells as much as an answer to ours. Of two nodes that ask at once, one leads.
+      // Their request carries as much as a reply to ours would. Of two nodes that request at once, one leads.
       links[slot].asks = false
       if !links[slot].isSenior {
         links[slot].isAsking = false
@@ -280,7 +282,7 @@ extension TupleMap {
       return
     }
     if clock.accepts(theirs.sharedAt, now), theirs.sharedAt > sharedElsewhere {
-      // Removals that they have forgotten by that date must not be told to them again.
+      // Tombstones that they have dropped by that date must not be sent to them again.
       sharedElsewhere = theirs.sharedAt
       if table.tombstoneCount > 0, dropNext == nil { dropNext = 0 }
     }
@@ -294,9 +296,9 @@ extension TupleMap {
     }
   }
 
-  /// Whether this node was away for so long that others have forgotten removals from that time. Then its tuples that
-  /// a neighbour lacks count as removed. The neighbour must have been in touch all the time: one that came later has
-  /// seen no removals.
+  /// Whether this node was away for so long that others have dropped tombstones from that time. Then its
+  /// tuples that a neighbour lacks count as removed. The neighbour must have been in touch all the time: one
+  /// that joined later has seen no removals.
   private func mustYield(to theirs: TupleSummary, now: Instant) -> Bool {
     // A neighbour that claims to have been in touch in the future has a wrong clock, and proves nothing.
     sharedAt.bits != 0 && clock.accepts(theirs.sharedAt, now) && !ablations.contains(.yielding)
@@ -304,13 +306,13 @@ extension TupleMap {
       && theirs.sharedSince <= sharedAt
   }
 
-  /// Whether a neighbour was away for so long: it compares, and not we.
+  /// Whether a neighbour was away for so long that it must yield. Then it leads the comparison.
   private func isAhead(of theirs: TupleSummary) -> Bool {
     theirs.sharedAt.bits != 0 && isLonger(sharedAt, than: theirs.sharedAt) && sharedSince.bits != 0
       && sharedSince <= theirs.sharedAt
   }
 
-  /// Whether this node may have been away for so long that it should first take the map of others.
+  /// Whether this node may have been away for so long that it should first adopt the map of others.
   ///
   /// After some time without a neighbour that was in touch for longer, it assumes that there is none.
   func isDoubted(_ now: Instant) -> Bool {
@@ -324,8 +326,8 @@ extension TupleMap {
   ) {
     if session.phase != .idle {
       guard slot != session.slot else { return }
-      // One comparison at a time, since the present one may bring all differences. But no neighbour may hold this
-      // node for ever.
+      // One comparison at a time, since the current one may resolve all differences. But no neighbour may
+      // block this node for ever.
       guard now >= session.heldUntil else { return askSummary(slot, at: now + Self.answerTime) }
       endSession()
     }

@@ -1,13 +1,14 @@
-// Long values on links: questions for their parts, and the parts.
+// Requests and sends the parts of long values.
 
 extension TupleMap {
-  /// Time without a part after which the missing ones are asked for again, and how often in a row. Chosen here.
+  /// The timeout after which missing parts are requested again, and the maximum number of retries in a row.
+  /// Chosen here.
   static var partTime: Nanoseconds { 40_000_000 }
   private static var partAttempts: UInt8 { 12 }
-  /// The same for a record that was asked for. The neighbour may have a newer one by now.
+  /// The maximum number of retries for a requested record. The neighbour may have a newer one by now.
   private static var recordAttempts: UInt8 { 3 }
 
-  /// Goes on with the values that are being fetched.
+  /// Completes, retries or abandons the fetches that are due.
   mutating func advanceParts(
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
@@ -26,7 +27,7 @@ extension TupleMap {
     for slot in up { askSummary(slot, at: now) }
   }
 
-  /// Whether a value may still come, and is still the latest of its key.
+  /// Whether a value has retries left, and is still the latest of its key.
   private func isWorthAsking(_ index: Int) -> Bool {
     let assembly = parts.assemblies[index]
     guard !assembly.isAwaited else { return assembly.attempts < Self.recordAttempts }
@@ -47,13 +48,13 @@ extension TupleMap {
     return parts.places.reduce(.never) { min($0, parts.assemblies[$1].deadline) }
   }
 
-  /// Whether parts, or a version that waited for its turn, are to be asked for on a link.
+  /// Whether a request for parts, or for a queued version, is pending on a link.
   func hasPartsQuestion(_ slot: Int) -> Bool {
     parts.hasHead(slot)
       || parts.places.contains { parts.assemblies[$0].owesQuestion && Int(parts.assemblies[$0].slot) == slot }
   }
 
-  /// Writes questions for parts, and for records that waited for their turn.
+  /// Writes the requests for parts, and for the records of queued versions.
   mutating func writePartsQuestions(_ slot: Int, to writer: inout Writer, now: Instant) {
     while parts.hasHead(slot) { parts.takeHead(slot, now: now) }
     for index in parts.places {
@@ -76,7 +77,7 @@ extension TupleMap {
     writer.write(hash)
   }
 
-  /// Writes the question for the missing parts of a value.
+  /// Writes the request for the missing parts of a value.
   private func writePartsQuestion(_ index: Int, to writer: inout Writer) {
     let count = (Int(parts.assemblies[index].length) + TupleParts.unit - 1) / TupleParts.unit
     guard let first = (0..<count).first(where: { !parts.has($0, index) }) else { return }
@@ -93,7 +94,7 @@ extension TupleMap {
     }
   }
 
-  /// A neighbour's question for parts.
+  /// Handles a neighbour's request for parts.
   mutating func onPartsWanted(_ cursor: inout Cursor, from slot: Int) throws(DecodeError) {
     var question = TuplePartsWanted()
     question.hash = try cursor.read(UInt64.self)
@@ -116,7 +117,7 @@ extension TupleMap {
     parts.wanted[target] = question
   }
 
-  /// Where a version's value can be read: in the table, or as far as it has come.
+  /// Returns a version's value: from the table, or as far as it was received.
   private func value(_ hash: UInt64) -> (bytes: UnsafeRawBufferPointer, assembly: Int?)? {
     if let place = table.find(hash: hash) { return (table.value(place), nil) }
     if let index = parts.find(hash) { return (parts.value(index), index) }
@@ -135,7 +136,7 @@ extension TupleMap {
     return nil
   }
 
-  /// Whether parts that a neighbour wants are here.
+  /// Whether parts that a neighbour requested are ready to send.
   func hasParts(_ slot: Int) -> Bool {
     guard parts.askers.contains(slot) else { return false }
     let base = slot * TupleParts.wantedPerLink
@@ -149,7 +150,7 @@ extension TupleMap {
     return false
   }
 
-  /// Writes parts that a neighbour wants, as many as fit.
+  /// Writes parts that a neighbour requested, as many as fit.
   func writeParts(_ slot: Int, to writer: inout Writer) {
     let base = slot * TupleParts.wantedPerLink
     for index in base..<base + TupleParts.wantedPerLink where !parts.wanted[index].isEmpty {
@@ -180,7 +181,7 @@ extension TupleMap {
     }
   }
 
-  /// A part of a long value.
+  /// Handles a part of a long value.
   mutating func onPart(
     _ cursor: inout Cursor, from slot: Int, now: Instant, counters: inout Counters,
     into changes: inout ChangeBuffer
@@ -200,7 +201,7 @@ extension TupleMap {
     }
   }
 
-  /// Takes a value that has come whole.
+  /// Applies a value that was received completely.
   mutating func finish(
     _ index: Int, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
@@ -215,7 +216,7 @@ extension TupleMap {
     parts.end(index)
   }
 
-  /// Whether all parts that a question can have asked for have come, up to the last one that came.
+  /// Whether `part` is the last of a full request, and all parts of that request were received.
   private func isQuestionAnswered(_ index: Int, _ part: Int) -> Bool {
     guard part % TupleParts.partsPerQuestion == TupleParts.partsPerQuestion - 1 else { return false }
     return (part - TupleParts.partsPerQuestion + 1...part).allSatisfy { parts.has($0, index) }

@@ -1,23 +1,23 @@
-// Long values that follow their records on a link, in pieces as long as the datagrams have room for.
+// Sends and receives long values right after their records, in pieces that fill the datagrams.
 //
-// Neighbours of earlier versions ask for the parts of each value instead, see `TupleMap+Parts.swift`.
+// Neighbours of earlier versions request the parts of each value instead, see `TupleMap+Parts.swift`.
 
 extension TupleMap {
-  /// Time without a piece after which the missing parts are requested. Chosen here: several times as long as a full link
-  /// waits for an acknowledgement.
+  /// The timeout for the next piece, after which the missing parts are requested. Chosen here: several times
+  /// as long as a full link waits for an acknowledgement.
   static var pieceTime: Nanoseconds { 250_000_000 }
 
-  /// The bytes of a piece besides its part of the value, and the shortest piece that is worth them. Chosen here.
+  /// The size of a piece's header, and the shortest piece that is worth one. Chosen here.
   private static var pieceHeader: Int { 1 + 8 + 4 + 4 }
   private static var leastPiece: Int { 64 }
 
-  /// Sends the value of a record that was just written.
+  /// Queues the value of a record that was just written.
   func follow(_ hash: UInt64, on slot: Int) {
     guard links[slot].takesValues else { return }
     (links[slot].sending, links[slot].sent) = (hash, 0)
   }
 
-  /// Writes the next piece of the value under way.
+  /// Writes the next piece of the value that is being sent.
   ///
   /// - Returns: Whether there is nothing more to write of it.
   func writeValue(_ slot: Int, to writer: inout Writer) -> Bool {
@@ -40,7 +40,7 @@ extension TupleMap {
     return piece.count == rest.count
   }
 
-  /// Notes that a part of a value came: a slow neighbour has not stopped answering.
+  /// Extends the timeouts after a part was received: the neighbour is slow, but still responds.
   mutating func noteProgress(of slot: Int, now: Instant) {
     links[slot].sendsUntil = now + Self.pieceTime
     guard session.phase != .idle, session.slot == slot else { return }
@@ -48,7 +48,7 @@ extension TupleMap {
     session.arrivals += 1
   }
 
-  /// A piece of a long value.
+  /// Handles a piece of a long value.
   mutating func onValue(
     _ cursor: inout Cursor, from slot: Int, now: Instant, counters: inout Counters,
     into changes: inout ChangeBuffer

@@ -1,9 +1,9 @@
-// Writing tuples here.
+// Local writes of tuples.
 
 extension TupleMap {
-  /// Makes the record of a write, if it may be written.
+  /// Validates a write and returns its record.
   ///
-  /// - Throws: `TupleError`; nothing changed but the clock, which only goes on.
+  /// - Throws: `TupleError`; nothing changed but the clock, which only advances.
   mutating func compose(
     _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, lifetime: TupleLifetime,
     if condition: TupleCondition?, lag: Duration = .zero, now: Instant, changes: borrowing ChangeBuffer
@@ -30,10 +30,10 @@ extension TupleMap {
     return record
   }
 
-  /// How long tuples may live. Chosen here.
+  /// The allowed lifetimes of tuples. Chosen here.
   static var lifetimes: ClosedRange<Duration> { .milliseconds(1) ... .seconds(315_576_000) }
 
-  /// Makes the record of a removal; nil when there is nothing to remove.
+  /// Returns the record of a removal; nil when there is nothing to remove.
   mutating func composeRemoval(
     at key: UnsafeRawBufferPointer, if condition: TupleCondition?, now: Instant,
     changes: borrowing ChangeBuffer
@@ -50,7 +50,7 @@ extension TupleMap {
     return record
   }
 
-  /// Makes the record of a tuple that is to be written again as it is.
+  /// Returns the record that renews a tuple with the same value.
   mutating func composeRenewal(_ place: Int, now: Instant) -> TupleRecord {
     var record = table.record(place)
     let lifetime = record.expiresAt - min(record.expiresAt, record.clock.milliseconds)
@@ -59,7 +59,7 @@ extension TupleMap {
     return record
   }
 
-  /// The clock of a write, which is later than the one it replaces even when the time of day was set back.
+  /// Returns the timestamp of a write, later than the one it replaces even when the time of day was set back.
   private mutating func next(after place: Int?, _ now: Instant) -> TupleClock {
     if let place {
       clock.observe(replacedClock(place, now: now))
@@ -68,7 +68,7 @@ extension TupleMap {
     return clock.next(now)
   }
 
-  /// The clock of a write that is dated back, though later than the one it replaces.
+  /// Returns the timestamp of a backdated write, still later than the one it replaces.
   private func early(after place: Int?, _ lag: Duration, _ now: Instant) -> TupleClock {
     let milliseconds = clock.milliseconds(now)
     let back = TupleClock(milliseconds: milliseconds - min(milliseconds, lag.asNanoseconds / 1_000_000))
@@ -93,7 +93,7 @@ extension TupleMap {
     guard table.hasRoom(for: record, at: place) else { throw .full }
   }
 
-  /// The record as a broadcast; valid until the next one.
+  /// Encodes the record as a broadcast; valid until the next one.
   func message(_ record: TupleRecord) -> UnsafeRawBufferPointer {
     let bytes = UnsafeMutableRawBufferPointer(start: scratch.pointer(at: 0), count: scratch.count)
     var writer = Writer(bytes)
@@ -104,10 +104,10 @@ extension TupleMap {
     return writer.written(from: 0)
   }
 
-  /// Whether the value of a record travels apart from it.
+  /// Whether the value of a record is sent separately.
   func isApart(_ record: TupleRecord) -> Bool { record.length(isApart: false) > recordLimit }
 
-  /// Takes a tuple out of a store.
+  /// Restores a tuple from a store.
   mutating func recall(
     _ stored: StoredTuple, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) -> Bool {
@@ -121,9 +121,9 @@ extension TupleMap {
     }
   }
 
-  /// Checks whether a version from elsewhere is news here and can be taken.
+  /// Checks whether a version from elsewhere is new here and can be accepted.
   ///
-  /// - Throws: `TupleError` when it is news and cannot.
+  /// - Throws: `TupleError` when it is new and cannot.
   func checkMerge(
     _ stored: StoredTuple, _ record: TupleRecord, now: Instant, changes: borrowing ChangeBuffer
   ) throws(TupleError) -> Bool {
@@ -138,14 +138,14 @@ extension TupleMap {
 }
 
 extension StoredTuple {
-  /// Whether it ends after it was written and at a time that can be told: another end no member could read, which would
-  /// cost it the whole datagram.
+  /// Whether its expiry is after its write and can be encoded. No member could decode another expiry, and
+  /// each would drop the whole datagram.
   var hasPossibleEnd: Bool {
     guard !isTombstone, let end = tuple.expiresAt else { return true }
     return end > tuple.version.clock.milliseconds && end <= TupleClock.lastMillisecond
   }
 
-  /// Calls `body` with this as a record, which must not leave it.
+  /// Calls `body` with this as a record, which must not escape.
   func withRecord<Result, Failure: Error>(
     _ body: (TupleRecord) throws(Failure) -> Result
   ) throws(Failure) -> Result {
@@ -164,10 +164,10 @@ extension StoredTuple {
   }
 }
 
-// Our own tuples that others took for gone.
+// Our own tuples that others wrongly ended.
 extension TupleMap {
-  /// Whether a version wrongly ends a tuple: this node keeps it up, it has not expired by this clock, or its writer
-  /// is alive. The member that ended it has a clock that is ahead, or was cut off.
+  /// Whether a version wrongly ends a tuple: this node renews it, it has not expired by this clock, or its
+  /// writer is alive. The member that ended it has a clock that is ahead, or was partitioned.
   func isPremature(_ record: TupleRecord, at place: Int, now: Instant) -> Bool {
     guard record.traits.contains(.tombstone), record.version == table[place].version else { return false }
     let traits = table.traits(place)
@@ -177,13 +177,13 @@ extension TupleMap {
     return traits.contains(.ephemeral) && writers.isListed && writers.isLiving(record.writer, own: identity)
   }
 
-  /// Whether a tuple that is to be written again has less than half of its time left.
+  /// Whether a tuple that is to be renewed has less than half of its lifetime left.
   func isUrgent(_ place: Int, now: Instant) -> Bool {
     let (end, start) = (table.expiresAt(place), TupleClock(bits: table[place].clock).milliseconds)
     return end != 0 && clock.milliseconds(now) >= start + (end - min(start, end)) / 2
   }
 
-  /// Has a tuple written again soon.
+  /// Schedules the rewrite of a tuple that others wrongly ended.
   mutating func defend(_ place: Int) {
     for index in 0..<defendedCount where Int(defended[index]) == place { return }
     guard defendedCount < defended.count else { return }
@@ -191,23 +191,23 @@ extension TupleMap {
     defendedCount += 1
   }
 
-  /// Has everything that has to be broadcast wait: there is nobody to hear it.
+  /// Postpones all pending broadcasts: there is nobody to receive them.
   mutating func postponeWrites(now: Instant) {
     let later = now + 1_000_000_000
     if markAt <= now { markAt = later }
     if defendedCount > 0, defendAt <= now { defendAt = later }
   }
 
-  /// The least time between two tuples that are written again because others took them for gone. Chosen here: nobody
-  /// can make a node write more than ten a second.
+  /// The minimum interval between rewrites of tuples that others wrongly ended. Chosen here: nobody can make
+  /// a node write more than ten a second.
   private static var defenceInterval: Nanoseconds { 100_000_000 }
 
-  /// A tuple that is to be written again now; nil when there is none.
+  /// Returns a tuple that is due for renewal; nil when there is none.
   mutating func takeRenewal(now: Instant) -> Int? {
     while defendedCount > 0, now >= defendAt {
       defendedCount -= 1
       let place = Int(defended[defendedCount])
-      // It may have been written over since, by a tuple that nobody has to keep up.
+      // It may have been overwritten since, by a tuple that needs no renewal.
       guard !table[place].isFree, table[place].writer == identity, table.isVisible(place),
         !table.traits(place).isDisjoint(with: [.ephemeral, .renewed])
       else { continue }
@@ -218,9 +218,9 @@ extension TupleMap {
     let place = timers.first
     return table.traits(place).contains(.renewed) ? place : nil
   }
-  /// Has a tuple written again later: it could not be now.
+  /// Schedules a retry of a renewal that failed.
   ///
-  /// One after the other, so that those that have time left do not hold up one that has none.
+  /// Tuples are retried in turn, so that those with time left do not block one that has none.
   mutating func putOffRenewal(_ place: Int, now: Instant) {
     if timers.count > 0, timers.first == place {
       let later = clock.milliseconds(now) + Self.renewalRetry / 1_000_000

@@ -1,17 +1,17 @@
-// Forgetting removals once all members know them.
+// Drops tombstones once all members have them.
 //
-// Now and then each member that remembers removals broadcasts one number for all removals up to a date. All use the
-// same dates. A member that gets the same number from every member it remembers knows that all remember the same
-// removals, and gives up those up to that date.
+// Each member with tombstones periodically broadcasts a mark: one checksum of all tombstones up to a date.
+// All use the same dates. A member that receives the same mark from every member it knows drops the
+// tombstones up to that date, since all have them.
 //
-// A member that is gone may come back with a tuple that was removed meanwhile. While one is remembered, nobody sends a
-// number. A newcomer is not told of members that went long ago. It sends none until somebody else has: that one knows
-// of nobody who is gone. Otherwise it waits until those that it may not know of have been gone for the horizon: then they
-// yield when they return.
+// A departed member may return with a tuple that was removed meanwhile. While one is remembered, nobody sends
+// a mark. A newcomer is not notified of members that departed long ago. It sends no mark until it receives
+// one, whose sender knows of no departed member. Otherwise it waits for the horizon: unknown members that
+// return after that yield.
 
-/// A member's number for its removals.
+/// A member's checksum of its tombstones.
 struct TupleMark {
-  /// The date up to which it is meant.
+  /// The date up to which it covers tombstones.
   var through: TupleClock
   /// The sum of the hashes of tombstones up to then.
   var sum: UInt64
@@ -32,7 +32,7 @@ struct TupleMark {
   }
 }
 
-/// The last mark of one run; all zero when the place is free.
+/// The last mark of one run; all zero when the entry is free.
 struct TupleMarkEntry: BitwiseCopyable {
   var run: UInt64 = 0
   var through: UInt64 = 0
@@ -45,18 +45,18 @@ struct TupleMarkEntry: BitwiseCopyable {
 struct TupleMarks: ~Copyable {
   fileprivate let entries: FixedTable<TupleMarkEntry>
   private var next = 0
-  /// Whether marks came since all were looked at.
+  /// Whether marks were received since the last check.
   var isDirty = false
   /// All removals up to this date are known to all members; and when that was found out.
   var stableThrough: UInt64 = 0
   var stableSince = Instant()
-  /// Milliseconds for which members may still come back that this node does not know to be gone.
+  /// Milliseconds for which departed members that this node does not know of may still return.
   var doubt = UInt64.max
   /// When that time ends; valid while this node is a member.
   private var doubtEnd = Instant()
   /// The same for members that left. The next run will not know of them: `MemberSnapshot` leaves them out.
   private(set) var nextDoubt: UInt64 = 0
-  /// When the latest of them left, and the state of the table of members that says so.
+  /// When the latest of them left, and the change count of the table of members that this was read from.
   private var lastLeft: (time: Instant?, changes: UInt64) = (nil, 0)
   /// The date of the latest removal.
   var latestRemoval = TupleClock(bits: 0)
@@ -67,18 +67,18 @@ struct TupleMarks: ~Copyable {
 
   init(capacity: Int) { entries = FixedTable(count: capacity) }
 
-  /// Whether this node knows all members that are gone and may come back.
+  /// Whether this node knows all departed members that may return.
   var knowsGone: Bool { doubt == 0 }
 
   static func bytes(capacity: Int) -> Int { capacity * MemoryLayout<TupleMarkEntry>.stride }
 
-  /// The clock was set back: numbers for its dates are void.
+  /// Invalidates our own mark and the stable date, because the clock was set back.
   mutating func restart(own run: UInt64) {
     stableThrough = 0
     for place in 0..<entries.count where entries[place].run == run && run != 0 { entries[place].through = 0 }
   }
 
-  /// Notes whether this node is a member. Its doubt passes only while it is one.
+  /// Records whether this node is a member. `doubt` counts down only while it is one.
   ///
   /// - Parameter horizon: The longest doubt, in milliseconds.
   fileprivate mutating func noteMember(_ isMember: Bool, horizon: UInt64, now: Instant) {
@@ -90,20 +90,20 @@ struct TupleMarks: ~Copyable {
     if isMember, doubt > 0 { doubt = now < doubtEnd ? doubtEnd.since(now) / 1_000_000 + 1 : 0 }
   }
 
-  /// Notes that members may have gone of which this one knows nothing.
+  /// Records that members may have departed without this node's knowledge.
   ///
-  /// - Parameter horizon: The time for which they may come back, in milliseconds.
+  /// - Parameter horizon: The time for which they may return, in milliseconds.
   mutating func beginDoubt(horizon: UInt64, now: Instant) {
     (doubt, doubtEnd) = (horizon, now + horizon * 1_000_000)
   }
 
-  /// Notes how long members that left may still come back.
+  /// Updates how long members that left may still return.
   fileprivate mutating func noteLeft(_ members: borrowing MemberTable, horizon: UInt64, now: Instant) {
     if lastLeft.changes != members.changes { lastLeft = (members.lastLeft, members.changes) }
     nextDoubt = lastLeft.time.map { horizon - min(horizon, now.since($0) / 1_000_000) } ?? 0
   }
 
-  /// Notes a member's mark; that of one that is not there takes the place of the one noted longest ago.
+  /// Records a member's mark. When the table is full, a new member evicts the one added longest ago.
   mutating func note(_ mark: TupleMark, of run: UInt64) {
     guard entries.count > 0 else { return }
     var place = 0
@@ -111,7 +111,7 @@ struct TupleMarks: ~Copyable {
     if place == entries.count {
       place = next
       next = (next + 1) % entries.count
-      // A newcomer inherits nothing from the earlier member at this place.
+      // A newcomer inherits nothing from the evicted entry.
       entries[place] = TupleMarkEntry()
     }
     entries[place].run = run
@@ -121,7 +121,7 @@ struct TupleMarks: ~Copyable {
     isDirty = true
   }
 
-  /// Whether a run has said the same.
+  /// Whether a run has sent the same mark.
   func has(_ mark: TupleMark, of run: UInt64) -> Bool {
     for place in 0..<entries.count where entries[place].run != 0 {
       guard entries[place].run == run else { continue }
@@ -132,43 +132,45 @@ struct TupleMarks: ~Copyable {
 }
 
 extension TupleMap {
-  /// Time between marks: a minute for each 64 members, since everybody hears everybody's. Chosen here.
+  /// The interval between marks: a minute for each 64 members, since everybody receives everybody's.
+  /// Chosen here.
   private static var markMilliseconds: UInt64 { 60_000 }
   private static var membersPerInterval: Int { 64 }
-  /// Time for which a broadcast may be under way. Chosen here: several attempts of repair.
+  /// The time for which a broadcast may be in flight. Chosen here: several attempts of repair.
   static var settleMilliseconds: UInt64 { 10_000 }
-  /// Time in which all members release the same removals. Chosen here: several looks at all marks.
+  /// The time in which all members drop the same tombstones. Chosen here: several checks of all marks.
   private static var releaseTime: Nanoseconds { 30_000_000_000 }
-  /// Time between looks at all marks, which take a step for each two members. Chosen here.
+  /// The interval between checks of all marks, which cost a step for each pair of members. Chosen here.
   private static var settleTime: Nanoseconds { 1_000_000_000 }
 
-  /// Notes whether this node is a member, and whether others left.
+  /// Records whether this node is a member, and whether others left.
   mutating func noteMember(_ isMember: Bool, _ members: borrowing MemberTable, now: Instant) {
     marks.noteMember(isMember, horizon: horizon, now: now)
     if isMember { marks.noteLeft(members, horizon: horizon, now: now) }
-    // A member that restarted at that moment still has the removals. All take them again, and find out once more.
+    // A member that restarted at that moment still has the tombstones. All accept them again, and repeat the
+    // agreement.
     if marks.stableThrough > 0, now.since(marks.stableSince) > Self.releaseTime { marks.stableThrough = 0 }
   }
 
-  /// Notes another member's mark. Its sender knows of nobody who is gone.
+  /// Handles another member's mark. Its sender knows of no departed member.
   ///
-  /// - Parameter age: How long ago it was sent. Logs repeat old ones to newcomers.
+  /// - Parameter age: How long ago it was sent. Logs resend old ones to newcomers.
   mutating func onMark(_ mark: TupleMark, of run: UInt64, age: Nanoseconds, now: Instant) {
-    // One from the future would keep all later ones of its run from counting.
+    // A mark from the future would block all later ones of its run.
     guard clock.accepts(mark.through, now) else { return }
     marks.note(mark, of: run)
     guard !marks.knowsGone, !ablations.contains(.earlyRelease), let joined = marks.joinedAt,
       age + Self.markMargin < now.since(joined)
     else { return }
     marks.doubt = 0
-    // For the same date as that one.
+    // Send our mark for the same date.
     markAt = now
   }
 
   /// By how much the age of a broadcast may be wrong. Chosen here: several hops.
   private static var markMargin: Nanoseconds { 1_000_000_000 }
 
-  /// The mark to be broadcast now; nil when there is none.
+  /// Returns the mark to broadcast now; nil when there is none.
   mutating func takeMark(_ members: borrowing MemberTable, now: Instant) -> TupleMark? {
     guard now >= markAt else { return nil }
     guard table.tombstoneCount > 0, writers.isListed else {
@@ -178,8 +180,8 @@ extension TupleMap {
     let interval = Self.markMilliseconds * UInt64(max(1, members.livingCount) / Self.membersPerInterval + 1)
     let present = clock.milliseconds(now)
     markAt = clock.instant(of: (present / interval + 1) * interval)
-    // All tuples with earlier dates have come, unless a clock is wrong by more than is allowed. Twice the skew:
-    // broadcasts count as news for `skew` and `settleMilliseconds`, and clocks may differ by `skew`.
+    // All tuples with earlier dates have arrived, unless a clock is wrong by more than is allowed. Twice the
+    // skew: broadcasts are applied for `skew` and `settleMilliseconds`, and clocks may differ by `skew`.
     let settled = present - min(present, 2 * clock.skew + Self.settleMilliseconds)
     let through = TupleClock(milliseconds: settled / interval * interval)
     guard through.bits > marks.stableThrough else { return nil }
@@ -192,7 +194,7 @@ extension TupleMap {
     return mark
   }
 
-  /// The mark for a date.
+  /// Returns the mark for a date.
   private func mark(through: TupleClock) -> TupleMark {
     var sum: UInt64 = 0
     for place in 0..<table.placesUsed where !table[place].isFree && table[place].clock < through.bits {
@@ -201,7 +203,7 @@ extension TupleMap {
     return TupleMark(through: through, sum: sum)
   }
 
-  /// A mark as a broadcast; valid until the next one.
+  /// Encodes a mark as a broadcast; valid until the next one.
   func message(_ mark: TupleMark) -> UnsafeRawBufferPointer {
     var writer = Writer(UnsafeMutableRawBufferPointer(start: scratch.pointer(at: 0), count: scratch.count))
     writer.write(UInt8(0))
@@ -210,7 +212,7 @@ extension TupleMap {
     return writer.written(from: 0)
   }
 
-  /// Checks whether all members sent the same number as this node did last.
+  /// Checks whether all members sent the same mark as this node did last.
   mutating func settleMarks(_ members: borrowing MemberTable, now: Instant) {
     guard marks.isDirty, now >= settleAt else { return }
     marks.isDirty = false
@@ -219,7 +221,7 @@ extension TupleMap {
     else { return }
     for place in 0..<members.placesUsed {
       let member = members[place]
-      // A member that is gone may come back with its tuples, unless it was forgotten or will yield.
+      // A departed member may return with its tuples, unless it was forgotten or will yield.
       let isAway =
         member.isGone && (member.isForgotten || now.since(member.since) > rules.horizon.asNanoseconds)
       guard !member.isFree, !isAway, member.run != identity else { continue }
@@ -230,17 +232,17 @@ extension TupleMap {
   }
 }
 
-/// The removals that a member remembers, so that members that missed them do not bring the tuples back.
+/// The tombstones that a member keeps, so that members that missed the removals do not bring the tuples back.
 public struct TupleRemovals: Sendable, Equatable {
-  /// How many there are. Each takes the place of a tuple.
+  /// The number of tombstones. Each counts as a tuple against the capacity.
   public var count: Int
-  /// When the last of them is forgotten at the latest, in milliseconds since 1970. All go within minutes while no member is
-  /// missed.
+  /// When the last of them is dropped at the latest, in milliseconds since 1970. All are dropped within
+  /// minutes while no member is missing.
   public var until: UInt64
 }
 
 extension Node {
-  /// The removals that this node remembers; nil when there are none.
+  /// The tombstones that this node keeps; nil when there are none.
   public var removals: TupleRemovals? {
     guard tuples.table.tombstoneCount > 0 else { return nil }
     return TupleRemovals(
@@ -249,7 +251,7 @@ extension Node {
 }
 
 extension TupleMarks {
-  /// The last number of a run.
+  /// Returns the last mark of a run.
   func last(of run: UInt64) -> TupleMark? {
     for place in 0..<entries.count where entries[place].run == run && run != 0 {
       return TupleMark(through: TupleClock(bits: entries[place].through), sum: entries[place].sum)

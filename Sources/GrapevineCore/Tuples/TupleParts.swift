@@ -1,7 +1,7 @@
-// Values that are longer than a datagram. A neighbour sends them behind their records, or in the parts that are asked
-// for.
+// Reassembles values that are longer than a datagram. A neighbour sends them right after their records, or in
+// parts on request.
 
-/// A value that is being put together; all zero when unused.
+/// A value that is being reassembled; all zero when unused.
 struct TupleAssembly: BitwiseCopyable {
   var hash: UInt64 = 0
   var clock: UInt64 = 0
@@ -11,16 +11,16 @@ struct TupleAssembly: BitwiseCopyable {
   var keyLength: UInt8 = 0
   var slot: UInt8 = 0
   var attempts: UInt8 = 0
-  /// The next question is to be sent.
+  /// Whether the next request is pending.
   var owesQuestion = false
-  /// Whether the record was asked for by its hash and has not come.
+  /// Whether the record was requested by its hash and not yet received.
   var isAwaited = false
-  /// Whether the neighbour sends the value without being asked for parts.
+  /// Whether the neighbour sends the value without requests for parts.
   var isSent = false
-  /// The bytes that came last in one piece, or in pieces that follow each other.
+  /// The last contiguous range of bytes received in pieces.
   var run: (start: UInt32, end: UInt32) = (0, 0)
   var length: UInt32 = 0
-  /// Parts that have not come.
+  /// The number of parts not yet received.
   var missing: UInt32 = 0
   var deadline = Instant()
 
@@ -30,7 +30,7 @@ struct TupleAssembly: BitwiseCopyable {
   var isComplete: Bool { !isAwaited && missing == 0 }
 }
 
-/// Parts of a version that a neighbour wants.
+/// The parts of a version that a neighbour requested.
 struct TuplePartsWanted: BitwiseCopyable {
   var hash: UInt64 = 0
   var first: UInt32 = 0
@@ -41,7 +41,7 @@ struct TuplePartsWanted: BitwiseCopyable {
   var isEmpty: Bool { mask.0 | mask.1 | mask.2 | mask.3 == 0 }
 }
 
-/// A version that waits for memory to put its value together in.
+/// A version that is queued for a reassembly buffer.
 struct TupleHead: BitwiseCopyable {
   var hash: UInt64 = 0
   var slot: UInt8 = 0
@@ -49,31 +49,33 @@ struct TupleHead: BitwiseCopyable {
   init() {}
 }
 
-/// Long values on their way to this node, and neighbours' requests for long values.
+/// Long values that this node is receiving, and neighbours' requests for long values.
 struct TupleParts: ~Copyable {
-  /// Bytes of a part but the last. Chosen here: one fits into the smallest datagram, four into the usual one.
+  /// The size of every part but the last, in bytes. Chosen here: one fits into the smallest datagram, four
+  /// into the usual one.
   static let unit = 256
-  /// Parts asked for at once.
+  /// The maximum number of parts in one request.
   static let partsPerQuestion = 256
-  /// Versions that wait for a place. Chosen here: a burst of writes; a comparison finds further ones.
+  /// The maximum number of queued versions. Chosen here: a burst of writes; a comparison finds further ones.
   static let headCount = 1_024
-  /// Versions of which a neighbour wants parts. Chosen here: what a few lost datagrams damage.
+  /// The maximum number of versions with requested parts on one link. Chosen here: what a few lost datagrams
+  /// damage.
   static let wantedPerLink = 16
   private static let keyRoom = 256
 
-  /// Values put together at once.
+  /// The number of reassembly buffers.
   private let capacity: Int
-  /// The places of these values.
+  /// The buffers in use.
   private(set) var places: SlotSet = []
   let assemblies: FixedTable<TupleAssembly>
   private let bytes: FixedTable<UInt8>
   private let masks: FixedTable<UInt64>
   private let heads: FixedTable<TupleHead>
   private(set) var headsWaiting = 0
-  /// Whether there was no place for one to wait: the next comparison finds it.
+  /// Whether the queue overflowed: the next comparison finds the dropped version.
   var hasLost = false
   let wanted: FixedTable<TuplePartsWanted>
-  /// Links on which parts may be wanted.
+  /// Links that may have requested parts.
   var askers: SlotSet = []
   private let stride: Int
   private let words: Int
@@ -91,7 +93,8 @@ struct TupleParts: ~Copyable {
 
   private static func words(_ length: Int) -> Int { (length / unit + 64) / 64 }
 
-  /// Values put together at once. Chosen here: as many as find room in 4 MiB, which take memory only as they come.
+  /// Returns the number of reassembly buffers. Chosen here: as many as fit in 4 MiB, which become resident as
+  /// they are used.
   private static func capacity(_ valueLimit: Int) -> Int {
     min(max(4, (4 << 20) / (keyRoom + valueLimit)), SlotSet.limit)
   }
@@ -121,11 +124,11 @@ struct TupleParts: ~Copyable {
     for index in 0..<Self.wantedPerLink { wanted[slot * Self.wantedPerLink + index] = TuplePartsWanted() }
   }
 
-  // MARK: Taking
+  // MARK: Receiving
 
-  /// Begins to fetch a value; or, when all places are taken, remembers to.
+  /// Begins to fetch a value, or queues it when all buffers are in use.
   ///
-  /// - Parameter isSent: Whether the neighbour sends it behind the record.
+  /// - Parameter isSent: Whether the neighbour sends it right after the record.
   mutating func want(
     _ record: TupleRecord, hash: UInt64, length: Int, from slot: Int, isSent: Bool, now: Instant
   ) {
@@ -154,7 +157,7 @@ struct TupleParts: ~Copyable {
 
   private var freePlace: Int? { places.firstMissing.flatMap { $0 < capacity ? $0 : nil } }
 
-  /// Requests the missing parts of the values before: a neighbour sends one value after the other.
+  /// Requests the missing parts of earlier values: a neighbour sends one value after the other.
   private func askForLost(from slot: Int) {
     for index in places where assemblies[index].isSent && Int(assemblies[index].slot) == slot {
       if assemblies[index].missing > 0 {
@@ -175,7 +178,8 @@ struct TupleParts: ~Copyable {
     headsWaiting += 1
   }
 
-  /// Gives a version that waited a place, if it is a link's turn. Its record is to be asked for.
+  /// Assigns a buffer to the first queued version, if it is this link's. Schedules the request for its
+  /// record.
   mutating func takeHead(_ slot: Int, now: Instant) {
     guard hasHead(slot), let place = freePlace else { return }
     var assembly = TupleAssembly()
@@ -188,21 +192,22 @@ struct TupleParts: ~Copyable {
     for index in 0..<headsWaiting { heads[index] = heads[index + 1] }
   }
 
-  /// Whether a version that waited is to be asked for on a link. Half of the places are for those that come unasked.
+  /// Whether a queued version is to be requested on a link. Half of the buffers are reserved for unsolicited
+  /// values.
   func hasHead(_ slot: Int) -> Bool {
     headsWaiting > 0 && Int(heads[0].slot) == slot && places.count < capacity / 2
   }
 
-  /// Whether no value is on its way.
+  /// Whether no value is being received or queued.
   var isResting: Bool { places.isEmpty && headsWaiting == 0 }
 
-  /// Whether values of a neighbour are on their way, or wait for a place.
+  /// Whether values of a neighbour are being received or queued.
   func isFetching(from slot: Int) -> Bool {
     places.contains { Int(assemblies[$0].slot) == slot }
       || (0..<headsWaiting).contains { Int(heads[$0].slot) == slot }
   }
 
-  /// Gives a place free.
+  /// Frees a buffer.
   mutating func end(_ index: Int) {
     assemblies[index] = TupleAssembly()
     places.remove(index)
@@ -210,14 +215,14 @@ struct TupleParts: ~Copyable {
 
   func find(_ hash: UInt64) -> Int? { places.first { assemblies[$0].hash == hash } }
 
-  /// Whether a part has come.
+  /// Whether a part was received.
   func has(_ part: Int, _ index: Int) -> Bool {
     part >> 6 < words && masks[index * words + part >> 6] & 1 << UInt64(part & 63) != 0
   }
 
-  /// Takes a part.
+  /// Stores a received part.
   ///
-  /// - Returns: Whether it was one that was missing.
+  /// - Returns: Whether it was missing.
   mutating func put(_ part: Int, _ bytes: UnsafeRawBufferPointer, _ index: Int) -> Bool {
     let offset = part * Self.unit
     let length = Int(assemblies[index].length)
@@ -231,7 +236,7 @@ struct TupleParts: ~Copyable {
     return true
   }
 
-  /// Takes a piece of a value that is sent unasked. Its ends need not be those of parts.
+  /// Stores a piece of an unsolicited value. Its ends need not align with parts.
   ///
   /// - Returns: Whether it can belong to the value.
   mutating func put(_ piece: UnsafeRawBufferPointer, at offset: Int, _ index: Int) -> Bool {
@@ -252,13 +257,13 @@ struct TupleParts: ~Copyable {
     return true
   }
 
-  /// The value as far as it is there; valid until it ends.
+  /// Returns the value as far as it was received; valid until its buffer is freed.
   func value(_ index: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(
       start: bytes.pointer(at: index * stride + Self.keyRoom), count: Int(assemblies[index].length))
   }
 
-  /// The version that is being put together.
+  /// Returns the version that is being reassembled.
   func record(_ index: Int) -> TupleRecord {
     let assembly = assemblies[index]
     return TupleRecord(

@@ -1,31 +1,33 @@
 // Whether a node that joined has the tuples of its cluster.
 //
-// A program that works with the shared settings must not begin while most of them are missing. So a newcomer is ready once
-// it has compared its map with that of a ready neighbour. Then it has all that was there at that time, also while
-// others go on writing. Where no neighbour is ready, as after a restart of all members, they are after a while.
+// A program that works with the shared settings must not begin while most of them are missing. So a newcomer
+// is ready once it has compared its map with that of a ready neighbour. Then it has all that was there at
+// that time, even while others keep writing. Where no neighbour is ready, as after a restart of all members,
+// nodes become ready after a timeout.
 
-/// How far a node has got with the tuples of its cluster.
+/// A node's progress in receiving the tuples of its cluster.
 struct TupleReadiness {
   /// Whether it has them. It stays true until the node leaves.
   private(set) var isReached = false
   /// When the node is ready, if no neighbour turns out to have more; `never` while it has no neighbour.
   var decideAt = Instant.never
-  /// The most tuples that a neighbour has told of.
+  /// The highest number of tuples that a neighbour has announced.
   var expected: UInt64 = 0
-  /// The tuples that had not come when the last neighbour with them went, until that is reported.
+  /// The number of tuples still missing when the last neighbour with them left, until that is reported.
   var missing = 0
   /// Whether it was reported that the map refuses tuples.
   var isFullReported = false
 
-  /// Time without a ready neighbour after which the node needs none. Chosen here: several comparisons.
+  /// The timeout for finding a ready neighbour, after which the node needs none. Chosen here: several
+  /// comparisons.
   static var patience: Nanoseconds { 5_000_000_000 }
 
-  /// Notes that the node has the cluster's tuples.
+  /// Marks the node as ready.
   mutating func reach() { (isReached, decideAt) = (true, .never) }
 }
 
 extension TupleMap {
-  /// Asks a new neighbour for its state, also when there is nothing to compare here.
+  /// Requests a new neighbour's summary, even when there is nothing to compare here.
   mutating func findReadiness(_ slot: Int, now: Instant) {
     // Replicas have no cluster to join.
     guard !readiness.isReached, !news.isKept else { return }
@@ -33,7 +35,7 @@ extension TupleMap {
     askSummary(slot, at: now)
   }
 
-  /// Adds what this node says of itself to a summary.
+  /// Adds this node's readiness to a summary.
   func writeReadiness(to summary: inout TupleSummary) {
     if readiness.isReached {
       summary.flags |= TupleSummary.isReady
@@ -42,7 +44,7 @@ extension TupleMap {
     }
   }
 
-  /// Notes how far a neighbour has got. Those of earlier versions do not say, and count as ready.
+  /// Updates a neighbour's readiness. Those of earlier versions do not report it, and count as ready.
   mutating func readReadiness(of theirs: TupleSummary, from slot: Int, now: Instant) {
     let saysNothing = theirs.flags & TupleSummary.takesValues == 0
     links[slot].count = theirs.count
@@ -52,7 +54,7 @@ extension TupleMap {
     if links[slot].isReady || theirs.flags & TupleSummary.isSyncing != 0 {
       readiness.decideAt = now + TupleReadiness.patience
     }
-    // The member that asks leads the comparison, and so learns when it is complete.
+    // The member that sends the request leads the comparison, and so learns when it is complete.
     if links[slot].isReady, theirs.flags & TupleSummary.asks != 0 {
       askSummary(slot, at: now + Self.answerTime / 2)
     }
@@ -60,15 +62,15 @@ extension TupleMap {
 
   private var hasReadyNeighbour: Bool { (0..<links.count).contains { links[$0].isReady } }
 
-  /// Notes that this node has all that a neighbour had.
+  /// Records that this node has all that a neighbour had.
   mutating func didCompare(with slot: Int, now: Instant) {
     if links[slot].isReady { becomeReady(now: now) }
   }
 
-  /// Decides without a ready neighbour, once that is due.
+  /// Handles the timeout for finding a ready neighbour.
   mutating func advanceReadiness(now: Instant, counters: borrowing Counters) {
     guard now >= readiness.decideAt else { return }
-    // A full map cannot take all that a neighbour has.
+    // A full map cannot accept all that a neighbour has.
     let isBehind =
       counters.tuplesRefusedFull == 0 && (0..<links.count).contains { links[$0].count > table.count }
     guard !hasReadyNeighbour, !isBehind else {
@@ -76,7 +78,7 @@ extension TupleMap {
       return
     }
     let missing = Int(clamping: readiness.expected) - table.count
-    // A few may have expired, or have been tombstones that are released.
+    // A few may have expired, or may have been tombstones that were dropped.
     if missing > table.count / 100, counters.tuplesRefusedFull == 0 { readiness.missing = missing }
     becomeReady(now: now)
   }
@@ -93,7 +95,7 @@ extension TupleMap {
     effects.add(notice)
   }
 
-  /// Notes that this node has the cluster's tuples, and tells neighbours that wait for one that has.
+  /// Marks this node as ready, and notifies the neighbours that are not.
   mutating func becomeReady(now: Instant) {
     guard !readiness.isReached else { return }
     readiness.reach()
@@ -121,7 +123,7 @@ extension Notice.Kind {
 public struct TupleProgress: Sendable, Equatable {
   /// The tuples that it has.
   public var present: Int
-  /// The most that a neighbour has told of; no less than `present`.
+  /// The highest number that a neighbour has announced; no less than `present`.
   public var expected: Int
 }
 
@@ -131,7 +133,7 @@ extension Node {
   /// It stays true until the node leaves. Without tuples, every member is ready.
   public var isReady: Bool { lifecycle == .connected && (!tuples.isEnabled || tuples.readiness.isReached) }
 
-  /// How far a member has got that is not ready; nil for others.
+  /// The progress of a member that is not ready; nil for others.
   public var tupleProgress: TupleProgress? {
     guard lifecycle == .connected, !isReady else { return nil }
     return TupleProgress(

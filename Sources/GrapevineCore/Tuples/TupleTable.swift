@@ -1,22 +1,22 @@
 // All tuples of a node, found by key and by version.
 
-/// The tuples: places that do not move, two indexes over them, and the arena with their bytes.
+/// The tuples: entries that do not move, two indexes over them, and the arena with their bytes.
 struct TupleTable: ~Copyable {
   private let entries: FixedTable<TupleEntry>
   private var arena: TupleArena
   private var byKey: GrowingIndex
   private var byHash: GrowingIndex
   private let secret: SecretKey
-  /// The free places form a list: the first of them, plus 1.
+  /// The head of the free list: an index plus 1.
   private var firstFree: UInt32 = 0
   private let byteLimit: Int
 
-  /// Places from here on were never used.
+  /// Entries from this index on were never used.
   private(set) var placesUsed = 0
-  /// Places in use, by tombstones too.
+  /// The number of entries in use, tombstones included.
   private(set) var count = 0
   private(set) var tombstoneCount = 0
-  /// Tuples of members that are gone, which nobody sees.
+  /// The number of hidden tuples, whose writers have departed.
   private(set) var hiddenCount = 0
   private(set) var ephemeralCount = 0
   /// The sum of all hashes, each mixed: maps with the same tuples have the same.
@@ -31,28 +31,28 @@ struct TupleTable: ~Copyable {
     self.secret = secret
   }
 
-  /// Bytes of a full table.
+  /// Returns the size of a full table in bytes.
   static func bytes(capacity: Int, bytes: Int) -> Int {
     capacity * MemoryLayout<TupleEntry>.stride + TupleArena.bytes(bytes) + 2
       * GrowingIndex.bytes(capacity: capacity)
   }
 
-  /// Tuples that have a value which everybody may see.
+  /// The number of tuples that are neither tombstones nor hidden.
   var visibleCount: Int { count - tombstoneCount - hiddenCount }
 
   subscript(place: Int) -> TupleEntry { entries[place] }
 
   func traits(_ place: Int) -> TupleTraits { arena.traits(of: entries[place].block) }
 
-  /// Whether a place holds a tuple that everybody may see.
+  /// Whether an entry is neither a tombstone nor hidden.
   func isVisible(_ place: Int) -> Bool { traits(place).isDisjoint(with: [.tombstone, .hidden]) }
 
-  /// When a tuple expires, in milliseconds since 1970; 0 when it does not.
+  /// Returns when a tuple expires, in milliseconds since 1970; 0 when it does not.
   func expiresAt(_ place: Int) -> UInt64 {
     traits(place).contains(.timed) ? arena.expiresAt(entries[place].block) : 0
   }
 
-  /// The key; valid until the table changes.
+  /// Returns the key; valid until the table changes.
   func key(_ place: Int) -> UnsafeRawBufferPointer {
     let entry = entries[place]
     return UnsafeRawBufferPointer(
@@ -60,7 +60,7 @@ struct TupleTable: ~Copyable {
         entry.block, count: entry.keyLength, isTimed: arena.traits(of: entry.block).contains(.timed)))
   }
 
-  /// The value; valid until the table changes.
+  /// Returns the value; valid until the table changes.
   func value(_ place: Int) -> UnsafeRawBufferPointer {
     let entry = entries[place]
     let all = arena.bytes(
@@ -68,7 +68,7 @@ struct TupleTable: ~Copyable {
     return UnsafeRawBufferPointer(rebasing: all[entry.keyLength...])
   }
 
-  /// A tuple as it came, for comparing and for sending; valid until the table changes.
+  /// Returns a tuple as a record, for comparing and for sending; valid until the table changes.
   func record(_ place: Int) -> TupleRecord {
     let entry = entries[place]
     return TupleRecord(
@@ -76,7 +76,7 @@ struct TupleTable: ~Copyable {
       traits: traits(place), expiresAt: expiresAt(place))
   }
 
-  /// A tuple as applications see it.
+  /// Returns a tuple as applications see it.
   func tuple(_ place: Int) -> Tuple {
     let expiry = expiresAt(place)
     return Tuple(
@@ -84,7 +84,7 @@ struct TupleTable: ~Copyable {
       expiresAt: expiry == 0 ? nil : expiry, isEphemeral: traits(place).contains(.ephemeral))
   }
 
-  /// The record at a place, for stores.
+  /// Returns a tuple or tombstone as stores keep it.
   func stored(_ place: Int) -> StoredTuple {
     StoredTuple(tuple(place), isTombstone: traits(place).contains(.tombstone))
   }
@@ -96,7 +96,7 @@ struct TupleTable: ~Copyable {
     return found
   }
 
-  /// The visible tuples with keys that begin with `prefix`, in order of their keys.
+  /// Returns the visible tuples with keys that begin with `prefix`, in order of their keys.
   func tuples(prefix: [UInt8]) -> [Tuple] {
     var found: [Tuple] = []
     for place in 0..<placesUsed where !self[place].isFree {
@@ -107,33 +107,33 @@ struct TupleTable: ~Copyable {
     return found
   }
 
-  /// The hash that a key is found by here.
+  /// Returns the hash of a key for this node's index.
   func keyHash(_ key: UnsafeRawBufferPointer) -> UInt64 {
     var hash = SipHash(key: secret)
     hash.add(key)
     return hash.finish()
   }
 
-  /// The place of a key; nil when there is none.
+  /// Returns the index of a key; nil when there is none.
   func find(_ key: UnsafeRawBufferPointer) -> Int? { find(key, keyHash(key)) }
 
-  /// The place of a key with the given hash; nil when there is none.
+  /// Returns the index of a key whose hash is known; nil when there is none.
   func find(_ key: UnsafeRawBufferPointer, _ keyHash: UInt64) -> Int? {
     byKey.find(keyHash) { place in
       entries[place].keyLength == key.count && self.key(place).hasBytes(of: key)
     }
   }
 
-  /// The place of the version with the given hash; nil when there is none.
+  /// Returns the index of the version with this hash; nil when there is none.
   func find(hash: UInt64) -> Int? {
     byHash.find(scattered(hash)) { entries[$0].hash == hash }
   }
 
 }
 
-// Changing.
+// Updates.
 extension TupleTable {
-  /// Whether a record may take the place of another, or a new one when there is none.
+  /// Whether a record fits in place of another, or into a new entry when there is none.
   func hasRoom(for record: TupleRecord, at place: Int?) -> Bool {
     let units = units(of: record)
     let released = place.map { arena.units(of: entries[$0].block) } ?? 0
@@ -146,10 +146,10 @@ extension TupleTable {
       key: record.key.count, value: record.value.count, isTimed: record.traits.contains(.timed))
   }
 
-  /// Puts a record into the table, in the place of an older version of its key or into a new one; call only when
-  /// `hasRoom` says so. The record's bytes may be the table's own.
+  /// Inserts a record, or replaces an older version of its key; call only when `hasRoom` returns true. The
+  /// record's bytes may be the table's own.
   ///
-  /// - Returns: Its place.
+  /// - Returns: Its index.
   mutating func put(_ record: TupleRecord, hash: UInt64, keyHash: UInt64, at old: Int?) -> Int {
     let units = units(of: record)
     guard let old else {
@@ -200,15 +200,15 @@ extension TupleTable {
     note(record.traits, by: 1)
   }
 
-  /// A version's hash, scattered with a secret for this node's index. Anybody can make versions with hashes that end
-  /// alike, but not ones that collide here.
+  /// Scatters a version's hash with a secret, for this node's index. Anybody can make versions with hashes
+  /// that end alike, but not ones that collide here.
   @inline(__always)
   private func scattered(_ hash: UInt64) -> UInt64 {
     let product = (hash ^ secret.first).multipliedFullWidth(by: secret.second | 1)
     return product.high ^ product.low
   }
 
-  /// A sum of hashes as they are would stay the same when two change places bit by bit; of mixed ones it does not.
+  /// Mixes a hash for the fingerprint. A sum of unmixed hashes would stay the same when two exchange bits.
   private static func mixed(_ hash: UInt64) -> UInt64 {
     let product = hash.multipliedFullWidth(by: 0x9e37_79b9_7f4a_7c15)
     return product.high ^ product.low
@@ -225,7 +225,7 @@ extension TupleTable {
     fingerprint &-= Self.mixed(entries[place].hash)
   }
 
-  /// Forgets a tuple for good.
+  /// Removes an entry, without leaving a tombstone.
   mutating func remove(_ place: Int) {
     uncount(place)
     byHash.leave(place, scattered(entries[place].hash))
@@ -247,14 +247,14 @@ extension TupleTable {
     hiddenCount += isHidden ? 1 : -1
   }
 
-  /// Where a timed tuple stands among those that expire.
+  /// Returns the position of a timed tuple in the heap of timers.
   func position(_ place: Int) -> Int { arena.position(entries[place].block) }
 
   func setPosition(_ position: Int, _ place: Int) { arena.setPosition(position, of: entries[place].block) }
 
   private mutating func compactIfWorthIt() {
     guard arena.isWorthCompacting else { return }
-    // A block is that of the place it names when the place says so too.
+    // A block is live when the entry that it names points back to it.
     arena.compact(isLiving: { entries[$1].block == $0 }, moved: { entries[$0].block = $1 })
   }
 }

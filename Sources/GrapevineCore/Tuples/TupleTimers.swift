@@ -1,6 +1,7 @@
-// Which tuple is due next: to expire, or to be written again.
+// Schedules the expiry and renewal of tuples.
 
-/// Places of timed tuples in a binary heap, by the time they are due; each tuple knows where it stands in it.
+/// The table indices of timed tuples in a binary heap, by due time. Each tuple stores its position in the
+/// heap.
 struct TupleTimers: ~Copyable {
   private let timers: FixedTable<TupleTimer>
   private(set) var count = 0
@@ -12,16 +13,16 @@ struct TupleTimers: ~Copyable {
   /// When the first is due, in milliseconds since 1970; nil when there is none.
   var due: UInt64? { count > 0 ? timers[0].due : nil }
 
-  /// The place that is due first.
+  /// The table index of the tuple that is due first.
   var first: Int { Int(timers[0].place) }
 
-  /// Adds a place that is not there.
+  /// Schedules a timer for a tuple that has none.
   mutating func add(_ place: Int, due: UInt64, to table: borrowing TupleTable) {
     count += 1
     rise(TupleTimer(due: due, place: UInt32(truncatingIfNeeded: place)), from: count - 1, table)
   }
 
-  /// Takes a place out.
+  /// Removes a tuple's timer.
   mutating func remove(_ place: Int, of table: borrowing TupleTable) {
     let position = table.position(place)
     guard position < count, Int(timers[position].place) == place else { return }
@@ -30,7 +31,7 @@ struct TupleTimers: ~Copyable {
     settle(timers[count], at: position, table)
   }
 
-  /// Has the place that is due first be due later.
+  /// Postpones the first timer.
   mutating func postpone(to due: UInt64, of table: borrowing TupleTable) {
     sink(TupleTimer(due: due, place: timers[0].place), from: 0, table)
   }
@@ -70,7 +71,7 @@ struct TupleTimers: ~Copyable {
   }
 }
 
-/// When a place is due, in milliseconds since 1970.
+/// When a tuple is due, in milliseconds since 1970.
 struct TupleTimer: BitwiseCopyable {
   var due: UInt64
   var place: UInt32

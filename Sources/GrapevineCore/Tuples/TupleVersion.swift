@@ -12,23 +12,23 @@ public struct TupleClock: Hashable, Comparable, Sendable, BitwiseCopyable, Custo
   /// Creates the reading with the given bits.
   public init(bits: UInt64) { self.bits = bits }
 
-  /// Creates the first reading of a millisecond; of the last there is when that is later.
+  /// Creates the first reading of a millisecond, clamped to the last representable one.
   public init(milliseconds: UInt64) { bits = min(milliseconds, Self.lastMillisecond) << 16 }
 
   /// The milliseconds since 1970 (UTC).
   public var milliseconds: UInt64 { bits >> 16 }
 
-  /// The last millisecond that can be told: in the year 10889.
+  /// The last representable millisecond: in the year 10889.
   public static let lastMillisecond: UInt64 = (1 << 48) - 1
 
-  /// Whether `left` comes before `right`.
+  /// Whether `left` precedes `right`.
   public static func < (left: TupleClock, right: TupleClock) -> Bool { left.bits < right.bits }
 
   /// Milliseconds and count, as `1764547200000.3`.
   public var description: String { "\(milliseconds).\(bits & 0xffff)" }
 }
 
-/// Which write of a key this is: the greater one counts.
+/// The version of a key's write; the greater one wins.
 public struct TupleVersion: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStringConvertible {
   /// When it was written.
   public var clock: TupleClock
@@ -41,7 +41,7 @@ public struct TupleVersion: Hashable, Comparable, Sendable, BitwiseCopyable, Cus
     self.writer = writer
   }
 
-  /// By clock, then by writer.
+  /// Orders versions by clock, then by writer.
   public static func < (left: TupleVersion, right: TupleVersion) -> Bool {
     (left.clock.bits, left.writer.value) < (right.clock.bits, right.writer.value)
   }
@@ -49,7 +49,7 @@ public struct TupleVersion: Hashable, Comparable, Sendable, BitwiseCopyable, Cus
   /// As `1764547200000.3@00c0ffee00c0ffee`, which `init(_:)` reads.
   public var description: String { "\(clock)@\(writer)" }
 
-  /// Reads the text of `description`; nil for any other text.
+  /// Parses the text of `description`; returns nil for any other text.
   public init?(_ text: String) {
     let parts = text.split(separator: "@", omittingEmptySubsequences: false)
     guard parts.count == 2, parts[1].utf8.count == 16, let writer = UInt64(parts[1], radix: 16) else {
@@ -60,7 +60,7 @@ public struct TupleVersion: Hashable, Comparable, Sendable, BitwiseCopyable, Cus
       milliseconds <= TupleClock.lastMillisecond
     else { return nil }
     self.init(clock: TupleClock(bits: milliseconds << 16 | UInt64(count)), writer: MemberID(writer))
-    // Signs and leading zeros are numbers too, but not as they are written.
+    // Signs and leading zeros parse as numbers, but are not canonical.
     guard description == text else { return nil }
   }
 }

@@ -1,9 +1,9 @@
-// Which writers are members: ephemeral tuples live as long as theirs.
+// Tracks which writers are members: ephemeral tuples live as long as their writers do.
 
-/// The living members by their runs, and the writers of ephemeral tuples that are none.
+/// The living members by their runs, and the writers of ephemeral tuples that have departed.
 struct TupleWriters: ~Copyable {
-  /// The runs of living members: open addressing in the first `span` places, filled when somebody asks after members have
-  /// come or gone.
+  /// The runs of living members: open addressing in the first `span` slots, refilled on demand after the
+  /// members have changed.
   private let runs: FixedTable<UInt64>
   private var span = 0
   private var filled: UInt64?
@@ -12,17 +12,17 @@ struct TupleWriters: ~Copyable {
   private let seed: UInt64
   let isListed: Bool
   private var known: (fingerprint: UInt64, failed: Int) = (0, 0)
-  /// Whether ephemeral tuples are to be looked through.
+  /// Whether ephemeral tuples must be checked again.
   var isDirty = false
-  /// Whether this node is with most of the members. If not, it does not judge the tuples of others.
+  /// Whether this node is with the majority of the members. If not, it does not judge the tuples of others.
   private(set) var isInTouch = true
   /// Whether nobody else is known, so that there is nobody to judge.
   private(set) var isAlone = false
 
-  /// Writers waited for at once; more wait for their turn. Chosen here.
+  /// The maximum number of departed writers tracked at once; more wait for their turn. Chosen here.
   private static var goneLimit: Int { 256 }
 
-  /// - Parameter capacity: The places of the list of members; 0 for no list.
+  /// - Parameter capacity: The capacity of the list of members; 0 for no list.
   init(capacity: Int, seed: UInt64) {
     runs = FixedTable(count: PlaceIndex.size(capacity: capacity))
     gone = FixedTable(count: Self.goneLimit)
@@ -57,7 +57,7 @@ struct TupleWriters: ~Copyable {
     !isListed || known == (members.fingerprint, members.counts.failed)
   }
 
-  /// Looks at the members again when they are others than before.
+  /// Updates the state when the members have changed.
   mutating func note(_ members: borrowing MemberTable) {
     guard !knows(members) else { return }
     known = (members.fingerprint, members.counts.failed)
@@ -79,7 +79,7 @@ struct TupleWriters: ~Copyable {
     return isLiving
   }
 
-  /// Enters the runs of the present members; to be called before tuples of others are judged.
+  /// Inserts the runs of the present members. Call it before tuples of others are judged.
   mutating func fill(_ members: borrowing MemberTable) {
     guard isListed, filled != members.fingerprint else { return }
     filled = members.fingerprint
@@ -97,7 +97,7 @@ struct TupleWriters: ~Copyable {
     runs[position] = run
   }
 
-  /// Notes that an ephemeral tuple's writer is no member.
+  /// Records that an ephemeral tuple's writer has departed.
   mutating func noteGone(_ run: UInt64, now: Instant) {
     for index in 0..<goneCount where gone[index].run == run { return }
     guard goneCount < Self.goneLimit else { return }
@@ -107,7 +107,7 @@ struct TupleWriters: ~Copyable {
     goneCount += 1
   }
 
-  /// Forgets writers that are members again.
+  /// Removes writers that are members again.
   mutating func settle(own: UInt64) {
     var kept = 0
     for index in 0..<goneCount where !isLiving(gone[index].run, own: own) {
@@ -117,11 +117,11 @@ struct TupleWriters: ~Copyable {
     goneCount = kept
   }
 
-  /// A writer that has been gone for `grace`, which is then forgotten here; nil when there is none.
+  /// Removes and returns a writer that departed at least `grace` ago; nil when there is none.
   mutating func takeOverdue(_ grace: Nanoseconds, now: Instant) -> UInt64? {
     for index in 0..<goneCount where gone[index].since + grace <= now {
       let run = gone[index].run
-      // Those that found no place wait for this one.
+      // Writers that found the table full need this slot.
       if goneCount == Self.goneLimit { isDirty = true }
       goneCount -= 1
       gone[index] = gone[goneCount]
@@ -130,10 +130,10 @@ struct TupleWriters: ~Copyable {
     return nil
   }
 
-  /// When a writer will have been gone for `grace`.
+  /// Returns when the first departed writer's `grace` ends.
   func deadline(_ grace: Nanoseconds) -> Instant {
     var deadline = Instant.never
-    // A node that is cut off does not judge.
+    // A node in a minority partition does not judge.
     guard isInTouch, !isAlone else { return deadline }
     for index in 0..<goneCount { deadline = min(deadline, gone[index].since + grace) }
     return deadline

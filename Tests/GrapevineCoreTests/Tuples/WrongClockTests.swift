@@ -389,7 +389,7 @@ struct ClockNoticeTests {
       world.run(30_000)
     }
     let others =
-      "the clock of web-3 is 1 h 0 min ahead of this one's: its tuples are taken here once both agree"
+      "the clock of web-3 is 1 h 0 min ahead of this one's: its tuples are accepted here once both agree"
     let own =
       "this node's clock is 1 h 0 min ahead of its neighbours' clocks: tuples may wait until it is set right"
     #expect(said(members) == [[others], [others], [own]])
@@ -448,7 +448,7 @@ struct ClockNoticeTests {
     try world.publish("k", [1], by: members[0])
     world.run(60_000)
     let others =
-      "the clock of web-3 is 10 min 0 s behind this one's: tuples of others are taken there once both agree"
+      "the clock of web-3 is 10 min 0 s behind this one's: tuples of others are accepted there once both agree"
     let own =
       "this node's clock is 10 min 0 s behind its neighbours' clocks: tuples may wait until it is set right"
     #expect(said(members + [late]) == [[others], [others], [own]])
@@ -480,9 +480,11 @@ struct ClockNoticeTests {
     world.run(60_000)
     #expect(
       said(members) == [
-        ["the clock of web-2 is 10 min 0 s ahead of this one's: its tuples are taken here once both agree"],
         [
-          "the clock of web-1 is 10 min 0 s behind this one's: tuples of others are taken there once both agree"
+          "the clock of web-2 is 10 min 0 s ahead of this one's: its tuples are accepted here once both agree"
+        ],
+        [
+          "the clock of web-1 is 10 min 0 s behind this one's: tuples of others are accepted there once both agree"
         ],
       ])
   }

@@ -6,7 +6,7 @@ extension Notice.Kind {
     notice.member == nil
       ? "this node's clock is \(notice.amountText) ahead of its neighbours' clocks: tuples may wait until it is "
         + "set right"
-      : "the clock of \(notice.label) is \(notice.amountText) ahead of this one's: its tuples are taken here once both agree"
+      : "the clock of \(notice.label) is \(notice.amountText) ahead of this one's: its tuples are accepted here once both agree"
   }
 
   /// A clock is behind by `amount`: that of `member`, which refuses the tuples of others, or this node's own.
@@ -14,7 +14,7 @@ extension Notice.Kind {
     notice.member == nil
       ? "this node's clock is \(notice.amountText) behind its neighbours' clocks: tuples may wait until it is "
         + "set right"
-      : "the clock of \(notice.label) is \(notice.amountText) behind this one's: tuples of others are taken there once both agree"
+      : "the clock of \(notice.label) is \(notice.amountText) behind this one's: tuples of others are accepted there once both agree"
   }
 
   /// This node's clock was wrong and agrees with its neighbours' clocks again.
@@ -24,7 +24,7 @@ extension Notice.Kind {
 }
 
 extension Notice {
-  /// A clock that differs by so many milliseconds; ahead when that is more than 0.
+  /// Returns the notice for a clock that is off by `lead` milliseconds; positive means ahead.
   static func clock(of run: UInt64? = nil, lead: Int64) -> Notice {
     Notice(
       lead > 0 ? .clockAhead : .clockBehind, member: run.map { MemberID($0) },

@@ -1,7 +1,7 @@
-// Notices about wrong clocks: each once, and only after it has been true for a while.
+// Reports wrong clocks: each once, and only after it has been wrong for a while.
 
 extension TupleMap {
-  /// Gives the due notices about clocks.
+  /// Reports the due notices about clocks.
   ///
   /// - Parameter members: The members, for their names.
   mutating func tellClocks(
@@ -12,17 +12,18 @@ extension TupleMap {
     writers.fill(members)
     let before = watch.toldOwn
     tellOwnClock(into: &effects)
-    // Else it is, or was until now, this node that is wrong about all others.
+    // Otherwise this node's own clock is wrong, or just was, and all others only seem so.
     if watch.toldOwn == 0, before == 0 { tellOtherClocks(members, into: &effects) }
     watch.forgetRefused()
   }
 
-  /// Tells when this node's clock has become wrong or right. One neighbour alone cannot say which of both clocks is.
+  /// Reports when this node's clock has become wrong or right. With a single neighbour, either clock may be
+  /// the wrong one.
   private mutating func tellOwnClock(into effects: inout Effects) {
     guard let common = commonOrigin(), common.voices > 1 else { return }
     let lead = clock.told &- common.origin
     let isWrong = lead.magnitude > clock.skew
-    // A clock on the edge is not told of again and again.
+    // Hysteresis: a clock at the limit is not reported repeatedly.
     guard isWrong || lead.magnitude <= clock.skew - clock.skew / 8 else { return }
     let state = isWrong ? Int(lead.signum()) : 0
     guard state != watch.toldOwn else { return }
@@ -30,7 +31,7 @@ extension TupleMap {
     effects.add(isWrong ? .clock(lead: lead) : Notice(.clockRight))
   }
 
-  /// Tells which members' tuples wait here, and at which members those of others do.
+  /// Reports the members whose tuples are refused here, and those that refuse the tuples of others.
   private mutating func tellOtherClocks(_ members: borrowing MemberTable, into effects: inout Effects) {
     watch.forget { !writers.isLiving($0, own: identity) }
     for slot in 0..<links.count where isOff(slot) && !links[slot].isSteady {

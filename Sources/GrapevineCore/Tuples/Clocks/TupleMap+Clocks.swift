@@ -1,24 +1,27 @@
-// Finding the right clock, and dating tuples of a wrong one anew.
+// Determines the correct time, and corrects the timestamps of tuples written with a wrong clock.
 //
-// Neighbours tell each other the time of day with their summaries. A single one of several does not decide: the
-// median of their clocks counts.
+// Neighbours send their time of day with their summaries. The median of their clocks decides, not a single
+// one of several.
 
 extension TupleMap {
-  /// Time in which an answer tells a neighbour's clock well enough. Chosen here: a small part of any `clockSkew` in use.
+  /// The timeout within which a reply measures a neighbour's clock well enough. Chosen here: a small part of
+  /// any `clockSkew` in use.
   static var clockAnswerTime: Nanoseconds { 1_000_000_000 }
 
-  /// Has one end of a new link ask, so that both learn whether their clocks agree before a tuple has to wait for that.
+  /// Schedules a request from one end of a new link, so that both compare their clocks before a tuple has to
+  /// wait for that.
   mutating func compareClocks(_ slot: Int, now: Instant) {
     if isEnabled, links[slot].isSenior { askSummary(slot, at: now) }
   }
 
-  /// Adds our time of day for a neighbour that asked for it, and asks for theirs.
+  /// Adds our time of day for a neighbour that requested it, and requests theirs.
   func writeClock(to summary: inout TupleSummary, for slot: Int, now: Instant) {
     if links[slot].owesClock {
       summary.flags |= TupleSummary.tellsClock | (clock.isInQuestion ? TupleSummary.isSteady : 0)
       summary.clock = clock.toldMilliseconds(now)
     }
-    // Every question for a summary is one for the clock; else it is asked for once, or answers would never end.
+    // Every request for a summary also requests the clock. A reply requests it only once, or replies would
+    // never end.
     guard summary.flags & TupleSummary.asks != 0 || links[slot].clock == nil && !links[slot].hasAskedClock
     else {
       return
@@ -28,7 +31,7 @@ extension TupleMap {
     links[slot].clockBy = now + Self.clockAnswerTime
   }
 
-  /// Takes the clock data in a neighbour's summary.
+  /// Handles the clock data in a neighbour's summary.
   mutating func readClock(of theirs: TupleSummary, from slot: Int, now: Instant) {
     if theirs.flags & TupleSummary.asksClock != 0 {
       links[slot].owesClock = true
@@ -41,7 +44,7 @@ extension TupleMap {
     noteClock(theirs.clock, of: slot, now: now)
   }
 
-  /// Notes a neighbour's time of day.
+  /// Updates a neighbour's time of day.
   private mutating func noteClock(_ milliseconds: UInt64, of slot: Int, now: Instant) {
     guard now <= links[slot].clockBy else { return }
     links[slot].clock = HybridClock.origin(milliseconds, now)
@@ -50,13 +53,14 @@ extension TupleMap {
     if isOff(slot) || watch.toldOwn != 0 { watch.tellSoon(now) }
   }
 
-  /// Notes, when this node's clock was set, up to which date its own writes are right: if neighbours' clocks agreed before.
+  /// Records up to which timestamp this node's writes are correct, if neighbours agreed with its clock before
+  /// it was set.
   private mutating func keepRightDate(now: Instant) {
     guard watch.isCompared, watch.lead == 0 else { return }
     watch.rightUntil = HybridClock.milliseconds(watch.told, now) &+ clock.skew
   }
 
-  /// Notes the date of the version that a write replaces.
+  /// Records the timestamp of the version that a write replaces.
   mutating func noteReplaced(_ place: Int, now: Instant) {
     let isSet = (clock.told &- watch.told).magnitude > clock.skew
     if isSet { keepRightDate(now: now) }
@@ -65,14 +69,16 @@ extension TupleMap {
       isKnown: watch.isCompared && !isSet)
   }
 
-  /// By how many milliseconds a neighbour's clock is ahead of this node's; nil when that is not known.
+  /// Returns by how many milliseconds a neighbour's clock is ahead of this node's; nil when that is not
+  /// known.
   func lead(of slot: Int) -> Int64? { links[slot].clock.map { $0 &- clock.told } }
 
   /// Whether a neighbour's clock and this node's differ by more than is allowed.
   func isOff(_ slot: Int) -> Bool { (lead(of: slot) ?? 0).magnitude > clock.skew }
 
-  /// The median of the neighbours' clocks, as the time of day at the driver's origin, and the number of clocks told;
-  /// of two in the middle, the one that is nearer to ours. Nil while only one of several has.
+  /// Returns the median of the neighbours' clocks, as the time of day at the driver's origin, and the number
+  /// of clocks. Of two in the middle, the one nearer to ours counts. Returns nil while only one of several
+  /// neighbours has reported.
   ///
   /// - Parameter own: Our own clock; nil for the driver's time.
   func commonOrigin(near own: Int64? = nil, least: Int = 2) -> (origin: Int64, voices: Int)? {
@@ -84,7 +90,7 @@ extension TupleMap {
     return ((low &- own).magnitude <= (high &- own).magnitude ? low : high, origins.count)
   }
 
-  /// Notes by how much this node's clock is ahead of the others, or was before it was set back a little.
+  /// Updates by how much this node's clock is ahead of the others, or was before it was set back a little.
   private mutating func noteLead() {
     guard let common = commonOrigin(near: clock.latest)?.origin else { return }
     let isAhead = clock.origin > common &+ Int64(clamping: clock.skew)
@@ -95,7 +101,7 @@ extension TupleMap {
     if watch.lead > before &+ clock.skew { watch.keepNext = 0 }
   }
 
-  /// Has neighbours asked for their clocks.
+  /// Schedules requests for the neighbours' clocks.
   private mutating func askClocks(now: Instant) {
     keepRightDate(now: now)
     (watch.isContradicted, watch.isCompared) = (false, false)
@@ -106,9 +112,9 @@ extension TupleMap {
   }
 }
 
-// Tuples with dates too far ahead.
+// Tuples with timestamps too far ahead.
 extension TupleMap {
-  /// Counts a tuple that is refused for its date, and notes its writer, whose clock may be wrong.
+  /// Counts a tuple that is refused for its timestamp, and records its writer, whose clock may be wrong.
   mutating func refuseClock(of record: TupleRecord, now: Instant, counters: inout Counters) {
     counters.tuplesRefusedClock &+= 1
     watch.noteRefused(record.writer, lead: record.clock.milliseconds &- clock.milliseconds(now), now: now)
@@ -121,8 +127,8 @@ extension TupleMap {
 
 // A clock that is set back.
 extension TupleMap {
-  /// After this node's clock was set back, dates tuples of the future back, unless the neighbours' clocks agree with
-  /// the earlier time.
+  /// Backdates tuples of the future after this node's clock was set back, unless the neighbours' clocks agree
+  /// with its previous time.
   mutating func settleClock(
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
@@ -140,13 +146,13 @@ extension TupleMap {
     followStores(up, now: now)
     if ablations.contains(.storeTime) { dateStoreAnew(now: now) }
     if clock.isInQuestion, isRightlySetBack(up: up, now: now) {
-      // The lead by the neighbours' clocks, since this step back may be one of several.
+      // Use the lead over the neighbours' clocks, since this step back may be one of several.
       beginAnew(lead: watch.lead > 0 ? watch.lead : clock.setBack, now: now)
     }
     dateBack(up: up, now: now, counters: &counters, into: &changes)
   }
 
-  /// Follows the driver's time of day, and has tuples of the future dated back.
+  /// Adopts the driver's time of day, and schedules the backdating of tuples of the future.
   private mutating func beginAnew(lead: UInt64, now: Instant) {
     (watch.dateBackBy, watch.objectionsUntil) = (lead, .never)
     marks.restart(own: identity)
@@ -155,7 +161,8 @@ extension TupleMap {
     noteLead()
   }
 
-  /// Whether the neighbours' clocks say so, or none of them says anything. A node that is alone waits for the first.
+  /// Whether the neighbours' clocks confirm the step back, or none replies in time. A node without neighbours
+  /// waits for the first.
   private mutating func isRightlySetBack(up: SlotSet, now: Instant) -> Bool {
     guard !clock.isBeyondReason(now) else { return true }
     guard !up.isEmpty else {
@@ -171,12 +178,12 @@ extension TupleMap {
     let isLate = now >= watch.objectionsUntil
     guard let common = commonOrigin(least: isLate ? 1 : 2)?.origin else { return isLate }
     watch.isContradicted = (clock.told &- common).magnitude > (clock.origin &- common).magnitude
-    // These neighbours may go, and the next ones need time to object as well.
+    // These neighbours may leave, and the next ones need time to object as well.
     if watch.isContradicted { watch.objectionsUntil = .never }
     return !watch.isContradicted
   }
 
-  /// Dates back all that is dated further ahead than others put up with, as if the clock had been right.
+  /// Backdates all tuples that are further ahead than others accept, as if the clock had been correct.
   private mutating func dateBack(
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
@@ -185,7 +192,7 @@ extension TupleMap {
     let latest = max(clock.milliseconds(now), common) &+ clock.skew
     for place in 0..<table.placesUsed where !table[place].isFree {
       let date = TupleClock(bits: table[place].clock).milliseconds
-      // When the lead is not known, another member dates its own back.
+      // When the lead is not known, another member backdates its own tuples.
       guard date > latest else { continue }
       let back = min(lead, room(of: date, at: place))
       let right = TupleClock(bits: (table[place].clock - back << 16) | Self.datedBack)
@@ -198,17 +205,17 @@ extension TupleMap {
     askOthers(except: nil, up: up, now: now)
   }
 
-  /// Marks dates that were set back, so that they follow what a store got of the same millisecond. Chosen here: half of the
-  /// counts of a millisecond, which writes hardly ever reach.
+  /// The bit that marks backdated timestamps, so that they follow what a store received for the same
+  /// millisecond. Chosen here: half of the counts of a millisecond, which writes hardly ever reach.
   private static var datedBack: UInt64 { 0x800 }
 
-  /// How far a date can be set back, in milliseconds, and still follow the version that it replaced.
+  /// Returns by how many milliseconds a version can be backdated and still follow the one that it replaced.
   private func room(of date: UInt64, at place: Int) -> UInt64 {
     let replaced = table[place].writer == identity ? watch.replacedDate(place) : 0
     return replaced > 0 ? date - min(date, replaced + 1) : date
   }
 
-  /// Gives a version another date, and its end too.
+  /// Updates a version's timestamp and its expiry.
   ///
   /// - Returns: Whether there was room for the change.
   private mutating func move(
@@ -223,7 +230,7 @@ extension TupleMap {
       record.expiresAt = min(reading.milliseconds + lifetime, TupleClock.lastMillisecond)
       let isOver = record.expiresAt <= clock.milliseconds(now)
       if isOver, record.traits.contains(.renewed) {
-        // It is written again at once, and told then.
+        // It is renewed at once, and watchers are notified then.
         kind = nil
       } else if isOver {
         record.end()
@@ -235,7 +242,8 @@ extension TupleMap {
     return true
   }
 
-  /// Has all that neighbours refuse dated by one clock, when one that was ahead already has gone further ahead.
+  /// Shifts the tuples that neighbours refuse by `step`, when a fast clock jumps further ahead. All then have
+  /// the same lead.
   private mutating func moveRefused(by step: UInt64, now: Instant, into changes: inout ChangeBuffer) {
     let present = clock.milliseconds(now)
     let accepted = present - min(present, step &+ watch.lead) &+ clock.skew
@@ -252,7 +260,7 @@ extension TupleMap {
 
 // Writing while the clock is known to be ahead.
 extension TupleMap {
-  /// The reading that a write over a place must exceed: also when it is dated back by as much as the clock is ahead.
+  /// Returns the reading that an overwrite must exceed, also after it is backdated by the clock's lead.
   func replacedClock(_ place: Int, now: Instant) -> TupleClock {
     let replaced = TupleClock(bits: table[place].clock)
     let date = replaced.milliseconds &+ watch.lead &+ Self.leadError
@@ -263,23 +271,23 @@ extension TupleMap {
   /// Milliseconds by which two measurements of one clock may differ. Chosen here.
   private static var leadError: UInt64 { 500 }
 
-  /// Milliseconds by which a version of this node is dated too late, as far as the neighbours' clocks tell. Without these
-  /// it still is later than the one it replaces.
+  /// Returns the milliseconds by which a version of this node is ahead of the neighbours' clocks. Backdated
+  /// by these, it still follows the version that it replaces.
   func lead(of record: TupleRecord, at place: Int?, now: Instant) -> UInt64 {
     guard watch.lead > 0, record.writer == identity else { return 0 }
     let latest = clock.milliseconds(now) &+ clock.skew
     let date = record.clock.milliseconds
     guard date &+ watch.lead > latest else { return 0 }
     guard let place else { return min(watch.lead, date) }
-    // A neighbour may tell any time of day.
+    // A neighbour may report any time of day.
     let lead = min(watch.lead, room(of: date, at: place))
     let replaced = TupleClock(bits: table[place].clock).milliseconds
-    // The replaced version may have a late date itself.
+    // The replaced version may be ahead itself.
     guard table[place].version != record.version, replaced &+ watch.lead <= latest else { return lead }
     return min(lead, date - min(date, replaced &+ 1))
   }
 
-  /// Gives the store the tuples that were written before the clock was known to be ahead.
+  /// Updates the store with corrected timestamps for tuples written before the clock was known to be ahead.
   mutating func keepRightDates(now: Instant, into changes: inout ChangeBuffer) {
     guard let first = watch.keepNext else { return }
     for place in min(first, table.placesUsed)..<table.placesUsed where !table[place].isFree {

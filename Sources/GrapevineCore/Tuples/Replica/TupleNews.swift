@@ -1,11 +1,11 @@
-// New versions, remembered once for all links of a replica.
+// The queue of new versions ("news"), shared by all links of a replica.
 //
-// Nothing is copied for a link: each has a position in one ring of versions, and looks the records up in the table. A
-// version that was replaced before a link came to it is not sent there any more.
+// Nothing is copied for a link: each has a position in one ring of versions, and looks the records up in the
+// table. A version that is replaced before a link reaches it is not sent on that link.
 
 /// A new version, and the links that do not need it.
 struct TupleNewsEntry: BitwiseCopyable {
-  /// The hash of the version; 0 for the version that is at the place when its turn comes.
+  /// The hash of the version; 0 for whichever version is at that index when the entry is sent.
   var hash: UInt64 = 0
   /// The links on which it is not to be sent, or was already.
   var unneeded: SlotSet = []
@@ -14,41 +14,42 @@ struct TupleNewsEntry: BitwiseCopyable {
   init() {}
 }
 
-/// How far a link has come.
+/// A link's position in the ring.
 struct TupleNewsLink: BitwiseCopyable {
-  /// The next entry for it.
+  /// The next entry to send.
   var next: UInt64 = 0
-  /// Of the whole table, the next place to tell, plus 1; 0 when that is done. The news come behind it.
+  /// The next index to send in a walk of the whole table, plus 1; 0 when the walk is done. The ring's entries
+  /// follow it.
   var walk: UInt32 = 0
-  /// Whether something was taken since the link was last found a whole ring behind, or it never was; and up to when
-  /// that makes it worth waiting for.
+  /// Whether the link has sent something since it was last found a whole ring behind, or never was; and the
+  /// deadline until which writes therefore wait for it.
   var hasMoved = true
   var movesUntil = Instant()
 
   init() {}
 }
 
-/// A ring of news, and the positions of links in it.
+/// A ring of new versions, and the positions of links in it.
 struct TupleNews: ~Copyable {
   private let ring: FixedTable<TupleNewsEntry>
-  /// For each place of the table the number of its last entry plus 1, in 32 bits.
+  /// By table index, the number of its last entry plus 1, in 32 bits.
   private let last: FixedTable<UInt32>
   let links: FixedTable<TupleNewsLink>
   /// The number of the next entry.
   private(set) var end: UInt64 = 0
   /// No link is behind this entry.
   private var least: UInt64 = 0
-  /// Links on which versions are told.
+  /// The links on which versions are sent.
   private(set) var replicas: SlotSet = []
   private(set) var readers: SlotSet = []
   /// Links that do not need the versions put into the table now: all, unless set otherwise.
   var unneeded = SlotSet.all
-  /// Links that were a whole ring behind and have lost news since that was looked at last.
+  /// Links that fell a whole ring behind and lost entries since the last check.
   var overrun: SlotSet = []
-  /// Whether something that came could not be taken for want of room.
+  /// Whether a received version was dropped for lack of room.
   var hasLost = false
 
-  /// A ring of `size` entries, a power of two; 0 for none.
+  /// Creates a ring of `size` entries, a power of two; 0 for none.
   init(size: Int, places: Int, links: Int) {
     ring = FixedTable(count: size)
     last = FixedTable(count: size > 0 ? places : 0)
@@ -65,7 +66,7 @@ struct TupleNews: ~Copyable {
 
   // MARK: Links
 
-  /// Has a link told all versions from now on. A reader's link first gets all present ones.
+  /// Subscribes a link to all new versions. A reader is first sent all present ones.
   mutating func join(_ slot: Int, isReader: Bool) {
     links[slot] = TupleNewsLink()
     links[slot].next = end
@@ -73,7 +74,7 @@ struct TupleNews: ~Copyable {
     if isReader { readers.insert(slot) } else { replicas.insert(slot) }
   }
 
-  /// Tells a link nothing any more.
+  /// Removes a link's subscription.
   mutating func leave(_ slot: Int) {
     replicas.remove(slot)
     readers.remove(slot)
@@ -82,7 +83,7 @@ struct TupleNews: ~Copyable {
 
   // MARK: Entries
 
-  /// Notes a version that was put into the table.
+  /// Queues a version that was put into the table.
   mutating func note(_ hash: UInt64, at place: Int, unneeded told: SlotSet) {
     let unneeded = self.unneeded | told
     guard !((replicas | readers) - unneeded).isEmpty else { return }
@@ -90,7 +91,7 @@ struct TupleNews: ~Copyable {
     last[place] = UInt32(truncatingIfNeeded: end)
   }
 
-  /// Has a link told the version at a place.
+  /// Queues the version at a table index for one link.
   mutating func tell(_ slot: Int, _ place: Int) { append(0, at: place, unneeded: ~(SlotSet(slot))) }
 
   private mutating func append(_ hash: UInt64, at place: Int, unneeded: SlotSet) {
@@ -113,7 +114,7 @@ struct TupleNews: ~Copyable {
     }
   }
 
-  /// Leaves behind the links that are a whole ring behind.
+  /// Marks links that are a whole ring behind as overrun, and skips their entries.
   private mutating func makeRoom() {
     for slot in replicas | readers {
       guard end &- links[slot].next >= size else { continue }
@@ -123,7 +124,7 @@ struct TupleNews: ~Copyable {
     }
   }
 
-  /// Whether one of the links for which there is no room has taken something within the last `patience`.
+  /// Whether one of the links that are a whole ring behind has made progress within the last `patience`.
   func isWorthWaiting(_ patience: Nanoseconds, now: Instant) -> Bool {
     for slot in replicas | readers {
       guard end &- links[slot].next >= size else { continue }
@@ -134,7 +135,7 @@ struct TupleNews: ~Copyable {
     return false
   }
 
-  /// The number of the entry of the version at a place; nil when the ring has none.
+  /// Returns the number of the entry for the version at a table index; nil when the ring has none.
   private func number(_ hash: UInt64, at place: Int) -> UInt64? {
     let age = UInt64(UInt32(truncatingIfNeeded: end) &- last[place])
     guard age < size, age < end else { return nil }
@@ -142,13 +143,13 @@ struct TupleNews: ~Copyable {
     return ring[index(number)].hash == hash ? number : nil
   }
 
-  /// Notes that a version need not be sent on some links any more.
+  /// Marks a version as not needed on some links.
   func settle(_ hash: UInt64, at place: Int, unneeded: SlotSet) {
     guard let number = number(hash, at: place) else { return }
     ring[index(number)].unneeded |= unneeded
   }
 
-  /// The readers that have been told the version at a place, or need not be.
+  /// Returns the readers that were sent the version at a table index, or do not need it.
   func readersTold(_ hash: UInt64, at place: Int) -> SlotSet {
     let number = number(hash, at: place)
     var told: SlotSet = []
@@ -164,9 +165,10 @@ struct TupleNews: ~Copyable {
     return told
   }
 
-  // MARK: Telling
+  // MARK: Sending
 
-  /// The place of the next version for a link, which stays the next until `didTell`; nil when there is none.
+  /// Returns the table index of the next version to send on a link, the same until `didTell`; nil when there
+  /// is none.
   func next(_ slot: Int, of table: borrowing TupleTable) -> Int? {
     if links[slot].walk != 0, let place = nextOfWalk(slot, table) { return place }
     while links[slot].next < end {
@@ -196,31 +198,32 @@ struct TupleNews: ~Copyable {
     }
   }
 
-  /// Whether a version that came since a link's walk began need not be told on it: it came from there.
+  /// Whether a version queued since a link's walk began need not be sent on it, because it was received from
+  /// there.
   private func isSettled(_ hash: UInt64, at place: Int, _ slot: Int) -> Bool {
     guard let number = number(hash, at: place), number >= links[slot].next else { return false }
     return ring[index(number)].unneeded.contains(slot)
   }
 
-  /// The version that `next` gave is on its way.
+  /// Marks the version that `next` returned as sent.
   func didTell(_ slot: Int, of table: borrowing TupleTable) {
     guard links[slot].walk != 0 else {
       links[slot].next &+= 1
       return
     }
-    // A new version from during the walk is not told a second time behind it.
+    // A version queued during the walk is not sent a second time after it.
     let place = Int(links[slot].walk) - 1
     settle(table[place].hash, at: place, unneeded: SlotSet(slot))
     links[slot].walk += 1
   }
 
-  /// Notes that a link took something.
+  /// Records that a link made progress.
   func didMove(_ slot: Int) { links[slot].hasMoved = true }
 }
 
 extension TupleMap {
-  /// The readers that are not to be told of a version: all when there is nothing to see; else those that have been
-  /// told the same value.
+  /// Returns the readers that need not be sent a version: all when it is invisible, else those that were sent
+  /// the same value.
   func readersTold(_ record: TupleRecord, at old: Int?) -> SlotSet {
     guard !news.readers.isEmpty else { return [] }
     guard record.traits.isDisjoint(with: [.tombstone, .hidden]) else { return news.readers }

@@ -1,13 +1,13 @@
-// Messages from other replicas.
+// Handles messages from other replicas.
 
 extension TupleReplica {
-  /// Takes a message of another replica.
+  /// Handles a message from another replica.
   ///
-  /// `changes` should have room for all that a message can hold, so carry its changes out first. Tuples without room
-  /// come again with a comparison, a moment later.
+  /// `changes` should have room for all that a message can hold, so handle and remove its changes first.
+  /// Tuples that do not fit are received again a moment later, by a comparison.
   ///
-  /// - Throws: `DecodeError` for a malformed message; the part before the error counts. The sender is no replica of
-  ///   this kind: close the link.
+  /// - Throws: `DecodeError` for a malformed message; the part before the error is applied. The sender is no
+  ///   replica of this kind: close the link.
   public mutating func receive(
     _ message: UnsafeRawBufferPointer, from slot: Int, now: Instant, into changes: inout ChangeBuffer
   ) throws(DecodeError) {
@@ -27,15 +27,16 @@ extension TupleReplica {
     }
   }
 
-  /// All but news: requested or missing records. Readers are told of them; other replicas get them by comparison.
+  /// Handles every message but news, such as requested or missing records. These are sent on to readers;
+  /// other replicas receive them by comparison.
   private mutating func onOther(
     _ kind: UInt8, _ cursor: inout Cursor, from slot: Int, now: Instant, into changes: inout ChangeBuffer
   ) throws(DecodeError) {
     let before = counters.tuplesAccepted
-    // A replica that has fetched a long value tells the others of it.
+    // A replica that has fetched a long value announces it to the others.
     map.news.unneeded = kind == MessageKind.part ? SlotSet(slot) : replicas
     defer { map.news.unneeded = .all }
-    // A new comparison must include all present versions. Comparisons under way begin anew.
+    // A new comparison must include all present versions. Comparisons in progress restart.
     if kind == MessageKind.symbolsWanted, !comparers.contains(slot) { map.sketch.thaw() }
     let session = map.session.number
     _ = try map.onLinkMessage(kind, from: slot, &cursor, now: now, counters: &counters, into: &changes)
@@ -70,13 +71,13 @@ extension TupleReplica {
         !map.receive(record, apart, from: slot, now: now, counters: &counters, into: &changes),
         let place = map.table.find(record.key), map.table[place].version == record.version
       else { continue }
-      // It is here, and on its way to others that get it from there, too.
+      // The version is already here. The sender also sends it to the peers that it named, so we need not.
       map.news.settle(map.table[place].hash, at: place, unneeded: unneeded)
     }
   }
 
-  /// Releases the sketch when no link compares any more. Links keep the order, so any other message shows that the
-  /// other end has found the differences.
+  /// Releases the sketch when no link compares any more. Links preserve order, so any other message shows
+  /// that the other end has found the differences.
   mutating func didCompare(_ slot: Int, now: Instant) {
     guard comparers.contains(slot) else { return }
     comparers.remove(slot)

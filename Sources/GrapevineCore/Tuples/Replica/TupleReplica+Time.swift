@@ -1,14 +1,14 @@
 // Timed work of a replica.
 
 extension TupleReplica {
-  /// Time from a reason for comparing with all neighbours until it is done. Chosen here: more reasons come together,
-  /// and records under way arrive.
+  /// The delay before a comparison with all neighbours. Chosen here: it coalesces several causes, and records
+  /// in flight arrive.
   static var gatherTime: Nanoseconds { 200_000_000 }
-  /// Time for which that is put off while a whole map comes. Chosen here: a large map on a slow link takes about as
-  /// long.
+  /// The maximum time that this is postponed while a whole map is received. Chosen here: a large map on a
+  /// slow link needs about as long.
   private static var putOffLimit: Nanoseconds { 10_000_000_000 }
 
-  /// Does the work that is due.
+  /// Handles the work that is due.
   public mutating func advance(now: Instant, into changes: inout ChangeBuffer) {
     present = max(present, now)
     if map.clock.isInQuestion { askAll(now: now) }
@@ -27,7 +27,7 @@ extension TupleReplica {
       min(replicas.isEmpty ? .never : askAt, forgets ? forgetAt : .never))
   }
 
-  /// Has all neighbours asked soon how their maps compare.
+  /// Schedules requests for the summaries of all neighbours.
   mutating func askAll(now: Instant) {
     guard askAt == .never else { return }
     askAt = now + map.jittered(Self.gatherTime)
@@ -36,7 +36,7 @@ extension TupleReplica {
 
   private mutating func askNeighbours(now: Instant) {
     guard now >= askAt, !replicas.isEmpty else { return }
-    // Neighbours need not send tuples that already come from another one.
+    // Neighbours need not send tuples that another one is already sending.
     let isTaking = map.session.phase != .idle || map.source != nil && now < map.sourceUntil
     guard !isTaking || now >= askBy else {
       askAt = now + map.jittered(Self.gatherTime)
@@ -46,7 +46,7 @@ extension TupleReplica {
     map.askOthers(except: nil, up: map.news.replicas, now: now)
   }
 
-  /// Renews the tuples that are kept up here.
+  /// Renews the tuples that this replica keeps alive.
   private mutating func renew(now: Instant, into changes: inout ChangeBuffer) {
     while let place = map.takeRenewal(now: now) {
       let record = map.composeRenewal(place, now: now)
@@ -57,7 +57,8 @@ extension TupleReplica {
     }
   }
 
-  /// Gives up old removals while no other replica can know the removed tuples; later, comparisons tell which are old.
+  /// Drops old tombstones while no other replica can know the removed tuples. Once one was linked,
+  /// comparisons decide which are old.
   private mutating func forget(now: Instant) {
     guard !wasLinked, map.table.tombstoneCount > 0, now >= forgetAt else { return }
     forgetAt = now + map.rules.syncInterval.asNanoseconds

@@ -1,28 +1,29 @@
 // Writes of this replica, and output for other replicas and readers.
 
 extension TupleReplica {
-  /// Time for which writes wait for a link that is a whole ring of news behind and still takes some. Chosen here.
+  /// The timeout for which writes wait for a link that is a whole ring behind but still makes progress.
+  /// Chosen here.
   private static var patience: Nanoseconds { 1_000_000_000 }
 
-  /// Writes a tuple: it counts here at once, and travels to all replicas.
+  /// Writes a tuple: it applies here at once, and is sent to all replicas.
   ///
   /// - Parameters:
   ///   - key: Up to 255 bytes; copied.
   ///   - value: Up to `TupleRules.valueLimit` bytes; copied.
   ///   - condition: A condition for the write, checked here; nil for none.
-  ///   - slot: The reader it comes from, which is not told it.
-  ///   - lag: How much earlier than now it may be dated, though always later than the version it replaces. A version
-  ///     that others have written meanwhile wins then.
+  ///   - slot: The reader that wrote it, which is not sent the tuple.
+  ///   - lag: How far it may be backdated, though it always follows the version it replaces. A version that
+  ///     others have written meanwhile wins then.
   /// - Returns: The version written.
-  /// - Throws: `TupleError`; nothing changed. `.wouldBlock`: a link is far behind, though it still takes messages, or
-  ///   `changes` has no room: send, carry the changes out, and try again. `.membershipNeeded`: ephemeral.
+  /// - Throws: `TupleError`; nothing changed. `.wouldBlock`: a link is far behind but still makes progress,
+  ///   or `changes` has no room: send, handle the changes, and retry. `.membershipNeeded`: ephemeral.
   @discardableResult
   public mutating func publish(
     _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, lifetime: TupleLifetime = .permanent,
     if condition: TupleCondition? = nil, from slot: Int? = nil, lag: Duration = .zero, now: Instant,
     into changes: inout ChangeBuffer
   ) throws(TupleError) -> TupleVersion {
-    // A reader does not repeat its write, so it is taken even without room.
+    // A reader does not retry its write, so it is accepted even without room.
     if slot == nil { try checkRoom(now: now) }
     let record = try map.compose(
       value, at: key, lifetime: lifetime, if: condition, lag: lag, now: now, changes: changes)
@@ -30,9 +31,9 @@ extension TupleReplica {
     return record.version
   }
 
-  /// Removes a tuple; the memory of that travels to all replicas, and readers are not told.
+  /// Removes a tuple. The tombstone is sent to all replicas; readers are not notified.
   ///
-  /// - Returns: Which write the removal is; nil when there is no such tuple, and nothing changed.
+  /// - Returns: The version of the removal; nil when there is no such tuple, and nothing changed.
   /// - Throws: `TupleError`, as `publish`; nothing changed.
   @discardableResult
   public mutating func remove(
@@ -47,10 +48,10 @@ extension TupleReplica {
     return record.version
   }
 
-  /// Takes a version that came some other way than over a link, as it is, unless a later one is here; it travels to all
-  /// replicas.
+  /// Merges a version that was not received over a link, unchanged, unless a later one is here. It is sent to
+  /// all replicas.
   ///
-  /// - Returns: Whether it was news.
+  /// - Returns: Whether it was new.
   /// - Throws: `TupleError`, as `publish`; nothing changed.
   public mutating func merge(
     _ stored: StoredTuple, now: Instant, into changes: inout ChangeBuffer
@@ -68,7 +69,7 @@ extension TupleReplica {
     throw .wouldBlock
   }
 
-  /// Takes a record that did not come over a link to a replica.
+  /// Applies a record that was not received from another replica.
   mutating func put(
     _ record: TupleRecord, isOwn: Bool = true, unneeded: SlotSet, now: Instant,
     into changes: inout ChangeBuffer
@@ -80,7 +81,7 @@ extension TupleReplica {
     settleOverrun()
   }
 
-  /// Has the maps of links compared that have lost news.
+  /// Schedules a comparison on each overrun link to a replica.
   mutating func settleOverrun() {
     while let slot = map.news.overrun.first {
       map.news.overrun.remove(slot)
@@ -92,7 +93,7 @@ extension TupleReplica {
 
 // For replicas.
 extension TupleReplica {
-  /// Whether something is to be sent on a link now; sometimes nothing comes of it after all.
+  /// Whether something is pending on a link now. `write` may still find nothing to send.
   public func hasMessage(_ slot: Int, now: Instant) -> Bool {
     if replicas.contains(slot) {
       return map.owesControl(slot, now: now) || map.hasTuples(slot) || hasNews(slot)
@@ -104,7 +105,7 @@ extension TupleReplica {
     map.news.replicas.contains(slot) && map.news.next(slot, of: map.table) != nil
   }
 
-  /// Writes the next message for a replica, which is to be sent: it is not said again while the link is up.
+  /// Writes the next message for a replica. The caller must send it: it is not repeated while the link is up.
   ///
   /// - Parameter buffer: As large as the limit of messages.
   /// - Returns: Its length; 0 when there is none.
@@ -115,7 +116,7 @@ extension TupleReplica {
     present = max(present, now)
     var writer = Writer(UnsafeMutableRawBufferPointer(rebasing: buffer.prefix(messageLimit)))
     if map.owesControl(slot, now: now) { map.writeControl(slot, to: &writer, now: now) }
-    // By turns, so that neither holds up the other.
+    // Alternate between news and requested tuples, so that neither starves the other.
     let isNewsFirst = newsFirst.contains(slot)
     if isNewsFirst { newsFirst.remove(slot) } else { newsFirst.insert(slot) }
     if isNewsFirst { writeNews(slot, to: &writer) }
@@ -150,8 +151,8 @@ extension TupleReplica {
     }
   }
 
-  /// Writes the receivers of the same news: all other replicas with a link to this one. Each gets the news from here,
-  /// or gets it from another replica, as that one has told.
+  /// Writes the other receivers of the same news: all other replicas with a link to this one. Each receives
+  /// the news from here, or from another replica that has named it.
   private func writePeers(except slot: Int, to writer: inout Writer) {
     let rest = map.news.replicas - SlotSet(slot)
     writer.write(UInt8(truncatingIfNeeded: rest.count))
@@ -161,7 +162,7 @@ extension TupleReplica {
 
 // For readers.
 extension TupleReplica {
-  /// The next tuple for a reader, valid until the next mutating call; nil when there is none now.
+  /// Returns the next tuple for a reader, valid until the next mutating call; nil when there is none now.
   ///
   /// It counts as sent.
   public mutating func nextTuple(

@@ -1,21 +1,22 @@
-// The map of tuples over links that lose nothing: no overlay, no members, no broadcasts.
+// The map of tuples over reliable links: no overlay, no members, no broadcasts.
 //
-// A new version goes at once over every link, unless the other end gets it from another replica. Versions that were
-// lost, because a link broke or was too slow, are found by comparing maps, as between neighbours of a cluster.
+// A new version is sent at once on every link, unless the other end receives it from another replica.
+// Versions that were lost, because a link broke or was too slow, are found by comparing maps, as between
+// neighbours of a cluster.
 //
-// News name the neighbours of their sender, and a receiver does not send them there (self-pruning: Lim and Kim,
-// MSWiM 2000). In a full mesh or a tree a tuple then costs one copy for each other replica. A replica that names
-// neighbours it does not serve keeps news from them until the next comparison.
+// A news message names its sender's neighbours, and the receiver does not forward it to them (self-pruning:
+// Lim and Kim, MSWiM 2000). In a full mesh or a tree a tuple then costs one copy for each other replica. A
+// replica that names neighbours it does not serve delays their updates until the next comparison.
 
 /// One replica of a map of tuples, with up to 64 links to other replicas or to readers.
 ///
-/// Links are reliable and ordered (TCP, local sockets); the driver owns them. It reports when one is up or down,
-/// passes arriving messages to `receive`, and sends the output of `write` and `nextTuple` whenever a link takes more.
-/// `advance` is to be called at `nextDeadline`, which may have changed after every other call.
+/// Links are reliable and ordered (TCP, local sockets); the driver owns them. It reports when one is up or
+/// down, passes received messages to `receive`, and sends the output of `write` and `nextTuple` whenever a
+/// link is writable. It calls `advance` at `nextDeadline`, which any other call may change.
 ///
-/// Without a list of members, ephemeral tuples are refused and removals are kept for `TupleRules.horizon`. A replica
-/// that was away for three quarters of it yields to those that were not. When two groups of replicas were apart for
-/// that long, neither yields, and removed tuples may come back.
+/// Without a list of members, ephemeral tuples are refused and tombstones are kept for `TupleRules.horizon`.
+/// A replica that was away for three quarters of it yields to those that were not. When two groups of
+/// replicas were partitioned for that long, neither yields, and removed tuples may reappear.
 ///
 /// Replicas trust each other as members of a cluster do (Docs/security.md). Malformed messages are refused.
 public struct TupleReplica: ~Copyable {
@@ -24,26 +25,26 @@ public struct TupleReplica: ~Copyable {
   var map: TupleMap
   /// The replicas at the other ends; 0 for none.
   let peers: FixedTable<UInt64>
-  /// Links to replicas, the second one to the same replica among them.
+  /// Links to replicas, including duplicate links to the same replica.
   var replicas: SlotSet = []
-  /// When all neighbours are to be asked how their maps compare, and when that is put off no longer.
+  /// When the summaries of all neighbours are to be requested, and the deadline for postponing that.
   var askAt = Instant.never
   var askBy = Instant.never
-  /// When memories of removals are looked through while there never was another replica.
+  /// When to check for old tombstones, as long as no other replica was ever linked.
   var forgetAt = Instant()
   var wasLinked = false
-  /// Links with a comparison under way at the other end, for which the sketch stays frozen.
+  /// Links with a comparison in progress at the other end, for which the sketch stays frozen.
   var comparers: SlotSet = []
-  /// Links on which the next message begins with news, before answers to requests.
+  /// Links on which the next message begins with news, before replies to requests.
   var newsFirst: SlotSet = []
   /// The time of the last call. Work that was due by then is known to the driver.
   var present = Instant()
 
-  /// Counts since the replica was created; of messages as of datagrams.
+  /// Counts since the replica was created; messages count as datagrams.
   public internal(set) var counters = Counters()
 
-  /// News remembered for links that do not keep up; those that are further behind are compared with. A power of two.
-  /// Chosen here: a second of 65,536 writes; 1.5 MiB when all are used.
+  /// The number of versions queued for slow links; links that are further behind are repaired by comparison.
+  /// A power of two. Chosen here: a second of 65,536 writes; 1.5 MiB when all are used.
   static var newsSize: Int { 1 << 16 }
 
   /// Creates a replica without links.
@@ -51,8 +52,9 @@ public struct TupleReplica: ~Copyable {
   /// - Parameters:
   ///   - identity: This run, drawn at random; the writer of what is published here.
   ///   - rules: The limits and times.
-  ///   - links: Links at once at most; 1 to 64.
-  ///   - messageLimit: The longest message, in bytes, from 2,048 on; larger values travel apart, in pieces.
+  ///   - links: The maximum number of links at once; 1 to 64.
+  ///   - messageLimit: The longest message, in bytes, at least 2,048; larger values are sent separately, in
+  ///     pieces.
   ///   - seed: The seed of all random choices.
   public init(
     identity: MemberID, rules: TupleRules = TupleRules(), links: Int = 64, messageLimit: Int = 65_536,
@@ -76,7 +78,7 @@ public struct TupleReplica: ~Copyable {
     peers = FixedTable(count: links)
   }
 
-  /// Sets the time of day, which dates writes and ends tuples.
+  /// Sets the time of day, which is used for timestamps and expiry.
   ///
   /// - Parameter milliseconds: Since 1970 (UTC).
   public mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
@@ -86,7 +88,7 @@ public struct TupleReplica: ~Copyable {
 
 // Links.
 extension TupleReplica {
-  /// A link to a replica is up; the maps are compared.
+  /// Adds a link to a replica, and schedules a comparison of the maps.
   ///
   /// Of several links to one replica, the first is used for as long as it is up.
   public mutating func linkUp(_ slot: Int, peer: MemberID, now: Instant) {
@@ -103,19 +105,19 @@ extension TupleReplica {
     }
   }
 
-  /// A link to a reader of plain tuples is up. It gets all present tuples, and then new ones.
+  /// Adds a link to a reader of plain tuples. It is sent all present tuples, and then new ones.
   public mutating func readerUp(_ slot: Int) {
     linkDown(slot, now: present)
     map.news.join(slot, isReader: true)
   }
 
-  /// Has a reader told everything again.
+  /// Queues all tuples for a reader again.
   public mutating func rewindReader(_ slot: Int) {
     guard map.news.readers.contains(slot) else { return }
     map.news.join(slot, isReader: true)
   }
 
-  /// Says that a link is gone.
+  /// Removes a link.
   public mutating func linkDown(_ slot: Int, now: Instant) {
     let wasFirst = map.news.replicas.contains(slot)
     map.news.leave(slot)
@@ -126,14 +128,14 @@ extension TupleReplica {
     let peer = peers[slot]
     peers[slot] = 0
     map.linkDown(slot, now: now, up: replicas)
-    // Records that others left to this link may have got lost on it.
+    // Records that others relied on this link to carry may have been lost.
     askAll(now: now)
     guard wasFirst, peer != identity.value, let other = slots(of: peer).first else { return }
     map.news.join(other, isReader: false)
     map.askSummary(other, at: now)
   }
 
-  /// The links to a replica.
+  /// Returns the links to a replica.
   func slots(of peer: UInt64) -> SlotSet {
     var found: SlotSet = []
     for slot in replicas {
@@ -145,19 +147,19 @@ extension TupleReplica {
 
 // The tuples of the map.
 extension TupleReplica {
-  /// The value of a key, valid until the next mutating call, and its version; nil when there is none.
+  /// Returns the value of a key, valid until the next mutating call, and its version; nil when there is none.
   public func find(_ key: UnsafeRawBufferPointer) -> (value: UnsafeRawBufferPointer, version: TupleVersion)? {
     guard let place = map.table.find(key), map.table.isVisible(place) else { return nil }
     return (map.table.value(place), map.table[place].version)
   }
 
-  /// The tuple of a key; nil when there is none.
+  /// Returns the tuple of a key; nil when there is none.
   public func tuple(at key: UnsafeRawBufferPointer) -> Tuple? {
     guard let place = map.table.find(key), map.table.isVisible(place) else { return nil }
     return map.table.tuple(place)
   }
 
-  /// One of the tuples, valid until the next mutating call; nil when there is none.
+  /// Returns one of the tuples, valid until the next mutating call; nil when there is none.
   public func anyTuple() -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer)? {
     for place in 0..<map.table.placesUsed where !map.table[place].isFree && map.table.isVisible(place) {
       return (map.table.key(place), map.table.value(place))
@@ -165,30 +167,30 @@ extension TupleReplica {
     return nil
   }
 
-  /// Whether there is the memory of a key's removal.
+  /// Whether a key has a tombstone.
   public func remembersRemoval(_ key: UnsafeRawBufferPointer) -> Bool {
     map.table.find(key).map { map.table.traits($0).contains(.tombstone) } ?? false
   }
 
-  /// The tuple of a key, or the memory of its removal; nil when there is neither.
+  /// Returns the tuple or the tombstone of a key; nil when there is neither.
   public func storedTuple(at key: UnsafeRawBufferPointer) -> StoredTuple? {
     map.table.find(key).map { map.table.stored($0) }
   }
 
-  /// All tuples and memories of removals, in no order.
+  /// Returns all tuples and tombstones, in no order.
   public func storedTuples() -> [StoredTuple] {
     (0..<map.table.placesUsed).filter { !map.table[$0].isFree }.map { map.table.stored($0) }
   }
 
-  /// The tuples with keys that begin with `prefix`, in order of their keys.
+  /// Returns the tuples with keys that begin with `prefix`, in order of their keys.
   public func tuples(prefix: [UInt8] = []) -> [Tuple] { map.table.tuples(prefix: prefix) }
 
   /// The number of tuples that have a value.
   public var tupleCount: Int { map.table.visibleCount }
 
-  /// The number of removals that are remembered.
+  /// The number of tombstones.
   public var tombstoneCount: Int { map.table.tombstoneCount }
 
-  /// A hash of the map, with the removals that are remembered. Replicas with the same map have the same number.
+  /// A hash of the map, tombstones included. Replicas with the same map have the same number.
   public var fingerprint: UInt64 { map.table.fingerprint }
 }
