@@ -1,40 +1,41 @@
 // The state of a conversation with another member: enough to deliver every message once.
 
-/// Numbers in both directions between this node's run and one run of another member; all zero when free.
+/// The sequence numbers in both directions between this node's run and one run of another member; all zero
+/// when free.
 struct Conversation: BitwiseCopyable {
-  /// Numbers above the floor that are told apart.
+  /// The size of the receive window: the numbers above the floor that are tracked.
   static let width = 64
-  /// Messages that wait for one member's confirmation at most: half of the window of known numbers, so that the
-  /// oldest of them is always within it.
+  /// The maximum number of unconfirmed messages to one member: half of the receive window, so that the oldest
+  /// of them is always within it.
   static let window = 32
 
-  /// The other one's run; 0 when the place is free.
+  /// The peer's run; 0 when the slot is free.
   var run: UInt64 = 0
   var id: UInt64 = 0
   var endpoint = Endpoint.zero
 
-  // Of ours.
-  /// The number to come. It begins at the time of the first message, so that a conversation that was forgotten
-  /// goes on above its former numbers.
+  // Sending.
+  /// The next sequence number. It starts from the time of the first message, so that an evicted conversation
+  /// resumes above its former numbers.
   var next: UInt64 = 0
-  /// Messages of ours that wait for their confirmation.
+  /// The number of our unconfirmed messages.
   var waiting: UInt16 = 0
   /// The smoothed round trip and its mean deviation (RFC 6298 §2); 0 while nothing was measured.
   var roundTrip: Nanoseconds = 0
   var deviation: Nanoseconds = 0
 
-  // Of theirs.
-  /// Everything up to here arrived, or is not waited for any more; 0 before the first.
+  // Receiving.
+  /// All numbers up to here were received or abandoned; 0 before the first.
   var floor: UInt64 = 0
-  /// Which of the numbers from `floor + 1` on arrived.
+  /// Which of the numbers from `floor + 1` on were received.
   var mask: UInt64 = 0
-  /// The other one's last word came in a broadcast.
+  /// Whether the peer's last message was received in a broadcast.
   var isFar = false
-  /// A confirmation is to be written.
+  /// Whether a confirmation is pending.
   var owesHeard = false
-  /// The number of messages that arrived since the last confirmation.
+  /// The number of messages received since the last confirmation.
   var unconfirmed: UInt8 = 0
-  /// Whether the conversation is in the list of those that may owe a confirmation.
+  /// Whether the conversation is in the list of those that may have a pending confirmation.
   var isListed = false
 
   var lastUsed = Instant()
@@ -43,8 +44,8 @@ struct Conversation: BitwiseCopyable {
 
   enum Verdict { case new, duplicate, tooFarAhead }
 
-  /// Moves the floor up to just below the oldest number that the other end still waits for, and says whether a
-  /// number has come before.
+  /// Raises the floor to just below the sender's oldest unconfirmed number, and returns whether `number` was
+  /// received before.
   mutating func judge(_ number: UInt64, behind: UInt64) -> Verdict {
     raiseFloor(to: number &- behind &- 1)
     if number <= floor { return .duplicate }
@@ -61,7 +62,7 @@ struct Conversation: BitwiseCopyable {
     settle()
   }
 
-  /// Notes that a number arrived that was judged new.
+  /// Records a received number that was judged new.
   mutating func insert(_ number: UInt64) {
     mask |= 1 << (number &- floor &- 1)
     settle()
@@ -73,25 +74,25 @@ struct Conversation: BitwiseCopyable {
     mask = run == Self.width ? 0 : mask >> UInt64(run)
   }
 
-  /// The time after which a message is sent again for the first time.
+  /// Returns the timeout before the first retry of a message.
   func patience(_ usual: Nanoseconds) -> Nanoseconds {
     roundTrip == 0 ? usual : max(20_000_000, roundTrip &+ 4 &* deviation)
   }
 
-  /// Takes a round trip.
+  /// Updates the round-trip estimate with a sample.
   mutating func measure(_ sample: Nanoseconds) {
     SmoothedRoundTrip.add(sample, to: &roundTrip, &deviation)
   }
 }
 
-/// The conversations of a node, found by the other end's run.
+/// The conversations of a node, indexed by the peer's run.
 struct ConversationTable: ~Copyable {
   private let entries: FixedTable<Conversation>
   private let index: PlaceIndex
   private let key: SecretKey
   private(set) var placesUsed = 0
   private(set) var count = 0
-  /// Where the search for a place goes on.
+  /// Where the search for a free slot resumes.
   private var hand = 0
 
   init(capacity: Int, using generator: inout Generator) {
@@ -119,9 +120,9 @@ struct ConversationTable: ~Copyable {
 
   /// Begins a conversation.
   ///
-  /// - Parameter idleSince: One that nobody waits in and that was last used before this is forgotten when there is no
-  ///   other place.
-  /// - Returns: Its place; nil when there is none.
+  /// - Parameter idleSince: When the table is full, a conversation with nothing pending that was last used
+  ///   before this time is evicted.
+  /// - Returns: Its slot; nil when there is none.
   mutating func add(_ conversation: Conversation, idleSince: Instant) -> Int? {
     guard let place = takePlace(idleSince: idleSince) else { return nil }
     entries[place] = conversation
@@ -135,7 +136,7 @@ struct ConversationTable: ~Copyable {
       placesUsed += 1
       return placesUsed - 1
     }
-    // A few at a time, in turn: a stranger must not make this node look through all of them again and again.
+    // Check a few at a time, in turn: a stranger must not be able to force repeated scans of the whole table.
     for _ in 0..<min(64, entries.count) {
       hand = (hand + 1) % entries.count
       let entry = entries[hand]

@@ -1,4 +1,4 @@
-// Handing new messages, questions and answers to the driver.
+// Delivers received messages, questions and answers to the driver.
 
 /// A message of another member, without its bytes.
 struct DirectArrival {
@@ -27,7 +27,7 @@ struct DirectArrival {
 }
 
 extension DirectMessages {
-  /// Appends a message to the driver's buffer, or drops it when nobody can want it.
+  /// Appends a message to the driver's buffer, or drops it when it has no reader.
   ///
   /// - Parameter body: The bytes of a long message; `payload` is its head.
   /// - Returns: False when there is no room.

@@ -1,6 +1,6 @@
-// Direct frames as they leave and arrive.
+// Sends and receives direct frames.
 
-// Leaving.
+// Sending.
 extension DirectMessages {
   /// Whether `flush` has something to send.
   @inline(__always)
@@ -10,8 +10,9 @@ extension DirectMessages {
 
   /// Writes the frames that are due.
   ///
-  /// - Parameter frames: Frames with messages at most; confirmations and requests always leave.
-  /// - Returns: Whether more waits because the buffer is full.
+  /// - Parameter frames: The maximum number of frames with messages; confirmations and requests are always
+  ///   sent.
+  /// - Returns: Whether more is pending because the buffer is full.
   mutating func flush(
     frames: Int = .max, ownID: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
@@ -26,7 +27,7 @@ extension DirectMessages {
     if long.areRequestsDue, !writeRequests(ownID: ownID, now: now, counters: &counters, into: &effects) {
       return true
     }
-    // Last, so that short messages go first.
+    // Pieces are written last, so that short messages have priority.
     return !writePieces(frames: &frames, ownID: ownID, counters: &counters, into: &effects)
   }
 
@@ -48,7 +49,7 @@ extension DirectMessages {
     return true
   }
 
-  /// Writes frames with due messages, as many as may leave.
+  /// Writes frames with due messages, up to the limit of frames.
   ///
   /// - Returns: Whether there was room for them.
   private mutating func writeDue(
@@ -73,7 +74,8 @@ extension DirectMessages {
 
   /// Writes a frame with the due confirmation, and as many due messages from a slot on as fit.
   ///
-  /// Offers share a frame only with each other: a released member drops the rest of a frame that has one.
+  /// Offers share a frame only with each other: a member of an earlier release drops the rest of a frame that
+  /// has one.
   private mutating func writeFrame(
     _ place: Int, from first: Int, ownID: UInt64, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -116,7 +118,7 @@ extension DirectMessages {
 
   private static var heardLength: Int { 1 + 10 + 8 }
 
-  /// Confirms the messages that arrived.
+  /// Confirms the received messages.
   func writeHeard(_ place: Int, to writer: inout Writer) {
     conversations[place].owesHeard = false
     conversations[place].unconfirmed = 0
@@ -151,20 +153,21 @@ extension DirectMessages {
     writer.write(UnsafeRawBufferPointer(rebasing: payload(slot)[..<Int(message.length)]))
   }
 
-  /// The longest time between two attempts. Chosen here: as for repairs.
+  /// The longest interval between two attempts. Chosen here: as for repairs.
   private static var longestWait: Nanoseconds { 1_000_000_000 }
 }
 
-// Arriving.
+// Receiving.
 extension DirectMessages {
-  /// Whether a datagram, which has the first byte of a direct frame, was meant for this node's run.
+  /// Whether a datagram, which has the first byte of a direct frame, is intact and addressed to this node's
+  /// run.
   func isIntact(_ datagram: RawSpan) -> Bool {
     datagram.byteCount >= Frame.memberHeader
       && Frame.isIntact(datagram, key: Frame.directKey(openKey, run: run))
   }
 
-  /// Takes an intact direct frame. It is dropped when the sender is not known as the member that it claims to be. A
-  /// true member sends it again, and by then this node may have heard of it.
+  /// Handles an intact direct frame. It is dropped when the sender is not known as the member that it claims
+  /// to be. A real member retries, and by then this node may know it.
   mutating func onFrame(
     _ cursor: inout Cursor, from source: Endpoint, _ members: borrowing MemberTable, now: Instant,
     counters: inout Counters, into effects: inout Effects
@@ -186,7 +189,7 @@ extension DirectMessages {
     try take(&cursor, in: place, now: now, counters: &counters, into: &effects)
   }
 
-  /// Takes a member's messages from a frame or a letter.
+  /// Handles a member's messages from a frame or a letter.
   mutating func take(
     _ cursor: inout Cursor, in place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) {
@@ -211,7 +214,7 @@ extension DirectMessages {
     }
   }
 
-  /// The conversation with a run of a member, if that is where it says it is.
+  /// Returns the conversation with a run of a member, if the source address is that member's.
   private mutating func place(
     of sender: UInt64, _ id: UInt64, at source: Endpoint, _ members: borrowing MemberTable, now: Instant
   ) -> Int? {
@@ -220,7 +223,7 @@ extension DirectMessages {
     guard let member = members.find(id), members[member].run == sender, members.isAt(member, source)
     else { return nil }
     if let known {
-      // It has another address than when the conversation began.
+      // Its address has changed since the conversation began.
       guard conversations[known].id == id else { return nil }
       conversations[known].endpoint = source
       return known
@@ -267,9 +270,9 @@ extension DirectMessages {
     confirmAt = min(confirmAt, mayWait ? now + Self.confirmationDelay : Instant())
   }
 
-  /// Hands on a new message.
+  /// Handles a new message.
   ///
-  /// - Returns: False when there is no room; the message comes again.
+  /// - Returns: False when there is no room; the sender retries.
   private mutating func take(
     _ header: SayHeader, _ payload: UnsafeRawBufferPointer, in place: Int, now: Instant,
     counters: inout Counters, into effects: inout Effects

@@ -1,10 +1,10 @@
-// Messages to members that this node does not reach at any address: they travel with the broadcasts.
+// Letters: direct messages sent as broadcasts, to members that this node cannot reach at any address.
 //
-// Members with IPv4 alone and with IPv6 alone, or on two sides of a third one, are in one cluster and cannot send to each
-// other. A message that is not confirmed after some attempts is broadcast once, for its receiver alone; so is the
-// confirmation.
+// Members of one cluster may be unable to send to each other: one has only IPv4 and the other only IPv6, or
+// only a third member connects them. A message that is not confirmed after some attempts is broadcast once,
+// for its receiver alone; so is the confirmation.
 
-/// LETTER: something said to one member, in a broadcast.
+/// LETTER: a message to one member, in a broadcast.
 struct LetterHeader {
   /// The run it is for, and the id of its sender. The sender's run is the origin.
   var receiver: UInt64
@@ -14,7 +14,7 @@ struct LetterHeader {
 
   init(receiver: UInt64, sender: UInt64) { (self.receiver, self.sender) = (receiver, sender) }
 
-  /// Reads the fields behind the kind.
+  /// Reads the fields after the kind.
   init(from cursor: inout Cursor) throws(DecodeError) {
     receiver = try cursor.read(UInt64.self)
     sender = try cursor.read(UInt64.self)
@@ -28,16 +28,17 @@ struct LetterHeader {
   }
 }
 
-// Leaving.
+// Sending.
 extension DirectMessages {
-  /// Attempts before a message becomes a letter. Chosen here: where a tenth of all datagrams is lost, four get lost once in
-  /// 1,000 times, and one letter more does no harm.
+  /// The number of attempts before a message is sent as a letter. Chosen here: where a tenth of all datagrams
+  /// is lost, four get lost once in 1,000 times, and one letter more does no harm.
   private static var attemptsBefore: UInt8 { 4 }
-  /// Letters at once, and the time until there may be another one: each goes to all members. Chosen here.
+  /// The rate limit of letters, as a burst and an interval: each is sent to all members. Chosen here.
   private static var letterBurst: UInt64 { 16 }
   private static var letterInterval: Nanoseconds { 100_000_000 }
 
-  /// Whether a message has been tried often enough without it; to a member that answers with letters, at once.
+  /// Whether a message is to be sent as a letter: after enough attempts, or at once to a member that replies
+  /// with letters.
   func needsLetter(_ message: Outgoing) -> Bool {
     // The pieces of a long message need an address, so its offer is no letter.
     guard !message.isLetter, !message.isLong else { return false }
@@ -74,9 +75,9 @@ extension DirectMessages {
   }
 }
 
-// Arriving.
+// Receiving.
 extension DirectMessages {
-  /// Takes a letter to this node.
+  /// Handles a letter to this node.
   mutating func onLetter(
     _ header: LetterHeader, _ cursor: inout Cursor, from origin: UInt64, _ members: borrowing MemberTable,
     now: Instant, counters: inout Counters, into effects: inout Effects

@@ -1,9 +1,10 @@
-// Messages from one member to another one: each once, sent again until it is confirmed.
+// Messages from one member to another: resent until they are confirmed, and delivered once.
 //
-// They go straight to the receiver's address, which every member knows, so they need no path in the overlay and no
-// work of others. A conversation is between two runs: a message to an earlier run is never taken by the next one.
+// They are sent straight to the receiver's address, which every member knows, so they need no path in the
+// overlay and no work of others. A conversation is between two runs: a message to an earlier run is never
+// accepted by the next one.
 
-/// A message on its way, or free with `token` 0.
+/// An outgoing message, or a free slot with `token` 0.
 struct Outgoing: BitwiseCopyable {
   var token: UInt64 = 0
   var conversation: UInt32 = 0
@@ -19,7 +20,7 @@ struct Outgoing: BitwiseCopyable {
   var length: UInt16 = 0
   var number: UInt64 = 0
   var call: UInt64 = 0
-  /// Questions: when the time for an answer ends.
+  /// Questions: the deadline for an answer.
   var answerBy = Instant.never
   var sentAt = Instant()
   var nextAt = Instant.never
@@ -37,7 +38,7 @@ struct DirectMessages: ~Copyable {
   let openKey: UInt64
   let payloadLimit: Int
   let patience: Nanoseconds
-  /// The time after which something is sent again while no round trip is known.
+  /// The timeout before a retry while no round trip is known.
   let usualWait: Nanoseconds
 
   var conversations: ConversationTable
@@ -47,15 +48,15 @@ struct DirectMessages: ~Copyable {
   private var freeCount = 0
   /// Slots from here on were never used.
   private(set) var slotsUsed = 0
-  /// When the next message is to be sent, or given up.
+  /// When the next message is to be sent, or times out.
   var dueAt = Instant.never
-  /// Places of conversations that a confirmation is owed in.
+  /// The slots of conversations with a pending confirmation.
   let owing: FixedTable<UInt32>
   var owingCount = 0
   /// When these confirmations are sent at the latest.
   var confirmAt = Instant.never
   private var lastToken: UInt64 = 0
-  /// Whether something may have to be said in a broadcast, how many of these there may be, and how long they are.
+  /// Whether a letter may be pending, the rate limit of letters, and their maximum length.
   var areLettersDue = false
   var letters = Allowance()
   let letterLimit: Int
@@ -91,7 +92,7 @@ struct DirectMessages: ~Copyable {
       delay: configuration.digestDelay.asNanoseconds)
   }
 
-  /// Bytes that the tables take when all are full.
+  /// Returns the size of the full tables in bytes.
   static func bytes(_ configuration: Configuration) -> Int {
     guard let rules = configuration.direct, configuration.membership != nil else { return 0 }
     return ConversationTable.bytes(capacity: rules.peers) + rules.peers * 4
@@ -100,7 +101,7 @@ struct DirectMessages: ~Copyable {
       + Receipts.bytes(capacity: rules.openCalls, links: configuration.linkSlots)
   }
 
-  /// When there is something to do at the latest.
+  /// When work is next due.
   var nextDeadline: Instant {
     long.areRequestsDue ? Instant() : min(min(sendsAt, confirmAt), min(long.checkAt, receipts.nextDeadline))
   }
@@ -108,14 +109,14 @@ struct DirectMessages: ~Copyable {
   /// When the next message or piece is to be sent.
   var sendsAt: Instant { long.pending.isEmpty ? dueAt : Instant() }
 
-  /// Whether a step may have something to do here: reports also wait for messages.
+  /// Whether a step may have work here. Reports of receipts also wait for messages to arrive.
   func isBusy(now: Instant) -> Bool { now >= min(dueAt, long.checkAt) || areLettersDue || receipts.isBusy }
 
   func payload(_ slot: Int) -> UnsafeMutableRawBufferPointer {
     UnsafeMutableRawBufferPointer(start: payloads.pointer(at: slot * payloadLimit), count: payloadLimit)
   }
 
-  /// Messages that can still be taken.
+  /// The number of messages that can still be queued.
   var freeSlots: Int { freeCount + outgoing.count - slotsUsed }
 
   private mutating func takeSlot() -> Int? {
@@ -147,7 +148,7 @@ extension DirectMessages {
     var isReported = false
     var call: UInt64 = 0
     var answerBy = Instant.never
-    /// Time for which it is put off.
+    /// The delay before it is first sent.
     var delay: Nanoseconds = 0
   }
 
@@ -201,12 +202,12 @@ extension DirectMessages {
     endUpload(ofMessage: token)
   }
 
-  /// Whether the number to come is so near the oldest one that waits that the other end can tell them apart.
+  /// Whether the next number fits into the peer's receive window together with the oldest unconfirmed one.
   private func isWithinWindow(_ place: Int) -> Bool {
     conversations[place].next &- oldest(of: place) < UInt64(Conversation.width)
   }
 
-  /// The oldest number that waits for its confirmation; the number to come when none does.
+  /// Returns the oldest unconfirmed number; the next number when all are confirmed.
   func oldest(of place: Int) -> UInt64 {
     var oldest = conversations[place].next
     guard conversations[place].waiting > 0 else { return oldest }
@@ -216,7 +217,7 @@ extension DirectMessages {
     return oldest
   }
 
-  /// The conversation with the present run of a member, begun when there is none.
+  /// Returns the conversation with the present run of a member, and begins it when there is none.
   mutating func place(of member: MemberEntry, now: Instant) -> Int? {
     if let place = conversations.find(member.run) {
       guard conversations[place].id == member.id else { return nil }
@@ -231,10 +232,10 @@ extension DirectMessages {
     conversation.run = member.run
     conversation.id = member.id
     conversation.endpoint = member.endpoint
-    // Above every number of a conversation that was forgotten: nobody says more than one thing in 4 µs.
+    // Above every number of an evicted conversation: nobody sends more than one message in 4 µs.
     conversation.next = max(1, now.nanoseconds >> 12)
     conversation.lastUsed = now
-    // Twice the patience: messages of that time have come by then or never will.
+    // Twice the timeout: messages of that time have arrived by then, or never will.
     let idleSince = Instant(nanoseconds: now.since(Instant(nanoseconds: 2 &* patience)))
     return conversations.add(conversation, idleSince: idleSince)
   }
@@ -242,7 +243,7 @@ extension DirectMessages {
 
 // Time.
 extension DirectMessages {
-  /// Gives up messages that have waited for too long, or that have lost their receiver.
+  /// Fails messages that have timed out, or whose receiver is gone.
   mutating func advance(
     _ members: borrowing MemberTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -271,7 +272,7 @@ extension DirectMessages {
     return now >= message.deadline ? .timedOut : nil
   }
 
-  /// Updates the address of a conversation, and returns whether the run at its other end lives.
+  /// Updates the address of a conversation, and returns whether the run at its other end is alive.
   func follow(_ place: Int, _ members: borrowing MemberTable) -> Bool {
     guard let member = members.find(conversations[place].id), members[member].run == conversations[place].run,
       members[member].isLiving
@@ -290,7 +291,7 @@ extension DirectMessages {
     release(slot)
   }
 
-  /// Forgets everything: the node is no member any more.
+  /// Fails all outgoing messages and removes all calls, because the node is no member any more.
   mutating func shut(into effects: inout Effects) {
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 {
       if outgoing[slot].isReported { effects.outcomes.append(.failed(outgoing[slot].token, .gone)) }

@@ -1,28 +1,28 @@
-// Limits and times of direct messages.
+// The limits and timeouts of direct messages.
 
 /// The parameters of direct messages, questions and receipts.
 public struct DirectRules: Sendable, Equatable {
-  /// Members in conversation at a time; 16 to 65,536. A new one takes the place of the one that has been silent
-  /// longest, but not within `patience`; until then it waits.
+  /// The maximum number of members in conversation at a time; 16 to 65,536. A new one replaces one that has
+  /// been idle for twice `patience`; until then it waits.
   ///
   /// Default: 1,024, chosen here: as many as can answer one question at once.
   public var peers = 1_024
 
-  /// Messages that wait for being sent or confirmed at most; 8 to 65,536.
+  /// The maximum number of queued or unconfirmed messages; 8 to 65,536.
   ///
   /// Default: 256, chosen here: 300 KB of the longest.
   public var outgoing = 256
 
-  /// Time for which a message is sent again while nobody confirms it.
+  /// The timeout of a message, until which it is resent while it is unconfirmed.
   ///
-  /// Default: 10 s, chosen here: a member that is gone is known to be by then, with SWIM's and Lifeguard's times
+  /// Default: 10 s, chosen here: a failed member is detected by then, with SWIM's and Lifeguard's times
   /// (arXiv 1707.00788 §V).
   public var patience = Duration.seconds(10)
 
-  /// Questions, and messages with receipts, of this node and of others, that are open at most; 8 to 4,096 of each. One
-  /// member has a quarter of them.
+  /// The maximum number of open questions, and of messages with receipts, of this node and of others; 8 to
+  /// 4,096 of each. One member may use a quarter of them.
   ///
-  /// Default: 256, chosen here: answers come within seconds.
+  /// Default: 256, chosen here: answers arrive within seconds.
   public var openCalls = 256
 
   /// Creates the default rules.

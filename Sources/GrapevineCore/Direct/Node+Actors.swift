@@ -37,7 +37,7 @@ extension Node {
       .map { StableID(membership.table[$0].id) }
   }
 
-  /// Returns whether a run of another member lives, as far as this node knows.
+  /// Returns whether a run of another member is alive, as far as this node knows.
   package func isLiving(_ id: StableID, run: MemberID) -> Bool { (try? livingMember(id))?.run == run.value }
 }
 

@@ -1,4 +1,4 @@
-// Messages to one member, questions, answers and receipts, asked of a node.
+// The node's API for direct messages, questions, answers and receipts.
 
 /// The members that a question is for.
 public enum Audience: Sendable, Equatable {
@@ -23,11 +23,12 @@ public struct AskedQuestion: Sendable, Equatable {
 
 // Commands.
 extension Node {
-  /// Sends bytes to one member, straight to its address: sent again until it confirms them, delivered there once.
+  /// Sends bytes straight to one member's address. They are resent until it confirms them, and delivered
+  /// there once.
   ///
   /// - Parameters:
   ///   - payload: Up to `TransferRules.limit` bytes; copied.
-  ///   - isTagged: Marks payloads that begin with a tag, for the receiver's sake.
+  ///   - isTagged: Marks payloads that begin with a tag, for the receiver.
   /// - Returns: The message's number; `Effects.outcomes` reports its outcome with it.
   /// - Throws: `DirectError`; nothing changed.
   public mutating func send(
@@ -40,15 +41,15 @@ extension Node {
     return try direct.say(payload, as: draft, to: try livingMember(id), now: now)
   }
 
-  /// Asks members something; their answers come as `DirectKind.answer`.
+  /// Sends a question to members; their answers are delivered as `DirectKind.answer`.
   ///
-  /// Members that are named are asked directly; else the question is a broadcast, which those that it is not for pass
-  /// on. Answers to a broadcast are put off by chance, over a quarter of the time at most, so that they do not all
-  /// come at once.
+  /// Named members receive it directly. Otherwise it is a broadcast, which members outside of the audience
+  /// only forward. Answers to a broadcast are delayed at random, by at most a quarter of the lifetime, so
+  /// that they do not all arrive at once.
   ///
   /// - Parameters:
   ///   - payload: Up to `TransferRules.limit` bytes; copied.
-  ///   - lifetime: The time in which answers are taken, from a millisecond to a day.
+  ///   - lifetime: The timeout for answers, from a millisecond to a day.
   /// - Throws: `DirectError`; nothing changed. With `unknownMember` one of the members named is not known, or gone. With
   ///   `tooLarge` there are more of them than `DirectRules.outgoing`, or the payload is too long.
   public mutating func ask(
@@ -69,7 +70,7 @@ extension Node {
     return AskedQuestion(call: asking.call, expected: expected)
   }
 
-  /// Asks all agents something about themselves; see `ask`.
+  /// Sends all agents a question about themselves; see `ask`.
   package mutating func inquire(
     _ payload: UnsafeRawBufferPointer, lifetime: Duration, now: Instant
   ) throws(DirectError) -> AskedQuestion {
@@ -82,25 +83,26 @@ extension Node {
     return AskedQuestion(call: asking.call, expected: expected)
   }
 
-  /// Takes no more answers to a question of this node's.
+  /// Stops accepting answers to a question of this node.
   public mutating func endAsk(_ call: UInt64) {
     direct.calls.endAsk(call)
     direct.endUpload(ofQuestion: call)
   }
 
-  /// Returns how many bytes of a long message its receiver has reported; nil when it is not under way.
+  /// Returns how many bytes of a long message its receiver has reported; nil when it is not in flight.
   package func progress(ofDirect token: UInt64) -> Int? { direct.progress(of: token) }
 
   /// Stops sending a long message to one member. It has no outcome, and may have arrived.
   package mutating func cancelLongDirect(_ token: UInt64) { direct.endUpload(ofMessage: token) }
 
-  /// Answers a question of another member's, once.
+  /// Answers a question of another member, once.
   ///
   /// - Parameters:
   ///   - question: `DirectBuffer.Record.call` of the question.
   ///   - payload: Up to `TransferRules.limit` bytes; copied.
-  /// - Returns: A number; `Effects.outcomes` will say with it whether the answer arrived.
-  /// - Throws: `DirectError`; nothing changed. With `notOpen` the question is answered, or its time is over.
+  /// - Returns: The answer's number; `Effects.outcomes` reports with it whether the answer arrived.
+  /// - Throws: `DirectError`; nothing changed. With `notOpen` the question is already answered, or has timed
+  ///   out.
   public mutating func answer(
     _ question: UInt64, with payload: UnsafeRawBufferPointer, isTagged: Bool = false, now: Instant
   ) throws(DirectError) -> UInt64 {
@@ -175,7 +177,7 @@ private struct Asking {
   var until: Instant { now + milliseconds * 1_000_000 }
 }
 
-// How commands are carried out.
+// The implementation of the commands.
 extension Node {
   func checkDirect() throws(DirectError) {
     guard direct.isEnabled else { throw .disabled }
@@ -189,7 +191,7 @@ extension Node {
     return member(at: place)
   }
 
-  /// A member, with the address to send to.
+  /// Returns a member, with the address to send to.
   private func member(at place: Int) -> MemberEntry {
     var member = membership.table[place]
     member.endpoint = membership.table.endpoint(of: place)
@@ -226,7 +228,7 @@ extension Node {
   private mutating func ask(_ payload: UnsafeRawBufferPointer, named ids: [StableID], _ asking: Asking)
     throws(DirectError) -> Int
   {
-    // All or none: half a question would have to be taken back.
+    // Check all members first: a partly sent question cannot be withdrawn.
     var members: [MemberEntry] = []
     let ids = Set(ids)
     guard ids.count <= direct.outgoing.count else { throw .tooLarge(limit: direct.outgoing.count) }
@@ -242,7 +244,8 @@ extension Node {
         _ = try direct.say(payload, as: draft, to: member, now: asking.now)
         asked += 1
       } catch {
-        // Nobody was asked yet, or one of them takes nothing more for now: the others' answers are worth having.
+        // Throw only if nobody was asked yet. When one member's queue is full, the others' answers are still
+        // useful.
         guard asked > 0 else { throw error }
       }
     }
@@ -265,7 +268,7 @@ extension Node {
     let expected = membership.table.livingOthers { tags in
       filter.key.isEmpty || MemberData.has(tags, key: filter.key, value: filter.value)
     }
-    // Chosen here: 20,000 answers in a second are less than a member can take.
+    // Chosen here: 20,000 answers in a second are less than a member can handle.
     let spread = min(asking.milliseconds / 4, UInt64(expected) / 20, Self.longestSpread)
     try broadcastSystem(now: asking.now) { [id = membership.ownID] writer in
       writer.write(kind)
@@ -302,7 +305,7 @@ extension Node {
   }
 }
 
-// Arriving messages, and time.
+// Received messages, and timers.
 extension Node {
   mutating func receiveDirectFrame(
     _ datagram: RawSpan, from source: Endpoint, now: Instant, into effects: inout Effects
@@ -320,8 +323,8 @@ extension Node {
     }
   }
 
-  /// The longest time that answers are put off, in milliseconds, even when the asker wants more. Chosen here: for
-  /// 200,000 members.
+  /// The maximum delay of answers, in milliseconds, even when the asker wants more. Chosen here: for 200,000
+  /// members.
   private static var longestSpread: UInt64 { 10_000 }
 
   mutating func onQuestion(
@@ -356,7 +359,7 @@ extension Node {
     if !hasRoom { counters.questionsDropped &+= 1 }
   }
 
-  /// Does the due work for direct messages and receipts.
+  /// Handles the timeouts and reports of direct messages and receipts.
   @inline(__always)
   mutating func advanceDirect(now: Instant, into effects: inout Effects) {
     guard direct.isEnabled, direct.isBusy(now: now), lifecycle == .connected || lifecycle == .leaving else {
@@ -371,7 +374,7 @@ extension Node {
     while direct.areLettersDue, sendLetter(now: now) {}
   }
 
-  /// Broadcasts something that its receiver does not get at its address.
+  /// Broadcasts the next letter: a message that its receiver does not receive at its address.
   ///
   /// - Returns: Whether there was any, and room for it.
   private mutating func sendLetter(now: Instant) -> Bool {
@@ -393,7 +396,7 @@ extension Node {
       }, into: &effects)
   }
 
-  /// Tells an origin how many members behind this one have its message: the neighbour that would have is lost.
+  /// Reports to an origin how many members of this subtree have its message, because the parent is lost.
   private mutating func sendReport(_ report: Receipts.DirectReport, now: Instant) {
     guard let place = membership.table.place(ofRun: report.origin) else { return }
     let origin = member(at: place)
@@ -405,7 +408,7 @@ extension Node {
     withUnsafeTemporaryAllocation(byteCount: Receipts.orphanLength, alignment: 8) { bytes in
       bytes.storeBytes(of: version, as: UInt64.self)
       bytes.storeBytes(of: count, toByteOffset: 8, as: UInt32.self)
-      // When there is no room for it, it is tried again.
+      // Without room, the report is retried later.
       guard let token = try? direct.say(UnsafeRawBufferPointer(bytes), as: draft, to: origin, now: now)
       else { return }
       direct.receipts.didSay(report, token: token)
@@ -414,15 +417,15 @@ extension Node {
 }
 
 extension Configuration {
-  /// The longest payload of a message to one member, or of an answer, that travels in a datagram, in bytes.
+  /// The longest payload of a message to one member, or of an answer, that fits into a datagram, in bytes.
   public var directLimit: Int { datagramLimit - SayHeader.overhead }
 
-  /// The longest payload of a question to all or to a tag that travels in a datagram, in bytes.
+  /// The longest payload of a question to all or to a tag that fits into a datagram, in bytes.
   public var questionLimit: Int { payloadLimit - 2 - 10 - 8 - 5 - 5 - 2 - Member.tagLimit - 1 }
 }
 
 extension Node {
-  /// A question to members, a request for receipts, or something for one member.
+  /// Handles a broadcast question, a request for receipts, or a letter.
   mutating func onCall(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) {

@@ -1,6 +1,6 @@
 // Questions that wait for answers: those of others here, and this node's own.
 
-/// A question of another member, or a free place with `handle` 0.
+/// A question of another member, or a free slot with `handle` 0.
 struct Question: BitwiseCopyable {
   /// The handle with which the application answers.
   var handle: UInt64 = 0
@@ -9,7 +9,7 @@ struct Question: BitwiseCopyable {
   /// The asker's number for it.
   var call: UInt64
   var until: Instant
-  /// The time over which answers are to be put off by chance, so that not all arrive at once.
+  /// The maximum random delay of the answer, so that not all answers arrive at once.
   var spread: Nanoseconds
 
   init(asker: UInt64, run: UInt64, call: UInt64, until: Instant, spread: Nanoseconds) {
@@ -21,7 +21,7 @@ struct Question: BitwiseCopyable {
   }
 }
 
-/// A question of this node's, or a free place with `call` 0.
+/// A question of this node, or a free slot with `call` 0.
 struct Ask: BitwiseCopyable {
   var call: UInt64 = 0
   var until = Instant.never
@@ -35,7 +35,7 @@ struct OpenCalls: ~Copyable {
   private let asks: FixedTable<Ask>
   private var lastHandle: UInt64 = 0
   private var lastCall: UInt64 = 0
-  /// Makes call numbers that only the members asked can know.
+  /// The key that makes call numbers unpredictable: only the members asked can know them.
   private let callKey: SecretKey
 
   init(capacity: Int, using generator: inout Generator) {
@@ -48,8 +48,8 @@ struct OpenCalls: ~Copyable {
     capacity * (MemoryLayout<Question>.stride + MemoryLayout<Ask>.stride)
   }
 
-  /// Remembers a question of another member. Without room, it takes the place of the question that ends first. One
-  /// member has a quarter of the places; beyond that, its next question takes the place of one of its own.
+  /// Records a question of another member. Without room, it evicts the question that ends first. One member
+  /// may use a quarter of the slots; beyond that, its next question evicts one of its own.
   ///
   /// - Returns: The handle for its answer.
   mutating func open(_ question: Question, now: Instant, counters: inout Counters) -> UInt64 {
@@ -78,7 +78,7 @@ struct OpenCalls: ~Copyable {
     }
   }
 
-  /// The question of a handle; nil when it is answered or its time is over.
+  /// Returns the question of a handle; nil when it is answered or has timed out.
   func question(_ handle: UInt64, now: Instant) -> Question? {
     for place in 0..<questions.count where questions[place].handle == handle && handle != 0 {
       return questions[place].until > now ? questions[place] : nil
@@ -86,12 +86,12 @@ struct OpenCalls: ~Copyable {
     return nil
   }
 
-  /// Forgets a question: it is answered.
+  /// Removes an answered question.
   mutating func close(_ handle: UInt64) {
     for place in 0..<questions.count where questions[place].handle == handle { questions[place].handle = 0 }
   }
 
-  /// A number for something that others are asked.
+  /// Returns a new call number.
   mutating func nextCall() -> UInt64 {
     lastCall &+= 1
     var hash = SipHash(key: callKey)
@@ -99,7 +99,7 @@ struct OpenCalls: ~Copyable {
     return max(1, hash.finish() >> 32)
   }
 
-  /// Whether another question of this node's can be open.
+  /// Whether this node can open another question.
   func canAsk(now: Instant) -> Bool { freeAsk(now: now) != nil }
 
   private func freeAsk(now: Instant) -> Int? {
@@ -107,20 +107,20 @@ struct OpenCalls: ~Copyable {
     return nil
   }
 
-  /// Begins to take answers to a question.
+  /// Starts accepting answers to a question.
   mutating func ask(_ call: UInt64, until: Instant, now: Instant) {
     guard let place = freeAsk(now: now) else { return }
     asks[place].call = call
     asks[place].until = until
   }
 
-  /// Whether answers to a question are still taken.
+  /// Whether answers to a question are still accepted.
   func isAsked(_ call: UInt64, now: Instant) -> Bool {
     for place in 0..<asks.count where asks[place].call == call && call != 0 { return asks[place].until > now }
     return false
   }
 
-  /// Takes no more answers to a question.
+  /// Stops accepting answers to a question.
   mutating func endAsk(_ call: UInt64) {
     for place in 0..<asks.count where asks[place].call == call { asks[place] = Ask() }
   }

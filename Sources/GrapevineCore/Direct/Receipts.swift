@@ -1,35 +1,36 @@
-// Counting the members that have a message, along the tree on which the question for it travelled.
+// Counts the members that have a message, along the tree on which the request for receipts travelled.
 //
-// Each member reports to the neighbour from which it first heard the question. It reports how many members behind it
-// have the message, with itself, and again whenever that changes. A neighbour's new report replaces its earlier one.
-// A member that loses the neighbour it reports to then reports to the origin itself, since another neighbour might be
-// one of those that report to it. A lost neighbour no longer counts here. So when nothing changes any more, each
-// living member is counted once: aggregation as in Astrolabe's and SDIMS' trees, with repair by the root.
+// Each member reports to its parent: the neighbour from which it first received the request. It reports how
+// many members of its subtree have the message, itself included, and again whenever that changes. A child's
+// new report replaces its earlier one. A member that loses its parent reports to the origin directly, since
+// another neighbour might be in its own subtree. A lost child no longer counts here. So when nothing changes
+// any more, each living member is counted once: aggregation as in Astrolabe's and SDIMS' trees, with repair
+// by the root.
 
-/// A message with counted receipts, or a free place with `call` 0.
+/// A message with counted receipts, or a free slot with `call` 0.
 struct Receipt: BitwiseCopyable {
   static let own: UInt8 = .max
-  /// The parent is lost: reports go to the origin.
+  /// The parent is lost: reports are sent to the origin.
   static let orphan: UInt8 = .max - 1
 
   var origin: UInt64 = 0
   var call: UInt64 = 0
   var sequence: UInt64 = 0
-  /// The slot of the neighbour that is told.
+  /// The link slot of the parent, which receives the reports.
   var parent = Self.own
   var hasMessage = false
   var attempts: UInt8 = 0
   var until = Instant.never
-  /// When the count is to be told, again or for the first time.
+  /// When to send or resend the count.
   var reportAt = Instant.never
-  /// The last count that was told, which is the `version`-th.
+  /// The last reported count, which is the `version`-th.
   var count: UInt32 = 0
   var version: UInt64 = 0
   /// The last version that the parent has confirmed.
   var confirmed: UInt64 = 0
-  /// The report is to be written on the parent's link.
+  /// Whether a report is pending on the parent's link.
   var isDue = false
-  /// A report to the origin that is under way, and its version; 0 when there is none.
+  /// The report to the origin that is in flight, and its version; 0 when there is none.
   var token: UInt64 = 0
   var said: UInt64 = 0
 
@@ -52,7 +53,7 @@ struct Receipts: ~Copyable {
     var run: UInt64
     var version: UInt64
     var count: UInt32
-    /// Whether the member is there; one that is not may come back.
+    /// Whether the member is alive; one that is not may return.
     var isLiving = true
   }
 
@@ -61,16 +62,16 @@ struct Receipts: ~Copyable {
   private let links: Int
   private let delay: Nanoseconds
   private var used = 0
-  /// Links on which a report is due, and confirmations to be written.
+  /// Links with a pending report, and the pending confirmations.
   private var dueLinks: SlotSet = []
   private var confirmations: [(slot: Int, report: CountReport)] = []
-  /// Reports of members that have lost their neighbour.
+  /// Reports of members that have lost their parent.
   private var orphans: [Orphan] = []
-  /// When something is due, and when orphans are looked at.
+  /// When work is next due, and when orphans are next checked.
   private(set) var nextDeadline = Instant.never
   private var orphansAt = Instant.never
 
-  /// Time between attempts to report. Chosen here: above most round trips; doubles up to two seconds.
+  /// The interval before a report is retried. Chosen here: above most round trips; doubles up to 1.6 s.
   private static var retryTime: Nanoseconds { 200_000_000 }
   private static var orphanLimit: Int { 1_024 }
   private static var confirmationLimit: Int { 256 }
@@ -96,7 +97,7 @@ struct Receipts: ~Copyable {
     nextDeadline = min(nextDeadline, time)
   }
 
-  /// Whether there is room for another message of this node's: no more than others keep for it.
+  /// Whether there is room for another message of this node: no more than others reserve for it.
   func hasRoom(now: Instant) -> Bool {
     let own = (0..<used).count { !isFree($0, now: now) && entries[$0].parent == Receipt.own }
     return own < max(1, entries.count / 4)
@@ -106,9 +107,11 @@ struct Receipts: ~Copyable {
     entries[place].call == 0 || entries[place].until <= now
   }
 
-  /// Whether another member may have one more counted: half of the places each, and three quarters all together.
+  /// Whether another member may open one more count. Each may use half of the slots, and all together three
+  /// quarters.
   ///
-  /// An origin opens a quarter at most. They end later here than there, so its next ones may arrive before.
+  /// An origin opens a quarter at most. Counts end later here than there, so its next ones may arrive before
+  /// that.
   private func hasShare(_ origin: UInt64, now: Instant) -> Bool {
     var (own, all) = (0, 0)
     for place in 0..<used where !isFree(place, now: now) && entries[place].parent != Receipt.own {
@@ -118,7 +121,7 @@ struct Receipts: ~Copyable {
     return own < max(1, entries.count / 2) && all < max(1, entries.count * 3 / 4)
   }
 
-  /// Takes another member's request to count how many have one of its messages.
+  /// Handles another member's request to count the receipts of one of its messages.
   mutating func onRequest(
     _ cursor: inout Cursor, of origin: UInt64, from slot: Int, now: Instant
   ) throws(DecodeError) {
@@ -132,7 +135,7 @@ struct Receipts: ~Copyable {
 
   /// Begins to count.
   ///
-  /// - Parameter slot: The neighbour from which the question for it came; `Receipt.own` for this node's own.
+  /// - Parameter slot: The link on which the request was received; `Receipt.own` for this node's own.
   mutating func open(
     origin: UInt64, call: UInt64, sequence: UInt64, until: Instant, from slot: UInt8, now: Instant
   ) {
@@ -155,7 +158,7 @@ struct Receipts: ~Copyable {
     schedule(place, at: now + delay)
   }
 
-  /// The neighbour is gone, and members behind it no longer count here.
+  /// Handles a lost link: the members of its subtree no longer count here.
   mutating func linkDown(_ slot: Int, now: Instant) {
     dueLinks.remove(slot)
     confirmations.removeAll { $0.slot == slot }
@@ -184,12 +187,12 @@ struct Receipts: ~Copyable {
     orphansAt = .never
   }
 
-  /// Stops counting one message of this node's.
+  /// Stops counting one message of this node.
   mutating func close(_ call: UInt64, origin: UInt64) {
     if let place = find(origin, call) { forget(place) }
   }
 
-  /// Forgets a message, and the reports about it if it is this node's own.
+  /// Removes a message, and the reports about it if it is this node's own.
   private mutating func forget(_ place: Int) {
     if entries[place].parent == Receipt.own {
       let call = entries[place].call
@@ -210,12 +213,12 @@ extension Receipts {
     var count: UInt32
   }
 
-  /// Whether there is any message to report on, or a time that stands for none.
+  /// Whether there is a message to report on, or a deadline left from one.
   var isBusy: Bool { used > 0 || nextDeadline != .never }
 
-  /// Looks which reports are due.
+  /// Handles the reports that are due.
   ///
-  /// - Parameter holds: Whether this node has a message, given its origin and number.
+  /// - Parameter holds: Returns whether this node has the message with an origin and a number.
   /// - Returns: A report to an origin, if one is due: call again until there is none.
   mutating func advance(
     now: Instant, up: SlotSet, members: borrowing MemberTable, holds: (UInt64, UInt64) -> Bool,
@@ -274,7 +277,7 @@ extension Receipts {
     entries[place].attempts = min(entry.attempts + 1, 4)
     entries[place].reportAt = now + Self.retryTime << UInt64(min(entry.attempts, 3))
     if entry.parent == Receipt.orphan {
-      // A direct report is repeated until it is confirmed or given up; then the next one may follow.
+      // A direct report is resent until it is confirmed or fails; then the next one may follow.
       guard entry.token == 0 || entry.said < entry.version else { return nil }
       return DirectReport(
         place: place, origin: entry.origin, call: entry.call, version: entry.version, count: entry.count)
@@ -284,7 +287,7 @@ extension Receipts {
     return nil
   }
 
-  /// The members that are known to have a message: behind each neighbour, and this node.
+  /// Returns the number of members known to have a message: each neighbour's subtree, and this node.
   private func total(_ place: Int) -> UInt32 {
     var total: UInt32 = entries[place].hasMessage ? 1 : 0
     for link in 0..<links { total &+= branches[place * links + link].count }
@@ -295,7 +298,7 @@ extension Receipts {
     return total
   }
 
-  /// Members that are gone count no more, until they are back.
+  /// Updates which orphans count: departed members do not, until they return.
   private mutating func judgeOrphans(_ members: borrowing MemberTable, now: Instant) {
     guard now >= orphansAt else { return }
     orphansAt = orphans.isEmpty ? .never : now + 1_000_000_000
@@ -317,7 +320,7 @@ extension Receipts {
 
 // Reports of neighbours and members.
 extension Receipts {
-  /// Whether something is to be written on a link.
+  /// Whether a control message is pending on a link.
   func owesControl(_ slot: Int) -> Bool {
     dueLinks.contains(slot) || confirmations.contains { $0.slot == slot }
   }
@@ -333,7 +336,7 @@ extension Receipts {
     for place in 0..<used where entries[place].isDue && Int(entries[place].parent) == slot {
       let entry = entries[place]
       guard writer.remaining >= CountReport.lengthLimit else { return }
-      // Once, until it is due again: the link would never come to its end with them otherwise.
+      // Write it once until it is due again; otherwise the link would send reports endlessly.
       entries[place].isDue = false
       guard entry.call != 0, entry.confirmed < entry.version else { continue }
       CountReport(origin: entry.origin, call: entry.call, version: entry.version, count: UInt64(entry.count))
@@ -342,7 +345,7 @@ extension Receipts {
     dueLinks.remove(slot)
   }
 
-  /// Takes a report of a neighbour, or its confirmation of ours.
+  /// Handles a neighbour's report, or its confirmation of ours.
   mutating func onReport(_ kind: UInt8, _ report: CountReport, from slot: Int, now: Instant) {
     guard let place = find(report.origin, report.call) else { return }
     if kind == MessageKind.counted {
@@ -350,7 +353,7 @@ extension Receipts {
       entries[place].confirmed = max(entries[place].confirmed, min(report.version, entries[place].version))
       return
     }
-    // A neighbour that reports here and is also reported to would count itself.
+    // A parent that also reported here would count itself.
     guard Int(entries[place].parent) != slot else { return }
     let branch = place * links + slot
     if report.version > branches[branch].version {
@@ -362,13 +365,13 @@ extension Receipts {
     confirmations.append((slot, report))
   }
 
-  /// Notes that a report to an origin is under way.
+  /// Records that a report to an origin is in flight.
   mutating func didSay(_ report: DirectReport, token: UInt64) {
     entries[report.place].token = token
     entries[report.place].said = report.version
   }
 
-  /// Notes the outcome of a report to an origin.
+  /// Records the outcome of a report to an origin.
   mutating func settle(_ token: UInt64, isHeard: Bool) {
     for place in 0..<used where entries[place].token == token {
       if isHeard { entries[place].confirmed = max(entries[place].confirmed, entries[place].said) }
@@ -377,7 +380,7 @@ extension Receipts {
     }
   }
 
-  /// Takes the report of a member that has lost its neighbour.
+  /// Handles the report of a member that has lost its parent.
   mutating func onOrphans(
     _ call: UInt64, from run: UInt64, count payload: UnsafeRawBufferPointer, now: Instant
   ) {

@@ -77,7 +77,7 @@ extension DirectMessages {
     if !long.downloads.remove(at: index).isDelivered { counters.directIncomplete &+= 1 }
   }
 
-  /// Delivers a complete message and confirms it. Without room for either, a later check tries again.
+  /// Delivers a complete message and confirms it. Without room for either, a later check retries.
   private mutating func complete(
     _ index: Int, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {

@@ -13,7 +13,7 @@ extension DirectMessages {
   /// Queues the offer of a long message to one member.
   ///
   /// - Parameters:
-  ///   - head: Bytes that travel with the offer.
+  ///   - head: Bytes that are sent with the offer.
   ///   - body: Returns the `length` bytes; it is called only when there is room for them.
   /// - Returns: The number under which the outcome is reported.
   mutating func offer(
@@ -57,7 +57,7 @@ extension DirectMessages {
     long.uploads.removeAll { $0.conversation != nil && $0.token == token }
   }
 
-  /// Returns how many bytes of a long message its receiver has reported; nil when it is not under way.
+  /// Returns how many bytes of a long message its receiver has reported; nil when it is not in flight.
   func progress(of token: UInt64) -> Int? {
     long.uploads.first { $0.conversation != nil && $0.token == token }
       .map { min($0.offer.length, $0.held * $0.offer.pieceLength) }
@@ -142,7 +142,7 @@ extension DirectMessages {
 
 // Time.
 extension DirectMessages {
-  /// Ends the uploads whose time is over or whose receiver is gone.
+  /// Ends the uploads that have timed out or whose receiver is gone.
   mutating func checkUploads(
     _ members: borrowing MemberTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {

@@ -7,7 +7,8 @@
 struct Upload {
   let offer: Offer
   let bytes: [UInt8]
-  /// The only receiver's conversation; nil for a question, which every member that got the offer may fetch.
+  /// The only receiver's conversation; nil for a question, which every member that received the offer may
+  /// fetch.
   var conversation: Int?
   /// The number under which the outcome is reported, or the call of a question.
   var token: UInt64 = 0
@@ -29,7 +30,7 @@ struct PendingPieces {
 struct Download {
   let offer: Offer
   let arrival: DirectArrival
-  /// The bytes that came with the offer.
+  /// The bytes received with the offer.
   let head: [UInt8]
   /// The message; only the pieces that `window` holds are initialised.
   var bytes: [UInt8]
@@ -53,7 +54,7 @@ struct Download {
   }
 }
 
-/// The long messages in both directions. The arrays are empty, and take no memory, until one is used.
+/// The long messages in both directions. The arrays are empty, and need no memory, until one is used.
 struct LongMessages {
   /// The longest message; 0 without `Configuration.transfers`.
   let limit: Int
@@ -73,11 +74,12 @@ struct LongMessages {
 
   /// Messages in each direction at most. Chosen here: the default of `DirectRules.outgoing`.
   static let countLimit = 256
-  /// Unanswered requests at most; others are dropped and come again. Chosen here: four for each upload.
+  /// The maximum number of queued requests; others are dropped, and their senders retry. Chosen here: four
+  /// for each upload.
   static let pendingLimit = 1_024
   /// The longest time between two checks. Chosen here: small beside the time in which failures are detected.
   static let checkInterval: Nanoseconds = 100_000_000
-  /// The time until a complete message tries again to find room. Chosen here.
+  /// The interval at which the delivery of a complete message is retried. Chosen here.
   static let retryInterval: Nanoseconds = 5_000_000
 
   init(_ configuration: Configuration, receiveWindow: Int) {
