@@ -1,6 +1,6 @@
 // A member, as applications see it.
 
-/// Which member is meant, over all its runs: a hash of its name, or of its address when it has none.
+/// The identity of a member across all its runs: a hash of its name, or of its address when it has none.
 ///
 /// A `MemberID` is new with every run of a node; this stays.
 public struct StableID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStringConvertible {
@@ -9,20 +9,20 @@ public struct StableID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomS
 
   package init(_ value: UInt64) { self.value = value == 0 ? 1 : value }
 
-  /// The id of the member of the given name.
+  /// Creates the id of the member with this name.
   public init(name: String) {
     var name = name
     self = name.withUTF8 { StableID(name: UnsafeRawBufferPointer($0)) }
   }
 
   init(name: UnsafeRawBufferPointer) {
-    // The keys are everybody's, since all members must compute the same; tables use keys of their own.
+    // The keys are public, since all members must compute the same; tables use keys of their own.
     var hash = SipHash(key: SecretKey(first: 0x6d65_6d62_6572, second: 0x6e61_6d65))
     for byte in name { hash.add(UInt64(byte)) }
     self.init(hash.finish())
   }
 
-  /// The id of a member without a name, at the given address.
+  /// Creates the id of a member without a name, at this address.
   public init(address: Endpoint) {
     var hash = SipHash(key: SecretKey(first: 0x6d65_6d62_6572, second: 0x6164_6472))
     hash.add(address.high)
@@ -38,15 +38,16 @@ public struct StableID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomS
   public var description: String { MemberID(value).description }
 }
 
-/// A node's opinion of a member.
+/// A node's view of a member's state.
 public enum MemberStatus: UInt8, Sendable, CaseIterable {
   /// It answers.
   case alive = 1
-  /// It did not answer somebody; it has time to say that it lives.
+  /// It did not answer somebody's probe, and has time to refute the suspicion.
   case suspect = 2
-  /// It is gone without a word. It is remembered, and asked now and then whether it is back.
+  /// It stopped answering without announcing a leave. It is remembered, and probed now and then in case it
+  /// returns.
   case failed = 3
-  /// It said goodbye.
+  /// It announced that it leaves.
   case left = 4
 }
 
@@ -54,39 +55,39 @@ public enum MemberStatus: UInt8, Sendable, CaseIterable {
 public enum MemberChange: UInt8, Sendable, CaseIterable {
   /// It is new, or it is a new run of a member that was known.
   case joined = 1
-  /// Somebody got no answer from it.
+  /// It did not answer somebody's probe.
   case suspected
   /// It is not suspected any more.
   case recovered
-  /// It is taken to be gone.
+  /// It was declared failed.
   case failed
-  /// It said goodbye.
+  /// It announced that it leaves.
   case left
-  /// Its tags or its address are others than before.
+  /// Its tags or its address changed.
   case updated
-  /// It was taken to have failed and lives: the network was split and is whole again.
+  /// It was declared failed, but is alive: a partition has healed.
   case merged
 }
 
 /// A member, as this node knows it.
 public struct Member: Sendable, Equatable {
-  /// Which member it is, over all its runs.
+  /// Its identity across all its runs.
   public var id: StableID
   /// Its present run: the sender of its messages.
   public var run: MemberID
   /// Its name; nil when it has none and its address stands for it.
   public var name: String?
-  /// Where it is.
+  /// Its address.
   public var endpoint: Endpoint
   /// How often it has announced itself: it raises this with every change of its own and every refutation.
   public var incarnation: UInt32
-  /// The version of the protocol that it speaks.
+  /// The version of the protocol that it uses.
   public var protocolVersion: UInt8
   /// Its tags, as it announced them.
   public var tags: [String: String]
-  /// This node's opinion of it.
+  /// Its status, as this node sees it.
   public var status: MemberStatus
-  /// Since when, on the clock of this node's driver.
+  /// Since when it has this status, on the clock of this node's driver.
   public var since: Instant
 
   /// The longest name, in bytes of UTF-8. Chosen here: longer than a DNS label, RFC 1035 §2.3.4.
@@ -100,14 +101,14 @@ public struct Member: Sendable, Equatable {
 public struct MemberCounts: Sendable, Equatable {
   /// Members that answer.
   public var alive = 0
-  /// Members that somebody got no answer from.
+  /// Members that did not answer somebody's probe.
   public var suspect = 0
-  /// Members that are gone without a word and remembered.
+  /// Members that were declared failed and are remembered.
   public var failed = 0
-  /// Members that said goodbye and are remembered.
+  /// Members that announced their leave and are remembered.
   public var left = 0
 
-  /// Creates counts of nothing.
+  /// Creates counts at zero.
   public init() {}
 }
 

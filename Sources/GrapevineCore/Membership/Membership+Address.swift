@@ -1,19 +1,19 @@
-// The address of this node. When none was configured, it asks each neighbour which address it sees, and tells all
-// members.
+// Discovers this node's address. When none was configured, the node asks each neighbour which address it
+// sees, and announces the result to all members.
 //
-// An address that reaches further wins: one that only this machine can use is of no use to others. Among equals, the
-// announced one stays for as long as one neighbour sees it, so that a machine with two network cards does not change
-// its address with each new link.
+// The address with the widest scope wins: a loopback address is of no use to other machines. Among equals,
+// the announced one stays for as long as one neighbour sees it, so that a machine with two network cards does
+// not change its address with each new link.
 
 /// This node's address as its neighbours see it.
 struct SeenAddresses: ~Copyable {
-  /// By slot; zero where nothing was said.
+  /// By slot; zero where nothing was reported.
   let seen: FixedTable<Endpoint>
-  /// Neighbours that are still to say it, when they are asked next, and how often they were.
+  /// The neighbours that have not replied, when the request is retried, and the number of attempts.
   var silent: SlotSet = []
   var askAt = Instant.never
   var attempts: UInt64 = 0
-  /// When an answer without a question may have all neighbours asked again.
+  /// When an unsolicited reply may next trigger requests to all neighbours.
   var doubtAt = Instant()
 
   init(links: Int) { seen = FixedTable(count: links) }
@@ -22,51 +22,51 @@ struct SeenAddresses: ~Copyable {
 }
 
 extension Endpoint {
-  /// Whether only this machine gets there.
+  /// Whether only this machine can reach it.
   public var isLoopback: Bool {
     if let ipv4 { return ipv4 >> 24 == 127 }
     return high == 0 && low == 1
   }
 
-  /// Whether only its own network gets there (RFC 3927, RFC 4291 §2.5.6).
+  /// Whether only its own network can reach it (RFC 3927, RFC 4291 §2.5.6).
   var isLinkLocal: Bool { ipv4.map { $0 >> 16 == 0xa9fe } ?? (high >> 54 == 0xfe80 >> 6) }
 
-  /// How far away it can be used: on this machine, in this network, or further.
+  /// Its scope: this machine, this network, or further.
   var reach: Int { isLoopback ? 0 : isLinkLocal ? 1 : 2 }
 
   /// Whether another endpoint can reach this one: a loopback address is of use on its own machine only.
   func isOfUse(to other: Endpoint) -> Bool { !isLoopback || other.isLoopback }
 
-  /// The same port at the host of another endpoint.
+  /// Returns the same port at the host of another endpoint.
   fileprivate func moved(toHostOf other: Endpoint) -> Endpoint {
     Endpoint(high: other.high, low: other.low, scope: other.scope, port: port)
   }
 }
 
 extension Membership {
-  /// Half of the time between two questions at first, in nanoseconds; it doubles. Chosen here: longer than most round
-  /// trips.
+  /// Half of the first interval between two requests, in nanoseconds; it doubles. Chosen here: longer than
+  /// most round trips.
   private static var firstQuestion: Nanoseconds { 100_000_000 }
   private static var questionLimit: UInt64 { 6 }
-  /// The time between two rounds of questions that neighbours gave rise to. Chosen here.
+  /// The minimum interval between two rounds of requests that unsolicited replies trigger. Chosen here.
   private static var doubtPause: Nanoseconds { 1_000_000_000 }
 
-  /// A neighbour is to be asked where it sees this node, unless that was said at the start.
+  /// Schedules a request for the address at which a neighbour sees this node, unless one was configured.
   mutating func wonder(_ slot: Int, now: Instant) {
     addresses.seen[slot] = .zero
     guard advertised == nil else { return }
     addresses.silent.insert(slot)
-    // A newcomer asks for its name at once, and the answer says it too.
+    // A newcomer claims its name at once, and the reply includes the address.
     (addresses.askAt, addresses.attempts) = (now + Self.firstQuestion, 0)
   }
 
-  /// A neighbour is gone, and the address it saw no longer counts.
+  /// Removes the address that a lost neighbour saw.
   mutating func forgetAddress(_ slot: Int) {
     addresses.seen[slot] = .zero
     addresses.silent.remove(slot)
   }
 
-  /// Asks neighbours that have not said where they see this node.
+  /// Sends the request to neighbours that have not reported where they see this node.
   mutating func askAddress(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -80,7 +80,7 @@ extension Membership {
     }
   }
 
-  /// CLAIM: asks a neighbour which member has this node's name, and which address it sees.
+  /// Sends CLAIM: asks a neighbour which member has this node's name, and which address it sees.
   func askAddress(
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -92,7 +92,8 @@ extension Membership {
     }
   }
 
-  /// A neighbour says where it sees this node. When it was not asked, this node may have moved: then all are.
+  /// Handles a neighbour's report of this node's address. An unsolicited one may mean that this node has
+  /// moved: then all neighbours are asked.
   mutating func didSee(_ endpoint: Endpoint, by slot: Int, now: Instant, counters: inout Counters) {
     guard addresses.silent.contains(slot) else {
       counters.droppedUnproven &+= 1
@@ -107,7 +108,7 @@ extension Membership {
     settleAddress(now: now)
   }
 
-  /// Announces another address when the one that is announced does not hold any more.
+  /// Announces another address when the announced one is no longer the best.
   mutating func settleAddress(now: Instant) {
     guard advertised == nil, isAnnounced, !hasLeft, let address, let best = bestAddress(than: address) else {
       return
@@ -115,7 +116,8 @@ extension Membership {
     moveOwn(to: best, now: now)
   }
 
-  /// The address that most neighbours see, of those that reach furthest; nil when the present one is as good.
+  /// Returns the address that most neighbours see, of those with the widest scope; nil when the present one
+  /// is as good.
   private func bestAddress(than present: Endpoint) -> Endpoint? {
     let seen = table.ways.up.map { outside(addresses.seen[$0], at: $0) }.filter(\.isUsable)
     let furthest = seen.map(\.reach).max() ?? 0
@@ -124,7 +126,8 @@ extension Membership {
     return seen.filter { $0.reach == furthest }.max { votes($0) < votes($1) }
   }
 
-  /// An address seen over loopback, as other machines see it: with the host of the neighbour, which is on this machine.
+  /// Translates an address seen over loopback for other machines: it uses the host of the neighbour, which is
+  /// on this machine.
   private func outside(_ seen: Endpoint, at slot: Int) -> Endpoint {
     guard seen.isLoopback, let place = table.place(ofRun: table.ways.run(slot)),
       table[place].endpoint.reach > 0
@@ -132,7 +135,8 @@ extension Membership {
     return seen.moved(toHostOf: table[place].endpoint)
   }
 
-  /// News of a member at a loopback address, from another machine: the member is at the host of the neighbour that tells.
+  /// Translates a loopback address in an update from another machine: the member is at the host of the
+  /// neighbour that sent the update.
   func fromHere(_ news: AliveNews, told slot: Int?) -> AliveNews {
     guard news.endpoint.isLoopback, let teller = slot.map({ table.ways.endpoint($0) }), teller.isUsable,
       !teller.isLoopback,
@@ -143,13 +147,13 @@ extension Membership {
     return news
   }
 
-  /// The driver knows that this node is elsewhere.
+  /// Sets the address that the driver provides, and announces it.
   mutating func advertise(_ endpoint: Endpoint, now: Instant) {
     (advertised, address) = (endpoint, endpoint)
     if isAnnounced, !hasLeft { moveOwn(to: endpoint, now: now) }
   }
 
-  /// This node is elsewhere.
+  /// Updates this node's address, and announces it.
   private mutating func moveOwn(to endpoint: Endpoint, now: Instant) {
     let former = table[MemberTable.own]
     address = endpoint
@@ -157,18 +161,18 @@ extension Membership {
       table.note(MemberTable.own) { $0.endpoint = endpoint }
       return raise(above: former.incarnation, now: now)
     }
-    // A member without a name is called by its address: the former one has left.
+    // A member without a name is identified by its address, so the former identity leaves.
     setOwn(incarnation: former.incarnation &+ 1, endpoint, now: now)
     push(MemberTable.own, from: nil, now: now)
     var gone = former
     gone.status = MemberStatus.left.rawValue
     gone.since = now
-    // They belong to the place of this node.
+    // The tags belong to this node's own entry.
     gone.tagsLength = 0
     if let (place, _) = table.add(gone) { push(place, from: nil, now: now) }
   }
 
-  /// A neighbour has answered at another address than before: it is told, and announces that to all.
+  /// Notifies a neighbour that has replied from a new address. It then announces that address to all.
   mutating func didMove(
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects

@@ -1,19 +1,20 @@
-// Becoming known: a newcomer asks its first neighbour whether another member has its name, and for its own address.
+// Claiming a name: a newcomer asks its first neighbour whether another member has its name, and for its own
+// address.
 
-/// How far a newcomer is.
+/// The state of a newcomer's claim.
 struct Claim {
   enum Phase: UInt8 {
     case idle
     /// A neighbour was asked.
     case asking
-    /// Somebody has the name: whether it lives is being found out.
+    /// Another member has the name, and is being probed.
     case checking
   }
 
   var phase = Phase.idle
   var attempts = 0
   var deadline = Instant.never
-  /// The incarnation to go above.
+  /// The incarnation to exceed.
   var incarnation: UInt32 = 0
   /// The member that has the name.
   var holder = Endpoint.zero
@@ -24,29 +25,29 @@ struct Claim {
 }
 
 extension Membership {
-  /// Times that a name's holder is asked until it counts as dead. Chosen here: at 30 % loss each way, one in 30
-  /// that lives does not answer.
+  /// The number of probes after which a name's holder counts as dead. Chosen here: at 30 % loss each way, one
+  /// living holder in 30 does not answer.
   private static var attemptLimit: Int { 5 }
 
-  /// Times that the holder is asked before neighbours are to ask it too. Chosen here: most holders answer within the
-  /// 60 ms of two.
+  /// The number of direct probes before neighbours probe the holder too. Chosen here: most holders answer
+  /// within the 60 ms of two.
   private static var directAttempts: Int { 2 }
 
-  /// Half of the time to the first repetition; it doubles. Chosen here: a question that comes before the ACCEPT
-  /// on its link is soon asked again.
+  /// Half of the timeout before the first retry; it doubles. Chosen here: a request that arrives before the
+  /// ACCEPT on its link is soon retried.
   private static var firstWait: Nanoseconds { 10_000_000 }
 
   /// Whether the node is a member as far as its list is concerned; with no list it always is.
   var isReady: Bool { !isEnabled || isAnnounced }
 
-  /// A link came up.
+  /// Handles a new link.
   mutating func linkUp(_ slot: Int, peer: UInt64, endpoint: Endpoint, now: Instant) {
     guard isOpen else { return }
     table.ways.open(slot, run: peer, endpoint: endpoint, now: now)
     wonder(slot, now: now)
     linkCount += 1
-    // Those that heard of a new member may have gone before they told others. And a member of another cluster that is to
-    // become one with this has heard nothing.
+    // Those that knew of a new member may have left before they forwarded the update. And a member of another
+    // cluster that merges with this one knows nothing of it.
     let isUnknownThere = newPause(now: now) < Self.syncDelay || table.place(ofRun: peer) == nil
     let isNew = isAnnounced && !isAwaitingSignature && isUnknownThere
     linkNews.open(slot, introduces: isNew, now: now)
@@ -55,11 +56,11 @@ extension Membership {
       claim.phase = .asking
       claim.deadline = now
     }
-    // Its other end may come out of another part of a cluster that was split.
+    // The peer may be from another side of a partition.
     if isAnnounced { sync.at = min(sync.at, now + jittered(newPause(now: now))) }
   }
 
-  /// A link went down.
+  /// Handles a lost link.
   mutating func linkDown(_ slot: Int, isSilent: Bool, now: Instant, up: SlotSet) {
     linkCount = up.count
     guard isEnabled else { return }
@@ -83,7 +84,7 @@ extension Membership {
     claim.attempts = min(claim.attempts + 1, Self.attemptLimit)
     claim.deadline = now + Self.firstWait << UInt64(claim.attempts)
     if claim.phase == .asking {
-      // All neighbours, and the first answer counts: a link may be up on this side only.
+      // Ask all neighbours, and use the first reply: a link may be up on this side only.
       for slot in links.up {
         if claim.attempts > 2 { links[slot].suspect(now: now) }
         askAddress(slot, &links, now: now, counters: &counters, into: &effects)
@@ -96,7 +97,8 @@ extension Membership {
     }
   }
 
-  /// PING-REQ: neighbours may reach a holder that this node does not, such as one that is bound to 127.0.0.1.
+  /// Sends PING-REQ: neighbours may reach a holder that this node does not, such as one that is bound to
+  /// 127.0.0.1.
   private mutating func askNeighbours(
     _ links: borrowing Links, counters: inout Counters, into effects: inout Effects
   ) {
@@ -107,7 +109,7 @@ extension Membership {
     }
   }
 
-  /// CLAIM: tells a neighbour which member has a name, and the address it is seen at.
+  /// Handles CLAIM: replies which member has a name, and at which address the neighbour is seen.
   mutating func onClaim(
     _ cursor: inout Cursor, from slot: Int, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
@@ -117,7 +119,8 @@ extension Membership {
     answerClaim(asked, slot, &links, now: now, counters: &counters, into: &effects)
   }
 
-  /// Tells a neighbour which member has a name, or with 0 its address, and the address it is seen at.
+  /// Sends a neighbour which member has a name, and at which address the neighbour is seen. Id 0 stands for
+  /// the id of that address.
   mutating func answerClaim(
     _ asked: UInt64, _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -131,7 +134,7 @@ extension Membership {
       answer.status = MemberStatus(rawValue: entry.status)
       answer.run = entry.run
       answer.endpoint = entry.endpoint
-      // Its own earlier announcement, under this very run, is nobody else.
+      // The neighbour's own earlier announcement, under the same run, is no conflict.
       if entry.run == link.peer { answer.status = .left }
     }
     links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
@@ -139,7 +142,7 @@ extension Membership {
     }
   }
 
-  /// CLAIMED: the answer of a neighbour.
+  /// Handles CLAIMED, a neighbour's reply.
   mutating func onClaimed(
     _ cursor: inout Cursor, from slot: Int, now: Instant, counters: inout Counters
   ) throws(DecodeError) {
@@ -177,9 +180,10 @@ extension Membership {
     claim.deadline = now
   }
 
-  /// An answer of the member that has this node's name, or of a neighbour that got one.
+  /// Handles a probe's acknowledgement from the member that has this node's name, or from a neighbour that
+  /// received one.
   ///
-  /// - Returns: Whether it was that.
+  /// - Returns: Whether it acknowledged the claim's probe.
   mutating func onClaimAnswer(_ number: UInt32, from sender: Sender) -> Bool {
     guard claim.phase == .checking, number == claim.number else { return false }
     guard sender.run == claim.holderRun && sender.id == ownID || isLinked(sender) else { return false }

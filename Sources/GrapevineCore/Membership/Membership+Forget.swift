@@ -1,29 +1,29 @@
-// Members that a user declares gone for good, such as machines that were given away.
+// Members that a user declares gone for good, such as decommissioned machines.
 //
 //   FORGET   member(8)  run(8)        as a broadcast, behind the empty tag
 //
-// Its place in the table stays as long as for other members that are gone, but hidden. So late news does not bring it
-// back; its own new announcement does.
+// Its entry stays in the table as long as those of other departed members, but hidden. So late updates do not
+// bring it back; its own new announcement does.
 
 /// Why a member cannot be forgotten.
 public enum ForgetError: Error, Equatable, Sendable {
   /// No member is known by this id, or it is forgotten already.
   case unknownMember
-  /// The member lives, or may live: it would be back at once.
+  /// The member is alive, or may be: it would be back at once.
   case living
   /// The node is not a member of a cluster.
   case notConnected
-  /// There is no room for the news now. Try again later.
+  /// There is no room for the announcement now. Try again later.
   case wouldBlock
 }
 
 extension SystemMessage {
-  /// A member does not come back.
+  /// Declares that a member will not return.
   static let forget: UInt8 = 0x40
 }
 
 extension Node {
-  /// Has all members forget one that has failed or left. It is listed again when it lives.
+  /// Removes a failed or left member from the lists of all members. It is listed again if it returns.
   ///
   /// - Throws: `ForgetError`; nothing changed.
   public mutating func forget(_ id: StableID, now: Instant, into effects: inout Effects) throws(ForgetError) {
@@ -45,7 +45,7 @@ extension Node {
     membership.hide(place, into: &effects)
   }
 
-  /// FORGET of another member.
+  /// Handles FORGET from another member.
   mutating func onForget(_ payload: UnsafeRawBufferPointer, now: Instant, into effects: inout Effects) {
     var cursor = Cursor(
       RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: payload[SystemMessage.header...])))
@@ -59,20 +59,21 @@ extension Node {
 }
 
 extension Membership {
-  /// Forgets a run of a member; a later one is another matter.
+  /// Forgets a run of a member; a later run is not affected.
   fileprivate mutating func onForget(
     _ id: UInt64, run: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     guard isOpen, let place = table.find(id), table[place].run == run else { return }
     guard place != MemberTable.own else {
-      // The declaration was wrong. This node announces itself again, and members that forgot it take it back.
+      // The declaration was wrong. This node announces itself again, and members that forgot it list it
+      // again.
       if isAnnounced, !hasLeft { refute(above: table[place].incarnation, now: now, counters: &counters) }
       return
     }
     hide(place, into: &effects)
   }
 
-  /// Hides a member that is gone. One that this node takes to live vanishes when it is seen to have failed.
+  /// Hides a departed member. One that this node considers alive is hidden once its failure is detected.
   fileprivate mutating func hide(_ place: Int, into effects: inout Effects) {
     let hadFailed = table[place].hasFailed && !table[place].isForgotten
     table.update(place) { $0.isForgotten = true }

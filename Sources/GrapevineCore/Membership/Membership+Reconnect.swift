@@ -1,18 +1,20 @@
-// Failed members are remembered, in case the network failed: two halves of a split cluster find each other again.
+// Reconnects to failed members, in case the network failed: two halves of a partitioned cluster find each
+// other again.
 //
-// SWIM forgets failed members. Here each is asked now and then, less often the longer it has been gone: for ten
-// minutes by one member in each reconnect interval, however large the cluster is, and then less and less. One that
-// answers announces itself anew, is introduced to the overlay, and the two ends compare their tables. A member that
-// one of them takes to be alive, and the other to have failed, is asked in turn. Contacts at which no member was
-// found are asked, too: halves that were never one cluster know nothing else of each other.
+// SWIM forgets failed members. Here each is probed periodically, with backoff: for ten minutes by one member
+// in each reconnect interval, however large the cluster is, and then less and less. One that answers
+// announces itself anew and is introduced to the overlay, and the two ends compare their tables. A member
+// that one of them considers alive, and the other failed, is probed in turn. Contacts at which no member was
+// found are tried, too: halves that were never one cluster know nothing else of each other.
 
 extension Membership {
-  /// Time gone for which a member is looked for at the full rate, and the least share of that rate. Chosen here:
+  /// How long a failed member is probed at the full rate, and the minimum share of that rate. Chosen here:
   /// longer than most outages; and once in ten minutes after that.
   private static var fullRate: Nanoseconds { 600_000_000_000 }
   private static var leastShare: Double { 1.0 / 60 }
 
-  /// Members asked at once that seem to live again, and the time until the next. Chosen here: 80 a second.
+  /// How many members that seem alive again are probed at once, and the interval between batches.
+  /// Chosen here: 80 a second.
   private static var hintsAtOnce: Int { 4 }
   private static var hintPause: Nanoseconds { 50_000_000 }
 
@@ -28,7 +30,7 @@ extension Membership {
     if hintCount > 0, now >= hintAt { followHints(now: now, counters: &counters, into: &effects) }
   }
 
-  /// Forgets members that have been gone for too long.
+  /// Removes members that have been gone for too long.
   private mutating func forget(now: Instant) {
     guard table.goneCount > 0 else { return }
     let memory = rules.memory.asNanoseconds
@@ -39,8 +41,8 @@ extension Membership {
     }
   }
 
-  /// A failed member to look for, if it is this node's turn: all members together look for each as often as its
-  /// share says.
+  /// Returns a failed member to probe, if it is this node's turn. All members together probe each at the rate
+  /// of its share.
   private mutating func lostMember(now: Instant) -> Int? {
     guard table.counts.failed > 0 else { return nil }
     var sum = 0.0
@@ -58,7 +60,7 @@ extension Membership {
 
   private func isMissed(_ place: Int) -> Bool { table[place].hasFailed && !table[place].isForgotten }
 
-  /// A contact that is no member's address, if it is this node's turn to look for it.
+  /// Returns a contact that is no member's address, if it is this node's turn to try it.
   private mutating func strangeContact(of links: borrowing Links) -> Endpoint? {
     guard !links.up.isEmpty else { return nil }
     let strangers = links.contacts.filter { contact in
@@ -82,7 +84,7 @@ extension Membership {
     return max(Self.leastShare, Double(Self.fullRate) / Double(gone))
   }
 
-  /// Something is said of a member that cannot be true, or is: it is asked itself, as if it had failed.
+  /// Schedules a probe of a member after a doubtful report about it, as for a failed member.
   mutating func seek(_ place: Int, now: Instant) {
     guard place != MemberTable.own, !table[place].isHinted, !table[place].isFree else { return }
     table.note(place) { $0.isHinted = true }
@@ -90,7 +92,7 @@ extension Membership {
     if hintAt == .never { hintAt = now }
   }
 
-  /// Something says that a failed member lives.
+  /// Schedules a probe of a failed member that seems to be alive.
   mutating func hint(_ place: Int, now: Instant) {
     guard table[place].hasFailed else { return }
     seek(place, now: now)

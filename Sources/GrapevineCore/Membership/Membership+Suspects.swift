@@ -1,14 +1,14 @@
-// Suspicion: from the first doubt to the verdict.
+// Suspicion: from the first failed probe to the verdict.
 
 extension Membership {
-  /// Suspects asked again in one period. Chosen here: a few datagrams. There are more suspects only when the network
-  /// is split, and then the fault is not theirs.
+  /// The maximum number of suspects probed again in one period. Chosen here: a few datagrams. There are more
+  /// suspects only when the network is partitioned, and then the fault is not theirs.
   private static var askedAgain: Int { 8 }
 
   /// Members that probe somebody else's suspect out of turn, on average. Chosen here: twice those that must agree.
   private static var witnesses: Double { 6 }
 
-  /// Somebody got no answer from a member.
+  /// Raises or confirms a suspicion, because a member did not answer somebody's probe.
   mutating func suspect(
     _ place: Int, incarnation: UInt32, by accuser: UInt64, from slot: Int?, now: Instant,
     into effects: inout Effects
@@ -46,14 +46,16 @@ extension Membership {
     push(place, from: slot, now: now)
     if !isPlain, let way = table.ways.slot(of: entry.run) { doubted.insert(way) }
     if entry.isAlive { report(.suspected, place, into: &effects) }
-    // A few see for themselves, so that as many as must can agree; all do where anybody can accuse in anybody's name.
+    // A few members probe the suspect themselves, to reach the required confirmations. In a signed cluster
+    // all do, since accusations can be forged.
     if !isOurs, rules.signs || !isPlain && generator.chance(Self.witnesses / Double(others + 1)) {
       order.hasten(place)
       stir(now: now)
     }
   }
 
-  /// Lifeguard: each member that agrees makes a suspicion shorter, up to K of them, and others hear of each.
+  /// Confirms a suspicion (Lifeguard): each independent accuser shortens the timeout, up to K of them, and is
+  /// announced to others.
   private mutating func confirm(_ place: Int, by accuser: UInt64, from slot: Int?, now: Instant) {
     let entry = table[place]
     let name = UInt32(truncatingIfNeeded: accuser)
@@ -71,15 +73,15 @@ extension Membership {
     push(place, from: slot, now: now)
   }
 
-  /// When a suspicion has lasted long enough. As long as few agree, a node that doubts itself waits up to five times
-  /// longer, since it may have missed the answers.
+  /// Returns when a suspicion times out. While few members confirm it, a node that doubts its own health
+  /// waits up to five times longer, since it may have missed the answers.
   func deadline(of place: Int) -> Instant {
     let entry = table[place]
     let maximum = ablations.contains(.confirmations) ? 1 : rules.suspicionMaximum
-    // Accusations are not signed: they make a suspicion shorter only where this node got no answer either.
+    // Accusations are not signed: they shorten a suspicion only if this node received no answer either.
     let confirmations = rules.signs && !entry.isAccusedHere ? 0 : Int(entry.confirmations)
-    // The time grows with the logarithm of the members, for news that travel on probes. Those that travel on links, and
-    // come from several neighbours, are everywhere at once.
+    // The timeout grows with the logarithm of the members, for updates piggybacked on probes. Updates sent on
+    // links, and received from several neighbours, reach everybody at once.
     let isCertain = isWatched && !isPlain && confirmations >= Suspicion.confirmationLimit
     let timeout = Suspicion.timeout(
       period: period, factor: rules.suspicionFactor, maximum: maximum,
@@ -90,7 +92,7 @@ extension Membership {
     return entry.since + timeout / 2 &* UInt64(2 + doubt.multiplier)
   }
 
-  /// Declares members failed when their suspicion has ended, and asks this node's own suspects again.
+  /// Declares members failed when their suspicion times out, and probes this node's own suspects again.
   mutating func advanceSuspects(now: Instant, counters: inout Counters, into effects: inout Effects) {
     if now >= suspects.due {
       if doubt.isDeaf, !ablations.contains(.selfDoubt) {
@@ -130,15 +132,16 @@ extension Membership {
     suspects.isAnyOurs = isAnyOurs
   }
 
-  /// The longest life of a member whose failure says nothing of the network. Chosen here: most jobs end sooner.
+  /// The longest uptime of a member whose failure is no evidence of a network problem. Chosen here: most jobs
+  /// end sooner.
   private static var briefLife: Nanoseconds { 60_000_000_000 }
 
-  /// Whether a member has lived only for moments, as short-lived senders do. A node that is new itself cannot tell.
+  /// Whether a member ran only briefly, as short-lived senders do. A node that is new itself cannot know.
   private func isBrief(_ entry: MemberEntry, now: Instant) -> Bool {
     now.since(entry.since) < Self.briefLife && now.since(table[MemberTable.own].since) > 2 * Self.briefLife
   }
 
-  /// A member has failed.
+  /// Marks a member as failed, and announces that.
   mutating func fail(
     _ place: Int, by accuser: UInt64, from slot: Int?, now: Instant, into effects: inout Effects
   ) {
@@ -152,7 +155,8 @@ extension Membership {
     report(.failed, place, into: &effects)
   }
 
-  /// Nobody is heard any more: there is nobody to agree with, and nothing to wait for.
+  /// Declares all other members failed, because nothing is received any more: nobody could confirm or refute
+  /// a suspicion.
   mutating func failOthers(now: Instant, counters: inout Counters, into effects: inout Effects) {
     guard !ablations.contains(.selfDoubt) else { return }
     for place in 1..<max(1, table.placesUsed) where table[place].isLiving {
@@ -161,9 +165,10 @@ extension Membership {
     }
   }
 
-  /// This node was stopped or deaf. Suspects that reached their deadline meanwhile get two more periods to be heard.
+  /// Extends suspicions after this node was paused or deaf. Suspects that reached their deadline meanwhile
+  /// get two more periods to refute.
   ///
-  /// - Returns: How many there are.
+  /// - Returns: The number of those suspects.
   mutating func spareSuspects(now: Instant) -> Int {
     var spared = 0
     let grace = now + 2 &* period
@@ -178,7 +183,7 @@ extension Membership {
     return spared
   }
 
-  /// Asks a member out of turn, with the news about itself, so that its answer can correct them.
+  /// Probes a member out of turn, and includes its record, so that its answer can correct that.
   mutating func again(_ place: Int, now: Instant, counters: inout Counters, into effects: inout Effects) {
     var call = Call()
     call.reason = .again
@@ -186,7 +191,7 @@ extension Membership {
     call.run = table[place].run
     call.deadline = now + period
     guard calls.add(call) else { return }
-    // Its known state, right or wrong, so that it can correct it.
+    // Send its known state, right or wrong.
     ping(place, number: call.number, tellsRecord: true, counters: &counters, into: &effects)
   }
 }

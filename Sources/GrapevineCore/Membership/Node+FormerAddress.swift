@@ -1,5 +1,6 @@
-// Lost members are looked for at their old addresses. Where a member of another cluster lives by then, nobody told the
-// two clusters to become one. So an unexpected member gives its name before there is a link.
+// Lost members are probed at their old addresses. A member of another cluster may have such an address by
+// then, and the two clusters must not merge. So an unexpected member must identify itself before a link is
+// opened.
 
 extension Notice.Kind {
   /// The address of a lost member belongs to a member of another cluster now.
@@ -9,8 +10,8 @@ extension Notice.Kind {
 }
 
 extension Node {
-  /// Whether the member that answers a greeting was expected at its address, or is known. Another one is asked for its
-  /// name, and the greeting ends.
+  /// Whether the member that answers a greeting was expected at its address, or is known. Otherwise this
+  /// requests its name, and ends the greeting.
   mutating func isExpected(
     _ challenge: Challenge, at source: Endpoint, now: Instant, into effects: inout Effects
   ) -> Bool {
@@ -28,7 +29,7 @@ extension Node {
     return false
   }
 
-  /// Leaves a member of another cluster alone.
+  /// Stops contacting a member of another cluster.
   @inline(__always)
   mutating func avoidForeigner(into effects: inout Effects) {
     if let endpoint = membership.foreigner { avoid(endpoint, into: &effects) }
@@ -44,7 +45,7 @@ extension Node {
 }
 
 extension Membership {
-  /// Asks an unknown run for its name.
+  /// Requests the name of an unknown run.
   fileprivate mutating func identify(
     _ run: UInt64, at endpoint: Endpoint, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -58,7 +59,7 @@ extension Membership {
       MessageKind.ping, number: call.number, to: endpoint, run: run, counters: &counters, into: &effects)
   }
 
-  /// An unknown run has said who it is: a member that was here before, or one that has no name yet, is welcome.
+  /// Handles the identity of an unknown run. It is accepted if it was a member before, or has no name yet.
   mutating func judgeStranger(_ sender: Sender) {
     if sender.id == 0 || table.find(sender.id) != nil {
       introductions.add(PeerRecord(id: sender.run, endpoint: sender.endpoint))

@@ -1,7 +1,8 @@
 // The members that a node knows.
 
 extension Node {
-  /// Whether this node has taken over the list of members of its cluster. Without a list, it knows nobody and never will.
+  /// Whether this node has received the list of members of its cluster. Without a list, it knows nobody and
+  /// never will.
   package var knowsMembers: Bool { !membership.isEnabled || !membership.isNewcomer }
 
   /// Every member that is known, this node among them, in no particular order.
@@ -11,20 +12,21 @@ extension Node {
     }
   }
 
-  /// The member of the given id; nil when it is not known.
+  /// Returns the member with this id; nil when it is not known.
   public func member(_ id: StableID) -> Member? {
     membership.table.find(id.value).flatMap {
       membership.table[$0].isHidden ? nil : membership.table.member($0)
     }
   }
 
-  /// The living member of the given run, such as the sender of a broadcast; nil when there is none any more.
+  /// Returns the living member with this run, such as the sender of a broadcast; nil when there is none any
+  /// more.
   public func member(ofRun run: MemberID) -> Member? {
     if run == identity { return ownMember }
     return membership.table.place(ofRun: run.value).flatMap { membership.table.member($0) }
   }
 
-  /// The member of the given id, also when it was forgotten since: then it has left.
+  /// Returns the member with this id, even when it was forgotten since: then its status is left.
   package func formerMember(_ id: StableID) -> Member? {
     guard let place = membership.table.find(id.value), var member = membership.table.member(place) else {
       return nil
@@ -53,20 +55,20 @@ extension Node {
   /// How many members there are, without making a list of them.
   public var memberCounts: MemberCounts { membership.table.counts }
 
-  /// Lifeguard's local health multiplier, which is how much this node doubts itself: 0, well, to 8.
+  /// Lifeguard's local health multiplier, which is how much this node doubts itself: 0, healthy, to 8.
   public var localHealth: Int { membership.doubt.multiplier }
 
   /// The members to keep for the next start.
   public var memberSnapshot: MemberSnapshot { membership.snapshot }
 
-  /// Says something else of this node from now on.
+  /// Replaces this node's tags.
   ///
   /// - Throws: `MemberDataError` when the tags are longer than `Member.tagLimit`; nothing changed.
   public mutating func setTags(_ tags: [String: String], now: Instant) throws(MemberDataError) {
     membership.setTags(try MemberData.encode(tags), now: now)
   }
 
-  /// Tells all members that this node is at another address from now on.
+  /// Announces a new address of this node to all members.
   package mutating func advertise(_ endpoint: Endpoint, now: Instant) {
     membership.advertise(endpoint, now: now)
   }
@@ -74,12 +76,12 @@ extension Node {
   /// The tags of this node, which it has also while it is no member.
   package var ownTags: [String: String] { membership.tags.withUnsafeBytes { MemberData.decode(tags: $0) } }
 
-  /// Remembers the members of an earlier run, before joining: they are looked for from time to time, and the
-  /// node's incarnation goes on from there.
+  /// Restores the members of an earlier run, before joining. They are probed from time to time, and the
+  /// node's incarnation continues from the snapshot.
   public mutating func recall(_ snapshot: MemberSnapshot) { membership.recall(snapshot) }
 
-  /// Fills the list of members of a node that has founded a cluster, as if it had heard of all; for simulations
-  /// too large to let every node join.
+  /// Fills the list of members of a node that has founded a cluster, as if all had joined; for simulations
+  /// too large to run every join.
   package mutating func assumeMembers(_ members: [(run: MemberID, endpoint: Endpoint)], now: Instant) {
     membership.assume(members, now: now)
   }

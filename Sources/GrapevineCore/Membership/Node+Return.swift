@@ -12,15 +12,15 @@ extension Node {
     links.areContactsRemembered = !remembered.isEmpty
   }
 
-  /// Founds a cluster because no remembered member answered. Their addresses stay contacts.
+  /// Founds a cluster because no remembered member answered. Their addresses remain contacts.
   mutating func foundWithoutOthers(now: Instant, into effects: inout Effects) {
     if configuration.ablations.contains(.returning) { links.setContacts([], areFollowed: false) }
     membership.open(isFounder: true, now: now)
     becomeConnected(now: now, into: &effects)
   }
 
-  /// Forgets remembered contacts after the time for which gone members are remembered. A node without neighbours keeps
-  /// them: it has nobody else to ask.
+  /// Removes remembered contacts after the time for which departed members are remembered. A node without
+  /// neighbours keeps them: it has no other contacts.
   mutating func forgetContacts(now: Instant) {
     guard links.areContactsRemembered, !links.up.isEmpty,
       now.since(broadcasts.past.joinedAt) > membership.rules.memory.asNanoseconds
@@ -30,11 +30,11 @@ extension Node {
 }
 
 extension Membership {
-  /// Remembered members that a returning node asks. Chosen here: most may be gone, and each costs a datagram now and
-  /// then.
+  /// The maximum number of remembered members that a returning node contacts. Chosen here: most may be gone,
+  /// and each costs a datagram now and then.
   private static var contactLimit: Int { 32 }
 
-  /// Addresses of remembered members, in random order.
+  /// Returns addresses of remembered members, in random order.
   ///
   /// The first half are those that were alive when the node stopped; `recall` adds them first. The rest are drawn from
   /// all others.

@@ -1,13 +1,14 @@
-// The time of a suspicion, and the number of times that news is told: both depend on the number of members.
+// The suspicion timeout, and the number of transmissions of an update: both depend on the number of members.
 
 /// Lifeguard's suspicion timeout (Dadgar, Phillips, Currey, arXiv 1707.00788, §IV-B).
 enum Suspicion {
-  /// The number of agreeing members that brings the timeout to its least, K. Chosen here: one more than memberlist has with
-  /// the same factor of 4 (state.go, `suspectNode`: `SuspicionMult - 2`), so that a third member has to agree.
+  /// The number of confirmations that reduces the timeout to its minimum, K. Chosen here: one more than
+  /// memberlist has with the same factor of 4 (state.go, `suspectNode`: `SuspicionMult - 2`), so that a third
+  /// member has to agree.
   static let confirmationLimit = 3
 
-  /// The logarithm of a number of members to base 10, in thousandths: straight lines between powers of two,
-  /// at most 26 thousandths too small.
+  /// Returns the base-10 logarithm of a number of members, in thousandths. It interpolates linearly between
+  /// powers of two, and is at most 26 thousandths too small.
   static func logarithm(_ count: Int) -> UInt64 {
     guard count > 1 else { return 0 }
     let octave = UInt64(Int.bitWidth - 1 - count.leadingZeroBitCount)
@@ -15,25 +16,25 @@ enum Suspicion {
     return (octave &* 1_000 &+ rest) &* 30_103 / 100_000
   }
 
-  /// Times that a piece of news is told: λ times log10(n+1), which is rounded up.
+  /// Returns how often an update is sent: λ times log10(n+1), which is rounded up.
   static func transmissions(_ factor: Int, members count: Int) -> Int {
     min(NewsQueue.countLimit, factor &* Int(truncatingIfNeeded: (logarithm(count + 1) &+ 999) / 1_000))
   }
 
-  /// The time a suspect has: max(Min, Max - (Max - Min) log(C+1) / log(K+1)), where Min is the factor times
-  /// max(1, log10(n)) periods, and Max is Min times the maximum.
+  /// Returns the suspicion timeout: max(Min, Max - (Max - Min) log(C+1) / log(K+1)), where Min is the factor
+  /// times max(1, log10(n)) periods, and Max is Min times the maximum.
   static func timeout(
     period: Nanoseconds, factor: Int, maximum: Int, members count: Int, confirmations: Int
   ) -> Nanoseconds {
     let least = period / 1_000 &* UInt64(factor) &* max(1_000, logarithm(count))
-    // With too few to agree, nobody is waited for.
+    // A cluster too small for confirmations uses the minimum.
     let agreeing = min(confirmationLimit, count - 2)
     guard agreeing > 0, confirmations < agreeing else { return least }
     let greatest = least &* UInt64(maximum)
     return greatest - (greatest - least) / 1_000 &* share(confirmations, of: agreeing)
   }
 
-  /// log(C+1) / log(K+1) in thousandths.
+  /// Returns log(C+1) / log(K+1) in thousandths.
   private static func share(_ confirmations: Int, of limit: Int) -> UInt64 {
     switch (confirmations, limit) {
     case (0, _): 0

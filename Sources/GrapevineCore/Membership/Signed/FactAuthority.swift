@@ -1,12 +1,12 @@
-// Signing this member's statements about itself, and checking those of others.
+// Signs this member's statements about itself, and verifies those of others.
 //
-// The core links no cryptography. It hands out facts to sign and to check, and takes the results; the driver does the
-// work in between.
+// The core links no cryptography. It emits facts to sign and to verify, and receives the results; the driver
+// does the work in between.
 
-/// A member's key pair, and the means to check the signatures of others: `MemberSigner` of `GrapevineSecurity` for
-/// one.
+/// A member's key pair, and the means to verify the signatures of others, such as `MemberSigner` of
+/// `GrapevineSecurity`.
 ///
-/// An authority answers from any thread, and the same for the same bytes.
+/// An authority may be called from any thread, and returns the same result for the same bytes.
 ///
 /// ## Topics
 ///
@@ -19,15 +19,14 @@ public protocol FactAuthority: Sendable {
 
   /// Signs a fact with the member's own key.
   ///
-  /// - Returns: `SignedFact.signatureLength` bytes; nil when that cannot be done.
+  /// - Returns: `SignedFact.signatureLength` bytes; nil when signing fails.
   func sign(_ fact: [UInt8]) -> [UInt8]?
 
-  /// Whether the holder of `publicKey` signed exactly this fact. Any bytes are an input.
+  /// Whether the holder of `publicKey` signed exactly this fact. It must handle arbitrary bytes.
   func verifies(_ signature: [UInt8], of fact: [UInt8], by publicKey: [UInt8]) -> Bool
 }
 
-/// A statement that a member is said to have made about itself, to be checked and given back to the node that handed
-/// it out.
+/// A member's alleged statement about itself, to be verified and returned to the node that emitted it.
 public struct SignedFact: Sendable, Equatable {
   /// The bytes of a public key.
   public static let keyLength = 32
@@ -42,13 +41,13 @@ public struct SignedFact: Sendable, Equatable {
   /// the message.
   public let fact: [UInt8]
 
-  /// The link it came on, if any.
+  /// The link it was received on, if any.
   let slot: Int?
-  /// The source that pays for it if it is wrong.
+  /// The source that is charged for it if it is invalid.
   let source: Int
-  /// Whether it is out of a neighbour's table, and not news.
+  /// Whether it is part of a neighbour's table, and not an update.
   let isContents: Bool
-  /// Whether the member said it itself, from its own address.
+  /// Whether the member sent it itself, from its own address.
   let isOwnWord: Bool
 }
 
@@ -58,22 +57,22 @@ extension Node {
   /// sign.
   public var factToSign: [UInt8]? { membership.factToSign }
 
-  /// Takes the signature of `factToSign`; one of another length is not taken.
+  /// Applies the signature of `factToSign`; one of another length is ignored.
   public mutating func applySignature(_ signature: [UInt8], now: Instant, into effects: inout Effects) {
     membership.applySignature(signature, now: now, counters: &counters, into: &effects)
   }
 
-  /// Takes a fact from `Effects.facts` after its signature was found right.
+  /// Applies a fact from `Effects.facts` after its signature was verified.
   public mutating func applyVerified(_ fact: SignedFact, now: Instant, into effects: inout Effects) {
     counters.factsVerified &+= 1
     membership.applyVerified(fact, now: now, counters: &counters, into: &effects)
   }
 
-  /// Counts a fact from `Effects.facts` with a wrong signature.
+  /// Counts a fact from `Effects.facts` with an invalid signature.
   public mutating func rejectFact(_ fact: SignedFact) { counters.factsRefused &+= 1 }
 
-  /// Has this node's statement signed, and waiting facts checked; to be called after every datagram, and before
-  /// `flush`. Costs next to nothing when there is neither.
+  /// Verifies the queued facts, and signs this node's statement. Call it after every datagram, and before
+  /// `flush`. It costs next to nothing when neither is pending.
   public mutating func settleFacts(
     with authority: some FactAuthority, now: Instant, into effects: inout Effects
   ) {

@@ -1,10 +1,10 @@
 // Keys and signatures that prove the members' statements about themselves.
 
-/// The public key of each place of the member table, and the signature of its member's last statement.
+/// The public key of each entry of the member table, and the signature of its member's last statement.
 struct MemberProofs: ~Copyable {
-  /// Of each place a state, the key and the signature.
+  /// For each entry a state, the key and the signature.
   private let bytes: FixedTable<UInt8>
-  /// Whether there is any: a cluster that does not sign needs none.
+  /// Whether proofs are kept: a cluster that does not sign needs none.
   let isOn: Bool
 
   private static var stride: Int { 1 + SignedFact.keyLength + SignedFact.signatureLength }
@@ -17,29 +17,29 @@ struct MemberProofs: ~Copyable {
     bytes = FixedTable(count: isOn ? capacity * Self.stride : 1)
   }
 
-  /// Bytes of the proofs of `capacity` places.
+  /// Returns the size in bytes of the proofs of `capacity` entries.
   static func bytes(capacity: Int) -> Int { capacity * stride }
 
-  /// Whether a place has a key.
+  /// Whether an entry has a key.
   func isBound(_ place: Int) -> Bool { isOn && bytes[place * Self.stride] != Self.unknown }
 
-  /// Whether the last statement of the place's member is signed.
+  /// Whether the last statement of an entry's member is signed.
   func isSigned(_ place: Int) -> Bool { isOn && bytes[place * Self.stride] == Self.signed }
 
-  /// The key of a place, if it has one.
+  /// Returns the key of an entry; empty when it has none.
   func key(_ place: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(
       start: bytes.pointer(at: place * Self.stride + 1), count: isBound(place) ? SignedFact.keyLength : 0)
   }
 
-  /// The signature of a place; meaningful when it is signed.
+  /// Returns the signature of an entry; meaningful only when it is signed.
   func signature(_ place: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(
       start: bytes.pointer(at: place * Self.stride + 1 + SignedFact.keyLength),
       count: SignedFact.signatureLength)
   }
 
-  /// Keeps the key and the signature of a member's new statement.
+  /// Stores the key and the signature of a member's new statement.
   func set(_ place: Int, key: [UInt8], signature: [UInt8]) {
     guard isOn, key.count == SignedFact.keyLength, signature.count == SignedFact.signatureLength else {
       return
@@ -52,13 +52,13 @@ struct MemberProofs: ~Copyable {
     bytes[start] = Self.signed
   }
 
-  /// The place's member says something else now, which is not signed yet.
+  /// Marks an entry as unsigned, because its member's statement changed.
   func unsign(_ place: Int) {
     guard isSigned(place) else { return }
     bytes[place * Self.stride] = Self.bound
   }
 
-  /// The place is another member's.
+  /// Removes an entry's key and signature, so that another member can use the entry.
   func clear(_ place: Int) {
     guard isOn else { return }
     bytes[place * Self.stride] = Self.unknown

@@ -1,17 +1,17 @@
-// Facts that members sign: in a cluster that shares a key, they keep one member from speaking for another.
+// Facts that members sign: in a cluster that shares a key, they keep one member from impersonating another.
 //
-// Only a member itself can announce its address, its data, and that it leaves. Others can only report that it does
-// not answer, and only for the incarnation that it announced itself. Such a report is a suspicion with its full time,
-// which the member refutes with its signature. An id is bound to the first key seen with it, for as long as it is
-// remembered.
+// Only a member itself can announce its address, its data, and that it leaves. Others can only report that it
+// does not answer, and only for the incarnation that it announced itself. Such a report is a suspicion with
+// the full timeout, which the member refutes with its signature. An id is bound to the first key seen with
+// it, for as long as it is remembered.
 //
-// Signatures cost more than all other work on a datagram. So only facts that would change the table are checked: the
-// many copies that gossip makes are recognised by their incarnation first.
+// Signatures cost more than all other work on a datagram. So only facts that would change the table are
+// verified: the many copies that gossip makes are recognised by their incarnation first.
 
 extension Membership {
-  /// Takes SIGNED-ALIVE or SIGNED-LEFT.
+  /// Handles SIGNED-ALIVE or SIGNED-LEFT.
   ///
-  /// - Returns: Whether it is behind about this node.
+  /// - Returns: Whether the sender's view of this node is outdated.
   mutating func onFact(
     _ kind: UInt8, from slot: Int?, isContents: Bool, sender: Sender?, _ cursor: inout Cursor, now: Instant,
     counters: inout Counters, into effects: inout Effects
@@ -27,7 +27,7 @@ extension Membership {
     let key = try cursor.readBytes(UInt64(SignedFact.keyLength))
     let signature = try cursor.readBytes(UInt64(SignedFact.signatureLength))
     let isOwnWord = sender.map { $0.run == alive.run && $0.endpoint == alive.endpoint } ?? false
-    // A stranger can speak of itself only.
+    // A stranger may only announce itself.
     guard isOpen, isOwnWord || sender?.isKnown ?? true else { return false }
     let id = alive.id
     if isNews(alive, id, key: key, counters: &counters) {
@@ -45,8 +45,8 @@ extension Membership {
     return alive.run == run && alive.incarnation != table[MemberTable.own].incarnation
   }
 
-  /// Whether these are the same bytes as those that a member's place in the table came from, which were checked then.
-  /// Facts of members that are gone come again and again.
+  /// Whether these bytes equal the verified ones that a member's entry was made from. Facts of departed
+  /// members are received repeatedly.
   private func wasChecked(
     _ id: UInt64, _ fields: UnsafeRawBufferPointer, _ signature: UnsafeRawBufferPointer
   ) -> Bool {
@@ -68,14 +68,14 @@ extension Membership {
     effects.facts.append(fact)
   }
 
-  /// Whether a SIGNED-ALIVE would change anything, if its signature is right.
+  /// Whether a SIGNED-ALIVE would change anything, if its signature is valid.
   private func isNews(
     _ alive: AliveNews, _ id: UInt64, key: UnsafeRawBufferPointer, counters: inout Counters
   ) -> Bool {
     guard alive.endpoint.isUsable else { return false }
     guard id != ownID else {
       guard key.elementsEqual(rules.identityKey) else {
-        // Another member has this one's name, or says so. It has it nowhere where this one was seen first.
+        // Another member claims this one's name. The claim fails wherever this one was seen first.
         counters.factsRefused &+= 1
         return false
       }
@@ -90,7 +90,7 @@ extension Membership {
       return false
     }
     let entry = table[place]
-    // News of a member that is gone can be a hint that it is not, or ask for an answer.
+    // An update about a departed member can be a hint that it is alive, or require a reply.
     return entry.isOlder(than: alive.incarnation) || entry.isGone
       || entry.incarnation == alive.incarnation && entry.run < alive.run
   }
@@ -107,7 +107,7 @@ extension Membership {
     let signature = try cursor.readBytes(UInt64(SignedFact.signatureLength))
     guard isOpen, isAnnounced, let place = table.find(id) else { return false }
     guard place != MemberTable.own else {
-      // Of an earlier run: this one goes above it.
+      // It is from an earlier run: this one raises its incarnation above it.
       return onClaim(ofOwn: left.incarnation, now: now, counters: &counters)
     }
     guard sender?.isKnown ?? true, table.proofs.isBound(place), isNews(left, of: table[place]) else {
@@ -123,20 +123,20 @@ extension Membership {
   }
 
   private func isNews(_ left: SignedLeft, of entry: MemberEntry) -> Bool {
-    // The goodbye of an earlier run is none of this one.
+    // An earlier run's leave does not apply to this one.
     entry.run == left.run && entry.status != MemberStatus.left.rawValue
       && (entry.incarnation == left.incarnation || entry.isOlder(than: left.incarnation))
   }
 
-  /// Another member reports an incarnation of this node that it did not announce.
+  /// Handles another member's report of an incarnation of this node that it did not announce.
   ///
-  /// - Returns: Whether to answer with the true one.
+  /// - Returns: Whether to reply with the true one.
   mutating func onClaim(ofOwn incarnation: UInt32, now: Instant, counters: inout Counters) -> Bool {
     guard !hasLeft else { return false }
     let own = table[MemberTable.own]
     if !own.isOlder(than: incarnation), own.incarnation != incarnation { return true }
-    // True news is never far ahead. Without this limit, false news could soon drive the incarnation around the circle
-    // of its numbers.
+    // True updates are never far ahead. Without this limit, false ones could soon make the incarnation wrap
+    // around.
     guard incarnation &- own.incarnation <= Self.leapLimit else {
       counters.newsIncredible &+= 1
       return true
@@ -145,8 +145,8 @@ extension Membership {
     return true
   }
 
-  /// Whether a report about a member is of the incarnation that it announced itself. Others do not count; a member
-  /// with a later one reported is probed next.
+  /// Whether a report about a member is for the incarnation that it announced itself. Other reports do not
+  /// count; one of a later incarnation schedules the member's probe next.
   mutating func isClaimInTime(_ incarnation: UInt32, _ place: Int) -> Bool {
     if table[place].incarnation == incarnation { return true }
     if table[place].isOlder(than: incarnation) { order.hasten(place) }
@@ -154,13 +154,13 @@ extension Membership {
   }
 }
 
-// Checked facts.
+// Verified facts.
 extension Membership {
   mutating func applyVerified(
     _ fact: SignedFact, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     guard isOpen, fact.fact.count > FactBytes.header else { return }
-    // The name and tags lie in the fact's bytes.
+    // The name and tags point into the fact's bytes.
     defer { withExtendedLifetime(fact) {} }
     var cursor = Cursor(fact.fact.span.bytes)
     do throws(DecodeError) {
@@ -173,17 +173,17 @@ extension Membership {
         : apply(try SignedLeft(from: &cursor), id, fact, now: now, into: &effects)
       if isTaken { allowance.payBack(fact.source) }
     } catch {
-      // It was read once when it came, so this fact was never handed out by this node.
+      // This node validates facts when it receives them, so it never emitted this one.
       counters.droppedInvalid &+= 1
     }
   }
 
-  /// - Returns: Whether it was news.
+  /// Applies a verified SIGNED-ALIVE, and returns whether it was new.
   private mutating func apply(
     _ alive: AliveNews, _ id: UInt64, _ fact: SignedFact, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
-    // Another checked fact may have made this one old.
+    // Another verified fact may have superseded this one.
     let isTrueStill = fact.publicKey.withUnsafeBytes { self.isNews(alive, id, key: $0, counters: &counters) }
     guard isTrueStill else { return false }
     let hadFailed = table.find(id).map { table[$0].hasFailed } ?? false
@@ -211,7 +211,7 @@ extension Membership {
 
 // This node's own statement.
 extension Membership {
-  /// This node has something else to say of itself, which waits for its signature.
+  /// Marks this node's changed statement as waiting for its signature.
   mutating func awaitSignature() {
     table.proofs.unsign(MemberTable.own)
     isAwaitingSignature = true
@@ -235,7 +235,7 @@ extension Membership {
     }
   }
 
-  /// This node's statement is signed, and all members are told.
+  /// Stores the signature of this node's statement, and announces the statement to all members.
   mutating func applySignature(
     _ signature: [UInt8], now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -254,10 +254,10 @@ extension Membership {
     }
   }
 
-  /// Members that accused this node and get its statement as soon as it is signed, at most. Chosen here.
+  /// The maximum number of accusers that are sent this node's statement as soon as it is signed. Chosen here.
   private static var accuserLimit: Int { 8 }
 
-  /// A member that is known accused this node, which has an answer that waits for its signature.
+  /// Queues a known member that accused this node, to receive the refutation once it is signed.
   mutating func promise(_ sender: Sender) {
     guard isAwaitingSignature, accusers.count < Self.accuserLimit else { return }
     accusers.append(sender)
