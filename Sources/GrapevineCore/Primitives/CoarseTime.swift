@@ -1,21 +1,22 @@
 // When messages were sent, in four bytes each.
 
-/// A point in time in units of 34 ms, which come round after 4.6 years.
+/// A point in time in units of 34 ms, which wrap around after 4.6 years.
 public struct CoarseTime: Equatable, Sendable, BitwiseCopyable {
-  /// One unit is 2^25 nanoseconds: finer than people tell times, coarse enough for the age of any message in a log.
+  /// One unit is 2^25 nanoseconds: finer than people perceive, and coarse enough for the age of any message
+  /// in a log.
   package static let shift: UInt64 = 25
 
   var units: UInt32
 
-  /// Creates the time that `age` units lay before an instant.
+  /// Creates the time `age` units before an instant.
   init(_ instant: Instant = Instant(), age: UInt32 = 0) {
     units = UInt32(truncatingIfNeeded: instant.nanoseconds >> Self.shift) &- age
   }
 
-  /// The units from this time to an instant.
+  /// Returns the units from this time to an instant.
   @inline(__always)
   func units(until instant: Instant) -> UInt32 { CoarseTime(instant).units &- units }
 
-  /// The time from this time to an instant, to a unit.
+  /// Returns the duration from this time to an instant, accurate to one unit.
   public func age(at instant: Instant) -> Nanoseconds { Nanoseconds(units(until: instant)) << Self.shift }
 }

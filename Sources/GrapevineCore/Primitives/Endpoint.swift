@@ -1,4 +1,4 @@
-// Where a datagram comes from or goes to.
+// The source or destination address of a datagram.
 
 /// A UDP address: an IPv6 address, or an IPv4 address in its mapped form `::ffff:a.b.c.d`, and a port.
 ///

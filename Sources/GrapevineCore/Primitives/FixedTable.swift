@@ -15,11 +15,11 @@
 /// A table of the core, for its own modules.
 package typealias FixedTable = _FixedTable
 
-/// A fixed number of plain values, all zero bits at first; owned by one holder and freed with it.
+/// A fixed number of plain values, initially all zero bits; it has one owner and is freed with it.
 ///
-/// `Element` must be valid when all its bytes are zero. Inlinable and public, because engines in other modules must not pay
-/// for a generic type that is not specialised: Swift 6.3 does not specialise one that only has the package's access. The
-/// name says that it is no part of the library.
+/// `Element` must be valid when all its bytes are zero. Inlinable and public, because engines in other
+/// modules must not pay for a generic type that is not specialised: Swift 6.3 does not specialise one that
+/// only has the package's access. The underscore marks it as no part of the library's API.
 public struct _FixedTable<Element: BitwiseCopyable>: ~Copyable {
   @usableFromInline let base: UnsafeMutablePointer<Element>
   /// The number of elements.
@@ -33,8 +33,8 @@ public struct _FixedTable<Element: BitwiseCopyable>: ~Copyable {
     self.count = count
   }
 
-  /// Room for `count` elements or more, for a small table that most nodes never write: it has a page of its own, which takes
-  /// no memory until then.
+  /// Reserves room for `count` elements or more, for a small table that most nodes never write. It has a page
+  /// of its own, which is not resident until then.
   package init(rarelyWritten count: Int) {
     let stride = MemoryLayout<Element>.stride
     self.init(count: max(count, (ZeroedMemory.pagesFrom + stride - 1) / stride))
@@ -65,7 +65,7 @@ public struct _FixedTable<Element: BitwiseCopyable>: ~Copyable {
     ZeroedMemory.clear(base + range.lowerBound, bytes: range.count * MemoryLayout<Element>.stride)
   }
 
-  /// The bytes of the table from `offset` on; the caller keeps to `count`.
+  /// Returns a pointer to the elements from `offset` on; the caller stays within `count`.
   @inlinable
   public func pointer(at offset: Int) -> UnsafeMutablePointer<Element> { base + offset }
 }
@@ -73,8 +73,8 @@ public struct _FixedTable<Element: BitwiseCopyable>: ~Copyable {
 /// Memory that is zero and costs nothing until it is written.
 @usableFromInline
 package enum ZeroedMemory {
-  /// From here on, memory comes from the system in pages: 4 KiB, a page of most systems. The C allocator, which has
-  /// smaller pieces, clears what it hands out by writing, so that it is resident as a whole.
+  /// The size from which memory is mapped in pages: 4 KiB, a page of most systems. Smaller sizes use the C
+  /// allocator, which clears memory by writing it, so that all of it is resident.
   fileprivate static var pagesFrom: Int { 4 << 10 }
 
   @usableFromInline
@@ -85,7 +85,7 @@ package enum ZeroedMemory {
     return memory
   }
 
-  /// Memory of a size that was not decided at the start; nil when there is none.
+  /// Allocates memory whose size is known only at run time; returns nil when that fails.
   static func tryAllocate(bytes: Int) -> UnsafeMutableRawPointer? {
     guard bytes >= pagesFrom else { return calloc(1, bytes) }
     let mapped = mmap(nil, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)

@@ -1,14 +1,14 @@
-// Chance that a seed repeats.
+// Reproducible random numbers.
 
 /// A seeded random number generator: SplitMix64 (Steele, Lea, Flood, OOPSLA 2014, figure 16).
 ///
-/// Every random choice of the core comes from one of these, seeded by the driver, so that the same seed and
-/// the same inputs give the same run. Not for secrets: a driver seeds it from the system's entropy, and numbers that
-/// must not be guessed go through `SipHash` with a key of its own.
+/// Every random choice of the core uses one of these, seeded by the driver, so that the same seed and the
+/// same inputs produce the same run. Not for secrets: a driver seeds it from the system's entropy, and
+/// numbers that must not be guessed are hashed by `SipHash` with a key of its own.
 public struct Generator: RandomNumberGenerator, Sendable {
   private var state: UInt64
 
-  /// Creates a generator. The same seed gives the same sequence.
+  /// Creates a generator. The same seed produces the same sequence.
   public init(seed: UInt64) {
     state = seed
   }
@@ -31,7 +31,7 @@ public struct Generator: RandomNumberGenerator, Sendable {
     return Int(truncatingIfNeeded: next().multipliedFullWidth(by: UInt64(bound)).high)
   }
 
-  /// Returns true with the given probability; always false at 0 or less, always true at 1 or more.
+  /// Returns true with this probability; always false at 0 or less, always true at 1 or more.
   public mutating func chance(_ probability: Double) -> Bool {
     Double(next() >> 11) * 0x1p-53 < probability
   }

@@ -1,13 +1,13 @@
-// Finding a place in a large table of which little may be used.
+// A hash index for a large table of which little may be used.
 
-/// A hash index over the places of a table that grows by one bucket with each entry: linear hashing (Litwin, VLDB
-/// 1980), with chains.
+/// A hash index over the entries of a table that grows by one bucket with each entry: linear hashing (Litwin,
+/// VLDB 1980), with chains.
 ///
-/// It takes 12 bytes an entry, independent of the table's capacity, and never rehashes all entries at once. 32 bits
-/// of each hash are kept beside the chains. So the table itself is read only for a probable match, and never to move
-/// an entry to another bucket.
+/// It needs 12 bytes an entry, independent of the table's capacity, and never rehashes all entries at once.
+/// 32 bits of each hash are kept beside the chains. So the table itself is read only for a probable match,
+/// and never to move an entry to another bucket.
 struct GrowingIndex: ~Copyable {
-  /// The first place of each bucket's chain, plus 1, and the link of each place.
+  /// The table index at the head of each bucket's chain, plus 1, and the link of each entry.
   private let heads: FixedTable<UInt32>
   private let links: FixedTable<GrowingLink>
   private var count = 0
@@ -17,25 +17,25 @@ struct GrowingIndex: ~Copyable {
 
   private static var leastBuckets: Int { 16 }
 
-  /// An empty index for a table of `capacity` places.
+  /// Creates an empty index for a table of `capacity` entries.
   init(capacity: Int) {
     heads = FixedTable(count: max(capacity, Self.leastBuckets))
     links = FixedTable(count: capacity)
   }
 
-  /// Bytes of the index of a full table of `capacity` places.
+  /// Returns the size in bytes of the index of a full table of `capacity` entries.
   static func bytes(capacity: Int) -> Int {
     max(capacity, leastBuckets) * MemoryLayout<UInt32>.stride + capacity * MemoryLayout<GrowingLink>.stride
   }
 
-  /// The bucket of a hash, or of the part of it that is kept: there are never 2^32 buckets.
+  /// Returns the bucket of a hash, or of its stored part: there are never 2^32 buckets.
   @inline(__always)
   private func bucket(_ hash: UInt64) -> Int {
     let wide = Int(truncatingIfNeeded: hash & (mask << 1 | 1))
     return wide < buckets ? wide : Int(truncatingIfNeeded: hash & mask)
   }
 
-  /// The place of the given hash for which `isIt` says so; nil when there is none.
+  /// Returns the table index with this hash that satisfies `isIt`; nil when there is none.
   @inline(__always)
   func find(_ hash: UInt64, _ isIt: (Int) -> Bool) -> Int? {
     var next = heads[bucket(hash)]
@@ -48,7 +48,7 @@ struct GrowingIndex: ~Copyable {
     return nil
   }
 
-  /// Enters a place that is not there yet.
+  /// Inserts a table index that is not there yet.
   mutating func enter(_ place: Int, _ hash: UInt64) {
     if count >= buckets, buckets < heads.count { split() }
     links[place].hash = UInt32(truncatingIfNeeded: hash)
@@ -56,7 +56,7 @@ struct GrowingIndex: ~Copyable {
     count += 1
   }
 
-  /// Takes a place out that was entered with the given hash.
+  /// Removes a table index that was inserted with this hash.
   mutating func leave(_ place: Int, _ hash: UInt64) {
     let bucket = bucket(hash)
     var next = heads[bucket]
@@ -95,7 +95,7 @@ struct GrowingIndex: ~Copyable {
   }
 }
 
-/// A place in its bucket's chain: the next one, plus 1, and the low bits of its hash.
+/// An entry in its bucket's chain: the next table index, plus 1, and the low bits of its hash.
 struct GrowingLink: BitwiseCopyable {
   var next: UInt32 = 0
   var hash: UInt32 = 0

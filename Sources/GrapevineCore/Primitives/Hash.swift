@@ -33,7 +33,7 @@ package struct SipHash {
     add(UInt64(endpoint.scope) << 16 | UInt64(endpoint.port))
   }
 
-  /// Adds bytes and how many they are.
+  /// Adds bytes and their count.
   package mutating func add(_ bytes: UnsafeRawBufferPointer) {
     var offset = 0
     while bytes.count &- offset >= 8 {
@@ -114,16 +114,16 @@ package struct SecretKey: BitwiseCopyable, Sendable {
     self.init(first: generator.next(), second: generator.next())
   }
 
-  /// The position of a number in a hash table: a folded multiplication with the secret (as in wyhash), so that peers cannot
-  /// choose numbers that meet. Its result must not leave the node.
+  /// Returns the position of a number in a hash table: a folded multiplication with the secret (as in
+  /// wyhash), so that peers cannot choose numbers that collide. The result must not leave the node.
   @inline(__always)
   func position(of number: UInt64) -> UInt64 { fold(number ^ first, second | 1) }
 }
 
-/// The checksum of a frame: 32 bits that depend on a 64-bit key and every byte.
+/// Returns the checksum of a frame: 32 bits that depend on a 64-bit key and every byte.
 ///
-/// Folded 64 x 64 bit multiplications, 32 bytes a step in two lanes. It finds damage, and keeps out frames of senders
-/// without the link's key; only observers on the path can learn that. It is not authentication.
+/// Folded 64 x 64 bit multiplications, 32 bytes a step in two lanes. It detects damage, and keeps out frames
+/// of senders without the link's key; only observers on the path can learn that. It is not authentication.
 func checksum(_ bytes: UnsafeRawBufferPointer, key: UInt64) -> UInt32 {
   guard let base = bytes.baseAddress else {
     return UInt32(truncatingIfNeeded: fold(key, 0x9e37_79b9_7f4a_7c15))
@@ -146,7 +146,7 @@ func checksum(_ bytes: UnsafeRawBufferPointer, key: UInt64) -> UInt32 {
   return UInt32(truncatingIfNeeded: fold(mixed, key ^ 0xe703_7ed1_a0b4_28db ^ length))
 }
 
-/// Up to seven bytes, the first of them the highest.
+/// Returns up to seven trailing bytes as a big-endian number.
 @inline(__always)
 private func lastBytes(_ bytes: UnsafeRawBufferPointer, from offset: Int, _ base: UnsafeRawPointer) -> UInt64
 {

@@ -1,14 +1,14 @@
 // A point on the driver's monotonic clock.
 //
-// The core never reads a clock: every call is told the time. A type of our own, and not a system clock's
-// instant, because a simulator must be able to make one up, print it in a trace and say "never".
+// The core never reads a clock: every call receives the time. It is a type of our own, and not a system
+// clock's instant, because a simulator must be able to create one, print it in a trace and express "never".
 
 /// A point in time, in nanoseconds since an origin that the driver chose; never negative.
 public struct Instant: Comparable, Hashable, Sendable, BitwiseCopyable {
   /// Nanoseconds since the driver's origin.
   public var nanoseconds: UInt64
 
-  /// Creates the instant that lies `nanoseconds` after the driver's origin.
+  /// Creates the instant `nanoseconds` after the driver's origin.
   public init(nanoseconds: UInt64 = 0) {
     self.nanoseconds = nanoseconds
   }
@@ -16,7 +16,7 @@ public struct Instant: Comparable, Hashable, Sendable, BitwiseCopyable {
   /// Later than every instant that a driver can reach: the deadline of something that is not scheduled.
   public static let never = Instant(nanoseconds: .max)
 
-  /// Whether `left` comes before `right`.
+  /// Whether `left` precedes `right`.
   public static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
   /// Returns the instant `duration` later; stops at `never` instead of overflowing.
@@ -33,7 +33,7 @@ public struct Instant: Comparable, Hashable, Sendable, BitwiseCopyable {
 
 /// A length of time in nanoseconds.
 ///
-/// Configuration takes `Duration`; the engines compute with plain integers, which cost nothing.
+/// The configuration uses `Duration`; the engines compute with plain integers, which cost nothing.
 public typealias Nanoseconds = UInt64
 
 extension Duration {

@@ -1,21 +1,21 @@
-// Finding a place in a table by a hash of its entry.
+// Finds an entry of a table by its hash.
 
-/// An open-addressed index over the places of a table, which stay where they are.
+/// An open-addressed index over the entries of a table, which do not move.
 ///
-/// The table computes the hash, with a seed of its own where peers choose the keys. Linear probing; a removal closes
-/// its gap (Knuth, TAOCP vol. 3, §6.4, algorithm R), so removed entries leave no marks.
+/// The table computes the hash, with a seed of its own where peers choose the keys. Linear probing; a removal
+/// closes its gap (Knuth, TAOCP vol. 3, §6.4, algorithm R), so removed entries leave no tombstones.
 package struct PlaceIndex: ~Copyable {
-  /// The mask of the slots in use, and the slots. The first is 0 while all are in use: an index that is never filled takes no
-  /// memory.
+  /// The mask of the slots in use, and the slots. The first is 0 while all are in use, so an index that is
+  /// never filled needs no memory.
   @usableFromInline let slots: FixedTable<UInt32>
 
-  /// An empty index for a table of `capacity` places.
+  /// Creates an empty index for a table of `capacity` entries.
   package init(capacity: Int) {
     slots = FixedTable(count: 1 + Self.size(capacity: capacity))
   }
 
-  /// An empty index that begins with a page of slots, since most tables stay nearly empty. Places enter it with
-  /// `enter(_:count:hashOf:)` alone.
+  /// Creates an empty index that begins with a page of slots, since most tables stay nearly empty. Insert
+  /// into it only with `enter(_:count:hashOf:)`.
   package init(growingTo capacity: Int) {
     self.init(capacity: capacity)
     mask = min(mask, Self.firstSize - 1)
@@ -35,17 +35,17 @@ package struct PlaceIndex: ~Copyable {
     nonmutating set { slots[slot + 1] = newValue }
   }
 
-  /// Bytes of an index for a table of `capacity` places.
+  /// Returns the size in bytes of an index for a table of `capacity` entries.
   package static func bytes(capacity: Int) -> Int {
     (1 + size(capacity: capacity)) * MemoryLayout<UInt32>.stride
   }
 
-  /// A power of two, at least twice as many as places.
+  /// Returns the number of slots: a power of two, at least twice the capacity.
   static func size(capacity: Int) -> Int {
     1 << (Int.bitWidth - (max(1, capacity) * 2 - 1).leadingZeroBitCount)
   }
 
-  /// The place of the given hash for which `isIt` says so; nil when there is none.
+  /// Returns the table index with this hash that satisfies `isIt`; nil when there is none.
   @inlinable @inline(__always)
   package func find(_ hash: UInt64, _ isIt: (Int) -> Bool) -> Int? {
     let mask = mask
@@ -58,21 +58,22 @@ package struct PlaceIndex: ~Copyable {
     return nil
   }
 
-  /// Enters a place that is not there yet.
+  /// Inserts a table index that is not there yet.
   package func enter(_ place: Int, _ hash: UInt64) {
     var slot = Int(truncatingIfNeeded: hash) & mask
     while self[slot] != 0 { slot = (slot + 1) & mask }
     self[slot] = UInt32(truncatingIfNeeded: place + 1)
   }
 
-  /// Enters a place into an index that grows; `count` others are there, and `hashOf` gives the hash of each.
+  /// Inserts a table index, and grows if needed. `count` others are there, and `hashOf` returns the hash of
+  /// each.
   package func enter(_ place: Int, count: Int, hashOf: (Int) -> UInt64) {
     if count * 2 > mask, mask + 2 < slots.count { grow(hashOf: hashOf) }
     enter(place, hashOf(place))
   }
 
-  /// Doubles the slots in use, in place. From an empty slot on, each entry finds only entries before it that have moved
-  /// already, so none of them loses its way.
+  /// Doubles the slots in use, in place. The pass starts at an empty slot, so each entry probes only past
+  /// entries that have moved already, and all stay reachable.
   private func grow(hashOf: (Int) -> UInt64) {
     let former = mask
     guard let start = (0...former).first(where: { self[$0] == 0 }) else { return }
@@ -86,7 +87,7 @@ package struct PlaceIndex: ~Copyable {
     }
   }
 
-  /// Takes a place out; `hashOf` gives the hash of every place that is in the index.
+  /// Removes a table index; `hashOf` returns the hash of every entry that is in the index.
   package func leave(_ place: Int, hashOf: (Int) -> UInt64) {
     var slot = Int(truncatingIfNeeded: hashOf(place)) & mask
     while Int(self[slot]) - 1 != place {
@@ -106,6 +107,6 @@ package struct PlaceIndex: ~Copyable {
     }
   }
 
-  /// Takes every place out.
+  /// Removes all entries.
   package func removeAll() { slots.clear(1..<slots.count) }
 }

@@ -1,6 +1,6 @@
 // Sets of links.
 
-/// A set of up to 64 small numbers: the slots of links, or the places of transfers.
+/// A set of up to 64 small numbers: the slots of links, or the indices of transfers.
 package struct SlotSet: BitwiseCopyable, Equatable, Sendable {
   /// One bit for each number.
   private(set) var bits: UInt64 = 0
@@ -14,11 +14,11 @@ package struct SlotSet: BitwiseCopyable, Equatable, Sendable {
   @inline(__always)
   init(bits: UInt64 = 0) { self.bits = bits }
 
-  /// One number.
+  /// Creates the set of one number.
   @inline(__always)
   init(_ slot: Int) { bits = 1 << UInt64(truncatingIfNeeded: slot) }
 
-  /// The numbers below another one.
+  /// Returns the set of all numbers below `slot`.
   @inline(__always)
   static func below(_ slot: Int) -> SlotSet { SlotSet(bits: 1 << UInt64(truncatingIfNeeded: slot) &- 1) }
 
@@ -41,7 +41,7 @@ package struct SlotSet: BitwiseCopyable, Equatable, Sendable {
   @inline(__always)
   mutating func remove(_ slot: Int) { bits &= ~(1 << UInt64(truncatingIfNeeded: slot)) }
 
-  /// The number at a position, counted from 0; nil when there are not so many.
+  /// Returns the number at a position, counted from 0; nil when there are not so many.
   func slot(at position: Int) -> Int? {
     guard position < count else { return nil }
     var rest = bits
@@ -70,7 +70,7 @@ extension SlotSet: ExpressibleByArrayLiteral {
 }
 
 extension SlotSet: Sequence {
-  /// Goes through the numbers, the least first.
+  /// Iterates over the numbers in ascending order.
   package struct Iterator: IteratorProtocol {
     fileprivate var rest: UInt64
 

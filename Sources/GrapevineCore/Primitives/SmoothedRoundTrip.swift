@@ -1,8 +1,8 @@
-// How long an answer takes, over one path.
+// The round-trip estimate of one path.
 
 /// The smoothing of round trips: RFC 6298 §2. The caller stores the two numbers.
 enum SmoothedRoundTrip {
-  /// Takes a sample into the smoothed round trip, which is 0 before the first, and its mean deviation.
+  /// Updates the smoothed round trip and its mean deviation with a sample. The mean is 0 before the first.
   static func add(_ sample: Nanoseconds, to mean: inout Nanoseconds, _ deviation: inout Nanoseconds) {
     guard mean != 0 else {
       (mean, deviation) = (max(1, sample), sample / 2)

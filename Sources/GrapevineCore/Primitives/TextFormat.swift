@@ -18,7 +18,7 @@ package struct TextFormat: Equatable, Sendable {
 
   private init() {}
 
-  /// Looks at a text, or at its beginning up to the first line feed.
+  /// Detects the format of a text, or of its beginning up to the first line feed.
   package init(of start: UnsafeRawBufferPointer) {
     (encoding, markBytes) = Self.encoding(start.prefix(4).map { $0 })
     // A single return may belong to a value.
@@ -38,10 +38,10 @@ package struct TextFormat: Equatable, Sendable {
     }
   }
 
-  /// Hands over whole characters as UTF-8, with a line feed for a return that ends a line.
+  /// Passes whole characters to `put` as UTF-8, with a line feed for a return that ends a line.
   ///
   /// - Parameter bytes: Some of the text, without its byte-order mark.
-  /// - Returns: False when something is no UTF-16; U+FFFD stands in its place.
+  /// - Returns: False for invalid UTF-16, which is replaced by U+FFFD.
   package func decode(_ bytes: UnsafeRawBufferPointer, into put: (UInt8) -> Void) -> Bool {
     func take(_ byte: UInt8) { put(byte == 0x0d && endsLinesWithReturns ? 0x0a : byte) }
     guard encoding != .utf8 else {
@@ -57,7 +57,7 @@ package struct TextFormat: Equatable, Sendable {
     return !isBroken && bytes.count % 2 == 0
   }
 
-  /// How many of the bytes are complete characters; the rest needs further bytes.
+  /// Returns how many of the bytes are complete characters; the rest needs further bytes.
   package func wholeCharacters(_ bytes: [UInt8]) -> Int {
     guard encoding != .utf8 else { return bytes.count }
     let whole = bytes.count - bytes.count % 2
@@ -68,9 +68,9 @@ package struct TextFormat: Equatable, Sendable {
   }
 }
 
-/// Why bytes are no text that can be read.
+/// Why bytes cannot be read as text.
 package struct TextFault: Error, Equatable, Sendable {
-  /// The fault, and the way out.
+  /// The fault and the remedy.
   package var text: String
 }
 
@@ -91,7 +91,7 @@ package func plainText(_ bytes: [UInt8]) throws(TextFault) -> [UInt8] {
   return text
 }
 
-/// The first byte of a line that is not UTF-8, as `0xfc as byte 7`; nil when there is none.
+/// Describes the first byte of a line that is not UTF-8, as `0xfc as byte 7`; returns nil when there is none.
 ///
 /// - Parameter start: Where the line begins, when `bytes` are only some of it.
 package func firstStrangeByte(_ bytes: ArraySlice<UInt8>, inLineFrom start: Int? = nil) -> String? {
