@@ -1,7 +1,7 @@
-// Reading bytes from peers.
+// Decodes bytes received from peers.
 //
-// Every read is checked against the present bytes. A read that does not fit is an error value, which the node counts,
-// and never a trap. Nothing is copied and nothing allocated.
+// Every read is bounds-checked. A read that does not fit throws an error, which the node counts, and never
+// traps. Nothing is copied and nothing allocated.
 
 /// Why received bytes are not a message of ours.
 public enum DecodeError: Error, Equatable, Sendable {
@@ -55,7 +55,7 @@ struct Cursor: ~Escapable {
       guard shift < 63 || byte <= 1 else { throw .outOfRange }
       value |= UInt64(byte & 0x7f) << shift
       if byte < 0x80 {
-        // A last byte of zero says nothing: every number has one form only.
+        // A last byte of zero is redundant: every number has only one encoding.
         guard byte != 0 else { throw .outOfRange }
         return value
       }
@@ -64,7 +64,7 @@ struct Cursor: ~Escapable {
     }
   }
 
-  /// Reads a variable-length integer that must lie in `range`.
+  /// Reads a variable-length integer that must be in `range`.
   @_lifetime(self: copy self)
   @inline(__always)
   mutating func readVariable(in range: ClosedRange<UInt64>) throws(DecodeError) -> UInt64 {
@@ -73,7 +73,7 @@ struct Cursor: ~Escapable {
     return value
   }
 
-  /// Takes the next `count` bytes; `count` may be anything a peer claims.
+  /// Reads the next `count` bytes; `count` may be anything a peer claims.
   @_lifetime(self: copy self)
   @inline(__always)
   mutating func readBytes(_ count: UInt64) throws(DecodeError) -> UnsafeRawBufferPointer {

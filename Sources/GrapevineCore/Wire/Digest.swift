@@ -4,24 +4,23 @@
 //   REQUEST  origin(8)  first(v)  ranges(v) x [skip(v) length(v)]
 //
 // Up to `floor` the stream is complete; of that, the last `available` are still in the log. A push of `floor`
-// would say `hops`: with it the entry is Plumtree's IHAVE. Each range is a
-// number of messages lacking and then a number of messages held (DIGEST) or asked for (REQUEST). Only
-// reliable streams appear.
+// would carry `hops`: with it the entry is Plumtree's IHAVE. Each range is a number of missing messages and
+// then a number of messages held (DIGEST) or requested (REQUEST). Only reliable streams appear.
 
 /// The fixed part of a stream's entry in a digest.
 struct DigestEntry: Equatable {
   var origin: UInt64
   var floor: UInt64
   var available: UInt64
-  /// The hops that a push of `floor` would say.
+  /// The hops that a push of `floor` would carry.
   var hops: UInt8
   var ranges: UInt64
 
-  /// Ranges read or written for one stream at most. Chosen here: more holes than this are told next time.
+  /// Ranges read or written for one stream at most. Chosen here: further holes are sent next time.
   static let rangesLimit: UInt64 = 32
-  /// The bytes an entry takes at most, without its ranges.
+  /// The maximum size of an entry in bytes, without its ranges.
   static let headLimit = 8 + 10 + 10 + 1 + 1
-  /// The bytes a range takes at most: both its numbers stay below the sequence window.
+  /// The maximum size of a range in bytes: both its numbers stay below the sequence window.
   static let rangeLimit = 6
 
   init(origin: UInt64, floor: UInt64, available: UInt64, hops: UInt8, ranges: UInt64) {
@@ -51,7 +50,7 @@ struct DigestEntry: Equatable {
   }
 }
 
-/// A run of consecutive sequence numbers behind a position: skip some, then hold or want some.
+/// A run of consecutive sequence numbers after a position: skip some, then hold or request some.
 struct SequenceRange: Equatable {
   var first: UInt64
   var last: UInt64

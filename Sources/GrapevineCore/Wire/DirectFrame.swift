@@ -2,8 +2,8 @@
 //
 //   direct frame  'd'  checksum(4)  id(8)  run(8)  messages, until the datagram ends
 //
-// As a member frame, a direct frame needs no link. Its checksum key follows from the receiver's run, which strangers
-// do not know. `id` and `run` are the sender's.
+// Like a member frame, a direct frame needs no link. Its checksum key is derived from the receiver's run,
+// which strangers do not know. `id` and `run` are the sender's.
 //
 //   SAY        number(v)  behind(v)  flags(1)  [call(v)]  [lifetime(v)]  length(v)  payload
 //              flags: 0x0f the kind, 0x10 the payload begins with a tag, 0x20 it is an offer (LongDirectMessages.swift)
@@ -11,27 +11,27 @@
 //              4 the confirmation of a long message, with call; 5 a message between actor systems
 //   HEARD      floor(v)  mask(8)
 //
-// `behind` says how far below `number` the oldest number lies that its sender still waits for. HEARD says that
-// everything up to `floor` arrived, or is not waited for, and for each of the next 64 numbers whether it did.
+// `behind` is the distance from `number` down to the sender's oldest unconfirmed number. HEARD confirms that
+// everything up to `floor` was received or abandoned, and has one bit for each of the next 64 numbers.
 //
 // On links only:
 //
 //   COUNT      origin(8)  call(v)  version(v)  count(v)      so many members behind me have the message
 //   COUNTED    origin(8)  call(v)  version(v)
 //
-// As broadcasts, behind the empty tag:
+// As broadcasts, after the empty tag:
 //
 //   QUESTION   call(v)  id(8)  lifetime(v)  spread(v)  length(1) key  length(1) value  flags(1)  payload
 //   INQUIRY    as QUESTION
 //   RECEIPT    call(v)  sequence(v)  lifetime(v)
 //
-// Lifetimes and the spread, over which answers are to be put off by chance, are in milliseconds.
+// Lifetimes and the spread, the maximum random delay of answers, are in milliseconds.
 
 extension Frame {
   /// The first byte of a direct frame.
   static let direct: UInt8 = 0x64
 
-  /// The checksum key of direct frames to a run of a member.
+  /// Returns the checksum key of direct frames to a run of a member.
   static func directKey(_ openKey: UInt64, run: UInt64) -> UInt64 {
     memberKey(openKey, run: run) ^ 0x6469_7265_6374
   }
@@ -50,9 +50,9 @@ extension SystemMessage {
   static let calls: ClosedRange<UInt8> = 0x30...0x3f
   static let question: UInt8 = 0x30
   static let receipt: UInt8 = 0x31
-  /// Something for one member that its sender does not reach otherwise.
+  /// A message to one member that its sender cannot reach directly.
   static let letter: UInt8 = 0x32
-  /// A question to the programs that run nodes, and not to applications. Others pass it on.
+  /// A question to the programs that run nodes, and not to applications. Other nodes only forward it.
   static let inquiry: UInt8 = 0x33
 }
 
@@ -81,12 +81,12 @@ struct SayHeader {
   var isLong = false
   /// Which question or receipt it is about; 0 for a message.
   var call: UInt64 = 0
-  /// Questions: the time for an answer, in milliseconds.
+  /// Questions: the timeout for an answer, in milliseconds.
   var lifetime: UInt64 = 0
 
-  /// Bytes of a frame that say nothing of the payload, at most.
+  /// The maximum bytes of a frame besides the payload.
   static let overhead = Frame.memberHeader + 1 + 10 + 1 + 1 + 10 + 5 + 3
-  /// The longest time for an answer: a day, in milliseconds.
+  /// The longest timeout for an answer: a day, in milliseconds.
   static let lifetimeLimit: UInt64 = 86_400_000
 
   init(number: UInt64, behind: UInt64, purpose: DirectPurpose, isTagged: Bool, call: UInt64, lifetime: UInt64)

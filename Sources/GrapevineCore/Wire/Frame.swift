@@ -3,10 +3,11 @@
 //   open frame   'G'  checksum(4)             one handshake message
 //   link frame   'g'  checksum(4)  number(2)  messages, until the datagram ends
 //
-// Two more forms need no link: member frames (MembershipMessages.swift) and direct frames (DirectFrame.swift). The
-// checksum covers everything behind it. On an open frame its key follows from the cluster's name, so that clusters do
-// not mix by accident. On a link frame its key was agreed in the handshake, per direction, so that only a node that
-// receives at a member's address can speak for it. The number counts the frames of a link.
+// Two more forms need no link: member frames (MembershipMessages.swift) and direct frames
+// (DirectFrame.swift). The checksum covers everything after it. On an open frame its key is derived from the
+// cluster's name, so that clusters do not mix by accident. On a link frame its key was agreed in the
+// handshake, per direction, so that only a node that receives at a member's address can send as that member.
+// The number counts the frames of a link.
 
 /// The first byte of a frame, and the layout of its header.
 enum Frame {
@@ -41,7 +42,7 @@ enum Frame {
   }
 }
 
-/// The features that a member understands besides version 1. They stand behind all fields of version 1 in its
+/// The features that a member understands besides version 1. They follow all fields of version 1 in its
 /// handshake.
 struct Extensions: OptionSet, BitwiseCopyable {
   let rawValue: UInt8
@@ -50,15 +51,15 @@ struct Extensions: OptionSet, BitwiseCopyable {
   static let ages = Extensions(rawValue: 1)
   /// `MessageKind.urgent`.
   static let urgency = Extensions(rawValue: 2)
-  /// Acknowledgements may take up to half a second while messages keep coming.
+  /// Acknowledgements may be delayed by up to half a second while messages keep arriving.
   static let lateAcknowledgements = Extensions(rawValue: 4)
-  // 8: `coordinates`, 16: `compression`; each lies with its feature.
+  // 8: `coordinates`, 16: `compression`; each is defined with its feature.
 }
 
 /// The kinds of messages, by their first byte.
 ///
-/// Handshakes travel in open frames, most others in link frames; some also travel in member and direct frames. A byte
-/// with the high bit set is a gossip message, and its other bits are flags: see `GossipHeader`.
+/// Handshakes are sent in open frames, most others in link frames; some also in member and direct frames. A
+/// byte with the high bit set is a gossip message, and its other bits are flags: see `GossipHeader`.
 enum MessageKind {
   static let hello: UInt8 = 0x01
   static let challenge: UInt8 = 0x02
@@ -66,16 +67,16 @@ enum MessageKind {
   static let accept: UInt8 = 0x04
   static let refuse: UInt8 = 0x05
   static let shuffleReply: UInt8 = 0x06
-  /// Answers datagrams that cannot be read; see `Stranger`.
+  /// The reply to datagrams that cannot be read; see `Stranger`.
   static let stranger: UInt8 = 0x07
 
   static let acknowledge: UInt8 = 0x10
   static let digest: UInt8 = 0x11
-  /// A digest that also asks for the receiver's state of the same streams.
+  /// A digest that also requests the receiver's state of the same streams.
   static let digestAsking: UInt8 = 0x12
   static let request: UInt8 = 0x13
   static let disconnect: UInt8 = 0x16
-  /// Asks for an acknowledgement at once.
+  /// Requests an immediate acknowledgement.
   static let probe: UInt8 = 0x17
 
   /// The age of the messages of the next run. Only for members with `Extensions.ages` in their handshake.
@@ -83,7 +84,7 @@ enum MessageKind {
 
   /// The message of the next run is urgent. Only for members with `Extensions.urgency` in their handshake.
   static let urgent: UInt8 = 0x1b
-  // 0x1c: `coordinates`, 0x1d: `compressed`; each lies with its feature.
+  // 0x1c: `coordinates`, 0x1d: `compressed`; each is defined with its feature.
 
   /// Plumtree: push no more on this link.
   static let prune: UInt8 = 0x18
@@ -95,9 +96,9 @@ enum MessageKind {
   static let forwardJoin: UInt8 = 0x30
   static let shuffle: UInt8 = 0x31
 
-  /// Tells the sender of rumours which of them the receiver needed.
+  /// Notifies the sender of rumours which of them the receiver needed.
   static let rumourFeedback: UInt8 = 0x20
-  /// A question for rumours.
+  /// A request for rumours.
   static let rumourPull: UInt8 = 0x21
 
   static let gossip: UInt8 = 0x80

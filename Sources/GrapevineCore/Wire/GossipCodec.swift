@@ -1,6 +1,6 @@
-// One gossip message as bytes and back, without a node: for tools that inspect or measure the wire.
+// Encodes and decodes one gossip message without a node: for tools that inspect or measure the wire.
 
-/// Writes and reads single gossip messages as they stand inside a link frame.
+/// Writes and reads single gossip messages as they are encoded inside a link frame.
 public enum GossipCodec {
   /// Writes one reliable message.
   ///

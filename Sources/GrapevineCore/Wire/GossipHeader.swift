@@ -22,7 +22,7 @@ struct GossipHeader: Equatable {
   static let hopsLimit: UInt8 = 15
   /// More messages than this are not read from one run: a datagram of 64 KiB holds no more.
   static let countLimit: UInt64 = 65_536
-  /// The greatest number of bytes a header takes.
+  /// The maximum size of a header in bytes.
   static let lengthLimit = 1 + 8 + 10 + 3
 
   /// Reads the header that follows `kind`.

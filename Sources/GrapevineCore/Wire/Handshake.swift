@@ -1,4 +1,4 @@
-// How two members come to share a link, and how an address is proven on the way.
+// The handshake: how two members establish a link, and how it verifies an address.
 //
 //   HELLO      version(1)  nonce(8)  sender(8)
 //   CHALLENGE  nonce(8)  sender(8)  cookie(8)
@@ -6,11 +6,11 @@
 //   ACCEPT     nonce(8)  sender(8)  window(v)  records  [extensions(1)]
 //   REFUSE     nonce(8)  sender(8)  reason(v)  records
 //
-// A HELLO leaves no state behind and its answer is hardly larger than it is, so a forged source gains
-// nothing. The cookie is a keyed hash over the asker's address, id and nonce: a node that returns it receives at that
-// address. Both ends derive the link's keys from nonce and cookie.
+// A HELLO leaves no state behind and its reply is hardly larger than it is, so a forged source gains nothing.
+// The cookie is a keyed hash over the initiator's address, id and nonce: a node that returns it receives at
+// that address. Both ends derive the link's keys from nonce and cookie.
 
-/// HELLO: asks for a cookie, as the first step to a link.
+/// HELLO: requests a cookie, as the first step to a link.
 struct Hello: Equatable {
   var version: UInt8
   var nonce: UInt64
@@ -39,7 +39,7 @@ struct Hello: Equatable {
   }
 }
 
-/// CHALLENGE: prove that you receive at this address.
+/// CHALLENGE: sends the cookie, with which the initiator proves that it receives at its address.
 struct Challenge: Equatable {
   var nonce: UInt64
   var sender: UInt64
@@ -66,24 +66,24 @@ struct Challenge: Equatable {
   }
 }
 
-/// How urgently the asker needs the link.
+/// How urgently the initiator needs the link.
 enum LinkNeed: UInt8 {
   /// HyParView's NEIGHBOR of low priority: it may be refused for lack of room.
   case low = 0
   /// HyParView's NEIGHBOR of high priority: the sender has no other neighbour, so a full view makes room.
   case high = 1
-  /// HyParView's JOIN: as high, and others are told of the sender.
+  /// HyParView's JOIN: as high, and others are notified of the sender.
   case join = 2
   /// An arc of SCAMP, or a link of a full view: no view decides, only whether a slot is free.
   case arc = 3
   /// SCAMP: the sender offers itself as contact. The receiver, which sent it a subscription, holds it.
   case contact = 4
-  /// HyParView: the sender wants no link here, but one with the member at the end of a random walk. It can reach few
-  /// members, and may soon be cut off.
+  /// HyParView: the sender wants no link here, but one with the member at the end of a random walk. It can
+  /// reach few members, and may soon be isolated.
   case rescue = 5
 }
 
-/// CONNECT: here is your cookie; be my neighbour.
+/// CONNECT: returns the cookie, and requests the link.
 struct Connect: Equatable {
   var version: UInt8
   var nonce: UInt64
@@ -139,10 +139,10 @@ public enum RefusalReason: UInt8, Sendable {
   case full = 1
   /// It is leaving.
   case leaving = 2
-  /// It speaks another version of the protocol.
+  /// It uses another version of the protocol.
   case version = 3
-  /// Its view is full, of neighbours it has not heard of for a while: it checks whether they live. Worth
-  /// asking again soon.
+  /// Its view is full, and it is probing neighbours from which it has received nothing for a while. Retry
+  /// soon.
   case checking = 4
 }
 

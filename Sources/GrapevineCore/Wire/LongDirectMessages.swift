@@ -14,7 +14,7 @@ extension MessageKind {
 }
 
 extension SystemMessage {
-  /// A question whose payload is an offer. Released members pass it on and ignore it.
+  /// A question whose payload is an offer. Members of earlier releases forward it and ignore it.
   static let longQuestion: UInt8 = 0x34
 }
 
@@ -80,7 +80,7 @@ struct PieceRequest: Equatable {
     (self.upload, self.held, self.pieces) = (upload, held, pieces)
   }
 
-  /// Reads the fields behind the kind.
+  /// Reads the fields after the kind.
   init(from cursor: inout Cursor) throws(DecodeError) {
     upload = try cursor.read(UInt64.self)
     held = Int(try cursor.readVariable(in: 0...Self.indexLimit))

@@ -5,8 +5,9 @@
 //   kind         0001 oo t b   oo: order, 3 for a causal message of which nothing is delivered
 //                              t: topic follows   b: the body begins with a tag
 //
-// It travels as a tagged broadcast of the reliable level, or of the other one when it has no order: the first byte is
-// the empty tag of nodes themselves. A topic has at least one byte. Ordered messages have a predecessor:
+// It is sent as a tagged broadcast of the reliable level, or of the other one when it has no order. The first
+// byte is the empty tag, which marks messages between nodes. A topic has at least one byte. Ordered messages
+// have a predecessor:
 //
 //   0            none: no earlier message of this run must be delivered before
 //   1            everything that the origin has sent before
@@ -14,10 +15,10 @@
 //
 // Causal ones name the other messages that must be delivered before. v is a variable-length integer.
 //
-// A body that begins with an empty tag is the announcement of a large message, see TransferMessages.swift, which takes
-// this message's place.
+// A body that begins with an empty tag announces a large message, see TransferMessages.swift. That message
+// has this one's position in the order.
 
-/// A message with a topic or an order, as it lies in a payload.
+/// A message with a topic or an order, as it is encoded in a payload.
 struct OrderedMessage {
   /// The first kind of these.
   static let kind: UInt8 = 0x10
@@ -36,13 +37,14 @@ struct OrderedMessage {
   }
 
   var order = MessageOrder.unordered
-  /// Nothing of it is delivered: it carries dependencies that the next message of its origin had no room for.
+  /// Whether it is a barrier, which is never delivered. It carries dependencies that did not fit into its
+  /// origin's next message.
   var isBarrier = false
   var isTagged = false
   var topic = UnsafeRawBufferPointer(start: nil, count: 0)
   var predecessor = Predecessor.none
   var dependencyCount: UInt64 = 0
-  /// Where the dependencies lie.
+  /// The encoded dependencies.
   var dependencies = UnsafeRawBufferPointer(start: nil, count: 0)
   var body = UnsafeRawBufferPointer(start: nil, count: 0)
   /// The bytes before the body.
@@ -53,7 +55,7 @@ struct OrderedMessage {
   /// Whether it stands for a large message: its body is the announcement, which begins with an empty tag.
   var isLarge: Bool { isTagged && body.first == 0 }
 
-  /// Reads the payload of a broadcast of kind `SystemMessage.ordered`; the bytes stay where they are.
+  /// Reads the payload of a broadcast of kind `SystemMessage.ordered`, without copying it.
   ///
   /// - Parameter sequence: Its number among the origin's messages.
   init(_ payload: UnsafeRawBufferPointer, sequence: UInt64) throws(DecodeError) {
@@ -102,7 +104,7 @@ struct OrderedMessage {
     guard dependencyCount > 0 else { return }
     var cursor = Cursor(RawSpan(_unsafeBytes: dependencies))
     for _ in 0..<dependencyCount {
-      // They were read once when the message came.
+      // They were validated when the message was received.
       guard let dependency = try? Self.readDependency(from: &cursor),
         body(dependency.origin, dependency.sequence)
       else { return }

@@ -5,11 +5,11 @@
 //   SHUFFLEREPLY  nonce(8)  sender(8)  records                      in an open frame, to the shuffle's origin
 //
 // A node need not know its own address: with 0 hops the shuffle's origin is the sender, and the record is not
-// written; its first receiver writes where it sees it.
+// written. The first receiver adds the address that it sees.
 
 /// The limits of random walks.
 enum Walk {
-  /// More hops to live than this are nobody's configuration.
+  /// The maximum time to live, in hops; no configuration exceeds it.
   static let hopsLimit: UInt8 = 16
 
   static func readHops(from cursor: inout Cursor) throws(DecodeError) -> UInt8 {
@@ -19,7 +19,7 @@ enum Walk {
   }
 }
 
-/// FORWARDJOIN: somebody has joined, or fears to be cut off.
+/// FORWARDJOIN: a member has joined, or risks being isolated.
 struct ForwardJoin: Equatable {
   var ttl: UInt8
   var newcomer: PeerRecord

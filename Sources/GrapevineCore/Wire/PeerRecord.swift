@@ -1,13 +1,13 @@
-// How members tell each other where others are.
+// The record in which members send each other the addresses of others.
 //
 //   id(8)  family(1): 4 or 6  address(4 or 16)  port(2)
 
-/// A member and where it was last heard of.
+/// A member and its last known address.
 struct PeerRecord: BitwiseCopyable, Equatable {
   var id: UInt64
   var endpoint: Endpoint
 
-  /// The greatest number of bytes a record takes.
+  /// The maximum size of a record in bytes.
   static let lengthLimit = 8 + 1 + 16 + 2
   /// Records in one message; more are not read. Chosen here: fits any datagram, fills a passive view in
   /// rounds.

@@ -1,11 +1,11 @@
-// Answers and questions about rumours.
+// Feedback on rumours, and requests for them.
 //
 //   FEEDBACK  count(1) x [origin(8) first(v) verdict(v)]   verdict = 2 x length + 1 if needed, else 2 x length
 //   PULL      count(1) x [origin(8) first(v) length(v)]
 //
-// The rumours themselves travel as runs of messages like any others; see `GossipHeader`. Its hops are a rumour's age
-// in cycles here. FEEDBACK tells the sender of rumours whether its receiver needed them; PULL asks for all rumours
-// but those that it names. Only reliable streams appear.
+// The rumours themselves are sent as runs of messages like any others; see `GossipHeader`. Its hops are a
+// rumour's age in cycles here. FEEDBACK notifies the sender of rumours whether its receiver needed them; PULL
+// requests all rumours but those that it names. Only reliable streams appear.
 
 /// Consecutive messages of one origin.
 struct RumourRun: BitwiseCopyable, Equatable {
@@ -17,7 +17,7 @@ struct RumourRun: BitwiseCopyable, Equatable {
   static let lengthLimit: UInt64 = 1_024
   /// Runs written or read in one message at most. Chosen here.
   static let countLimit: UInt8 = 64
-  /// The bytes that a run takes at most, in either message.
+  /// The maximum size of a run in bytes, in either message.
   static let bytesLimit = 8 + 10 + 2
 
   init(origin: UInt64, first: UInt64, length: UInt64) {
@@ -26,12 +26,12 @@ struct RumourRun: BitwiseCopyable, Equatable {
     self.length = length
   }
 
-  /// Whether `sequence` of `origin` comes right behind the run, which can take it.
+  /// Whether `sequence` of `origin` directly follows the run, and the run has room for it.
   func isFollowed(by sequence: UInt64, of origin: UInt64) -> Bool {
     self.origin == origin && sequence == first &+ length && length < Self.lengthLimit
   }
 
-  /// Whether `sequence` of `origin` comes right before the run, which can take it.
+  /// Whether `sequence` of `origin` directly precedes the run, and the run has room for it.
   func isPreceded(by sequence: UInt64, of origin: UInt64) -> Bool {
     self.origin == origin && sequence == first &- 1 && length < Self.lengthLimit
   }

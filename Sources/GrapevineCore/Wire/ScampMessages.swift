@@ -8,8 +8,8 @@
 //   REPLACE       lease(v)  record                        the sender leaves; hold this member in its place
 //   TAKEN         number(2)                               the message of this number arrived
 //
-// Leases are in seconds, 0 for none. Numbers count the messages of one direction of a link, so that lost ones can be
-// repeated and duplicates are noticed. REPLACE has none: a DISCONNECT follows it in the same datagram.
+// Leases are in seconds, 0 for none. Numbers count the messages of one direction of a link, so that lost ones
+// can be resent and duplicates are detected. REPLACE has none: a DISCONNECT follows it in the same datagram.
 
 extension MessageKind {
   static let subscribe: UInt8 = 0x38
@@ -25,15 +25,15 @@ extension MessageKind {
 struct Subscription: BitwiseCopyable, Equatable {
   /// Why it subscribes.
   enum Purpose: UInt8 {
-    /// It is new: its contact shows itself, to be its first neighbour.
+    /// It is new: its contact offers itself as its first neighbour.
     case newcomer = 0
     /// Nobody holds it any more.
     case isolated = 1
-    /// Its lease runs out.
+    /// Its lease is about to expire.
     case renewal = 2
   }
 
-  /// The longest lease, in seconds: more than a year is nobody's configuration.
+  /// The longest lease, in seconds: no configuration exceeds a year.
   static let leaseLimit: UInt64 = 1 << 25
 
   var purpose: Purpose
@@ -59,17 +59,17 @@ struct Subscription: BitwiseCopyable, Equatable {
 
 /// A subscription on its random walk to a contact.
 struct IndirectWalk: BitwiseCopyable, Equatable {
-  /// More steps than these are nobody's configuration.
+  /// The maximum number of steps; no configuration exceeds it.
   static let stepsLimit: UInt8 = 64
-  /// More arcs than these has nobody: 64 links, both ways.
+  /// The maximum number of arcs of a member: 64 links, both ways.
   static let degreeLimit: UInt8 = 128
 
   var subscription: Subscription
-  /// Steps it is still to try.
+  /// The remaining steps.
   var steps: UInt8
   /// The number of arcs of the member that had it last.
   var degree: UInt8
-  /// Whether it was not let in and goes back to where it was.
+  /// Whether the step was rejected, so that the walk returns to the previous member.
   var isBack: Bool
 }
 
@@ -83,7 +83,7 @@ enum ScampMessage: BitwiseCopyable, Equatable {
 }
 
 extension ScampMessage {
-  /// Reads the fields behind the number of a message.
+  /// Reads the fields after the number of a message.
   init(_ kind: UInt8, from cursor: inout Cursor) throws(DecodeError) {
     switch kind {
     case MessageKind.subscribe:

@@ -3,12 +3,13 @@
 //   SIGNED-ALIVE  the fields of ALIVE  key(32)  signature(64)
 //   SIGNED-LEFT   id(8)  incarnation(v)  run(8)  signature(64)
 //
-// They replace ALIVE and LEFT, which are ignored in clusters with signatures. The signature covers, behind the
+// They replace ALIVE and LEFT, which are ignored in clusters with signatures. The signature covers, after the
 // signer's own prefix:
 //
 //   kind(1)  cluster(8)  id(8)  the fields up to the key, or behind the id up to the signature
 //
-// The cluster is the hash of its name that is the key of open frames: a fact of one cluster is none of another.
+// The cluster field is the hash of its name, which is also the key of open frames. So a fact of one cluster
+// is invalid in another.
 
 extension MessageKind {
   static let signedAlive: UInt8 = 0x4d
@@ -20,7 +21,7 @@ enum FactBytes {
   /// The bytes before the fields.
   static let header = 1 + 8 + 8
 
-  /// The fact that the fields of a message make.
+  /// Returns the bytes to sign for the fields of a message.
   static func fact(_ kind: UInt8, cluster: UInt64, id: UInt64, fields: UnsafeRawBufferPointer) -> [UInt8] {
     var fact: [UInt8] = []
     fact.reserveCapacity(header + fields.count)
@@ -38,12 +39,12 @@ enum FactBytes {
   }
 }
 
-/// SIGNED-LEFT: a member says goodbye.
+/// SIGNED-LEFT: a member announces that it leaves.
 struct SignedLeft: Equatable {
   var incarnation: UInt32
   var run: UInt64
 
-  /// The greatest number of bytes the message takes.
+  /// The maximum size of the message in bytes.
   static let lengthLimit = 1 + 8 + 5 + 8 + SignedFact.signatureLength
 
   init(incarnation: UInt32, run: UInt64) {

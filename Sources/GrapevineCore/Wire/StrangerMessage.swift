@@ -1,10 +1,10 @@
-// The answer to a stranger with datagrams that cannot be read.
+// The reply to a stranger whose datagrams cannot be read.
 //
 //   STRANGER  reason(1)
 //
-// It is the one message whose checksum has the same key in all clusters. It answers only datagrams that seem to ask
-// for a link, and is shorter than these. Only a node that asked there believes it, and it changes nothing but the
-// notices for people.
+// It is the one message whose checksum has the same key in all clusters. It is sent only for datagrams that
+// seem to request a link, and is shorter than these. Only a node that sent such a request accepts it, and it
+// changes nothing but the notices for people.
 
 /// The difference that keeps a stranger out.
 package enum StrangerReason: UInt8, Sendable {
@@ -39,7 +39,7 @@ package enum Stranger {
     return writer.count
   }
 
-  /// The reason in a datagram, if it is such a frame.
+  /// Returns the reason in a datagram, if it is such a frame.
   package static func reason(in datagram: RawSpan) -> StrangerReason? {
     guard datagram.byteCount == length,
       datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: 0, as: UInt8.self) == Frame.open,
@@ -51,7 +51,7 @@ package enum Stranger {
       rawValue: datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: Frame.openHeader + 1, as: UInt8.self))
   }
 
-  /// Whether a datagram seems to be a sealed one that asks for a link: by its first byte and its length, which the
+  /// Whether a datagram seems to be a sealed request for a link: by its first byte and its length, which the
   /// envelope of GrapevineSecurity makes 27 to 30 bytes longer.
   package static func isSealedQuestion(_ datagram: RawSpan) -> Bool {
     let envelope = datagram.byteCount - Frame.openHeader - Hello.length
@@ -59,7 +59,7 @@ package enum Stranger {
       && datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: 0, as: UInt8.self) & 0xfc == 0xb0
   }
 
-  /// Whether a datagram that cannot be read seems to ask for a link.
+  /// Whether a datagram that cannot be read seems to request a link.
   package static func isQuestion(_ datagram: RawSpan) -> Bool {
     datagram.byteCount == Frame.openHeader + Hello.length
       && datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: 0, as: UInt8.self) == Frame.open

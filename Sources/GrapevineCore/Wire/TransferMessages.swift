@@ -15,15 +15,15 @@
 // whole.
 
 extension MessageKind {
-  /// All that neighbours say about large messages.
+  /// All messages between neighbours about large messages.
   static let transfers: ClosedRange<UInt8> = 0x60...0x6f
   static let fragment: UInt8 = 0x60
   static let parity: UInt8 = 0x61
-  /// A question for fragments.
+  /// A request for fragments.
   static let want: UInt8 = 0x62
-  /// Bring no more of it on this link.
+  /// Asks the neighbour to send no more of the message on this link.
   static let stop: UInt8 = 0x63
-  /// How much of it is here.
+  /// Reports how much of the message was received.
   static let have: UInt8 = 0x64
 }
 
@@ -34,7 +34,7 @@ extension SystemMessage {
   static let withdrawal: UInt8 = 0x21
 }
 
-/// Which message a fragment is of, and how that is cut.
+/// The message that a fragment belongs to, and its fragment size.
 struct TransferHead: BitwiseCopyable, Equatable {
   var origin: UInt64
   var number: UInt32
@@ -44,7 +44,8 @@ struct TransferHead: BitwiseCopyable, Equatable {
   static let byteCount = 8 + 4 + 4 + 1
   /// Fragments are cut in steps of so many bytes.
   static let step = 16
-  /// Units that are taken: 256 bytes at least, or the tables and the work for a message would be out of proportion.
+  /// The accepted units: 256 bytes at least, or the tables and the work for a message would be out of
+  /// proportion.
   static let units: ClosedRange<UInt8> = 16...128
 
   init(origin: UInt64, number: UInt32, length: UInt32, unit: UInt8) {
@@ -75,12 +76,12 @@ struct TransferHead: BitwiseCopyable, Equatable {
   /// The number of fragments.
   @inline(__always) var count: Int { (Int(length) &+ size &- 1) / size }
 
-  /// The bytes of one fragment.
+  /// Returns the size of one fragment in bytes.
   @inline(__always)
   func size(of index: Int) -> Int { min(size, Int(length) &- index &* size) }
 
-  /// The unit of fragments that fit into a datagram with an acknowledgement beside them, and that still fit where
-  /// datagrams are sealed, which takes 30 bytes.
+  /// Returns the unit of fragments that fit into a datagram together with an acknowledgement, even where
+  /// sealing adds 30 bytes.
   static func unit(datagramLimit: Int) -> UInt8 {
     UInt8(max(16, min(128, (datagramLimit - Frame.linkHeader - 1 - byteCount - 4 - 5 - 30) / step)))
   }
@@ -97,12 +98,12 @@ struct Announcement {
   var checksum: UInt64
   /// Whether the message is withdrawn; then nothing else counts but the number.
   var isWithdrawal = false
-  /// The topic and order of the message around it; empty and unordered when it came alone.
+  /// The topic and order of the enclosing message; empty and unordered when there is none.
   var topic: [UInt8] = []
   var order = MessageOrder.unordered
   /// When the message was sent; not on the wire.
   var arrival = Arrival()
-  /// Whether its place in the order was passed already, since its topic was not heard; not on the wire.
+  /// Whether the order has already skipped it, because it is unwanted here; not on the wire.
   var isPassedOver = false
 
   static let byteCount = SystemMessage.header + 1 + 1 + 4 + 8
@@ -125,7 +126,7 @@ struct Announcement {
     self.checksum = checksum
   }
 
-  /// Reads the payload of a broadcast; nil when it makes no sense.
+  /// Reads the payload of a broadcast; returns nil when it is malformed.
   init?(_ payload: UnsafeRawBufferPointer, origin: UInt64, sequence: UInt64, hops: UInt8) {
     guard payload.count > SystemMessage.header else { return nil }
     self.origin = origin

@@ -6,34 +6,34 @@
 //             the broadcast. A tombstone has no value, and only timed tuples have a time to live, in milliseconds
 //             after the clock's.
 //
-// A record travels as a broadcast (a message of the reliable level, marked as tagged, that begins with an empty tag
-// and the number of its kind) and between neighbours, any number behind each other.
+// A record is sent as a broadcast: a message of the reliable level, marked as tagged, that begins with an
+// empty tag and the number of its kind. Between neighbours, any number of records follow each other.
 //
 //   news      kind(1)  peers(1)  so many ids of replicas(8)  records(1)  so many records
 //
-// News travel between replicas only (`TupleReplica`). The peers are those with which the sender has a link too and
-// which hear of the same records from it, or have them: the receiver of the news need not pass them on to these.
+// News are sent only between replicas (`TupleReplica`). The peers are the sender's other links, which receive
+// the same records from it or have them. The receiver need not forward the records to these.
 
 extension MessageKind {
-  /// All that neighbours say about tuples.
+  /// All messages between neighbours about tuples.
   static let tuples: ClosedRange<UInt8> = 0x50...0x5f
   /// How many tuples there are, and their fingerprint.
   static let summary: UInt8 = 0x50
-  /// A question for coded symbols.
+  /// A request for coded symbols.
   static let symbolsWanted: UInt8 = 0x51
   static let symbols: UInt8 = 0x52
-  /// A question for tuples by the hashes of their versions.
+  /// A request for tuples by the hashes of their versions.
   static let tuplesWanted: UInt8 = 0x53
   static let tupleRecords: UInt8 = 0x54
-  /// A question for all tuples.
+  /// A request for all tuples.
   static let streamWanted: UInt8 = 0x55
   static let streamEnd: UInt8 = 0x56
-  /// A question for parts of a long value.
+  /// A request for parts of a long value.
   static let partsWanted: UInt8 = 0x57
   static let part: UInt8 = 0x58
-  /// A piece of a long value, for neighbours that said `takesValues`.
+  /// A piece of a long value, for neighbours that announced `takesValues`.
   static let value: UInt8 = 0x5a
-  /// Records on links of replicas, with the other replicas that get them.
+  /// Records on links of replicas, with the other replicas that receive them.
   static let news: UInt8 = 0x59
 }
 
@@ -49,21 +49,22 @@ enum SystemMessage {
 
 /// The state of a member's map.
 struct TupleSummary {
-  /// The sender wants to hear the receiver's state.
+  /// The sender requests the receiver's summary.
   static let asks: UInt8 = 1
-  /// The sender is taking a whole map from somebody else.
+  /// The sender is receiving a whole map from another neighbour.
   static let isBusy: UInt8 = 2
-  /// The sender wants to hear the receiver's time of day.
+  /// The sender requests the receiver's time of day.
   static let asksClock: UInt8 = 4
-  /// The sender's time of day follows. Only for a receiver that has asked for it: others would not read on.
+  /// The sender's time of day follows. It is sent only on request: other receivers would fail to parse the
+  /// rest.
   static let tellsClock: UInt8 = 8
-  /// The sender does not go by that time of day.
+  /// The sender does not use that time of day.
   static let isSteady: UInt8 = 16
-  /// The sender takes long values behind their records. It need not ask for them.
+  /// The sender accepts long values right after their records, without requesting them.
   static let takesValues: UInt8 = 32
   /// The sender has the tuples of its cluster.
   static let isReady: UInt8 = 64
-  /// It does not, and takes them from a neighbour that has.
+  /// The sender lacks them, and is receiving them from a ready neighbour.
   static let isSyncing: UInt8 = 128
 
   var flags: UInt8
@@ -74,7 +75,7 @@ struct TupleSummary {
   /// The time of day at the sender, in milliseconds since 1970; with `tellsClock` only.
   var clock: UInt64 = 0
 
-  /// The bytes of a summary, its kind among them.
+  /// The maximum size of a summary in bytes, including its kind.
   static let lengthLimit = 1 + 1 + 10 + 8 + 8 + 8 + 8
 
   init(flags: UInt8, count: UInt64, fingerprint: UInt64, sharedAt: TupleClock, sharedSince: TupleClock) {
@@ -109,7 +110,7 @@ struct TupleSummary {
 enum TupleNewsHeader {
   /// Peers named are fewer than this.
   static let peerLimit = 64
-  /// Its bytes with as many peers as can be.
+  /// The header's size in bytes with the maximum number of peers.
   static let lengthLimit = 1 + 1 + 8 * (peerLimit - 1) + 1
 }
 
@@ -118,17 +119,17 @@ extension TupleRecord {
   private static var isOwn: UInt8 { 0x80 }
   /// The bytes of a record besides key and value, at most.
   static let overhead = 1 + 1 + 8 + 8 + 8 + 4
-  /// The length of the hash that replaces a value that is fetched apart.
+  /// The length of the hash that replaces a value that is fetched separately.
   static let apartLength = 8
 
-  /// The bytes that `write` takes.
+  /// Returns an upper bound of the bytes that `write` needs.
   func length(isApart: Bool) -> Int { Self.overhead + key.count + (isApart ? Self.apartLength : value.count) }
 
   /// Writes the record.
   ///
   /// - Parameters:
   ///   - origin: The sender of the broadcast; 0 when this is none.
-  ///   - apart: The hash of the version when the value is to be fetched apart.
+  ///   - apart: The hash of the version when the value is to be fetched separately.
   func write(to writer: inout Writer, origin: UInt64, apart: UInt64?) {
     var flags = traits.intersection(.shared).rawValue
     if apart != nil { flags |= Self.isApart }
@@ -148,8 +149,8 @@ extension TupleRecord {
   /// Reads a record.
   ///
   /// - Parameter origin: The sender of the broadcast; 0 when this is none.
-  /// - Returns: The record, its bytes those of the datagram; and, when its value is to be fetched apart, the hash of
-  ///   the version and the length of the value.
+  /// - Returns: The record, which points into the datagram; and, when its value is to be fetched separately,
+  ///   the hash of the version and the length of the value.
   static func read(
     from cursor: inout Cursor, origin: UInt64
   ) throws(DecodeError) -> (record: TupleRecord, apart: (hash: UInt64, length: Int)?) {

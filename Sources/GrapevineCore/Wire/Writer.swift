@@ -1,4 +1,4 @@
-// Writing a datagram into the place where it will be sent from.
+// Encodes a datagram in the buffer that it will be sent from.
 
 /// An append-only view of a datagram's bytes.
 ///
@@ -15,13 +15,13 @@ struct Writer: ~Copyable {
     capacity = bytes.count
   }
 
-  /// Keeps bytes at the end for later writes.
+  /// Reserves bytes at the end for later writes.
   mutating func reserve(_ bytes: Int) {
     precondition(remaining >= bytes, "no room in the datagram")
     capacity &-= bytes
   }
 
-  /// Gives back reserved bytes.
+  /// Releases reserved bytes.
   mutating func release(_ bytes: Int) { capacity &+= bytes }
 
   /// The number of bytes that still fit.
@@ -53,7 +53,7 @@ struct Writer: ~Copyable {
     count &+= bytes.count
   }
 
-  /// The place of the next `length` bytes, which the caller fills in at once.
+  /// Returns a pointer to the next `length` bytes, which the caller fills in at once.
   mutating func skip(_ length: Int) -> UnsafeMutableRawPointer {
     precondition(length >= 0 && remaining >= length, "no room in the datagram")
     defer { count &+= length }
@@ -66,19 +66,19 @@ struct Writer: ~Copyable {
     base.storeBytes(of: value.bigEndian, toByteOffset: offset, as: T.self)
   }
 
-  /// Forgets everything written after the first `length` bytes.
+  /// Removes everything written after the first `length` bytes.
   mutating func truncate(to length: Int) {
     precondition(length >= 0 && length <= count, "truncating to more than was written")
     count = length
   }
 
-  /// The bytes written from `offset` on.
+  /// Returns the bytes written from `offset` on.
   func written(from offset: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: base + offset, count: count - offset)
   }
 }
 
-/// The number of bytes that `Writer.writeVariable` writes for `value`.
+/// Returns the number of bytes that `Writer.writeVariable` writes for `value`.
 @inline(__always)
 func variableLength(_ value: UInt64) -> Int {
   value < 0x80 ? 1 : (70 &- value.leadingZeroBitCount) / 7
