@@ -1,10 +1,10 @@
-// Errors of keys, their files and sealed frames, with texts that tell people the way out.
+// Errors of keys, their files and sealed frames, with texts that name the remedy.
 
 /// Why something about keys, their files or sealing failed. It never holds key material.
 public struct SecurityError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The kinds of reasons.
   public enum Reason: Sendable, Hashable {
-    /// libsodium could not be started.
+    /// libsodium could not be initialised, or OpenSSL is missing or failed.
     case library
     /// No memory for secrets.
     case memory
@@ -16,13 +16,13 @@ public struct SecurityError: Error, Equatable, Sendable, CustomStringConvertible
     case unknownKey
     /// The key seals, so it cannot be retired yet.
     case keyInUse
-    /// The key was retired in this run, so it cannot come back.
+    /// The key was retired in this run, so it cannot be installed again.
     case keyRetired
     /// There is no key to seal with.
     case noSealingKey
     /// The buffer is too short for the frame, or overlaps the payload.
     case buffer
-    /// As many frames were sealed as one run may seal.
+    /// The run has reached its limit of sealed frames.
     case exhausted
     /// A fact is too long to be signed.
     case factTooLong
@@ -30,7 +30,7 @@ public struct SecurityError: Error, Equatable, Sendable, CustomStringConvertible
     case fileMissing
     /// The file, its owner or its permissions are not safe enough for secrets.
     case fileNotPrivate
-    /// The content of the file cannot be understood.
+    /// The content of the file cannot be parsed.
     case fileContent
     /// The system refused to read or write the file.
     case fileSystem
@@ -38,7 +38,7 @@ public struct SecurityError: Error, Equatable, Sendable, CustomStringConvertible
 
   /// The kind of reason.
   public var reason: Reason
-  /// One sentence with the cause and the way out.
+  /// One sentence with the cause and the remedy.
   public var description: String
 
   /// Creates an error.

@@ -31,16 +31,16 @@ public enum IdentityFile {
     return identity
   }
 
-  /// Puts an identity in place of the file, in one step and for the owner alone.
+  /// Atomically replaces the file with an identity, readable by its owner only.
   ///
   /// - Throws: `fileMissing` without its directory, `fileNotPrivate`, `fileSystem`.
   public static func write(_ identity: borrowing MemberIdentity, to path: String) throws(SecurityError) {
     try SecretFile(path: path).write(text(of: identity), replacing: true)
   }
 
-  /// Puts an identity into a file that is not there yet.
+  /// Creates a new file with an identity.
   ///
-  /// - Throws: As `write`, and `fileSystem` when there is one.
+  /// - Throws: As `write`, and `fileSystem` when the file exists.
   public static func create(_ identity: borrowing MemberIdentity, at path: String) throws(SecurityError) {
     try SecretFile(path: path).write(text(of: identity), replacing: false)
   }

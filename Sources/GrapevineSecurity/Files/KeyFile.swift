@@ -4,13 +4,13 @@
 //   seal 0f1e2d3c 000102...1f     the key that seals, by name and in 64 hexadecimal digits
 //   open 4b5a6978 202122...3f     any other key
 //
-// Empty lines and lines that begin with # say nothing.
+// Empty lines and lines that begin with # are ignored.
 
 /// Reads and writes keyrings.
 ///
-/// A file of keys must belong to the user that runs the program and have mode 0600 or less. On a read-only mount of its
-/// own, as platforms hand over secrets, it may belong to root and be readable to others. Keep it in a directory in which
-/// other users cannot write: a symbolic link elsewhere is refused.
+/// A file of keys must belong to the user that runs the program and have mode 0600 or less. On a read-only
+/// mount of its own, which is how platforms provide secrets, it may belong to root and be readable to others.
+/// Keep it in a directory in which other users cannot write: a symbolic link elsewhere is refused.
 public enum KeyFile {
   private static let title = "grapevine-keyring"
 
@@ -29,11 +29,11 @@ public enum KeyFile {
       }
       let word = text.word()
       guard word == "seal" || word == "open" else {
-        throw fault("a key begins with 'seal' or 'open', then come its name and its digits")
+        throw fault("a key begins with 'seal' or 'open', followed by its name and its digits")
       }
       guard let name = KeyID(text.word()) else { throw fault("a key's name has 8 hexadecimal digits") }
       guard let secret = try text.secret(), text.isLineOver else {
-        throw fault("the key \(name) must have 64 hexadecimal digits and nothing behind them")
+        throw fault("the key \(name) must have 64 hexadecimal digits and nothing after them")
       }
       let key = try ClusterKey(bytes: UnsafeRawBufferPointer(secret.bytes).bytes)
       guard key.id == name else {
@@ -53,16 +53,16 @@ public enum KeyFile {
     return keyring
   }
 
-  /// Puts a keyring in place of the file, in one step and for the owner alone.
+  /// Atomically replaces the file with a keyring, readable by its owner only.
   ///
   /// - Throws: `noSealingKey` for an empty keyring, `fileMissing` without its directory, `fileNotPrivate`, `fileSystem`.
   public static func write(_ keyring: borrowing Keyring, to path: String) throws(SecurityError) {
     try SecretFile(path: path).write(text(of: keyring, for: path), replacing: true)
   }
 
-  /// Puts a keyring into a file that is not there yet.
+  /// Creates a new file with a keyring.
   ///
-  /// - Throws: As `write`, and `fileSystem` when there is one.
+  /// - Throws: As `write`, and `fileSystem` when the file exists.
   public static func create(_ keyring: borrowing Keyring, at path: String) throws(SecurityError) {
     try SecretFile(path: path).write(text(of: keyring, for: path), replacing: false)
   }

@@ -9,7 +9,7 @@ struct SecretFile {
   let path: String
   private static let unopened = "cannot be opened"
 
-  /// Reads the whole file after checking what was opened: a file that nobody else can read or exchange.
+  /// Reads the whole file, after checking that nobody else can read or replace what was opened.
   func read() throws(SecurityError) -> SecretText {
     let descriptor = SecretPlace.open(path)
     guard descriptor >= 0 else { throw fault(Self.unopened, -descriptor) }
@@ -34,7 +34,7 @@ struct SecretFile {
     SecurityError(.fileContent, "\(path) has \(SecretText.limit) bytes or more: it cannot be a file of keys")
   }
 
-  /// The text as UTF-8 with line feeds.
+  /// Returns the text as UTF-8 with line feeds.
   private func decoded(
     _ text: borrowing SecretText, _ format: TextFormat
   ) throws(SecurityError) -> SecretText {
@@ -54,11 +54,11 @@ struct SecretFile {
     return result
   }
 
-  /// Puts text in place of the file, which is never there by halves and never readable to others.
+  /// Writes the file atomically. It is never readable to others.
   ///
-  /// The new file is written as `NAME.new` beside it, is safe on the disk, and takes the name in one step.
+  /// The text is written to `NAME.new` beside it, synced to the disk, and then moved to the name in one step.
   ///
-  /// - Parameter replacing: Whether there may be a file of that name.
+  /// - Parameter replacing: Whether an existing file may be replaced.
   func write(_ text: borrowing SecretText, replacing: Bool) throws(SecurityError) {
     try examineTarget()
     let new = path + ".new"
@@ -82,7 +82,7 @@ struct SecretFile {
     syncDirectory()
   }
 
-  /// An existing target must be a file: of a link, the link itself would be replaced.
+  /// Checks that an existing target is a regular file: a symbolic link would itself be replaced.
   private func examineTarget() throws(SecurityError) {
     var status = stat()
     guard lstat(path, &status) == 0 else {
@@ -95,7 +95,8 @@ struct SecretFile {
     }
   }
 
-  /// Makes the new name last over a power failure. Where a directory cannot be synced, the file is there all the same.
+  /// Syncs the directory, so that the new name survives a power failure. Where that fails, the file still
+  /// exists.
   private func syncDirectory() {
     let parent = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
     let descriptor = open(parent, O_RDONLY | O_CLOEXEC | O_DIRECTORY)
@@ -110,7 +111,7 @@ struct SecretFile {
       case ENOENT where what == Self.unopened:
         (
           .fileMissing,
-          "name another file, copy the key from a member that has it, or draw the first one with 'grapevine keygen'"
+          "name another file, copy the key from a member that has it, or generate the first one with 'grapevine keygen'"
         )
       case ENOENT: (.fileMissing, "name a file in a directory that exists")
       case ELOOP:

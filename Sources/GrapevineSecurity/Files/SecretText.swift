@@ -19,13 +19,13 @@ struct SecretText: ~Copyable {
 
   // MARK: Writing
 
-  /// The bytes behind the text, into which more may be read.
+  /// The free bytes after the text, into which more may be read.
   var room: UnsafeMutableRawBufferPointer { UnsafeMutableRawBufferPointer(rebasing: memory.bytes[count...]) }
 
   /// The bytes written.
   var written: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: memory.bytes[..<count]) }
 
-  /// Takes bytes that were written to `room` into the text.
+  /// Extends the text by bytes that were written to `room`.
   mutating func extend(by bytes: Int) { count = min(count + max(0, bytes), memory.count) }
 
   /// Adds text that is no secret, as far as it fits.
@@ -51,7 +51,7 @@ struct SecretText: ~Copyable {
 
   /// Reads the first line, which is `title` and the version of the format.
   ///
-  /// - Parameter kind: The kind of file expected, in words.
+  /// - Parameter kind: The kind of file expected, for error messages.
   mutating func readTitle(_ title: String, of path: String, kind: String) throws(SecurityError) {
     let isOurs = nextLine() && word() == title
     let version = isOurs ? UInt32(word()) : nil
@@ -69,7 +69,7 @@ struct SecretText: ~Copyable {
     }
   }
 
-  /// Goes to the next line that has a word and is no comment; false at the end.
+  /// Advances to the next line that has a word and is no comment; returns false at the end.
   mutating func nextLine() -> Bool {
     while lineEnd < count || line == 0 {
       position = line == 0 ? 0 : lineEnd + 1
@@ -86,13 +86,15 @@ struct SecretText: ~Copyable {
   /// Whether the line has no further word.
   var isLineOver: Bool { position >= lineEnd }
 
-  /// The next word of the line, which is no secret, or may be none: at most 32 characters are taken.
+  /// Returns the next word of the line, truncated to 32 characters. Use it only for words that are not
+  /// secret.
   mutating func word() -> String {
     let range = wordRange()
     return String(decoding: memory.bytes[range].prefix(32), as: UTF8.self)
   }
 
-  /// Reads the next word, which must be 64 hexadecimal digits, into 32 secret bytes; nil when it is not.
+  /// Reads the next word, which must be 64 hexadecimal digits, into 32 secret bytes; returns nil when it is
+  /// not.
   mutating func secret() throws(SecurityError) -> SecretMemory? {
     let range = wordRange()
     let secret = try SecretMemory(count: 32)

@@ -5,8 +5,8 @@
 // ChaCha20-Poly1305; `openssl speed` sets contexts up anew and shows another order. XChaCha20's longer nonce, or a key
 // for each sender, would be no safer: two frames differ in 64 bits of the sender and the counter in any case.
 //
-// Setting up a key costs more than a small frame, so each key has a context for sealing and one for opening, made when
-// the key comes.
+// Setting up a key costs more than a small frame, so each key has a context for sealing and one for opening.
+// Both are created when the key is installed.
 
 import CGrapevineCipher
 
@@ -14,7 +14,7 @@ import CGrapevineCipher
 struct FrameCiphers: ~Copyable {
   private var sealing = [OpaquePointer?](repeating: nil, count: Keyring.capacity)
   private var opening = [OpaquePointer?](repeating: nil, count: Keyring.capacity)
-  /// OpenSSL, from the first key on.
+  /// OpenSSL, loaded with the first key.
   private var openSSL: gv_cipher_functions?
 
   init() {}
@@ -56,7 +56,7 @@ struct FrameCiphers: ~Copyable {
     return functions
   }
 
-  /// Forgets the key of a slot.
+  /// Removes the key of a slot.
   mutating func clear(_ slot: Int) {
     guard let openSSL else { return }
     openSSL.EVP_CIPHER_CTX_free(sealing[slot])
@@ -64,7 +64,7 @@ struct FrameCiphers: ~Copyable {
     (sealing[slot], opening[slot]) = (nil, nil)
   }
 
-  /// Encrypts, and writes the tag of 16 bytes behind the ciphertext.
+  /// Encrypts, and writes the tag of 16 bytes after the ciphertext.
   ///
   /// - Parameters:
   ///   - nonce: 12 bytes, used once under this key.
@@ -109,7 +109,7 @@ struct FrameCiphers: ~Copyable {
       && openSSL.EVP_DecryptFinal_ex(context, output + Int(written), &written) == 1
   }
 
-  /// Takes back an `open` in place under the wrong key: encrypting again with that key restores the bytes.
+  /// Reverts an `open` in place under the wrong key: encrypting again with that key restores the bytes.
   func undo(
     _ slot: Int, nonce: UnsafePointer<UInt8>, _ body: UnsafeMutablePointer<UInt8>, _ count: Int
   ) {

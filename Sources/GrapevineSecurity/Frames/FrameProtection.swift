@@ -3,16 +3,16 @@
 import CGrapevineSodium
 import GrapevineCore
 
-/// Seals and opens the frames of one run of a member. It has the keyring, this run's counter, and the counters seen
-/// from others.
+/// Seals and opens the frames of one run of a member. It holds the keyring, this run's counter, and the
+/// counters received from others.
 ///
-/// A value without clocks or sockets; one loop owns it. Sealing and opening allocate nothing. After a fork, only one
-/// of the two processes may go on with it: both would seal under the same counters.
+/// It uses no clocks or sockets; one loop owns it. Sealing and opening allocate nothing. After a fork, only
+/// one of the two processes may keep using it: both would seal under the same counters.
 ///
-/// All members share the cluster key, and each can seal as any sender. The key keeps strangers out; `MemberIdentity`
-/// tells members apart.
+/// All members share the cluster key, and each can seal as any sender. The key keeps strangers out;
+/// `MemberIdentity` distinguishes members.
 ///
-/// Name the receiver's run as context where it is known: the frame then opens nowhere else.
+/// Pass the receiver's run as context where it is known: the frame then opens nowhere else.
 ///
 /// ```swift
 /// import GrapevineSecurity
@@ -30,10 +30,10 @@ import GrapevineCore
 /// }
 /// ```
 public struct FrameProtection: ~Copyable, @unchecked Sendable {
-  /// How many senders are remembered unless the caller says otherwise: chosen here for a thousand members that each
-  /// start sixteen times between two changes of the key. A full table takes 2.5 MB.
+  /// The default number of remembered senders: chosen here for a thousand members that each start sixteen
+  /// times between two changes of the key. A full table needs 2.5 MB.
   public static let defaultSenders = 16_384
-  /// Identities that a run takes one after the other, each for 2^32 frames.
+  /// The number of identities that a run may use in turn, each for 2^32 frames.
   static let identitiesMax = 64
 
   private var keyring: Keyring
@@ -47,7 +47,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
   /// The identities under which this run seals; the last is the present one.
   private var identities: [MemberID]
   private var counter: UInt64
-  /// Nonce and associated data of the frame at hand.
+  /// The nonce and associated data of the current frame.
   private let scratch: FixedTable<UInt8>
   private static var associatedStart: Int { 16 }
 
@@ -64,7 +64,8 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     try self.init(keyring: keyring, policy: policy, senders: senders, sender: Self.drawIdentity(), counter: 0)
   }
 
-  /// Begins with a given identity and counter, for tests: two runs with the same identity would repeat nonces.
+  /// Begins with a fixed identity and counter, for tests: two runs with the same identity would repeat
+  /// nonces.
   init(
     keyring: consuming Keyring, policy: PlaintextPolicy, senders: Int, sender: MemberID, counter: UInt64
   ) throws(SecurityError) {
@@ -80,8 +81,8 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     }
   }
 
-  /// 64 bits from the system's random source. That two of n runs under one key draw the same has a chance of n²/2^65:
-  /// 3 in 10^12 for ten thousand runs.
+  /// Returns 64 bits from the system's random source. The chance of a collision among n runs under one key is
+  /// n²/2^65: 3 in 10^12 for ten thousand runs.
   private static func drawIdentity() -> MemberID {
     var value: UInt64 = 0
     randombytes_buf(&value, MemoryLayout<UInt64>.size)
@@ -94,7 +95,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
   /// How many runs of others are remembered.
   public var senders: Int { windows.count }
 
-  /// Bytes of the memory of `senders` others.
+  /// Returns the memory in bytes needed to remember `senders` other runs.
   public static func memoryBound(senders: Int = defaultSenders) -> Int {
     ReplayWindows.bytes(capacity: senders)
   }
@@ -117,10 +118,10 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     return true
   }
 
-  /// Seals with the given key from now on: `Keyring.use`.
+  /// Seals with this key from now on: `Keyring.use`.
   public mutating func use(_ id: KeyID) throws(SecurityError) { try keyring.use(id) }
 
-  /// Takes a key away: `Keyring.retire`. Runs that were heard under it alone are forgotten.
+  /// Removes a key: `Keyring.retire`. Senders whose frames were received only under this key are removed too.
   public mutating func retire(_ id: KeyID) throws(SecurityError) {
     let slot = try keyring.slot(of: id)
     try keyring.retire(id)
@@ -128,13 +129,13 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     windows.forget(keySlot: slot)
   }
 
-  /// Takes over the keys of another keyring, and retires keys that it lacks.
+  /// Adopts the keys of another keyring, and retires keys that it lacks.
   ///
   /// - Throws: `memory`, or `keyRetired` for a key that was retired here; the changes before the error stay.
   mutating func adopt(_ other: borrowing Keyring) throws(SecurityError) {
     let wanted = other.ids
     for id in keyring.ids where !wanted.contains(id) && id != keyring.sealing { try retire(id) }
-    // Where all places are taken, one becomes free when the key that seals can go.
+    // When the keyring is full, a slot becomes free once the old sealing key can be retired.
     for round in 0..<2 {
       for id in wanted where !keyring.ids.contains(id) && (round > 0 || keyring.ids.count < Keyring.capacity)
       {
@@ -152,7 +153,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
 
   // MARK: Sealing
 
-  /// Seals a payload of any length into a frame. It ignores the policy: ask `policy.seals` first.
+  /// Seals a payload of any length into a frame. It ignores the policy: check `policy.seals` first.
   ///
   /// - Parameters:
   ///   - payload: The bytes to seal. They must not overlap `frame`.
@@ -178,7 +179,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     header.write(to: base)
     let body = (base + header.length).assumingMemoryBound(to: UInt8.self)
     prepare(header, UnsafeRawPointer(base), context: context)
-    // A counter is spent also where the cipher fails, which only a lack of memory could bring about.
+    // The counter is spent even if the cipher fails, which only a lack of memory could cause.
     defer { counter += 1 }
     guard
       ciphers.seal(
@@ -209,7 +210,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     return payloadStart < start + frame.count && start < payloadStart + payload.count
   }
 
-  /// Puts the nonce and the associated data where the library reads them.
+  /// Writes the nonce and the associated data to the buffer that OpenSSL reads.
   @inline(__always)
   private func prepare(_ header: SealedHeader, _ bytes: UnsafeRawPointer, context: UInt64) {
     let nonce = UnsafeMutableRawPointer(scratch.pointer(at: 0))
@@ -222,9 +223,10 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
 
   // MARK: Opening
 
-  /// Judges a frame that arrived, and decrypts it in place.
+  /// Authenticates a received frame, and decrypts it in place.
   ///
-  /// Total: any bytes are a frame or a reason to refuse it. A frame that is not authentic changes nothing but a counter.
+  /// It handles arbitrary bytes, and returns a frame or the reason for refusing it. A frame that is not
+  /// authentic changes nothing but a counter.
   ///
   /// - Parameters:
   ///   - frame: The whole frame.
@@ -233,11 +235,11 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     open(UnsafeRawBufferPointer(frame), into: frame, context: context)
   }
 
-  /// Judges a frame that arrived, and decrypts it into other memory.
+  /// Authenticates a received frame, and decrypts it into other memory.
   ///
   /// - Parameters:
-  ///   - frame: The whole frame, which stays as it is.
-  ///   - output: As long as the frame; the payload goes to the offsets at which it lies in the frame.
+  ///   - frame: The whole frame, which is not modified.
+  ///   - output: As long as the frame; the payload is written to the same offsets as in the frame.
   ///   - context: The number that the sender sealed it with.
   public mutating func open(
     _ frame: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer, context: UInt64 = 0
@@ -265,7 +267,8 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
   ) throws(FrameRefusal) -> OpenedFrame {
     guard let header = SealedHeader(frame), let base = frame.baseAddress else { throw .malformed }
     for identity in identities where identity == header.sender { throw .reflected }
-    // Cheap checks of the header come before decryption. They change nothing, since the header is not authentic yet.
+    // Cheap checks of the header precede decryption. They change nothing, since the header is not
+    // authenticated yet.
     let place = windows.place(of: header.sender)
     if let place {
       switch windows.judge(header.counter, at: place) {
@@ -286,7 +289,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     return .sealed(payload, sender: header.sender, key: key)
   }
 
-  /// Decrypts with the key that is meant, and returns its slot.
+  /// Decrypts with the key that matches the hint, and returns its slot.
   @inline(__always)
   private func decrypt(
     _ base: UnsafeRawPointer, _ payload: Range<Int>, _ header: SealedHeader,
@@ -308,7 +311,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
       }
       slot = next
     }
-    // Bytes that are not authentic must not be seen.
+    // Unauthenticated plaintext must not be exposed.
     output.update(repeating: 0, count: payload.count)
     throw .forged
   }

@@ -4,7 +4,7 @@ import GrapevineCore
 
 /// The outcome of opening a frame.
 public enum OpenedFrame: Equatable, Sendable {
-  /// It is authentic, and its payload lies decrypted at these offsets of the buffer.
+  /// It is authentic, and its decrypted payload is at these offsets of the buffer.
   case sealed(Range<Int>, sender: MemberID, key: KeyID)
   /// A plain frame, which the policy accepts, untouched. It proves nothing about its sender.
   case plain
@@ -24,9 +24,9 @@ public enum FrameRefusal: Int, Error, Sendable, CaseIterable {
   case unknownKey
   /// Not sealed by a holder of the key for this context: changed, forged, or meant for others.
   case forged
-  /// It was here before.
+  /// It was received before.
   case replayed
-  /// So far behind its sender's newest frame that it may be a repetition.
+  /// So far behind its sender's newest frame that it may be a replay.
   case tooOld
   /// It is one of our own.
   case reflected
@@ -46,7 +46,7 @@ public struct FrameCounters: Equatable, Sendable {
 
   init() { refusals = [UInt64](repeating: 0, count: FrameRefusal.allCases.count) }
 
-  /// Frames refused for a reason.
+  /// Returns the number of frames refused for a reason.
   public func refused(_ reason: FrameRefusal) -> UInt64 { refusals[reason.rawValue] }
 
   /// All refused frames.

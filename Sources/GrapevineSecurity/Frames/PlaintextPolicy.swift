@@ -1,10 +1,10 @@
-// How a cluster gets from plain to sealed frames, and back.
+// How a cluster migrates from plain to sealed frames, and back.
 
 /// Whether a member sends and accepts plain or sealed frames.
 ///
-/// The cases are the steps in which a running cluster moves from plain to sealed frames. Members at neighbouring steps
-/// understand each other, so take every member one step before the first takes the next. As long as plain frames are
-/// accepted, anybody who can send datagrams can still take part.
+/// The cases are the steps in which a running cluster moves from plain to sealed frames. Members at
+/// neighbouring steps understand each other, so move every member one step before any moves to the next. As
+/// long as plain frames are accepted, anybody who can send datagrams can still participate.
 public enum PlaintextPolicy: Int, Sendable, CaseIterable {
   /// Sends plain frames and requires them.
   case plainOnly
@@ -25,7 +25,7 @@ public enum PlaintextPolicy: Int, Sendable, CaseIterable {
     }
   }
 
-  /// The policy of a name; nil for any other text.
+  /// Creates the policy of a name; returns nil for any other text.
   public init?(name: String) {
     guard let policy = Self.allCases.first(where: { $0.name == name }) else { return nil }
     self = policy

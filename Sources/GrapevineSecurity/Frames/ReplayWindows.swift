@@ -1,4 +1,4 @@
-// Which frames of which senders were there already.
+// Replay protection: records which frames were received from which senders.
 
 import GrapevineCore
 
@@ -9,13 +9,13 @@ enum ReplayVerdict: Equatable {
   case tooOld
 }
 
-/// A sender in the table, or an empty place.
+/// A sender in the table, or an empty entry.
 struct ReplaySender: BitwiseCopyable {
-  /// 0 in an empty place.
+  /// 0 in an empty entry.
   var sender: UInt64 = 0
-  /// The greatest counter seen; in an empty place the next empty one, plus 1.
+  /// The greatest counter received; in an empty entry the index of the next empty one, plus 1.
   var newest: UInt32 = 0
-  /// A bit for each slot of the keyring: whether a frame of the sender was seen under its key.
+  /// A bit for each slot of the keyring: whether a frame of the sender was received under its key.
   var keys: UInt8 = 0
 
   init() {}
@@ -23,26 +23,26 @@ struct ReplaySender: BitwiseCopyable {
 
 /// A sliding window of counters for each sender (RFC 6479), without clocks.
 ///
-/// Only authentic frames are entered, so strangers without a key change nothing here. A sender is forgotten when all
-/// keys it used are retired: its frames no longer open then, and cannot be replayed. When the table is full, further
-/// senders are refused. Each is a run of a key holder, and retiring a key makes room.
+/// Only authentic frames are recorded, so strangers without a key change nothing here. A sender is removed
+/// when all keys it used are retired: its frames no longer open then, and cannot be replayed. When the table
+/// is full, further senders are refused. Each is a run of a key holder, and retiring a key makes room.
 struct ReplayWindows: ~Copyable {
-  /// How far behind the newest counter of its sender a frame may come.
+  /// How far a frame's counter may be behind the newest of its sender.
   static let width: UInt32 = 960
-  /// Words of 64 counters per sender: one more than the width takes, because the newest word is partly ahead.
+  /// Words of 64 counters per sender: one more than the width needs, because the newest word is partly ahead.
   private static let words = 16
 
   private let senders: FixedTable<ReplaySender>
   private let seen: FixedTable<UInt64>
   private let index: PlaceIndex
   private let seed: UInt64
-  /// Places that were ever used, and the first empty one among them, plus 1.
+  /// The number of entries that were ever used, and the index of the first empty one among them, plus 1.
   private var used = 0
   private var empty: UInt32 = 0
   /// How many senders are in the table.
   private(set) var count = 0
 
-  /// Windows for up to `capacity` senders; memory becomes resident as they are heard.
+  /// Creates windows for up to `capacity` senders; memory becomes resident as senders are added.
   init(capacity: Int, seed: UInt64) {
     let capacity = min(max(1, capacity), 1 << 24)
     senders = FixedTable(count: capacity)
@@ -51,26 +51,26 @@ struct ReplayWindows: ~Copyable {
     self.seed = seed
   }
 
-  /// Bytes of a full table for `capacity` senders.
+  /// Returns the size in bytes of a full table for `capacity` senders.
   static func bytes(capacity: Int) -> Int {
     let capacity = min(max(1, capacity), 1 << 24)
     return capacity * (MemoryLayout<ReplaySender>.stride + words * 8) + PlaceIndex.bytes(capacity: capacity)
   }
 
-  /// A position that nobody outside can foresee, so that lookups of foreign senders stay short.
+  /// Returns a hash that outsiders cannot predict, so that lookups of foreign senders stay short.
   @inline(__always)
   private func hash(_ sender: UInt64) -> UInt64 {
     let product = (sender ^ seed).multipliedFullWidth(by: 0x9e37_79b9_7f4a_7c15)
     return product.high ^ product.low
   }
 
-  /// The place of a sender; nil when it was never heard.
+  /// Returns the index of a sender; nil when it is unknown.
   @inline(__always)
   func place(of sender: MemberID) -> Int? {
     index.find(hash(sender.value)) { senders[$0].sender == sender.value }
   }
 
-  /// Whether a counter of the sender at a place is fresh. Changes nothing.
+  /// Returns whether a counter of the sender at an index is fresh. Changes nothing.
   @inline(__always)
   func judge(_ counter: UInt32, at place: Int) -> ReplayVerdict {
     let newest = senders[place].newest
@@ -79,7 +79,7 @@ struct ReplayWindows: ~Copyable {
     return seen[word(counter, place)] & bit(counter) == 0 ? .fresh : .replayed
   }
 
-  /// Enters the first frame of a sender.
+  /// Adds a sender with its first frame.
   ///
   /// - Returns: Whether there was room.
   mutating func enter(_ sender: MemberID, counter: UInt32, keySlot: Int) -> Bool {
@@ -102,12 +102,12 @@ struct ReplayWindows: ~Copyable {
     return true
   }
 
-  /// Enters a fresh counter of the sender at a place.
+  /// Updates the window of the sender at an index with a fresh counter.
   @inline(__always)
   mutating func record(_ counter: UInt32, keySlot: Int, at place: Int) {
     let newest = senders[place].newest
     if counter > newest {
-      // Words between the old and the new counter belong to a time that has passed.
+      // Clear the words between the old and the new counter: they still hold older counters.
       let steps = min(Int(counter >> 6) - Int(newest >> 6), Self.words)
       for step in 0..<steps { seen[word(counter &- UInt32(step) &* 64, place)] = 0 }
       senders[place].newest = counter
@@ -116,7 +116,7 @@ struct ReplayWindows: ~Copyable {
     senders[place].keys |= keyBit(keySlot)
   }
 
-  /// Forgets all senders that were heard under no other key than the retired one of a slot.
+  /// Removes all senders whose frames were received only under the retired key of a slot.
   mutating func forget(keySlot: Int) {
     for place in 0..<used where senders[place].sender != 0 {
       senders[place].keys &= ~keyBit(keySlot)

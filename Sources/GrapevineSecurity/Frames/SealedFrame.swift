@@ -2,10 +2,11 @@
 //
 //   kind(1)  key(1)  sender(8)  counter(1...4)  ciphertext(as long as the payload)  tag(16)
 //
-// AES-128-OCB (RFC 7253) with the key that `ClusterKey` derives for frames. The nonce of 96 bits is the sender,
-// then the counter as 32 bits (the form of RFC 5116, §3.2). The sender's identity is drawn for each run, and a run
-// uses each counter once, so a nonce never repeats under one key, without a second derivation per packet. Besides the
-// payload, the header is authenticated, and then 64 bits of context that do not travel.
+// AES-128-OCB (RFC 7253) with the key that `ClusterKey` derives for frames. The nonce of 96 bits is the
+// sender, then the counter as 32 bits (the form of RFC 5116, §3.2). The sender's identity is random for each
+// run, and a run uses each counter once. So a nonce never repeats under one key, without a second derivation
+// per packet. Besides the payload, the header is authenticated, and then 64 bits of context that are not
+// sent.
 
 import GrapevineCore
 
@@ -16,7 +17,7 @@ public enum SealedFrame {
 
   /// The first byte without the bits of the counter's length: version 1.
   static let kind: UInt8 = 0xb0
-  /// The bits of the first byte that say how many bytes the counter has, minus 1.
+  /// The bits of the first byte that hold the counter's length in bytes, minus 1.
   static let lengthMask: UInt8 = 0x03
   /// Kind, key and sender.
   static let fixedHeader = 10
@@ -29,7 +30,7 @@ public enum SealedFrame {
   @inline(__always)
   public static func isSealed(firstByte: UInt8) -> Bool { firstByte & ~lengthMask == kind }
 
-  /// The bytes that a counter takes.
+  /// Returns the encoded length of a counter in bytes.
   @inline(__always)
   static func counterLength(_ counter: UInt32) -> Int { max(1, 4 - counter.leadingZeroBitCount / 8) }
 }
@@ -48,7 +49,8 @@ struct SealedHeader: Equatable {
     self.counter = counter
   }
 
-  /// Reads the header of a frame that claims to be sealed; nil when it has another form or the frame is too short.
+  /// Reads the header of a frame that claims to be sealed; returns nil when it has another form or the frame
+  /// is too short.
   @inline(__always)
   init?(_ frame: UnsafeRawBufferPointer) {
     guard let kind = frame.first, SealedFrame.isSealed(firstByte: kind) else { return nil }
@@ -57,7 +59,7 @@ struct SealedHeader: Equatable {
     let sender = UInt64(bigEndian: frame.loadUnaligned(fromByteOffset: 2, as: UInt64.self))
     var counter: UInt32 = 0
     for offset in 0..<length { counter = counter << 8 | UInt32(frame[SealedFrame.fixedHeader + offset]) }
-    // Every header has one form: no sender is 0, and no counter longer than it needs.
+    // Every header has one encoding: no sender is 0, and no counter is longer than necessary.
     guard sender != 0, SealedFrame.counterLength(counter) == length else { return nil }
     self.init(keyHint: frame[1], sender: MemberID(sender), counter: counter)
   }

@@ -1,13 +1,13 @@
-// Key pairs that tell members apart, although all share the cluster's key.
+// Key pairs that distinguish members, although all share the cluster's key.
 
 import GrapevineCore
 import CGrapevineSodium
 
 /// An Ed25519 key pair (RFC 8032), with which a member signs statements about itself.
 ///
-/// It lasts over restarts, kept in an `IdentityFile`. Its secret half is held as a `ClusterKey` is.
+/// It survives restarts in an `IdentityFile`. Its secret half is protected like a `ClusterKey`.
 public struct MemberIdentity: ~Copyable, Sendable {
-  /// The bytes of the seed that a key pair follows from.
+  /// The length in bytes of the seed that a key pair is derived from.
   public static let seedLength = 32
   /// The longest fact, in bytes.
   public static let factLimit = 4_096
@@ -19,14 +19,14 @@ public struct MemberIdentity: ~Copyable, Sendable {
   /// The key by which others know the member.
   public let publicKey: MemberPublicKey
 
-  /// Draws a key pair from the system's random source.
+  /// Generates a key pair from the system's random source.
   public static func generate() throws(SecurityError) -> MemberIdentity {
     let seed = try SecretMemory(count: seedLength)
     randombytes_buf(seed.base, seedLength)
     return try MemberIdentity(seed: UnsafeRawBufferPointer(seed.bytes).bytes)
   }
 
-  /// The key pair of a seed. The caller must zero its own copy of the seed.
+  /// Derives the key pair of a seed. The caller must zero its own copy of the seed.
   ///
   /// - Throws: `badKey` unless it is 32 bytes.
   public init(seed: RawSpan) throws(SecurityError) {
@@ -43,13 +43,14 @@ public struct MemberIdentity: ~Copyable, Sendable {
       } == 0
     }
     guard isMade, let publicKey = MemberPublicKey(bytes: key) else {
-      throw SecurityError(.badKey, "the seed of an identity gives no key pair: draw another one")
+      throw SecurityError(.badKey, "the seed of an identity yields no key pair: generate another one")
     }
     self.secret = secret
     self.publicKey = publicKey
   }
 
-  /// Signs a fact. The signature does not say when it was made: put a number into a fact that others replace.
+  /// Signs a fact. The signature has no timestamp: include a version number in a fact that later ones
+  /// replace.
   ///
   /// - Throws: `factTooLong` beyond `factLimit`.
   public func sign(_ fact: [UInt8]) throws(SecurityError) -> FactSignature {
@@ -73,13 +74,13 @@ public struct MemberPublicKey: Hashable, Sendable, CustomStringConvertible {
   /// The bytes.
   public let bytes: [UInt8]
 
-  /// The key of 32 bytes; nil for another number.
+  /// Creates a key from 32 bytes; returns nil for another length.
   public init?(bytes: [UInt8]) {
     guard bytes.count == Self.length else { return nil }
     self.bytes = bytes
   }
 
-  /// Reads 64 hexadecimal digits; nil for anything else.
+  /// Parses 64 hexadecimal digits; returns nil for anything else.
   public init?(_ text: String) {
     guard let bytes = Hexadecimal.bytes(text), bytes.count == Self.length else { return nil }
     self.bytes = bytes
@@ -88,7 +89,7 @@ public struct MemberPublicKey: Hashable, Sendable, CustomStringConvertible {
   /// 64 hexadecimal digits.
   public var description: String { Hexadecimal.text(bytes) }
 
-  /// Whether the holder of the secret half signed exactly this fact. Any bytes are an input.
+  /// Whether the holder of the secret half signed exactly this fact. It handles arbitrary bytes.
   public func verifies(_ signature: FactSignature, of fact: [UInt8]) -> Bool {
     guard fact.count <= MemberIdentity.factLimit, sodium_init() >= 0 else { return false }
     let message = MemberIdentity.purpose + fact
@@ -103,7 +104,7 @@ public struct FactSignature: Hashable, Sendable, CustomStringConvertible {
   /// The bytes.
   public let bytes: [UInt8]
 
-  /// The signature of 64 bytes; nil for another number.
+  /// Creates a signature from 64 bytes; returns nil for another length.
   public init?(bytes: [UInt8]) {
     guard bytes.count == Self.length else { return nil }
     self.bytes = bytes

@@ -4,8 +4,8 @@ import CGrapevineSodium
 
 /// A cluster's secret: 32 bytes that only members have.
 ///
-/// It owns its memory alone, which is locked where the system allows it and zeroed when the key goes. It cannot be
-/// copied, and therefore not be printed, logged or put into a string: the compiler refuses.
+/// It is the only owner of its memory, which is locked where the system allows it and zeroed when the key is
+/// destroyed. It cannot be copied, so the compiler refuses to print it, log it or put it into a string.
 public struct ClusterKey: ~Copyable, Sendable {
   /// The bytes of a key.
   public static let length = 32
@@ -25,12 +25,12 @@ public struct ClusterKey: ~Copyable, Sendable {
     let memory = secret.bytes
     bytes.withUnsafeBytes { memory.copyMemory(from: $0) }
     guard sodium_is_zero(secret.pointer(), Self.length) == 0 else {
-      throw SecurityError(.badKey, "a cluster key of zeros is no secret: draw one")
+      throw SecurityError(.badKey, "a cluster key of zeros is no secret: generate one")
     }
     self.init(secret: secret)
   }
 
-  /// Draws a key from the system's random source.
+  /// Generates a key from the system's random source.
   public static func generate() throws(SecurityError) -> ClusterKey {
     let secret = try SecretMemory(count: length)
     randombytes_buf(secret.base, length)
@@ -46,7 +46,7 @@ public struct ClusterKey: ~Copyable, Sendable {
   /// derived key as salt, and the context as personalisation.
   private static let context = "GrapeKey"
 
-  /// Number 0: 16 bytes, of which the first four are the key's name.
+  /// Returns the key's name: the first four of the 16 bytes of derived key number 0.
   private static func id(of key: UnsafePointer<UInt8>) -> KeyID {
     var hash = [UInt8](repeating: 0, count: 16)
     crypto_kdf_derive_from_key(&hash, hash.count, 0, context, key)
@@ -56,7 +56,8 @@ public struct ClusterKey: ~Copyable, Sendable {
   /// The bytes of the key that frames are sealed with.
   static let frameKeyLength = 16
 
-  /// Number 1: the 16 bytes that frames are sealed with, apart so that the key itself can serve other purposes.
+  /// Derives key number 1: the 16 bytes that seal frames. It is separate, so that the key itself can serve
+  /// other purposes.
   func deriveFrameKey(into memory: UnsafeMutablePointer<UInt8>) {
     crypto_kdf_derive_from_key(memory, Self.frameKeyLength, 1, Self.context, secret.pointer())
   }

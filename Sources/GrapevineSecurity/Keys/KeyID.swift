@@ -2,7 +2,7 @@
 
 import GrapevineCore
 
-/// The name of a cluster key: 32 bits that follow from the key, so that one name cannot mean two keys by mistake.
+/// The name of a cluster key: 32 bits derived from the key, so that one name cannot mean two keys by mistake.
 ///
 /// The first four bytes of a keyed BLAKE2b hash. They reveal nothing about the key.
 public struct KeyID: Hashable, Sendable, BitwiseCopyable, CustomStringConvertible {
@@ -12,7 +12,7 @@ public struct KeyID: Hashable, Sendable, BitwiseCopyable, CustomStringConvertibl
   /// Creates a name.
   public init(_ value: UInt32) { self.value = value }
 
-  /// Reads eight hexadecimal digits; nil for anything else.
+  /// Parses eight hexadecimal digits; returns nil for anything else.
   public init?(_ text: String) {
     guard let bytes = Hexadecimal.bytes(text), bytes.count == 4 else { return nil }
     value = bytes.reduce(0) { $0 << 8 | UInt32($1) }

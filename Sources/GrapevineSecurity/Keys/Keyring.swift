@@ -9,7 +9,7 @@ import CGrapevineSodium
 public struct Keyring: ~Copyable, Sendable {
   /// The greatest number of keys.
   public static let capacity = 8
-  /// How many retired keys are remembered; beyond, the one retired first is forgotten.
+  /// How many retired keys are remembered; beyond that, the oldest is evicted.
   static let retiredCapacity = 1_024
 
   /// For each slot the key, then the key derived from it for frames.
@@ -22,7 +22,7 @@ public struct Keyring: ~Copyable, Sendable {
 
   private static var slotLength: Int { ClusterKey.length + ClusterKey.frameKeyLength }
 
-  /// An empty keyring.
+  /// Creates an empty keyring.
   public init() throws(SecurityError) {
     secrets = try SecretMemory(count: Self.capacity * Self.slotLength)
   }
@@ -57,14 +57,14 @@ public struct Keyring: ~Copyable, Sendable {
     return true
   }
 
-  /// Seals with the given key from now on; do so once every member has it.
+  /// Seals with this key from now on; do so once every member has it.
   ///
   /// - Throws: `unknownKey`.
   public mutating func use(_ id: KeyID) throws(SecurityError) {
     sealingSlot = try slot(of: id)
   }
 
-  /// Takes a key away, zeroes it and opens nothing sealed with it any more; do so once every member seals with another.
+  /// Removes and zeroes a key, so that its frames no longer open; do so once every member seals with another.
   ///
   /// - Throws: `unknownKey`, or `keyInUse` when it is the one that seals.
   public mutating func retire(_ id: KeyID) throws(SecurityError) {
@@ -78,7 +78,7 @@ public struct Keyring: ~Copyable, Sendable {
     retired.append(id)
   }
 
-  /// Another keyring with the same keys in the same slots, for one more holder.
+  /// Returns a keyring with the same keys in the same slots, for another owner.
   func copy() throws(SecurityError) -> Keyring {
     var copy = try Keyring()
     copy.secrets.bytes.copyMemory(from: UnsafeRawBufferPointer(secrets.bytes))
@@ -88,7 +88,7 @@ public struct Keyring: ~Copyable, Sendable {
     return copy
   }
 
-  /// A copy of one key.
+  /// Returns a copy of one key.
   ///
   /// - Throws: `unknownKey`, `memory`.
   func copy(of id: KeyID) throws(SecurityError) -> ClusterKey {
@@ -102,10 +102,10 @@ public struct Keyring: ~Copyable, Sendable {
     return slot
   }
 
-  /// The key of a slot; nil when that is empty.
+  /// Returns the name of a slot's key; nil when the slot is empty.
   func id(at slot: Int) -> KeyID? { slots[slot] }
 
-  /// The first slot from `start` on with a key of the given hint.
+  /// Returns the first slot from `start` on whose key has this hint.
   @inline(__always)
   func slot(hint: UInt8, from start: Int) -> Int? {
     var slot = start
@@ -116,13 +116,13 @@ public struct Keyring: ~Copyable, Sendable {
     return nil
   }
 
-  /// The derived key that seals frames, in a slot that has a key.
+  /// Returns the derived key that seals frames; the slot must have a key.
   @inline(__always)
   func frameKey(at slot: Int) -> UnsafePointer<UInt8> {
     UnsafePointer(secrets.pointer(at: slot * Self.slotLength + ClusterKey.length))
   }
 
-  /// The key itself in a slot that has one, to write it to a file.
+  /// Returns the cluster key, to write it to a file; the slot must have a key.
   func clusterKey(at slot: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: secrets.base + slot * Self.slotLength, count: ClusterKey.length)
   }

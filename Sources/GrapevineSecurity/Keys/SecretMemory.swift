@@ -1,11 +1,12 @@
-// Where key material lives: locked, guarded and zeroed memory of libsodium.
+// Memory for key material: locked, guarded and zeroed by libsodium.
 
 import CGrapevineSodium
 
-/// A few bytes that are kept out of swap and core dumps where the system allows it, lie between pages that cannot be
-/// touched, and are zeroed when their owner goes.
+/// A few bytes between guard pages. They are kept out of swap and core dumps where the system allows it, and
+/// zeroed when their owner is destroyed.
 ///
-/// It cannot be copied, and so neither printed nor captured by chance. Only its owner writes, before it shares it.
+/// It cannot be copied, and so neither printed nor captured by accident. Only its owner writes, before it
+/// shares it.
 struct SecretMemory: ~Copyable, @unchecked Sendable {
   let base: UnsafeMutableRawPointer
   let count: Int
@@ -31,7 +32,7 @@ struct SecretMemory: ~Copyable, @unchecked Sendable {
 
   var bytes: UnsafeMutableRawBufferPointer { UnsafeMutableRawBufferPointer(start: base, count: count) }
 
-  /// The bytes from `offset` on, as C functions take them; the caller keeps to `count`.
+  /// Returns a pointer to the bytes from `offset` on, for C functions; the caller stays within `count`.
   func pointer(at offset: Int = 0) -> UnsafeMutablePointer<UInt8> {
     (base + offset).assumingMemoryBound(to: UInt8.self)
   }

@@ -1,17 +1,17 @@
-// The keys of running nodes: one owner, which the application changes and every node's thread looks at.
+// The keys of running nodes: one owner, which the application updates and every node's thread reads.
 //
-// A node must not wait for a lock with each datagram, and must not keep a retired key. So every node has a copy of
-// the keyring, and compares one number with each batch of datagrams. Only when the number has changed does it take
-// the lock and update its copy.
+// A node must not wait for a lock with each datagram, and must not keep a retired key. So every node has a
+// copy of the keyring, and compares a generation number with each batch of datagrams. It locks and updates
+// its copy only when the number has changed.
 
 import GrapevineTransport
 import Synchronization
 
 /// Keys and policy of one member or of several in one process, which any thread may change while nodes run.
 ///
-/// Give it to a node as `GossipNode.Configuration.layer`, or wrap a transport in it. Every change counts from the next
-/// batch of datagrams that a node sends or receives. Made from a file, it keeps the file: a change is on the disk
-/// before it counts, and when it cannot be written there it does not count.
+/// Pass it to a node as `GossipNode.Configuration.layer`, or wrap a transport in it. Every change applies
+/// from the next batch of datagrams that a node sends or receives. Keys that were read from a file keep that
+/// file updated: a change is on the disk before it applies, and fails if it cannot be written.
 public final class ClusterKeys: DatagramLayer {
   private struct State: ~Copyable {
     var keyring: Keyring
@@ -21,18 +21,18 @@ public final class ClusterKeys: DatagramLayer {
   private let state: Mutex<State>
   /// Counts the changes of `state`, from 1.
   private let generation = Atomic<UInt64>(1)
-  /// Held while the keys change, also while the file is written, which nodes do not wait for.
+  /// Held while the keys change and the file is written. Nodes do not wait for this lock.
   private let changing = Mutex<Void>(())
   /// The file that holds the keys; nil when none does.
   public let file: String?
   private let senders: Int
 
-  /// Keys of a keyring, in memory only.
+  /// Creates keys from a keyring, in memory only.
   ///
   /// - Parameters:
   ///   - keyring: At least one key.
   ///   - policy: Whether nodes send and accept plain or sealed frames.
-  ///   - senders: The number of other runs that each node remembers, to refuse their repeated frames.
+  ///   - senders: The number of other runs that each node remembers, to refuse their replayed frames.
   /// - Throws: `noSealingKey` for an empty keyring.
   public convenience init(
     keyring: consuming Keyring, policy: PlaintextPolicy = .sealedOnly,
@@ -41,7 +41,8 @@ public final class ClusterKeys: DatagramLayer {
     try self.init(keyring, policy, file: nil, senders: senders)
   }
 
-  /// One key from 32 bytes, such as a secret from a vault; in memory only. The caller must zero its own copy.
+  /// Creates one key from 32 bytes, such as a secret from a vault; in memory only. The caller must zero its
+  /// own copy.
   ///
   /// - Throws: `badKey` for another number of bytes, or when all are zero.
   public convenience init(secret: RawSpan, policy: PlaintextPolicy = .sealedOnly) throws(SecurityError) {
@@ -50,7 +51,8 @@ public final class ClusterKeys: DatagramLayer {
     try self.init(keyring: keyring, policy: policy)
   }
 
-  /// One key from 32 bytes in an array or in `Data`; in memory only. The caller must zero its own copy.
+  /// Creates one key from 32 bytes in an array or in `Data`; in memory only. The caller must zero its own
+  /// copy.
   ///
   /// - Throws: `badKey` for another number of bytes, or when all are zero.
   public convenience init(secret: some Collection<UInt8>, policy: PlaintextPolicy = .sealedOnly)
@@ -62,7 +64,7 @@ public final class ClusterKeys: DatagramLayer {
     withExtendedLifetime(copy) {}
   }
 
-  /// The keys of a file, which is changed with them.
+  /// Reads the keys of a file, which is updated whenever they change.
   ///
   /// - Throws: As `KeyFile.read`.
   public convenience init(
@@ -87,7 +89,7 @@ public final class ClusterKeys: DatagramLayer {
   /// The names of the keys.
   public var ids: [KeyID] { state.withLock { $0.keyring.ids } }
 
-  /// The name of the key that seals; nil never while a node runs.
+  /// The name of the key that seals; never nil while a node runs.
   public var sealing: KeyID? { state.withLock { $0.keyring.sealing } }
 
   /// Whether nodes send and accept plain or sealed frames. It is not part of the file.
@@ -116,7 +118,7 @@ public final class ClusterKeys: DatagramLayer {
     return true
   }
 
-  /// Adds all keys of a file: those that a new key's file, or another member's, holds. Which one seals does not change.
+  /// Adds all keys of a file, such as a new key's file or another member's. The sealing key does not change.
   ///
   /// - Returns: The names of those that are new.
   /// - Throws: As `KeyFile.read`, `Keyring.install` and `KeyFile.write`; then nothing changed.
@@ -132,21 +134,21 @@ public final class ClusterKeys: DatagramLayer {
     return new
   }
 
-  /// Seals with the given key from now on: `Keyring.use`. Do so once every member has it.
+  /// Seals with this key from now on: `Keyring.use`. Do so once every member has it.
   ///
   /// - Throws: `unknownKey`, or as `KeyFile.write`; then nothing changed.
   public func use(_ id: KeyID) throws(SecurityError) {
     try change { keyring throws(SecurityError) in try keyring.use(id) }
   }
 
-  /// Takes a key away: `Keyring.retire`. Do so once every member seals with another.
+  /// Removes a key: `Keyring.retire`. Do so once every member seals with another.
   ///
   /// - Throws: `unknownKey`, `keyInUse`, or as `KeyFile.write`; then nothing changed.
   public func retire(_ id: KeyID) throws(SecurityError) {
     try change { keyring throws(SecurityError) in try keyring.retire(id) }
   }
 
-  /// Takes the keys as their file has them by now; nothing happens without one.
+  /// Reloads the keys from their file, if there is one.
   ///
   /// - Throws: As `KeyFile.read`; then nothing changed.
   package func reload() throws(SecurityError) {
@@ -160,7 +162,7 @@ public final class ClusterKeys: DatagramLayer {
     generation.add(1, ordering: .releasing)
   }
 
-  /// Changes a copy, puts it on the disk, and has it count.
+  /// Changes a copy of the keyring, writes it to the disk, and then applies it.
   private func change(
     _ body: (inout Keyring) throws(SecurityError) -> Void
   ) throws(SecurityError) {
@@ -178,17 +180,18 @@ public final class ClusterKeys: DatagramLayer {
 
   // MARK: Nodes
 
-  /// As of `SealedFrame`, also where the policy sends plain datagrams, so that it can change.
+  /// The overhead of `SealedFrame`. It also applies while the policy sends plain datagrams, so that the
+  /// policy can change.
   public var overhead: Int { SealedFrame.overhead }
 
-  /// Puts sealing around a transport, for one node.
+  /// Returns a sealing wrapper around a transport, for one node.
   ///
   /// - Throws: `memory`.
   public func wrap(_ transport: any DatagramTransport) throws -> any DatagramTransport {
     try SealedTransport(transport, keys: self)
   }
 
-  /// Which state of the keys is the present one.
+  /// The current generation of the keys.
   var present: UInt64 { generation.load(ordering: .acquiring) }
 
   /// Begins a run with the present keys, which does not follow their changes.
@@ -200,12 +203,12 @@ public final class ClusterKeys: DatagramLayer {
     }
   }
 
-  /// A copy of the present keys.
+  /// Returns a copy of the present keys.
   func presentKeyring() throws(SecurityError) -> Keyring {
     try state.withLock { state throws(SecurityError) in try state.keyring.copy() }
   }
 
-  /// Has a node's run take over the present keys.
+  /// Updates a node's run with the present keys and policy.
   func update(_ protection: inout FrameProtection) throws(SecurityError) {
     try state.withLock { state throws(SecurityError) in
       protection.policy = state.policy

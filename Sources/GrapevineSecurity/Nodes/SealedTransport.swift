@@ -1,11 +1,11 @@
-// Datagrams of a node, sealed on their way out and opened on their way in.
+// Seals the datagrams that a node sends, and opens those that it receives.
 
 import GrapevineCore
 import GrapevineTransport
 
-/// Where an opened datagram lies.
+/// The location of an opened datagram.
 struct OpenedPlace: BitwiseCopyable {
-  /// Its number in the inner transport's batch.
+  /// Its index in the inner transport's batch.
   var index: Int
   /// Where it begins in the memory of opened datagrams; negative for a plain one, which stays where it was.
   var offset: Int
@@ -22,7 +22,7 @@ public final class SealedTransport: TrainTransport {
   private let inner: any DatagramTransport
   private let keys: ClusterKeys
   @exclusivity(unchecked) private var protection: FrameProtection
-  /// The state of the keys that `protection` has.
+  /// The generation of the keys that `protection` has.
   private var generation: UInt64
 
   @exclusivity(unchecked) private var outgoing = DatagramBuffer(
@@ -30,18 +30,18 @@ public final class SealedTransport: TrainTransport {
   private let opened: FixedTable<UInt8>
   private let places: FixedTable<OpenedPlace>
   private var count = 0
-  /// The datagrams that the inner transport took last, and how many of these were looked at.
+  /// The number of datagrams that the inner transport received last, and how many of these were handled.
   private var arrived = (count: 0, taken: 0)
   private var truncated: UInt64 = 0
   private var sealFailures: UInt64 = 0
   /// Whether a stranger was answered in this batch.
   private var hasAnswered = false
 
-  /// As of every transport.
+  /// The limits of every transport.
   private static var batch: Int { 64 }
   private static var datagramBytes: Int { 2_048 }
-  /// Batches with only refused datagrams that one call of `receive` skips. Chosen here: as many as a node takes of
-  /// others in one turn of its loop.
+  /// Batches with only refused datagrams that one call of `receive` skips. Chosen here: as many batches as a
+  /// node receives in one turn of its loop.
   private static var refusedBatches: Int { 4 }
 
   /// Wraps a transport; begins a run under an identity of its own.
@@ -50,7 +50,7 @@ public final class SealedTransport: TrainTransport {
   public init(_ inner: any DatagramTransport, keys: ClusterKeys) throws(SecurityError) {
     self.inner = inner
     self.keys = keys
-    // Read before the keys, so that a change in between is taken over with the next batch.
+    // Read before the keys, so that a change in between is applied with the next batch.
     generation = keys.present
     protection = try keys.makeProtection()
     opened = FixedTable(count: Self.batch * Self.datagramBytes)
@@ -66,7 +66,7 @@ public final class SealedTransport: TrainTransport {
   /// The inner transport's window.
   public var receiveWindow: Int { inner.receiveWindow }
 
-  /// That of sealed frames, and the inner transport's.
+  /// The overhead of sealed frames plus that of the inner transport.
   public var overhead: Int { SealedFrame.overhead + inner.overhead }
 
   /// The inner transport's counters, refused datagrams included, and those of sealing.
@@ -92,7 +92,7 @@ public final class SealedTransport: TrainTransport {
     return counters
   }
 
-  /// Takes over changed keys. When there is no memory for that, the present ones stay in use.
+  /// Applies changed keys. When there is no memory for that, the present ones stay in use.
   private func followKeys() {
     let present = keys.present
     guard present != generation else { return }
@@ -106,11 +106,11 @@ public final class SealedTransport: TrainTransport {
 
   package func takeTrains() { (inner as? any TrainTransport)?.takeTrains() }
 
-  /// Whether the inner transport took more datagrams than fit into a batch.
+  /// Whether the inner transport received more datagrams than fit into a batch.
   package var hasMore: Bool { arrived.taken < arrived.count }
 
-  /// Receives until a batch has something left that is not refused, or nothing waits; returns 0 as well after a few
-  /// batches that had nothing.
+  /// Receives until a batch has a datagram that is not refused, or nothing is pending. It also returns 0
+  /// after a few batches of only refused datagrams.
   public func receive() -> Int {
     count = 0
     for _ in 0..<Self.refusedBatches {
@@ -134,7 +134,7 @@ public final class SealedTransport: TrainTransport {
     }
     let frame = inner.datagram(index)
     guard Stranger.reason(in: frame.bytes) == nil else {
-      // An answer to a stranger, from a member with other keys or none. It is always plain.
+      // A reply to a stranger, from a member with other keys or none. It is always plain.
       places[count] = OpenedPlace(index: index, offset: -1, count: frame.count)
       count += 1
       return
@@ -153,7 +153,7 @@ public final class SealedTransport: TrainTransport {
     }
   }
 
-  /// Answers a stranger that asks for a link in vain with the reason: once in each batch, unencrypted.
+  /// Sends a stranger the reason why its request for a link is refused: once in each batch, unencrypted.
   private func answer(_ refusal: FrameRefusal, to frame: UnsafeRawBufferPointer, from source: Endpoint) {
     let reason: StrangerReason? =
       switch refusal {
@@ -169,18 +169,18 @@ public final class SealedTransport: TrainTransport {
     _ = inner.send(outgoing, from: 0)
   }
 
-  /// The bytes of a datagram that was not refused.
+  /// Returns the bytes of an accepted datagram.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer {
     let place = place(index)
     guard place.offset >= 0 else { return inner.datagram(place.index) }
     return UnsafeRawBufferPointer(start: opened.pointer(at: place.offset), count: place.count)
   }
 
-  /// False: a truncated datagram is refused.
+  /// Returns false: a truncated datagram is refused.
   public func isTruncated(_ index: Int) -> Bool { false }
 
-  /// The network's source address of an accepted datagram. It proves nothing: a stranger can forward a datagram that
-  /// a member sealed, once.
+  /// Returns the source address of an accepted datagram. It proves nothing: a stranger can forward a datagram
+  /// that a member sealed, once.
   public func source(_ index: Int) -> Endpoint { inner.source(place(index).index) }
 
   private func place(_ index: Int) -> OpenedPlace {
@@ -190,8 +190,8 @@ public final class SealedTransport: TrainTransport {
 
   // MARK: Sending
 
-  /// Seals and sends, if the policy says so. Datagrams that the system does not take are sealed again later, under
-  /// another counter.
+  /// Sends datagrams, sealed if the policy requires it. Those that the system does not accept are sealed
+  /// again later, under another counter.
   public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     followKeys()
     guard protection.policy.seals else { return inner.send(buffer, from: first) }
@@ -200,7 +200,7 @@ public final class SealedTransport: TrainTransport {
       outgoing.removeAll()
       while next + outgoing.count < buffer.count, outgoing.hasRoom, seal(buffer, next + outgoing.count) {}
       guard outgoing.count > 0 else {
-        // One that cannot be sealed must not hold up those behind it.
+        // A datagram that cannot be sealed must not block the following ones.
         sealFailures &+= 1
         next += 1
         continue
@@ -212,7 +212,7 @@ public final class SealedTransport: TrainTransport {
     return max(0, next - first)
   }
 
-  /// Seals one datagram behind those that are sealed already; says whether it could.
+  /// Seals one datagram and appends it to the outgoing batch; returns whether that succeeded.
   private func seal(_ buffer: borrowing DatagramBuffer, _ index: Int) -> Bool {
     let record = buffer.record(index)
     do throws(SecurityError) {

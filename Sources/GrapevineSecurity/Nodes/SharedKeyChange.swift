@@ -1,7 +1,7 @@
-// A change of keys that one member asks of all others.
+// A change of keys that one member requests from all others.
 //
-// It travels sealed with the key that seals now, also where datagrams are plain, so that only holders of a key can
-// learn new ones or change any:
+// It is sealed with the current sealing key, even where datagrams are plain, so that only holders of a key
+// can learn new ones or change any:
 //
 //   0          list the keys
 //   1 key...   install these, 32 bytes each
@@ -19,9 +19,9 @@ package enum SharedKeyChange: Equatable, Sendable {
 }
 
 extension ClusterKeys {
-  /// Seals a change for all that have the key which seals here.
+  /// Seals a change for all members that have this member's sealing key.
   ///
-  /// - Parameter run: The run of the member that asks; the change opens only as one of its.
+  /// - Parameter run: The run of the requesting member; the change opens only with that run.
   /// - Throws: `unknownKey` when a key to install is not here, `memory`.
   package func seal(_ change: SharedKeyChange, by run: MemberID) throws(SecurityError) -> [UInt8] {
     let plain = try plain(change)
@@ -57,12 +57,13 @@ extension ClusterKeys {
     return plain
   }
 
-  /// Carries out a change that another member has sealed.
+  /// Applies a change that another member has sealed.
   ///
   /// - Parameters:
-  ///   - run: The run of the member that asks.
-  ///   - isNew: Whether a change of this sealer was not carried out before: each has one of its own.
-  /// - Throws: `badKey` for a frame that no member has sealed, or that was carried out before; and errors of the
+  ///   - run: The run of the requesting member.
+  ///   - isNew: Returns whether no change of this sealer was applied before: each change has a sealer of its
+  ///     own.
+  /// - Throws: `badKey` for a frame that no member has sealed, or that was applied before; and errors of the
   ///   change itself.
   package func carryOut(
     _ frame: [UInt8], of run: MemberID, isNew: (MemberID) -> Bool
@@ -72,7 +73,7 @@ extension ClusterKeys {
     protection.policy = .sealedOnly
     let opened = frame.withUnsafeBytes { protection.open($0, into: memory.bytes, context: run.value) }
     guard case .sealed(let payload, let sealer, _) = opened, isNew(sealer), payload.count > 0 else {
-      throw SecurityError(.badKey, "what was asked is not sealed with a key of this member")
+      throw SecurityError(.badKey, "the request is not sealed with a key of this member")
     }
     let plain = UnsafeRawBufferPointer(rebasing: memory.bytes[payload])
     switch (plain[0], plain.count) {
@@ -84,7 +85,7 @@ extension ClusterKeys {
       }
     case (2, 5): try use(Self.name(plain))
     case (3, 5): try retire(Self.name(plain))
-    default: throw SecurityError(.badKey, "what was asked is unknown here: update this member")
+    default: throw SecurityError(.badKey, "the request is unknown here: update this member")
     }
   }
 
