@@ -2,7 +2,7 @@
 
 import CGrapevineSQLite
 
-/// A connection to a file, closed when the last reference to it and the last of its statements have gone.
+/// A connection to a file, closed when the last reference to it and the last of its statements are released.
 final class Connection {
   let handle: OpaquePointer
 
@@ -11,7 +11,7 @@ final class Connection {
   /// - Parameter isReadOnly: Whether the file must not change.
   init(_ path: String, isReadOnly: Bool = false) throws(StoreFault) {
     var handle: OpaquePointer?
-    // One thread at a time uses it, so it does without SQLite's own locks.
+    // One thread at a time uses it, so it needs none of SQLite's own locks.
     let access = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE
     let code = sqlite3_open_v2(path, &handle, access | SQLITE_OPEN_NOMUTEX, nil)
     guard let handle else { throw StoreFault(code: SQLITE_NOMEM, "cannot be opened: there is no memory") }
@@ -39,19 +39,19 @@ final class Connection {
     try statement.run()
   }
 
-  /// The first number that a query returns; 0 without a row.
+  /// Returns the first number of a query's result; 0 without a row.
   func number(_ text: String) throws(StoreFault) -> Int64 {
     let statement = try prepare(text)
     return try statement.next() ? statement.number(0) : 0
   }
 
-  /// The first text that a query returns; empty without a row.
+  /// Returns the first text of a query's result; empty without a row.
   func text(_ text: String) throws(StoreFault) -> String {
     let statement = try prepare(text)
     return try statement.next() ? statement.text(0) : ""
   }
 
-  /// Does all of `body`, or nothing.
+  /// Runs `body` in one transaction.
   func transaction(_ body: () throws(StoreFault) -> Void) throws(StoreFault) {
     try run("BEGIN IMMEDIATE")
     do throws(StoreFault) {

@@ -19,14 +19,15 @@ final class OpenStore {
   private let upgradedFrom: Int?
   private var content = StoreContent()
 
-  /// Bytes that the log file keeps when it is begun anew. Chosen here: the size of some thousands of small batches.
+  /// Bytes that the log file keeps when it is reset. Chosen here: the size of some thousands of small
+  /// batches.
   private static let logBytes = 16 << 20
 
-  /// Opens the file and makes sure that it is sound and ours; gives a new one its tables, and an earlier version the
-  /// present ones.
+  /// Opens the file and checks that it is intact and ours. Creates the tables of a new file, and upgrades
+  /// those of an earlier version.
   init(_ path: String, pageLimit: Int?, onRow: @escaping () -> Void = {}) throws(StoreFault) {
     let connection = try Connection(path)
-    // Before anything is read: SQLite then needs no memory shared with other processes.
+    // Set before anything is read: SQLite then needs no memory shared with other processes.
     try connection.run("PRAGMA locking_mode=EXCLUSIVE")
     let version = try Self.version(of: connection)
     try connection.run("PRAGMA journal_mode=WAL")
@@ -61,7 +62,7 @@ final class OpenStore {
     self.connection = connection
   }
 
-  /// The version of the file, once more: the newest header may have been in the log.
+  /// Checks and returns the version of the file once more: the newest header may have been in the log.
   static func version(of connection: Connection) throws(StoreFault) -> UInt32 {
     let version = UInt32(truncatingIfNeeded: try connection.number("PRAGMA user_version"))
     let applicationID = UInt32(truncatingIfNeeded: try connection.number("PRAGMA application_id"))
@@ -72,7 +73,7 @@ final class OpenStore {
     return version
   }
 
-  /// Reads all there is, and moves damaged rows out of the way.
+  /// Reads all rows, and moves damaged ones aside.
   func load() throws(StoreFault) -> LoadedTuples {
     let tables = StoreTables(connection)
     do throws(StoreFault) {
@@ -86,9 +87,9 @@ final class OpenStore {
     }
   }
 
-  /// Reads the whole rows.
+  /// Reads the intact rows.
   ///
-  /// - Returns: Whether these are all.
+  /// - Returns: Whether all rows are intact.
   private func read(into loaded: inout LoadedTuples) throws(StoreFault) -> Bool {
     var isWhole = true
     try StoreTables(connection).read { row in
@@ -102,22 +103,22 @@ final class OpenStore {
     try StoreTables(connection).salvage(from: path)
   }
 
-  /// Writes all there is into a new file, which may exist and be empty.
+  /// Copies the database into a new file, which may exist and be empty.
   ///
-  /// That works for a file that was deleted, too, as long as it is open. The new file is not on the disk yet
+  /// That also works for a deleted file, as long as it is open. The new file is not synced to the disk yet
   /// (https://sqlite.org/lang_vacuum.html, "VACUUM with an INTO clause").
   func copy(to path: String) throws(StoreFault) { try connection.run("VACUUM INTO ?1", file: path) }
 
-  /// Has the file hold everything by itself, without a log beside it.
+  /// Checkpoints and removes the log, so that the file is self-contained.
   func settle() throws(StoreFault) { try connection.run("PRAGMA journal_mode=DELETE") }
 
-  /// Whether the file has the content that the store gave it.
+  /// Whether the file has the content that the store wrote.
   func isOwn(_ path: String) -> Bool { content.isOwn(path, connection) }
 
-  /// Notes that all writing to the file so far was the store's own.
+  /// Records the file's present content as the store's own.
   func noteContent(of path: String) { content.note(path, connection) }
 
-  /// Has the file stay as another program has written it.
+  /// Keeps SQLite from modifying a file that another program has written.
   func abandon() { _ = gv_sqlite_leave_file(connection.handle) }
 
   /// Writes a batch in one transaction.

@@ -1,10 +1,10 @@
-// Finds rows that a disk has changed.
+// Detects rows that a disk has changed.
 
 /// A checksum over the columns of a row, eight bytes a step.
 ///
-/// Every step is a bijection of the 64 bits of its state, so a change within one step always changes them. The stored half
-/// of them lets one damaged row in 4 billion pass. It finds damage, not malice. The multiplier is that of MurmurHash3's
-/// finaliser.
+/// Every step is a bijection of the 64 bits of its state, so a change within one step always changes them.
+/// Only half of them are stored, so one damaged row in 4 billion passes. It detects damage, not tampering.
+/// The multiplier is that of MurmurHash3's finaliser.
 struct RowChecksum {
   private var state: UInt64 = 0x9e37_79b9_7f4a_7c15
 
@@ -17,7 +17,7 @@ struct RowChecksum {
     state ^= state >> 32
   }
 
-  /// Adds bytes and how many they are.
+  /// Adds bytes and their count.
   mutating func add(_ bytes: [UInt8]) {
     add(UInt64(bytes.count))
     bytes.withUnsafeBytes { bytes in

@@ -1,8 +1,8 @@
 // Tuples kept in a file of SQLite.
 //
-// A write-ahead log that is on the disk before a batch counts as written (`synchronous=FULL`), one transaction a
-// batch. The file belongs to one node: a lock beside it keeps other nodes out, before any of them may find it damaged
-// and move it, and SQLite's own exclusive lock keeps other programs out.
+// Each batch is one transaction in a write-ahead log, synced to the disk before the batch counts as written
+// (`synchronous=FULL`). The file belongs to one node. A lock beside it keeps other nodes out, before any of
+// them may find it damaged and move it. SQLite's own exclusive lock keeps other programs out.
 
 import CGrapevineSQLite
 import Grapevine
@@ -11,20 +11,22 @@ import GrapevinePlatform
 
 /// Keeps the tuples of one node in one file of SQLite 3.
 ///
-/// Beside `NAME` there are `NAME.lock`, and while it is open `NAME-wal`. A copy of these files is damaged when the node
-/// writes meanwhile; `TupleBackup` makes sound ones. New files are for the owner only (mode 0600).
+/// Beside `NAME` there are `NAME.lock`, and while it is open `NAME-wal`. A copy of these files is damaged
+/// when the node writes meanwhile; `TupleBackup` makes consistent ones. New files are for the owner only
+/// (mode 0600).
 ///
-/// Each record has a checksum. A damaged one is moved to the table `damaged` and left out. A file with a damaged
-/// structure is renamed to `NAME.damaged-TIME`, together with its companions, and a new one is begun with the records
-/// that can be read. A file of an earlier version is brought to the present one. A file that is deleted while the
-/// node runs is made anew with the next batch; one that is replaced stays as it is, for the next start.
+/// Each record has a checksum. A damaged one is moved to the table `damaged` and skipped. A file with a
+/// damaged structure is renamed to `NAME.damaged-TIME`, together with its companions, and a new one is
+/// created with the readable records. A file of an earlier version is upgraded. A file that is deleted while
+/// the node runs is recreated with the next batch; one that is replaced is left unchanged, for the next
+/// start.
 ///
 /// After a power failure, the batches written are as safe as the disk makes `fsync`.
 public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
   /// The file.
   public let path: String
-  /// Pages that the file may have at most; nil for SQLite's own limit. Tests use small limits to simulate a full
-  /// disk.
+  /// The maximum number of pages in the file; nil for SQLite's own limit. Tests use small limits to simulate
+  /// a full disk.
   private let pageLimit: Int?
   private var lock: StoreLock?
   private var open: OpenStore?
@@ -41,8 +43,8 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
 
   /// Opens the file, or creates it, and reads all of it.
   ///
-  /// - Throws: `TupleStoreError` when another node has it, a newer version of the program or something else wrote it,
-  ///   or it cannot be created, read or written. Then it is as it was.
+  /// - Throws: `TupleStoreError` when another node uses it, a newer version of the program or something else
+  ///   wrote it, or it cannot be created, read or written. Then it is unchanged.
   public func load() throws(TupleStoreError) -> LoadedTuples {
     lock = try StoreLock(for: path)
     do throws(StoreFault) {
@@ -56,13 +58,13 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
     }
   }
 
-  /// Finds damage that SQLite says nothing about.
+  /// Detects damage that SQLite does not report.
   private func checkSilentDamage() throws(StoreFault) {
-    // To SQLite that is a new file.
+    // SQLite would treat an empty file as a new one.
     if lock?.wasThere == true, StoreFiles.isEmpty(path) {
       throw StoreFault(code: SQLITE_CORRUPT, "has nothing in it")
     }
-    // Nothing could be read back that has no checksums.
+    // Rows without checksums could not be salvaged.
     guard StoreFiles.hasChecksums(path), StoreLog.isDamaged(beside: path) else { return }
     throw StoreFault(code: SQLITE_CORRUPT, "has a damaged log, without what was written last")
   }
@@ -82,8 +84,8 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
     place = StorePlace(of: path)
   }
 
-  /// Begins a new file with the readable records of the damaged one, which keeps its name until the new one is
-  /// complete.
+  /// Creates a new file with the readable records of the damaged one, which keeps its name until the new one
+  /// is complete.
   private func replaceDamaged(_ fault: StoreFault) throws(TupleStoreError) -> LoadedTuples {
     do throws(StoreFault) {
       let replacement = StoreReplacement(path: path)
@@ -110,7 +112,7 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
     try save(tuples, forgetting: keys, history: TupleHistory(sharedAt: sharedAt))
   }
 
-  /// Writes a batch in one transaction, with what is known of removals.
+  /// Writes a batch in one transaction, and updates the history of removals.
   public func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
   ) throws(TupleStoreError) {
@@ -121,7 +123,7 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
       guard !isReplaced(found) else {
         throw StoreFault(
           code: 0,
-          "was replaced while the node runs, and gets no more tuples: start the node again, which begins with the "
+          "was replaced while the node runs, and gets no more tuples: restart the node, which begins with the "
             + "new file",
           reason: .other)
       }
@@ -134,13 +136,13 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
     }
   }
 
-  /// Whether there is another file in place of the open one, or other content in it.
+  /// Whether the open file was replaced by another one, or its content was overwritten.
   private func isReplaced(_ found: StorePlace) -> Bool {
     guard let open, found.file != nil else { return false }
     return found.file != place.file || !open.isOwn(path)
   }
 
-  /// Creates a deleted file again: changes of a deleted file are lost when the program ends.
+  /// Recreates a deleted file: changes of a deleted file are lost when the program ends.
   ///
   /// SQLite's open connection still has all of its content.
   private func makeAnew(_ found: StorePlace) throws(StoreFault) {
@@ -149,9 +151,9 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
     try keepLock()
     try open?.copy(to: try replacement.begin())
     try replacement.complete()
-    // First: SQLite removes the log by its name when it closes the file.
+    // Close first: SQLite removes the log by its name when it closes the file.
     open = nil
-    // One that is left has the name of the new file's log, which then would not begin.
+    // A leftover log has the name of the new file's log, which then would not start.
     unlink(path + "-wal")
     try replacement.take()
     try reopen()
@@ -166,8 +168,8 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
     }
   }
 
-  /// Closes the file, and lets other nodes have it. One that was deleted is made anew first, as far as that goes; one
-  /// that was replaced stays as it is.
+  /// Closes the file, and releases the lock for other nodes. A deleted file is recreated first, if possible;
+  /// a replaced one is left unchanged.
   public func close() {
     let found = StorePlace(of: path)
     if isReplaced(found) {

@@ -23,20 +23,20 @@ struct Statement: ~Copyable {
     try check(sqlite3_bind_int64(handle, index, number))
   }
 
-  /// Binds nothing to the parameter at `index`.
+  /// Binds NULL to the parameter at `index`.
   func bindNull(at index: Int32) throws(StoreFault) { try check(sqlite3_bind_null(handle, index)) }
 
   /// Binds text to the parameter at `index`.
   func bind(_ text: String, at index: Int32) throws(StoreFault) {
-    // SQLite copies it: the address ends with this call (https://sqlite.org/c3ref/c_static.html).
+    // SQLite copies it: the pointer is valid only during this call (https://sqlite.org/c3ref/c_static.html).
     let copied = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
     try check(sqlite3_bind_text(handle, index, text, -1, copied))
   }
 
-  /// Binds bytes to the parameter at `index`, which must stay where they are until `run` returns.
+  /// Binds bytes to the parameter at `index`. They must stay valid until `run` returns.
   func bind(_ bytes: UnsafeBufferPointer<UInt8>, at index: Int32) throws(StoreFault) {
     guard let base = bytes.baseAddress, !bytes.isEmpty else {
-      // Without an address it would be no value at all.
+      // A null pointer would bind NULL instead of an empty blob.
       return try check(sqlite3_bind_zeroblob(handle, index, 0))
     }
     try check(sqlite3_bind_blob64(handle, index, base, UInt64(bytes.count), nil))
@@ -46,14 +46,14 @@ struct Statement: ~Copyable {
   func run() throws(StoreFault) {
     var code = SQLITE_ROW
     while code == SQLITE_ROW { code = sqlite3_step(handle) }
-    // Taken before the reset, which may say less.
+    // Read the error before the reset, which may lose its details.
     let fault = code == SQLITE_DONE ? nil : StoreFault(code, of: database)
     sqlite3_reset(handle)
     sqlite3_clear_bindings(handle)
     if let fault { throw fault }
   }
 
-  /// Goes to the next row.
+  /// Steps to the next row.
   ///
   /// - Returns: False when there is none.
   func next() throws(StoreFault) -> Bool {
@@ -64,19 +64,19 @@ struct Statement: ~Copyable {
     return false
   }
 
-  /// The number in a column of the row; 0 when it is none.
+  /// Returns the number in a column of the row; 0 when it is none.
   func number(_ column: Int32) -> Int64 { sqlite3_column_int64(handle, column) }
 
-  /// Whether a column of the row has no value.
+  /// Whether a column of the row is NULL.
   func isNull(_ column: Int32) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
 
-  /// The bytes in a column of the row.
+  /// Returns the bytes in a column of the row.
   func bytes(_ column: Int32) -> [UInt8] {
     guard let base = sqlite3_column_blob(handle, column) else { return [] }
     return Array(UnsafeRawBufferPointer(start: base, count: Int(sqlite3_column_bytes(handle, column))))
   }
 
-  /// The text in a column of the row.
+  /// Returns the text in a column of the row.
   func text(_ column: Int32) -> String { String(decoding: bytes(column), as: UTF8.self) }
 
   private func check(_ code: Int32) throws(StoreFault) {
@@ -85,7 +85,7 @@ struct Statement: ~Copyable {
 }
 
 extension StoreFault {
-  /// SQLite's description of the last call, which returned `code`.
+  /// Creates a fault from SQLite's description of the last call, which returned `code`.
   init(_ code: Int32, of database: OpaquePointer) {
     let extended = sqlite3_extended_errcode(database)
     var text = "cannot be used: SQLite says \"\(String(cString: sqlite3_errmsg(database)))\""

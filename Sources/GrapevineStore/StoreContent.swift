@@ -1,4 +1,5 @@
-// Whether another program has written to the file of an open store, such as a person who copies a backup over it.
+// Detects that another program has written to the file of an open store, such as a person who copies a backup
+// over it.
 //
 // While a store is open, only its own checkpoints change the file (https://sqlite.org/wal.html, §2). A checkpoint over
 // another program's content would damage both (https://sqlite.org/howtocorrupt.html, §1).
@@ -6,9 +7,9 @@
 import CGrapevineSQLite
 import GrapevinePlatform
 
-/// The content that a store gave its file last.
+/// The content that a store last wrote to its file.
 struct StoreContent {
-  /// When a file was written to, and its length.
+  /// A file's modification time and length.
   private struct Stamp: Equatable {
     private let seconds: Int
     private let nanoseconds: Int
@@ -29,7 +30,7 @@ struct StoreContent {
   private var stamp: Stamp?
   private var sum: Int64 = 0
 
-  /// Notes the present content as the store's own.
+  /// Records the present content as the store's own.
   mutating func note(_ path: String, _ connection: Connection) {
     let present = Stamp(of: path)
     guard present != stamp else { return }
@@ -47,12 +48,13 @@ struct StoreContent {
 }
 
 extension Connection {
-  /// Bytes of the file that its sum is made of. Chosen here: a checkpoint writes several times as many.
+  /// The number of bytes that the file's checksum covers. Chosen here: a checkpoint writes several times as
+  /// many.
   private static let summedBytes: Int64 = 1 << 20
 
   /// The checksum of the beginning of the open file, without its log.
   ///
-  /// SQLite reads it: a descriptor of our own would end SQLite's locks when it is closed
+  /// SQLite reads it: closing a descriptor of our own would release SQLite's locks
   /// (https://sqlite.org/howtocorrupt.html, §2.2).
   fileprivate var fileSum: Int64 {
     var file: UnsafeMutablePointer<sqlite3_file>?
@@ -63,7 +65,7 @@ extension Connection {
     var bytes = [UInt8](repeating: 0, count: 64 << 10)
     var code = SQLITE_OK
     while code == SQLITE_OK, place < Self.summedBytes {
-      // Behind the end it reads zeros, and says so (https://sqlite.org/c3ref/io_methods.html).
+      // Past the end it reads zeros, and returns an error code (https://sqlite.org/c3ref/io_methods.html).
       code = read(file, &bytes, Int32(bytes.count), place)
       sum.add(bytes)
       place += Int64(bytes.count)

@@ -5,7 +5,7 @@ import Grapevine
 
 /// Something that is wrong with a file of SQLite.
 struct StoreFault: Error {
-  /// SQLite's extended result code; of our own finds the code that SQLite would use.
+  /// SQLite's extended result code; for faults that we detect, the code that SQLite would use.
   let code: Int32
   /// The cause.
   let text: String
@@ -24,13 +24,14 @@ struct StoreFault: Error {
   /// Whether the file is damaged, so that it is of no use any more.
   var isDamage: Bool { reason == nil && (primary == SQLITE_CORRUPT || primary == SQLITE_NOTADB) }
 
-  /// The fault of a statement that fits every sound store: one that SQLite cannot understand names missing tables.
+  /// This fault, for a statement that is valid in every intact store: if SQLite rejects it, tables are
+  /// missing.
   var ofTables: StoreFault {
     guard primary == SQLITE_ERROR else { return self }
     return StoreFault(code: SQLITE_CORRUPT, "is damaged: its tables are not those of a store")
   }
 
-  /// The error for users: the cause, and the way out.
+  /// Returns the error for users: the cause and the remedy.
   func error(_ path: String, _ kind: String = "store") -> TupleStoreError {
     let (reason, advice) = classified
     return TupleStoreError(reason, "the \(kind) \(path) \(advice.isEmpty ? text : "\(text); \(advice)")")
@@ -40,12 +41,12 @@ struct StoreFault: Error {
     if let reason { return (reason, "") }
     switch primary {
     case SQLITE_CORRUPT, SQLITE_NOTADB:
-      return (.faulty, "start the node again, which sets the file aside and begins a new one")
+      return (.faulty, "restart the node, which sets the file aside and begins a new one")
     case SQLITE_FULL: return (.full, "make room on its disk")
     case SQLITE_READONLY, SQLITE_PERM, SQLITE_AUTH, SQLITE_CANTOPEN:
       return (.notPermitted, "let the program write there, or name another file")
-    case SQLITE_BUSY, SQLITE_LOCKED: return (.inUse, "end the other program that has it open")
-    case SQLITE_IOERR: return (.faulty, "make room on its disk, and see whether that is sound")
+    case SQLITE_BUSY, SQLITE_LOCKED: return (.inUse, "stop the other program that has it open")
+    case SQLITE_IOERR: return (.faulty, "make room on its disk, and check the disk for faults")
     default: return (.other, "name another file")
     }
   }

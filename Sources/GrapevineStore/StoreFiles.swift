@@ -3,21 +3,21 @@
 import Grapevine
 import GrapevinePlatform
 
-/// A lock beside the file, held for as long as this lives; another node cannot have it meanwhile.
+/// A lock file beside the store, held for this object's lifetime; it excludes other nodes.
 final class StoreLock {
   private let descriptor: Int32
   /// The locked file, unless it was deleted.
   let identity: FileIdentity?
-  /// Whether a node has had the store before.
+  /// Whether a node has used the store before.
   let wasThere: Bool
 
-  /// Takes the lock.
+  /// Acquires the lock.
   ///
-  /// - Throws: `TupleStoreError` when another node has it, or its file cannot be created.
+  /// - Throws: `TupleStoreError` when another node holds it, or its file cannot be created.
   init(for path: String) throws(TupleStoreError) {
     guard !path.isEmpty else { throw TupleStoreError(.other, "the store of tuples has no name: give it one") }
     wasThere = FileIdentity(of: path + ".lock") != nil
-    // As the node does with its data directory, in which the file may be. Where that fails, the next line says why.
+    // The node also creates its data directory, in which the file may be. If this fails, `open` reports why.
     if !wasThere { try? StoreFiles.createDirectory(of: path) }
     let descriptor = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0o600)
     guard descriptor >= 0 else { throw StoreFiles.error(path, "cannot be locked", errno) }
@@ -33,7 +33,7 @@ final class StoreLock {
     identity = FileIdentity(of: path + ".lock")
   }
 
-  /// Whether a node has the lock right now.
+  /// Whether a node holds the lock right now.
   static func isHeld(for path: String) -> Bool {
     let descriptor = open(path + ".lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
     guard descriptor >= 0 else { return false }
@@ -44,7 +44,8 @@ final class StoreLock {
   }
 
   deinit {
-    // Closing would not do: a process that another thread is starting right now holds the file until it runs.
+    // Closing is not enough: a child process that another thread is starting holds the descriptor until it
+    // executes.
     flock(descriptor, LOCK_UN)
     close(descriptor)
   }
@@ -54,14 +55,15 @@ final class StoreLock {
 enum StoreFiles {
   /// The suffixes of the files that SQLite keeps beside `NAME`.
   static let companions = ["", "-wal", "-shm", "-journal"]
-  /// "GVTP", which tells the file from those of other programs.
+  /// "GVTP", which distinguishes the file from those of other programs.
   static let applicationID: UInt32 = 0x4756_5450
   /// The version of the file's content. A program refuses newer files, and upgrades older ones to this version.
   static let version: UInt32 = 2
 
-  /// Looks at the file before SQLite does, which might change it; creates it for the owner only when it is missing.
+  /// Checks the file before SQLite opens it, which might change it. Creates a missing file, for the owner
+  /// only.
   ///
-  /// The places are those of the header of every file of SQLite (https://sqlite.org/fileformat2.html, §1.3).
+  /// The offsets are those of SQLite's file header (https://sqlite.org/fileformat2.html, §1.3).
   ///
   /// - Throws: `StoreFault` when it cannot be used, or is not ours.
   static func examine(_ path: String) throws(StoreFault) {
@@ -69,7 +71,7 @@ enum StoreFiles {
     guard descriptor >= 0 else { throw fault("cannot be opened", errno) }
     defer { close(descriptor) }
     var status = stat()
-    guard fstat(descriptor, &status) == 0 else { throw fault("cannot be looked at", errno) }
+    guard fstat(descriptor, &status) == 0 else { throw fault("cannot be examined", errno) }
     guard status.st_mode & S_IFMT == S_IFREG else {
       throw StoreFault(code: 0, "is not a file: name another one", reason: .other)
     }
@@ -77,7 +79,7 @@ enum StoreFiles {
     try check(version: number(header[60..<64]), applicationID: number(header[68..<72]))
   }
 
-  /// The header of a file of SQLite; nil for a new one, or a damaged one, which SQLite finds out.
+  /// Returns the header of a file of SQLite; nil for a new one, or a damaged one, which SQLite detects.
   private static func header(of descriptor: Int32) -> [UInt8]? {
     var header = [UInt8](repeating: 0, count: 100)
     guard pread(descriptor, &header, header.count, 0) == header.count,
@@ -94,7 +96,7 @@ enum StoreFiles {
   /// Whether the file was closed as one that has no write-ahead log, as backups are.
   static func hasNoLog(_ path: String) -> Bool { header(of: path).map { $0[18] == 1 } ?? false }
 
-  /// The header of a file that is not open.
+  /// Returns the header of a file that is not open.
   private static func header(of path: String) -> [UInt8]? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     guard descriptor >= 0 else { return nil }
@@ -121,7 +123,7 @@ enum StoreFiles {
     bytes.reduce(0) { $0 << 8 | UInt32($1) }
   }
 
-  /// Whether a file has nothing in it.
+  /// Whether a file is empty.
   static func isEmpty(_ path: String) -> Bool {
     var status = stat()
     return stat(path, &status) == 0 && status.st_size == 0
@@ -160,7 +162,7 @@ enum StoreFiles {
     var status = stat()
     let stem = "\(path).damaged-\(timestamp())"
     var target = stem
-    // Several in one second only when something else is wrong; the last takes the place of the one before.
+    // Several in one second occur only when something else is wrong; the last number is then overwritten.
     for number in 1..<100 where lstat(target, &status) == 0 { target = "\(stem).\(number)" }
     for companion in companions {
       guard rename(path + companion, target + companion) != 0, errno != ENOENT else { continue }
@@ -169,7 +171,7 @@ enum StoreFiles {
     return String(target.split(separator: "/").last ?? "")
   }
 
-  /// The time of day as `20261122T010203Z`.
+  /// Returns the time of day as `20261122T010203Z`.
   private static func timestamp() -> String {
     var now = time(nil)
     var parts = tm()
@@ -182,7 +184,7 @@ enum StoreFiles {
       + digits(parts.tm_hour, 2) + digits(parts.tm_min, 2) + digits(parts.tm_sec, 2) + "Z"
   }
 
-  /// A system call that failed, and the way out.
+  /// Returns the error for a failed system call, with the remedy.
   static func error(_ path: String, _ what: String, _ error: Int32) -> TupleStoreError {
     let fault = fault(what, error)
     return TupleStoreError(fault.reason ?? .other, "the store \(path) \(fault.text)")

@@ -1,5 +1,5 @@
-// Whether a write-ahead log is whole. SQLite reads a log up to the first damage and reports no error, so a node would
-// go on with old tuples.
+// Checks whether a write-ahead log is intact. SQLite reads a log up to the first damage and reports no error,
+// so a node would continue with old tuples.
 //
 // The format is described at https://sqlite.org/fileformat2.html#walformat.
 
@@ -23,16 +23,17 @@ struct StoreLog: ~Copyable {
 
   /// Removes a log that cannot be the file's own, such as that of a killed node whose store was replaced by a backup.
   ///
-  /// SQLite would read it into the file (https://sqlite.org/howtocorrupt.html, §1.4). A file that has a log says so in its
-  /// header before the log is begun, and stops saying so after the log is gone (https://sqlite.org/fileformat2.html, §1.3.3).
+  /// SQLite would read it into the file (https://sqlite.org/howtocorrupt.html, §1.4). A file's header is
+  /// marked before its log is created, and the mark is cleared after the log is removed
+  /// (https://sqlite.org/fileformat2.html, §1.3.3).
   static func removeForeign(beside path: String) {
     guard StoreFiles.hasNoLog(path) else { return }
     unlink(path + "-wal")
   }
 
-  /// Whether transactions that were committed lie behind a damaged place.
+  /// Whether committed transactions follow a damaged frame.
   ///
-  /// One that was being written when the process or the machine ended has no commit behind it, and is no damage.
+  /// A transaction that a crash interrupted has no commit after it, and does not count as damage.
   static func isDamaged(beside path: String) -> Bool {
     guard var log = StoreLog(path), let header = log.read(headerBytes, at: 0) else { return false }
     let isBigEndian = header[3] & 1 == 1
@@ -61,7 +62,7 @@ struct StoreLog: ~Copyable {
     return pread(descriptor, &bytes, count, off_t(place)) == count ? bytes : nil
   }
 
-  /// Whether the checksum so far stands at a place.
+  /// Whether the checksum so far equals the one stored at an offset.
   private func holds(_ bytes: [UInt8], at place: Int) -> Bool {
     sum == (Self.number(bytes, place), Self.number(bytes, place + 4))
   }

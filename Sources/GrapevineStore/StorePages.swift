@@ -1,7 +1,7 @@
 // Reads the rows of a damaged file page by page.
 //
-// SQLite finds rows through the tree of their pages, so one damaged page can hide all below it. Here each page stands for
-// itself. Section numbers are those of https://sqlite.org/fileformat2.html.
+// SQLite finds rows through the tree of their pages, so one damaged page can hide all below it. Here each
+// page is read independently. Section numbers are those of https://sqlite.org/fileformat2.html.
 
 import GrapevineCore
 import GrapevinePlatform
@@ -16,7 +16,8 @@ final class StorePages {
   /// Pages that are unused. They still have old rows.
   private var free: Set<Int> = []
 
-  /// Opens a file; nil when its header or its list of free pages is damaged, or a log has newer pages.
+  /// Opens a file; returns nil when its header or its list of free pages is damaged, or a log has newer
+  /// pages.
   init?(_ path: String) {
     descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     var (header, status) = ([UInt8](repeating: 0, count: 100), stat())
@@ -36,7 +37,7 @@ final class StorePages {
 
   deinit { if descriptor >= 0 { close(descriptor) } }
 
-  /// Notes the free pages; false when their list is damaged (§1.5).
+  /// Records the free pages; returns false when their list is damaged (§1.5).
   private func noteFree(from first: Int, count: Int) -> Bool {
     var trunk = first
     while trunk != 0 {
@@ -49,7 +50,7 @@ final class StorePages {
     return free.count == count
   }
 
-  /// Calls `body` with the columns of each row in a tree of keys. Cells that make no sense are left out.
+  /// Calls `body` with the columns of each row in a tree of keys. Malformed cells are skipped.
   func forEachRow(_ body: ([StoreColumn]) throws(StoreFault) -> Void) throws(StoreFault) {
     for number in stride(from: 2, through: pageCount, by: 1) where !free.contains(number) {
       // §1.6: 2 is an inner page of such a tree, 10 a leaf.
@@ -59,7 +60,7 @@ final class StorePages {
       guard start + 2 * cells <= usableBytes else { continue }
       for index in 0..<cells {
         let place = Self.number(page[(start + 2 * index)..<(start + 2 * index + 2)])
-        // In front of the content, inner pages have the number of a page.
+        // Cells of inner pages begin with a page number.
         guard let record = record(page, at: place + (isLeaf ? 0 : 4)), let row = StoreColumn.row(record[...])
         else { continue }
         try body(row)
@@ -70,7 +71,7 @@ final class StorePages {
   /// Bytes of a record at most: the longest value that a configuration allows, and as much again for the rest.
   private static let recordLimit = 2 << 24
 
-  /// The record at a place, with the parts of it in other pages (§1.6).
+  /// Returns the record at an offset, including its overflow pages (§1.6).
   private func record(_ page: [UInt8], at place: Int) -> [UInt8]? {
     guard place < usableBytes else { return nil }
     var rest = page[place..<usableBytes]
@@ -89,7 +90,7 @@ final class StorePages {
     return record
   }
 
-  /// A page by its number, from 1.
+  /// Returns a page by its number, from 1.
   private func page(_ number: Int) -> [UInt8]? {
     guard (1...max(1, pageCount)).contains(number) else { return nil }
     var page = [UInt8](repeating: 0, count: pageBytes)
@@ -105,7 +106,7 @@ enum StoreColumn: Equatable {
   case integer(Int64)
   case bytes([UInt8])
 
-  /// The values of a record (§2.1); nil when it is none, or has other kinds of values.
+  /// Returns the values of a record (§2.1); nil when it is malformed, or has other kinds of values.
   static func row(_ record: ArraySlice<UInt8>) -> [StoreColumn]? {
     var (rest, columns) = (record, [StoreColumn]())
     guard let headBytes = varint(&rest), headBytes <= record.count else { return nil }
@@ -140,7 +141,7 @@ enum StoreColumn: Equatable {
     return content.prefix(count)
   }
 
-  /// Reads a number of one to nine bytes (§1.6); nil for one that no length can be.
+  /// Reads a number of one to nine bytes (§1.6); returns nil for one that is too large for a length.
   static func varint(_ bytes: inout ArraySlice<UInt8>) -> Int? {
     var number = 0
     for _ in 0..<8 {

@@ -1,13 +1,13 @@
-// Whether a file is still where it was opened, and putting a new one there.
+// Detects that an open file was moved or deleted, and replaces files atomically.
 
 import GrapevinePlatform
 
-/// Which file a name stands for.
+/// The device and inode of a file.
 struct FileIdentity: Equatable {
   private let device: UInt64
   private let number: UInt64
 
-  /// The file of a name; nil when there is none.
+  /// Reads the identity of the file at a path; returns nil when there is none.
   init?(of path: String) {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
@@ -33,10 +33,10 @@ struct StorePlace {
   func holds(_ found: StorePlace) -> Bool { file == found.file && (log == nil || log == found.log) }
 }
 
-/// A new file on its way to the name of another one.
+/// A new file that will replace another one.
 ///
-/// It is `NAME.part` while it is written and `NAME.new` once it is whole, so that after a crash the next start knows
-/// whether to use it.
+/// It is `NAME.part` while it is written and `NAME.new` once it is complete, so that after a crash the next
+/// start knows whether to use it.
 struct StoreReplacement {
   let path: String
 
@@ -57,17 +57,17 @@ struct StoreReplacement {
   /// Removes the unfinished file.
   func cancel() { for companion in StoreFiles.companions { unlink(part + companion) } }
 
-  /// Says that the file is whole.
+  /// Marks the file as complete.
   func complete() throws(StoreFault) { try Self.move(part, to: whole) }
 
-  /// Gives the whole file its name.
+  /// Moves the complete file to its final name.
   func take() throws(StoreFault) { try Self.move(whole, to: path) }
 
-  /// Gives the file its name at once.
+  /// Moves the file to its final name in one step.
   func finish() throws(StoreFault) { try Self.move(part, to: path) }
 
-  /// Completes a replacement that a crash interrupted: the old file was gone, and the new one did not have its name
-  /// yet.
+  /// Completes a replacement that a crash interrupted: the old file was removed, and the new one did not have
+  /// its name yet.
   func resume() throws(StoreFault) {
     guard FileIdentity(of: path) == nil, FileIdentity(of: whole) != nil else { return }
     // SQLite would read the old file's log into the new one.
@@ -75,7 +75,7 @@ struct StoreReplacement {
     try take()
   }
 
-  /// Has a file on the disk, then gives it another name, then has that on the disk.
+  /// Syncs a file, renames it, and syncs the directory.
   private static func move(_ source: String, to target: String) throws(StoreFault) {
     try synchronize(source)
     guard rename(source, target) == 0 else { throw StoreFiles.fault("cannot be written", errno) }
@@ -86,13 +86,13 @@ struct StoreReplacement {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw StoreFiles.fault("cannot be written", errno) }
     defer { close(descriptor) }
-    // Some file systems have no way to do this for directories.
+    // Some file systems cannot sync directories.
     guard fsync(descriptor) == 0 || errno == EINVAL else {
       throw StoreFiles.fault("cannot be written", errno)
     }
   }
 
-  /// The directory in which a file is.
+  /// Returns the directory of a file.
   static func directory(of path: String) -> String {
     guard let slash = path.lastIndex(of: "/") else { return "." }
     return slash == path.startIndex ? "/" : String(path[..<slash])

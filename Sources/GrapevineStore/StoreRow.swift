@@ -3,10 +3,10 @@
 import Grapevine
 import GrapevineCore
 
-/// One record as it stands in the file.
+/// One record as it is stored in the file.
 struct StoreRow {
   var stored: StoredTuple
-  /// The checksum in the row; of a table of version 1 the right one, since that has none.
+  /// The checksum in the row. Tables of version 1 have none, so it is computed for them.
   var checksum: Int64
 
   /// Whether the row is as it was written.
@@ -34,7 +34,7 @@ struct StoreRow {
 }
 
 extension StoreRow {
-  /// Reads a row that was found in a page; nil for other columns.
+  /// Reads a row that was found in a page; returns nil for other columns.
   init?(_ columns: [StoreColumn], hasChecksum: Bool) {
     guard columns.count == (hasChecksum ? 7 : 6), case .bytes(let key) = columns[0],
       case .bytes(let value) = columns[1], case .integer(let clock) = columns[2],
@@ -75,7 +75,7 @@ extension StoredTuple {
 }
 
 extension TupleClock {
-  /// The checksum of the row that says up to when others have all tuples.
+  /// The checksum of the row that records up to when others have all tuples.
   var checksum: Int64 {
     var sum = RowChecksum()
     sum.add(bits)
@@ -106,7 +106,7 @@ struct RowWriter: ~Copyable {
 
   /// Writes a record.
   ///
-  /// - Parameter checksum: Nil for the right one.
+  /// - Parameter checksum: Nil to compute it.
   func put(_ stored: StoredTuple, checksum: Int64? = nil) throws(StoreFault) {
     let tuple = stored.tuple
     try tuple.key.withUnsafeBufferPointer { key throws(StoreFault) in

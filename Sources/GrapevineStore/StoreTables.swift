@@ -1,8 +1,9 @@
-// The tables of a store, and how those of an earlier version or with damaged rows are made anew.
+// The tables of a store, and how those of an earlier version or with damaged rows are rebuilt.
 //
-// Tables are made anew by copying their whole rows, and not by deleting the others: a damaged key stands at the wrong
-// place of its tree, where a search misses it and may miss its neighbours. One transaction does it: a process that ends
-// in the middle leaves a log without the record of a commit, which counts for nothing (https://sqlite.org/wal.html, §2).
+// Tables are rebuilt by copying their intact rows, not by deleting the others. A damaged key is at the wrong
+// position in its tree, where a search misses it and may miss its neighbours. The rebuild is one transaction:
+// a process that ends in the middle leaves a log without a commit record, which SQLite ignores
+// (https://sqlite.org/wal.html, §2).
 
 import CGrapevineSQLite
 import Grapevine
@@ -14,8 +15,8 @@ struct StoreTables {
   /// Called with each copied row, so that a test can end the process there.
   private let onRow: () -> Void
 
-  /// Damaged rows that are kept for people to look at, and keys of them that are told. Chosen here: with values of
-  /// the usual limit they take 6 MiB.
+  /// The maximum number of damaged rows kept for inspection, and of their keys that are reported.
+  /// Chosen here: with values of the usual limit they need 6 MiB.
   static let damagedLimit = 100
 
   /// The columns of `tuples` and `damaged`. `clock` and `writer` are the version, `expires` is in milliseconds since
@@ -31,14 +32,14 @@ struct StoreTables {
     self.onRow = onRow
   }
 
-  /// The tables of a file that may be damaged, to be read only.
+  /// Opens the tables of a possibly damaged file, read-only.
   init(damaged path: String) throws(StoreFault) {
     self.init(try Connection(path, isReadOnly: true))
-    // Without this SQLite reads nothing of a file that was cut short.
+    // Without this SQLite reads nothing of a truncated file.
     try connection.run("PRAGMA writable_schema=1")
   }
 
-  /// Gives a new file its tables, all at once.
+  /// Creates the tables of a new file, in one transaction.
   func create() throws(StoreFault) {
     try connection.transaction { () throws(StoreFault) in
       try createRows("tuples")
@@ -47,7 +48,7 @@ struct StoreTables {
     }
   }
 
-  /// Brings the tables of version 1 to the present one.
+  /// Upgrades the tables of version 1 to the present version.
   func upgrade() throws(StoreFault) {
     try connection.transaction { () throws(StoreFault) in
       let shared = try connection.number("SELECT coalesce(max(clock), 0) FROM shared")
@@ -59,7 +60,7 @@ struct StoreTables {
     shrink()
   }
 
-  /// Moves damaged rows out of the way.
+  /// Moves damaged rows to their own table.
   func repair() throws(StoreFault) -> TupleStoreFindings {
     var findings = TupleStoreFindings()
     try connection.transaction { () throws(StoreFault) in findings = try rebuild(hasChecksums: true) }
@@ -67,7 +68,7 @@ struct StoreTables {
     return findings
   }
 
-  /// Frees unused pages, which a table leaves that is made anew. Without room for that, they stay and are used again.
+  /// Frees the unused pages that a rebuild leaves. Without room for that, they stay and are reused.
   private func shrink() {
     // The file has its new length after a checkpoint (https://sqlite.org/lang_vacuum.html, https://sqlite.org/wal.html).
     try? connection.run("VACUUM")
@@ -76,7 +77,8 @@ struct StoreTables {
 
   /// Copies the intact records out of a file with a damaged structure, and does not change that file.
   ///
-  /// The file has a connection of its own: once SQLite has met damage, it writes nothing more in that transaction.
+  /// The file has a connection of its own: once SQLite has detected damage, it writes nothing more in that
+  /// transaction.
   func salvage(from path: String) throws(StoreFault) -> TupleStoreFindings {
     var findings = TupleStoreFindings()
     guard let version = try? StoreTables(damaged: path).connection.number("PRAGMA user_version"),
@@ -106,7 +108,8 @@ struct StoreTables {
     if let shared = try? old.shared() { try putShared(shared) }
   }
 
-  /// Up to when others have all tuples; 0 when that is not known, since the row is missing or damaged.
+  /// Returns up to when others have all tuples; 0 when that is not known, since the row is missing or
+  /// damaged.
   func shared() throws(StoreFault) -> TupleClock {
     let row = try connection.prepare("SELECT clock, sum FROM shared")
     guard try row.next() else { return TupleClock(bits: 0) }
@@ -116,14 +119,14 @@ struct StoreTables {
 
   /// Creates the table of the history, which files of this version need not have.
   ///
-  /// Its row counts as long as `shared` has the same clock: earlier programs write that alone.
+  /// Its row is valid as long as `shared` has the same clock: earlier programs update only that table.
   func createHistory() throws(StoreFault) {
     try connection.run(
       "CREATE TABLE IF NOT EXISTS history(id INTEGER PRIMARY KEY CHECK(id = 1), clock INTEGER NOT NULL, "
         + "since INTEGER NOT NULL, doubt INTEGER NOT NULL, sum INTEGER NOT NULL)")
   }
 
-  /// The knowledge of removals.
+  /// Returns the history of removals.
   func history() throws(StoreFault) -> TupleHistory {
     let known = TupleHistory(sharedAt: try shared())
     guard let row = try? connection.prepare("SELECT clock, since, doubt, sum FROM history"), try row.next()
@@ -147,8 +150,8 @@ struct StoreTables {
     while try rows.next() { try body(StoreRow(rows, hasChecksum: hasChecksums)) }
   }
 
-  /// Reads the rows of a possibly damaged file from its beginning and from its end, each up to the first damage.
-  /// Damaged pages, and all pages between them, are left out.
+  /// Reads the rows of a possibly damaged file from its beginning and from its end, each up to the first
+  /// damage. Damaged pages, and all pages between them, are skipped.
   ///
   /// - Returns: The damage; nil when the file is intact.
   func readFromBothEnds(
@@ -160,7 +163,7 @@ struct StoreTables {
         try read(hasChecksums: hasChecksums, order: order, body)
         return damage
       } catch {
-        // A table that is missing is an error of the statement.
+        // SQLite reports a missing table as an error of the statement.
         guard error.isDamage || error.code == SQLITE_ERROR else { throw error }
         damage = error
       }
@@ -169,7 +172,7 @@ struct StoreTables {
   }
 
   private func createRows(_ name: String) throws(StoreFault) {
-    // Most values are small, and a row in the tree of its key takes one page write instead of two.
+    // Most values are small, and a row in the tree of its key costs one page write instead of two.
     try connection.run("CREATE TABLE \(name)(\(Self.definitions)) WITHOUT ROWID")
   }
 
@@ -201,7 +204,7 @@ struct StoreTables {
   }
 }
 
-/// Copies whole rows into a table, and the first damaged ones into `damaged`.
+/// Copies intact rows into a table, and the first damaged ones into `damaged`.
 private final class RowCopy {
   private let whole: RowWriter
   private let damaged: RowWriter

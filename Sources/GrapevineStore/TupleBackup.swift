@@ -7,12 +7,13 @@ import GrapevineCore
 ///
 /// It has the format of `SQLiteTupleStorage`, in one file. `Tuples.records()` returns the records to write.
 public enum TupleBackup {
-  /// Writes a copy for the owner only (mode 0600); it is on the disk when this returns, and until then not at `path`.
+  /// Writes a copy for the owner only (mode 0600). It is on the disk when this returns, and appears at `path`
+  /// only when it is complete.
   ///
   /// - Parameters:
   ///   - records: `Tuples.records()` of a node.
   ///   - path: The file to write.
-  ///   - replaces: Whether to take the place of a file that exists.
+  ///   - replaces: Whether to replace an existing file.
   /// - Throws: `TupleStoreError`; then an earlier file at `path` is unchanged.
   public static func write(
     _ records: LoadedTuples, to path: String, replaces: Bool = false
@@ -49,7 +50,7 @@ public enum TupleBackup {
     try store.settle()
   }
 
-  /// Reads a copy, or the store of a node that does not run; the file stays as it is.
+  /// Reads a copy, or the store of a node that does not run; the file is not modified.
   ///
   /// - Returns: The intact records; `findings` and `damage` describe the rest.
   /// - Throws: `TupleStoreError` when the file cannot be read, is no store, or was written by a newer version of the
@@ -60,7 +61,7 @@ public enum TupleBackup {
       return try read(StoreTables(damaged: path))
     } catch {
       guard error.isDamage else { throw error.error(path, "backup") }
-      throw TupleStoreError(.faulty, "the backup \(path) \(error.text); take another one")
+      throw TupleStoreError(.faulty, "the backup \(path) \(error.text); use another one")
     }
   }
 

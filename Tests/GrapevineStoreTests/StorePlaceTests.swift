@@ -112,7 +112,7 @@ struct StorePlaceTests {
     let error = #expect(throws: TupleStoreError.self) {
       try storage.save([record([1])], forgetting: [], sharedAt: .zero)
     }
-    #expect(error?.description.contains("start the node again") == true)
+    #expect(error?.description.contains("restart the node") == true)
     #expect(try directory.read("tuples") == [1, 2, 3])
     storage.close()
   }
@@ -140,7 +140,7 @@ struct StorePlaceTests {
       let error = #expect(throws: TupleStoreError.self) {
         try storage.save([record([1])], forgetting: [], sharedAt: .zero)
       }
-      #expect(error?.description.contains("start the node again") == true)
+      #expect(error?.description.contains("restart the node") == true)
     }
     storage.close()
     #expect(try Data(directory.read("tuples")) == content)
