@@ -46,7 +46,7 @@ struct ClusterKeysTests {
     return try ClusterKeys(keyring: keyring, policy: policy)
   }
 
-  @Test("what is sealed arrives as it was, whatever its length, and is not readable on the way")
+  @Test("a sealed datagram arrives unchanged, whatever its length, and is not readable on the way")
   func carried() throws {
     let ends = try Ends()
     let keys = try self.keys(0)
@@ -102,7 +102,7 @@ struct ClusterKeysTests {
     #expect(ends.carry(payloads, from: try keys.wrap(ends.first), to: try keys.wrap(ends.second)) == payloads)
   }
 
-  @Test("plain, foreign, damaged, replayed, own and empty datagrams are dropped, counted and hold up nothing")
+  @Test("plain, foreign, damaged, replayed, own and empty datagrams are dropped, counted and block nothing")
   func refused() throws {
     let ends = try Ends()
     let keys = try self.keys(0)
@@ -126,7 +126,7 @@ struct ClusterKeysTests {
     #expect(sender.counters.layer?.refusedOwn == 1)
   }
 
-  @Test("a flood of nothing but refused datagrams does not keep whoever receives")
+  @Test("a flood of only refused datagrams does not block the receiver")
   func flood() throws {
     let ends = try Ends()
     let receiver = try keys(0).wrap(ends.second)
@@ -199,7 +199,7 @@ struct ClusterKeysTests {
     #expect(PlaintextPolicy(name: "send-sealed") == .sendSealed && PlaintextPolicy(name: "sealed") == nil)
   }
 
-  @Test("a change of keys is in their file before it counts, and does not count when it cannot be written")
+  @Test("a change of keys is in their file before it applies, and does not apply when it cannot be written")
   func file() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("keys")

@@ -20,7 +20,7 @@ struct KeyFileTests {
   private static let key32 =
     "1fa7bbf0 202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f"
 
-  @Test("a keyring comes back as it was written, for the owner only")
+  @Test("a keyring is read as it was written, for the owner only")
   func roundTrip() throws {
     var keys = try keyring(0, 32, 64)
     try keys.use(keyID(32))
@@ -43,7 +43,7 @@ struct KeyFileTests {
     #expect(directory.names == ["keys"])
   }
 
-  @Test("comments, empty lines, capitals and line ends of other systems are read over")
+  @Test("comments, empty lines, capitals and line ends of other systems are accepted")
   func tolerance() throws {
     try directory.write(
       "# keys\r\n\r\ngrapevine-keyring 1\r\n\topen \(Self.key0.uppercased())  \r\n# x\n\nseal \(Self.key32)",
@@ -103,7 +103,7 @@ struct KeyFileTests {
   }
 
   @Test(
-    "directories, pipes and missing files are refused with a way out, and nothing is written through a link")
+    "directories, pipes and missing files are refused with a remedy, and nothing is written through a link")
   func kinds() throws {
     try directory.write("grapevine-keyring 1\nseal \(Self.key0)\n", to: "keys")
     try FileManager.default.createSymbolicLink(
@@ -138,7 +138,7 @@ struct KeyFileTests {
     #expect(error?.description.contains("65534") == true)
   }
 
-  @Test("what a stopped program left behind does not stay")
+  @Test("the leftover file of a stopped program is removed")
   func leftover() throws {
     try directory.write("half a key", to: "keys.new", mode: 0o644)
     try KeyFile.write(try keyring(0), to: directory.file("keys"))
@@ -172,7 +172,7 @@ struct KeyFileTests {
     #expect(error?.description.contains("1112131415") == false)
   }
 
-  @Test("a file of keys that went through another editor holds the same keys")
+  @Test("a file of keys saved by another editor holds the same keys")
   func editors() throws {
     let text = "# Schlüssel\ngrapevine-keyring 1\nseal \(Self.key0)\nopen \(Self.key32)\n"
     for text in [text, text.replacing("\n", with: "\r\n"), text.replacing("\n", with: "\r")] {

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("No frame counts twice", .timeLimit(.minutes(5)))
 struct ReplayTests {
-  @Test("every frame opens once, in order or not, however often it comes")
+  @Test("every frame opens once, in order or not, however often it is received")
   func once() throws {
     let alice = try Member(keys: keyring(0), sender: 1)
     let bob = try Member(keys: keyring(0), sender: 2)
@@ -101,7 +101,7 @@ struct ReplayTests {
     #expect(bob.refusal(try Member(keys: keyring(100), sender: 7).seal([])) == .tooManySenders)
   }
 
-  @Test("places are found again after many comings and goings")
+  @Test("senders are found again after many additions and removals")
   func places() {
     var windows = ReplayWindows(capacity: 200, seed: 3)
     for round in 0..<20 {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import GrapevineSecurity
 
-@Suite("Keys come, are used and go without a frame lost", .timeLimit(.minutes(5)))
+@Suite("Keys are installed, used and retired without a frame lost", .timeLimit(.minutes(5)))
 struct RotationTests {
   /// Members that send to all others, with frames that take a few turns to arrive.
   private struct Cluster {
@@ -35,7 +35,7 @@ struct RotationTests {
     }
   }
 
-  @Test("install everywhere, use everywhere, retire everywhere, member by member, with frames under way")
+  @Test("install everywhere, use everywhere, retire everywhere, member by member, with frames in flight")
   func rotation() throws {
     var cluster = try Cluster(count: 6)
     for key: UInt8 in 1...12 {
@@ -64,7 +64,7 @@ struct RotationTests {
     }
   }
 
-  @Test("a retired key opens nothing, and does not come back")
+  @Test("a retired key opens nothing, and cannot be installed again")
   func retired() throws {
     let alice = try Member(keys: keyring(0), sender: 1)
     let bob = try Member(keys: keyring(0, 1), sender: 2)
@@ -90,7 +90,7 @@ struct RotationTests {
     #expect(count == 1)
   }
 
-  @Test("a keyring says what it cannot do")
+  @Test("a keyring reports why it refuses an operation")
   func misuse() throws {
     var keys = try keyring(0)
     let again = try keys.install(clusterKey(0))
@@ -117,7 +117,7 @@ struct RotationTests {
     try keys.use(KeyID(1))
   }
 
-  @Test("keys of another length and of zeros are refused; drawn ones differ")
+  @Test("keys of another length and of zeros are refused; generated ones differ")
   func keys() throws {
     for count in [0, 31, 32, 33] {
       let bytes = [UInt8](repeating: 0, count: count)

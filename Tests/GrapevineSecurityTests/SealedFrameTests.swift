@@ -13,7 +13,7 @@ struct SealedFrameTests {
     bob = try Member(keys: keyring(0), sender: 0xb0b)
   }
 
-  @Test("payloads of all lengths come back, with who sealed them and how")
+  @Test("payloads of all lengths round-trip, with their sender and key")
   func roundTrips() throws {
     for length in [0, 1, 15, 16, 17, 63, 64, 65, 1_200, 65_535] {
       let payload = (0..<length).map { UInt8(truncatingIfNeeded: $0 &* 7) }
@@ -67,7 +67,7 @@ struct SealedFrameTests {
     #expect(bob.payload(frame) == Array("a short message".utf8))
   }
 
-  @Test("a frame that is cut short or continued is refused")
+  @Test("a truncated or extended frame is refused")
   func lengths() throws {
     let frame = try alice.seal([1, 2, 3, 4, 5])
     for length in 0..<frame.count { #expect(bob.refusal(Array(frame.prefix(length))) != nil) }
@@ -103,13 +103,13 @@ struct SealedFrameTests {
     #expect(bob.refusal(frame) == .forged)
   }
 
-  @Test("a member does not take its own frames from others")
+  @Test("a member refuses its own frames when they are reflected")
   func reflection() throws {
     let frame = try alice.seal([1])
     #expect(alice.refusal(frame) == .reflected)
   }
 
-  @Test("after 2^32 frames a run takes another identity, and knows the former as its own")
+  @Test("after 2^32 frames a run switches to another identity, and knows the former as its own")
   func exhaustion() throws {
     let sender = try Member(keys: keyring(0), sender: 5, counter: 0xffff_ffff)
     let last = try sender.seal([1])
@@ -139,7 +139,7 @@ struct SealedFrameTests {
     #expect(Set(senders.map { $0.protection.sender }).count == 100)
   }
 
-  @Test("sealing says what it lacks: a key, room, memory of its own")
+  @Test("sealing reports what it lacks: a key, room, memory of its own")
   func misuse() throws {
     let empty = try Member(keys: try Keyring(), sender: 1)
     #expect(securityError { _ = try empty.seal([1]) }?.reason == .noSealingKey)
@@ -175,7 +175,7 @@ struct SealedFrameTests {
   }
 }
 
-@Suite("Plain frames pass as the policy says", .timeLimit(.minutes(5)))
+@Suite("Plain frames pass according to the policy", .timeLimit(.minutes(5)))
 struct PlaintextPolicyTests {
   @Test("members at neighbouring steps understand each other, and the ends do not")
   func steps() throws {
@@ -192,7 +192,7 @@ struct PlaintextPolicyTests {
     }
   }
 
-  @Test("refusals say which")
+  @Test("refusals name their reason")
   func refusals() throws {
     let strict = try Member(keys: keyring(0), sender: 1)
     #expect(strict.refusal([0x67]) == .plain)

@@ -102,7 +102,7 @@ struct SealedNodeTests {
     #expect(await founder.neighbours.isEmpty)
   }
 
-  @Test("who asks with no keys, or with others, is told what is missing")
+  @Test("a node that joins with no keys, or with others, is notified of what is missing")
   func reasons() async throws {
     let sealed = try await node(try keys(0))
     try await sealed.join()
@@ -124,7 +124,7 @@ struct SealedNodeTests {
     }
   }
 
-  @Test("the key changes under messages: none is lost, nothing is plain, and whoever was away comes back")
+  @Test("the key changes under messages: none is lost, nothing is plain, and a member that was away returns")
   func rotation() async throws {
     let recorders = try (0..<4).map { _ in Recorder(try keys(0)) }
     var nodes: [GossipNode] = []
@@ -167,7 +167,7 @@ struct SealedNodeTests {
     for node in nodes { await node.leave() }
   }
 
-  @Test("a member that still seals with a key that others open comes back without being given anything")
+  @Test("a member that still seals with a key that others open returns without receiving new keys")
   func stillOpened() async throws {
     let here = try keys(0)
     let founder = try await node(here)

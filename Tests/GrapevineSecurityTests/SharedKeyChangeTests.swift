@@ -39,7 +39,7 @@ struct SharedKeyChangeTests {
     #expect(throws: SecurityError.self) { try member.carryOut(frame, of: run, isNew: isNew) }
   }
 
-  @Test("only a member's word counts, in its own name and unchanged")
+  @Test("only a member's request is applied, in its own name and unchanged")
   func strangers() throws {
     let (asker, member, run) = (try keys(1, 2), try keys(1), MemberID(7))
     let new = try key(2).id

@@ -95,7 +95,7 @@ struct SignedMemberTests {
     return signer.sign(fact) ?? []
   }
 
-  @Test("a member with the cluster's key cannot have another one taken for dead, gone or moved")
+  @Test("a member with the cluster's key cannot make another one seem dead, gone or moved")
   func liar() async throws {
     let (victimSigner, liarSigner) = (
       MemberSigner(try MemberIdentity.generate()), MemberSigner(try MemberIdentity.generate())

@@ -10,7 +10,7 @@ import Testing
 /// They were computed by others: Python's BLAKE2b and `cryptography`, PyCryptodome's OCB, OpenSSL's Ed25519.
 private let documented = Repository.vectors("vectors security")
 
-@Suite("What the document shows is what is sent", .timeLimit(.minutes(5)))
+@Suite("The documented vectors match the bytes sent", .timeLimit(.minutes(5)))
 struct SecurityVectorTests {
   private func documentedBytes(_ name: String) throws -> [UInt8] {
     let digits = try #require(documented[name])
@@ -54,7 +54,7 @@ struct SecurityVectorTests {
     #expect(key.verifies(signature, of: Array("name=a".utf8)))
   }
 
-  @Test("what a member says of itself is signed as documented")
+  @Test("a member's statement about itself is signed as documented")
   func membership() throws {
     let seed = Array(64..<96 as Range<UInt8>)
     let signer = MemberSigner(try MemberIdentity(seed: seed.span.bytes))
@@ -81,7 +81,7 @@ struct SecurityVectorTests {
     }
   }
 
-  @Test("the documented key file is one")
+  @Test("the documented key file is valid")
   func keyFile() throws {
     let directory = try TemporaryDirectory()
     let text = Repository.blocks("keys", in: "security.md").map { $0 + "\n" }.joined()

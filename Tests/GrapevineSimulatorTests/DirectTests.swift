@@ -67,7 +67,7 @@ final class DirectRequests {
 
 @Suite("Direct messages: each once, wherever the two are")
 struct DirectMessageTests {
-  @Test("what is sent arrives once and is confirmed, whatever the network does", arguments: [0, 0.1, 0.4])
+  @Test("a sent message arrives once and is confirmed, whatever the network does", arguments: [0, 0.1, 0.4])
   func onceEach(loss: Double) throws {
     // In the usual ten seconds one message in a hundred would find no way there and back.
     let talk = try DirectRequests(12, seed: 5, loss: loss) { $0.direct?.patience = .seconds(60) }
@@ -88,7 +88,7 @@ struct DirectMessageTests {
     #expect(loss == 0 ? resent == 0 : resent > 0, "\(resent)")
   }
 
-  @Test("a burst leaves in full datagrams, no faster than the other end can tell numbers apart")
+  @Test("a burst is sent in full datagrams, within the receiver's window")
   func burst() throws {
     let talk = try DirectRequests(3, seed: 6)
     for number in 0..<Conversation.window { _ = try talk.simulation.send([UInt8(number)], from: 1, to: 2) }
@@ -100,7 +100,7 @@ struct DirectMessageTests {
     #expect(talk.said(.message, to: 2).last == [99])
   }
 
-  @Test("whoever is gone is not waited for, and what it was told is reported as failed")
+  @Test("a departed member is not waited for, and messages to it are reported as failed")
   func gone() throws {
     let talk = try DirectRequests(6, seed: 7)
     talk.simulation.crash(3)
@@ -119,7 +119,7 @@ struct DirectMessageTests {
     #expect(talk.said(.message, to: 3) == [[2]])
   }
 
-  @Test("more members than conversations: each is told in its turn")
+  @Test("more members than conversations: each receives its message in turn")
   func manyPeers() throws {
     let talk = try DirectRequests(24, seed: 8) { configuration in
       configuration.direct?.peers = 16
@@ -144,7 +144,7 @@ struct DirectMessageTests {
     #expect(refused > 0)
   }
 
-  @Test("nothing is said by a node that is no member, that keeps no list, or of too much")
+  @Test("sending fails for a node that is no member, one that keeps no list, or a payload that is too long")
   func refusals() throws {
     let talk = try DirectRequests(2, seed: 9) { $0.transfers = nil }
     let limit = talk.simulation.configuration.directLimit
@@ -162,7 +162,7 @@ struct DirectMessageTests {
   }
 }
 
-@Suite("Questions: whoever is meant is asked, and answers")
+@Suite("Questions: the audience is asked, and answers")
 struct QuestionTests {
   @Test("everybody answers a question to all, once", arguments: [0, 0.3])
   func all(loss: Double) throws {
@@ -254,7 +254,7 @@ struct ReceiptTests {
     #expect(talk.receipts(at: 0).last == 34, "\(talk.receipts(at: 0))")
   }
 
-  @Test("who lacks the message does not count until it has it")
+  @Test("a member that lacks the message does not count until it has it")
   func partitioned() throws {
     let talk = try DirectRequests(20, seed: 44)
     talk.simulation.partition { $0 < 5 ? 1 : 0 }
@@ -267,7 +267,8 @@ struct ReceiptTests {
     #expect(talk.receipts(at: 10).last == 19, "\(talk.receipts(at: 10))")
   }
 
-  @Test("whoever was cut off for longer than reports are repeated counts again", arguments: [12.0, 40.0])
+  @Test(
+    "a member that was cut off for longer than reports are retried counts again", arguments: [12.0, 40.0])
   func cutOff(seconds: Double) throws {
     let talk = try DirectRequests(20, seed: 44)
     let message = try #require(talk.simulation.broadcast([1], from: 5))
@@ -301,7 +302,7 @@ struct ReceiptTests {
     #expect(last.values.count { $0 == 4 } == 256, "\(last.values)")
   }
 
-  @Test("when the time is over nothing is left of it, also of those who reported directly")
+  @Test("no state is left after the timeout, also of members that reported directly")
   func over() throws {
     let talk = try DirectRequests(20, seed: 47)
     let message = try #require(talk.simulation.broadcast([1], from: 0))
@@ -315,7 +316,7 @@ struct ReceiptTests {
     for process in 0..<20 where ![7, 12, 18].contains(process) { #expect(try !talk.hasReceipts(at: process)) }
   }
 
-  @Test("there is no receipt for what was not sent")
+  @Test("there is no receipt for a message that was not sent")
   func unsent() throws {
     let talk = try DirectRequests(2, seed: 45)
     #expect(throws: DirectError.notOpen) {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import GrapevineStore
 
-@Suite("A record that is damaged on the disk is left out and told", .timeLimit(.minutes(5)))
+@Suite("A record that is damaged on the disk is skipped and reported", .timeLimit(.minutes(5)))
 struct StoreChecksumTests {
   let directory: TemporaryDirectory
 
@@ -55,7 +55,7 @@ struct StoreChecksumTests {
     #expect(try loaded() == LoadedTuples(tuples: first.tuples, sharedAt: first.sharedAt))
   }
 
-  @Test("damaged records are kept for people to look at, 100 at most")
+  @Test("damaged records are kept for inspection, 100 at most")
   func kept() throws {
     try damage(records(150)) { bytes in
       for number in 0..<150 {
@@ -73,7 +73,7 @@ struct StoreChecksumTests {
     #expect(try connection.number("SELECT count(*) FROM tuples") == 0)
   }
 
-  @Test("a damaged reading of what others share is not believed")
+  @Test("a damaged shared time is ignored")
   func shared() throws {
     try damage(records(3)) { _ in }
     try Connection(directory.store).run("UPDATE shared SET clock = clock + 1")

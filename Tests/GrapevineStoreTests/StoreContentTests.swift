@@ -6,7 +6,7 @@ import Testing
 
 @testable import GrapevineStore
 
-@Suite("What is written to a store is there", .timeLimit(.minutes(5)))
+@Suite("A store keeps the records written to it", .timeLimit(.minutes(5)))
 struct StoreContentTests {
   let directory: TemporaryDirectory
 
@@ -29,7 +29,7 @@ struct StoreContentTests {
     #expect(try reopened() == LoadedTuples())
   }
 
-  @Test("every part of a record comes back, whatever bytes it has")
+  @Test("every part of a record round-trips, whatever bytes it has")
   func parts() throws {
     let written = [
       record([]), record([0]), record([0, 0, 255]), record([0xff, 0xfe], []),
@@ -74,7 +74,7 @@ struct StoreContentTests {
     #expect(try reopened().tuples.sorted == records(5_000).sorted)
   }
 
-  @Test("what a crash leaves behind, which is the file and its log, has every batch that was written")
+  @Test("after a crash, the file and its log have every batch that was written")
   func crash() throws {
     let storage = SQLiteTupleStorage(path: directory.store)
     _ = try storage.load()
@@ -93,7 +93,7 @@ struct StoreContentTests {
     #expect(loaded.damage == nil)
   }
 
-  @Test("a log that was cut in its last batch has all the batches before, and nothing of that one")
+  @Test("a log truncated in its last batch has all the batches before, and nothing of that one")
   func cut() throws {
     let storage = SQLiteTupleStorage(path: directory.store)
     _ = try storage.load()
@@ -115,7 +115,7 @@ struct StoreContentTests {
     storage.close()
   }
 
-  @Test("after close a store takes nothing, and closing twice is nothing")
+  @Test("a closed store accepts nothing, and closing twice is harmless")
   func closed() throws {
     let storage = SQLiteTupleStorage(path: directory.store)
     _ = try storage.load()

@@ -7,7 +7,7 @@ import Testing
 
 @testable import GrapevineStore
 
-@Suite("What is wrong with a store is said, and nothing is lost", .timeLimit(.minutes(5)))
+@Suite("Faults of a store are reported, and nothing is lost", .timeLimit(.minutes(5)))
 struct StoreFaultTests {
   let directory: TemporaryDirectory
 
@@ -44,7 +44,7 @@ struct StoreFaultTests {
     return failure { _ = try storage.load() }
   }
 
-  @Test("a store of a newer version is left as it is, and the error says what to do")
+  @Test("a store of a newer version is left unchanged, and the error names the remedy")
   func newer() throws {
     try fill()
     try execute("PRAGMA user_version=3")
@@ -66,7 +66,7 @@ struct StoreFaultTests {
   }
 
   @Test(
-    "a damaged file is set aside and a new one begun with what can be read of it",
+    "a damaged file is set aside and a new one created with its readable records",
     arguments: [("header", 0), ("text", 0), ("page", 470), ("cut", 400), ("schema", 500)])
   func damaged(how: String, least: Int) throws {
     try fill()
@@ -112,7 +112,7 @@ struct StoreFaultTests {
   }
 
   @Test(
-    "a full disk is an error that says so; what was written before is there, and more is when there is room")
+    "a full disk is reported as such; earlier batches are kept, and writing resumes when there is room")
   func full() throws {
     let small = SQLiteTupleStorage(path: directory.store, pageLimit: 40)
     _ = try small.load()
@@ -162,7 +162,7 @@ struct StoreFaultTests {
   @Test("the directory of a new store is made when it alone is missing")
   func directoryOfItsOwn() throws { #expect(loadFailure(directory.path + "/own/tuples") == nil) }
 
-  @Test("a place that cannot be used is an error that says what to do")
+  @Test("an unusable path is an error that names the remedy")
   func places() throws {
     #expect(loadFailure("")?.reason == .other)
     #expect(loadFailure(directory.path)?.description.contains("that is a directory") == true)
@@ -171,7 +171,7 @@ struct StoreFaultTests {
   }
 
   #if os(Linux)
-    @Test("a directory that may not be written is an error that says what to do", arguments: [false, true])
+    @Test("a directory that may not be written is an error that names the remedy", arguments: [false, true])
     func readOnly(exists: Bool) throws {
       if exists { try fill() }
       try FileManager.default.setAttributes([.posixPermissions: 0o555], ofItemAtPath: directory.path)

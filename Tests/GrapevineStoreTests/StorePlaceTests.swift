@@ -6,7 +6,7 @@ import Testing
 
 @testable import GrapevineStore
 
-@Suite("A store that is deleted while it is open is made anew", .timeLimit(.minutes(5)))
+@Suite("A store that is deleted while it is open is recreated", .timeLimit(.minutes(5)))
 struct StorePlaceTests {
   let directory: TemporaryDirectory
   let storage: SQLiteTupleStorage
@@ -46,7 +46,7 @@ struct StorePlaceTests {
     storage.close()
   }
 
-  @Test("what was deleted is there again when the node has ended")
+  @Test("deleted files are recreated when the node ends")
   func closed() throws {
     try FileManager.default.removeItem(atPath: directory.path)
     storage.close()
@@ -55,7 +55,7 @@ struct StorePlaceTests {
     #expect(try again.load().tuples.count == 500)
   }
 
-  @Test("a changed byte in the log is damage, and what is whole before it is read")
+  @Test("a changed byte in the log is damage, and the intact part before it is read")
   func log() throws {
     // The file has its tables; the log, two transactions.
     storage.close()
@@ -90,7 +90,7 @@ struct StorePlaceTests {
     #expect(loaded.tuples.isEmpty && loaded.damage?.reason == "has nothing in it")
   }
 
-  @Test("a directory that cannot be made anew is an error each time, and nothing is lost once it can")
+  @Test("a directory that cannot be recreated is an error each time, and nothing is lost once it can")
   func blocked() throws {
     try FileManager.default.removeItem(atPath: directory.path)
     try Data().write(to: URL(filePath: directory.path))
@@ -105,7 +105,7 @@ struct StorePlaceTests {
     storage.close()
   }
 
-  @Test("another file in its place is left alone, and the error says what to do")
+  @Test("another file in its place is left alone, and the error names the remedy")
   func replaced() throws {
     try FileManager.default.removeItem(atPath: directory.store)
     try directory.write([1, 2, 3], to: "tuples")
@@ -149,7 +149,7 @@ struct StorePlaceTests {
     #expect(try again.load().tuples == [record([9])])
   }
 
-  @Test("the log of a killed node does not take the place of a backup that is copied over its store")
+  @Test("the log of a killed node does not overwrite a backup that is copied over its store")
   func overwrittenAfterCrash() throws {
     let log = try directory.read("tuples-wal")
     #expect(!log.isEmpty)
@@ -161,7 +161,7 @@ struct StorePlaceTests {
     #expect(try again.load().tuples == [record([9])])
   }
 
-  @Test("a store whose time is changed goes on")
+  @Test("a store whose modification time is changed keeps working")
   func touched() throws {
     try FileManager.default.setAttributes(
       [.modificationDate: Date.distantPast], ofItemAtPath: directory.store)

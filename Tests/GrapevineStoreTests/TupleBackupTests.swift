@@ -63,7 +63,7 @@ struct TupleBackupTests {
     try storage.save([record([1])], forgetting: [], sharedAt: .zero)
   }
 
-  @Test("a place that cannot be written names the cause and leaves nothing behind")
+  @Test("a path that cannot be written names the cause and leaves nothing behind")
   func places() throws {
     let missing = failure { try TupleBackup.write(written, to: directory.path + "/no/file") }
     #expect(missing.contains("create its directory first"), "\(missing)")
@@ -87,7 +87,7 @@ struct TupleBackupTests {
     #expect(try directory.read("tuples") == bytes)
   }
 
-  @Test("a backup whose structure is damaged gives what can be read of it")
+  @Test("a backup whose structure is damaged returns its readable records")
   func cut() throws {
     try TupleBackup.write(
       LoadedTuples(tuples: records(500, value: 200)), to: directory.store)
@@ -99,7 +99,7 @@ struct TupleBackupTests {
     #expect((400..<500).contains(read.tuples.count))
   }
 
-  @Test("what is no backup is refused in words")
+  @Test("a file that is no backup is refused with an explanation")
   func refused() throws {
     #expect(failure { _ = try TupleBackup.read(directory.store) }.contains("No such file"))
     try directory.write(

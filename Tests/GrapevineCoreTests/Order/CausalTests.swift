@@ -2,7 +2,7 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("Causal order: nothing before what it came after")
+@Suite("Causal order: no message before its dependencies")
 struct CausalTests {
   /// A member that gets nothing from member 1 but through its own fault: the datagrams with its messages are lost.
   private func loseMessages(of origin: UInt64, to destination: Endpoint, in world: World) {
@@ -32,7 +32,7 @@ struct CausalTests {
     #expect(members[2].texts == ["aside", "question", "answer"])
   }
 
-  @Test("order holds across topics, also for who does not hear the one between")
+  @Test("order holds across topics, also for a member without a subscription to the one between")
   func acrossTopics() throws {
     let world = World()
     let members = try world.cluster(4)
@@ -52,7 +52,7 @@ struct CausalTests {
     #expect(members[3].texts == ["first", "last"])
   }
 
-  @Test("only what no other one stands for is named")
+  @Test("a message names only its direct dependencies")
   func direct() throws {
     let world = World()
     let members = try world.cluster(4)
@@ -68,7 +68,7 @@ struct CausalTests {
     #expect(bytes == [4 + 9 * 13, 10 * 13, 10 * 13, 10 * 13])
   }
 
-  @Test("more dependencies than a datagram holds travel ahead")
+  @Test("dependencies that exceed a datagram are sent ahead")
   func manyDependencies() throws {
     var configuration = World.small
     configuration.datagramLimit = 512
@@ -92,7 +92,7 @@ struct CausalTests {
     #expect(members[0].counters.orderBytesSent == 4 + 4 * 9 + 4 + 4)
   }
 
-  @Test("who joins late is not made to wait for what was before")
+  @Test("a late joiner does not wait for earlier messages")
   func newcomer() throws {
     var configuration = World.small
     configuration.logMessages = 64
@@ -117,7 +117,7 @@ struct CausalTests {
     }
   }
 
-  @Test("of a message with any bytes there is an order and a body within them, or it is refused")
+  @Test("arbitrary bytes decode to an order and a body within them, or are refused")
   func hostile() throws {
     var generator = Generator(seed: 5)
     var taken = 0

@@ -65,7 +65,7 @@ struct FIFOTests {
     #expect(members[1].texts == ["1", "5", "2", "6"])
   }
 
-  @Test("who waits too long goes on, and what it did not wait for is named first")
+  @Test("a message that times out is released, after its missing predecessors are reported")
   func patience() throws {
     var configuration = World.small
     configuration.order.patience = .seconds(2)
@@ -84,7 +84,7 @@ struct FIFOTests {
     #expect(world.run(3_000) { members[1].texts == ["1", "3", "4", "2"] })
   }
 
-  @Test("what repair gives up is not waited for, and the gap is reported as any other")
+  @Test("messages that repair abandons are not waited for, and the gap is reported as any other")
   func givenUp() throws {
     var configuration = World.small
     configuration.logMessages = 64
@@ -109,7 +109,7 @@ struct FIFOTests {
     #expect(members[1].orderGaps.isEmpty)
   }
 
-  @Test("a full buffer lets the one go on that has waited longest")
+  @Test("a full buffer releases the message that has waited longest")
   func full() throws {
     var configuration = World.small
     configuration.order.holdBackMessages = 3
@@ -128,7 +128,7 @@ struct FIFOTests {
     #expect(members[1].texts == ["2", "1", "3", "4", "5", "6", "7"] || members[1].orderGaps.count > 1)
   }
 
-  @Test("a restarted sender begins afresh: its past neither blocks it nor comes again")
+  @Test("a restarted sender begins afresh: its past neither blocks it nor is delivered again")
   func restart() throws {
     let (world, members) = try losing([2])
     for number in 1...3 {
@@ -150,7 +150,7 @@ struct FIFOTests {
     #expect(Set(members[1].texts).count == members[1].texts.count)
   }
 
-  @Test("when the application has no room, what is ready waits, in order")
+  @Test("when the application has no room, ready messages wait, in order")
   func noRoom() throws {
     let world = World()
     let sender = try world.add(1)

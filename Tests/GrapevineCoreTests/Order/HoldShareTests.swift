@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The hold-back buffer: a share for each origin")
 struct HoldShareTests {
-  @Test("the heaviest is found, whatever comes and goes")
+  @Test("the heaviest origin is found after any additions and removals")
   func heaviest() {
     var generator = Generator(seed: 11)
     var shares = HoldShares(messages: 64, key: SecretKey(using: &generator))
@@ -51,7 +51,7 @@ struct HoldShareTests {
     }
   }
 
-  @Test("who floods the buffer makes way itself", arguments: [0, 600])
+  @Test("an origin that floods the buffer evicts its own messages", arguments: [0, 600])
   func hostile(bytes: Int) throws {
     var configuration = World.small
     configuration.order.holdBackMessages = 16
@@ -86,7 +86,7 @@ struct HoldShareTests {
     #expect(late.orderGaps.allSatisfy { $0[0] == 2 })
   }
 
-  @Test("nobody makes way while there is room, and an origin alone may take all")
+  @Test("nothing is evicted while there is room, and a single origin may fill the buffer")
   func alone() throws {
     var configuration = World.small
     configuration.order.holdBackMessages = 16

@@ -12,7 +12,7 @@ struct LargeOrderTests {
     member.deliveries.filter { $0.payload.count > 2_000 }
   }
 
-  @Test("a large message of a topic is delivered to its subscribers, and passed on by those that are none")
+  @Test("a large message of a topic is delivered to its subscribers, and forwarded by other members")
   func topic() throws {
     let world = World()
     var configuration = World.small
@@ -38,7 +38,7 @@ struct LargeOrderTests {
     #expect(members.dropFirst().allSatisfy { $0.node.transferBytes == 0 })
   }
 
-  @Test("what is sent after a large message comes after it, with losses", arguments: [0, 0.05, 0.2])
+  @Test("messages sent after a large message are delivered after it, with losses", arguments: [0, 0.05, 0.2])
   func fifo(loss: Double) throws {
     let world = World()
     let members = try world.cluster(4)
@@ -64,7 +64,7 @@ struct LargeOrderTests {
     #expect(members[3].node.heldBackCount == 0 && members[3].counters.messagesUnwanted == 9)
   }
 
-  @Test("a causal message of another member comes after the large one that it had delivered")
+  @Test("a causal message of another member follows the large one that it had delivered")
   func causal() throws {
     let world = World()
     let members = try world.cluster(3)
@@ -81,7 +81,7 @@ struct LargeOrderTests {
     #expect(members[2].orderGaps.isEmpty)
   }
 
-  @Test("one that comes late finds a place beside all that wait for it", arguments: [30, 34, 40])
+  @Test("a late large message finds room beside all that wait for it", arguments: [30, 34, 40])
   func lateFirst(count: Int) throws {
     let world = World()
     let members = try world.cluster(2)
@@ -97,7 +97,7 @@ struct LargeOrderTests {
     #expect(sequences == sequences.sorted())
   }
 
-  @Test("one that its sender withdraws is not waited for any longer, and that is said")
+  @Test("a withdrawn large message is no longer waited for, and that is reported")
   func cancelled() throws {
     let world = World()
     let members = try world.cluster(3)
@@ -115,7 +115,7 @@ struct LargeOrderTests {
     }
   }
 
-  @Test("one that fails is not waited for: too long for the receiver, or its content never comes")
+  @Test("a failed large message is not waited for: too long for the receiver, or its content never arrives")
   func failed() throws {
     let world = World()
     var configuration = World.small
@@ -137,7 +137,7 @@ struct LargeOrderTests {
     #expect(waiting.updates.last == .failed(id, .unavailable))
   }
 
-  @Test("who has waited too long goes on, and the large message comes late")
+  @Test("messages that time out are released, and the large message is delivered late")
   func patience() throws {
     let world = World()
     var configuration = World.small
@@ -155,7 +155,7 @@ struct LargeOrderTests {
     #expect(Self.large(members[1]).count == 1 && members[1].node.heldBackCount == 0)
   }
 
-  @Test("when the application has no room, a large message waits in its place")
+  @Test("when the application has no room, a large message keeps its position and waits")
   func noRoom() throws {
     let world = World()
     let sender = try world.add(1)
@@ -177,7 +177,7 @@ struct LargeOrderTests {
     #expect(slow.orderGaps.isEmpty)
   }
 
-  @Test("who subscribes in the middle gets no ordered message out of its place, and is not blocked by it")
+  @Test("a member that subscribes midway receives no ordered message out of order, and is not blocked by it")
   func subscribesLate() throws {
     let world = World()
     let members = try world.cluster(2)
@@ -195,7 +195,7 @@ struct LargeOrderTests {
   }
 
   @Test(
-    "what stands in the place of an announcement and is none is dropped, and blocks nothing",
+    "an invalid announcement is dropped, and blocks nothing",
     arguments: [
       [0], [0, 0x20], [0, 0x21, 0, 0, 0, 0, 0, 0, 0, 1], [0, 1, 2, 3], [0, 0x20, 0, 1, 0, 0, 0, 0],
     ] as [[UInt8]])
@@ -229,7 +229,7 @@ struct LargeOrderTests {
     #expect(members[1].deliveries.map(\.isTagged) == [false])
   }
 
-  @Test("who takes no message so long never counts as one that has it")
+  @Test("a member that refuses messages so long never counts in the receipts")
   func refusedReceipts() throws {
     let world = World()
     var configuration = World.tuples
@@ -250,7 +250,7 @@ struct LargeOrderTests {
     #expect(counts.last == 1 && !counts.contains(2))
   }
 
-  @Test("who has given a large message up never counts as one that has it")
+  @Test("a member that has abandoned a large message never counts in the receipts")
   func lostReceipts() throws {
     let world = World()
     var configuration = World.tuples
@@ -271,7 +271,7 @@ struct LargeOrderTests {
     #expect(counts.last == 1 && !counts.contains(2))
   }
 
-  @Test("receipts of a large message count who has all of it, and nobody before")
+  @Test("receipts of a large message count only members that have all of it")
   func receipts() throws {
     let world = World()
     let members = try world.cluster(4, configuration: World.tuples)

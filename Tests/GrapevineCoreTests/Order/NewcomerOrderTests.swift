@@ -2,7 +2,7 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("Order for who joins: history in order, or said not to be")
+@Suite("Order for newcomers: history in order, or a reported gap")
 struct NewcomerOrderTests {
   /// Loses datagrams with messages of `origin` to a member.
   private func lose(_ origin: UInt64, to destination: Endpoint, in world: World) {
@@ -16,7 +16,8 @@ struct NewcomerOrderTests {
     }
   }
 
-  @Test("what logs still hold is delivered in causal order", arguments: 1...3 as ClosedRange<UInt64>)
+  @Test(
+    "messages that logs still hold are delivered in causal order", arguments: 1...3 as ClosedRange<UInt64>)
   func history(seed: UInt64) throws {
     let world = World()
     let members = try world.cluster(3)
@@ -66,7 +67,8 @@ struct NewcomerOrderTests {
   }
 
   @Test(
-    "what comes after something forgotten waits for all that neighbours show, and says what it came after")
+    "a message that depends on discarded history waits for all that neighbours advertise, and reports the gap"
+  )
   func waitsForHistory() throws {
     let (world, late) = try forgotten()
     world.run(1_000)
@@ -79,7 +81,7 @@ struct NewcomerOrderTests {
     #expect(late.counters.orderForgotten == 1 && late.counters.orderGaps == 0 && late.gaps.isEmpty)
   }
 
-  @Test("it waits no longer than a node is a newcomer, and what is late was announced")
+  @Test("the wait ends with the newcomer period, and the late message was reported")
   func waitsNoLonger() throws {
     let (world, late) = try forgotten()
     #expect(!world.run(4_500) { late.texts.contains("last") })
@@ -90,7 +92,7 @@ struct NewcomerOrderTests {
     #expect(late.orderGaps.count == 1)
   }
 
-  @Test("what no neighbour has holds nobody up who joins for longer than five seconds")
+  @Test("a message that no neighbour has blocks a newcomer for five seconds at most")
   func unknown() throws {
     let world = World()
     let members = try world.cluster(3)
@@ -111,7 +113,7 @@ struct NewcomerOrderTests {
     #expect(members[2].node.heldBackCount == 1)
   }
 
-  @Test("the account of what was given up is exact but for what lies between two holes")
+  @Test("the record of abandoned messages is exact, except between two holes")
   func account() {
     var history = StreamHistory()
     #expect(!history.contains(1) && history.last == 0)

@@ -34,7 +34,7 @@ struct OrderWireTests {
     }
   }
 
-  @Test("the examples of the documentation say what it says that they do")
+  @Test("the examples of the documentation decode as documented")
   func examples() throws {
     #expect(
       try read(Self.unordered)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("Order: what waits costs little")
+@Suite("Order: held-back messages cost little")
 struct OrderWorkTests {
   private static let dependencies = 110
 
@@ -45,7 +45,7 @@ struct OrderWorkTests {
     try #require(members[2].node.heldBackCount == count)
   }
 
-  @Test("a message looks at each that it names a few times at most, however they come")
+  @Test("a message checks each dependency a few times at most, in any order of arrival")
   func linear() throws {
     let (world, members) = try losing(1...UInt64(Self.dependencies))
     try fill(50, world, members)
@@ -56,7 +56,7 @@ struct OrderWorkTests {
     #expect(members[2].orderGaps.isEmpty)
   }
 
-  @Test("what one step is too short for goes on in the next one")
+  @Test("work that exceeds one step continues in the next one")
   func bounded() throws {
     let (world, members) = try losing(1...1)
     try fill(200, world, members)
@@ -84,9 +84,10 @@ struct OrderWorkTests {
   }
 }
 
-@Suite("Order: streams that were forgotten")
+@Suite("Order: evicted streams")
 struct ForgottenDependencyTests {
-  @Test("a message names none of a stream that was forgotten, whoever has its place now", arguments: [6, 0])
+  @Test(
+    "a message has no dependency on an evicted stream, whichever stream has its index now", arguments: [6, 0])
   func forgotten(next: UInt64) throws {
     var streams = StreamTable(capacity: 2, seed: 1)
     var order = OrderKeeper(identity: MemberID(1), configuration: World.small, seed: 1)

@@ -2,9 +2,9 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("Topics: a member hears those that it asked for")
+@Suite("Topics: a member delivers those that it subscribed to")
 struct TopicTests {
-  @Test("a message reaches the subscribers of its topic, through members that are none")
+  @Test("a message reaches the subscribers of its topic, through members without a subscription")
   func subscribers() throws {
     let world = World()
     var configuration = World.small
@@ -25,7 +25,7 @@ struct TopicTests {
     #expect(members[4].deliveries.first { $0.text == "to all" }?.topic == "")
   }
 
-  @Test("tags and the best-effort level go with topics; an order does not go with that level")
+  @Test("tags and the best-effort level work with topics; that level allows no order")
   func levels() throws {
     let world = World()
     let members = try world.cluster(2)
@@ -40,7 +40,7 @@ struct TopicTests {
     #expect(members[1].deliveries.map(\.isTagged) == [true, false])
   }
 
-  @Test("what is no longer subscribed to is no longer heard, and may be heard again")
+  @Test("an unsubscribed topic is no longer delivered, and can be subscribed to again")
   func unsubscribing() throws {
     let world = World()
     let members = try world.cluster(2)
@@ -56,7 +56,7 @@ struct TopicTests {
     #expect(members[1].texts == ["1b", "2a", "2b"])
   }
 
-  @Test("topics are as many and as long as they may be")
+  @Test("the number and length of topics are limited")
   func limits() throws {
     var configuration = World.small
     configuration.order.topics = 3
@@ -79,7 +79,7 @@ struct TopicTests {
     }
   }
 
-  @Test("many topics come and go")
+  @Test("many topics are added and removed")
   func churn() throws {
     var generator = Generator(seed: 3)
     var configuration = OrderRules()

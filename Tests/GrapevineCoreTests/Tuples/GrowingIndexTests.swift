@@ -17,7 +17,7 @@ struct GrowingIndexTests {
   }
 
   @Test(
-    "places that enter and leave are found, and no others", arguments: Hashes.allCases,
+    "inserted entries are found until they are removed, and no others", arguments: Hashes.allCases,
     [1, 15, 16, 17, 100, 600])
   func model(hashes: Hashes, capacity: Int) {
     var index = GrowingIndex(capacity: capacity)
@@ -75,7 +75,7 @@ struct GrowingIndexTests {
     expect(asked < 2 * 5_000)
   }
 
-  @Test("a place that is not there cannot leave")
+  @Test("removing an absent entry changes nothing")
   func strangers() {
     var index = GrowingIndex(capacity: 20)
     for place in 0..<10 { index.enter(place, 1) }

@@ -37,7 +37,7 @@ struct LongValueTests {
     do { try world.publish(key, value, by: member) } catch { throw error as? TupleError ?? .wouldBlock }
   }
 
-  @Test("a newcomer is ready with all of them, however many", arguments: [(60, 40_000), (3, 60_000)])
+  @Test("a newcomer is ready with all long values, however many", arguments: [(60, 40_000), (3, 60_000)])
   func ready(count: Int, length: Int) throws {
     let member = try founder(count, length)
     let newcomer = try world.add(2, configuration: configuration)
@@ -46,7 +46,7 @@ struct LongValueTests {
     #expect(newcomer.tuples == member.tuples)
   }
 
-  @Test("a newcomer has thousands of them in the time that the link needs, sent once")
+  @Test("a newcomer receives thousands of long values in the time that the link needs, sent once")
   func newcomer() throws {
     let member = try founder(1_000, 3_000)
     let newcomer = try world.add(2, configuration: configuration)
@@ -72,7 +72,7 @@ struct LongValueTests {
     #expect(newcomer.tuples == member.tuples)
   }
 
-  @Test("a burst of them is with all members soon")
+  @Test("a burst of long values reaches all members soon")
   func burst() throws {
     let members = try world.cluster(4, configuration: configuration)
     for index in 0..<1_500 {
@@ -124,7 +124,7 @@ struct LongValueTests {
     #expect(members[1].flushes - before < 1_000)
   }
 
-  @Test("a member that nobody hears says how many of its tuples are lost")
+  @Test("a member that reaches nobody reports how many of its tuples are lost")
   func lostHandover() throws {
     let members = try world.cluster(2, configuration: configuration)
     world.run(2_000)

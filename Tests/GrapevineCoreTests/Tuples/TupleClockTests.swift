@@ -10,7 +10,7 @@ struct TupleClockTests {
     Instant(nanoseconds: milliseconds * 1_000_000)
   }
 
-  @Test("readings only go on, whatever the time of day does", arguments: [1, 2, 3])
+  @Test("readings only increase, whatever the time of day does", arguments: [1, 2, 3])
   func monotone(seed: UInt64) {
     var clock = HybridClock(skew: .seconds(60))
     var generator = Generator(seed: seed)
@@ -42,7 +42,7 @@ struct TupleClockTests {
     }
   }
 
-  @Test("more writes than a millisecond holds go on in the next one")
+  @Test("more writes than a millisecond holds continue in the next one")
   func counterOverflow() {
     var clock = HybridClock(skew: .seconds(60))
     clock.set(milliseconds: Self.day, now: Instant())
@@ -57,7 +57,7 @@ struct TupleClockTests {
     #expect(clock.next(Self.instant(5)) == TupleClock(milliseconds: Self.day + 5))
   }
 
-  @Test("no reading is given twice, however often the clock is set back", arguments: [1, 2, 3])
+  @Test("no reading is issued twice, however often the clock is set back", arguments: [1, 2, 3])
   func unique(seed: UInt64) {
     var clock = HybridClock(skew: .seconds(2))
     var generator = Generator(seed: seed)
@@ -91,7 +91,7 @@ struct TupleClockTests {
     #expect(clock.instant(of: .max) > Self.instant(Self.day))
   }
 
-  @Test("times of day at both ends of what can be told are no trouble")
+  @Test("times of day at both ends of the representable range are handled")
   func ends() {
     var clock = HybridClock(skew: .seconds(1_000_000_000))
     for time in [0, 1, TupleClock.lastMillisecond, .max] as [UInt64] {
@@ -107,7 +107,7 @@ struct TupleClockTests {
     }
   }
 
-  @Test("a version is read from what it was written as, and from nothing else")
+  @Test("a version is parsed from its own text, and from nothing else")
   func text() {
     var generator = Generator(seed: 1)
     for _ in 0..<1_000 {
@@ -206,13 +206,13 @@ struct TupleWritersTests {
     expect(taken == Set(2...256) && !writers.isDirty && writers.deadline(10) == .never)
   }
 
-  @Test("who keeps no list of members takes every writer for living")
+  @Test("a node without a list of members considers every writer alive")
   func unlisted() {
     let writers = TupleWriters(capacity: 0, seed: 1)
     expect(!writers.isListed && writers.isLiving(1, own: 2))
   }
 
-  @Test("a mark of one that takes another's place is that one's alone, and an older one does not count")
+  @Test("a mark that evicts another inherits nothing from it, and an older mark does not count")
   func marks() {
     var marks = TupleMarks(capacity: 2)
     let old = TupleMark(through: TupleClock(bits: 5), sum: 1)

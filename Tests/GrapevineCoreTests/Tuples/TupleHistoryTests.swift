@@ -30,7 +30,7 @@ struct TupleHistoryTests {
   }
 
   @Test(
-    "what was removed while a member was away stays removed, though all others were restarted",
+    "a tuple removed while a member was away stays removed, though all others were restarted",
     arguments: [false, true])
   func rollingRestart(haveStores: Bool) throws {
     var members = try cluster(4)
@@ -78,7 +78,8 @@ struct TupleHistoryTests {
   }
 
   @Test(
-    "a write counts that only a member has which was away for long, though others were there all the time")
+    "a write survives on the only member that has it and was away for long, though others were there all the time"
+  )
   func lostStore() throws {
     let members = try cluster(3)
     try world.publish("k", Array("old".utf8), by: members[0])
@@ -98,7 +99,7 @@ struct TupleHistoryTests {
     #expect([back, fresh, returned].map { $0.text("k") } == ["new", "new", "new"])
   }
 
-  @Test("removals are forgotten within 250 s, also when a member was restarted with its store meanwhile")
+  @Test("tombstones are dropped within 250 s, also when a member was restarted with its store meanwhile")
   func released() throws {
     var members = try cluster(3)
     try world.publish("k", [1], by: members[0])
@@ -182,7 +183,7 @@ struct TupleHistoryTests {
     #expect(members.map { $0.text("k") } == [nil, nil, nil])
   }
 
-  @Test("removals go after the horizon, though each member is restarted more often than that")
+  @Test("tombstones are dropped after the horizon, though each member is restarted more often than that")
   func restartedOften() throws {
     var members = try cluster(3)
     let job = try world.add(9, configuration: configuration, knowsAddress: true)
@@ -205,7 +206,8 @@ struct TupleHistoryTests {
     #expect(members.map { $0.node.tombstoneCount } == [0, 0, 0])
   }
 
-  @Test("removals that wait for a failed member are forgotten once that is", arguments: [false, true])
+  @Test(
+    "tombstones that wait for a failed member are dropped once it is forgotten", arguments: [false, true])
   func forgotten(isForgotten: Bool) throws {
     var configuration = World.tuples
     configuration.membership?.memory = .seconds(86_400)
@@ -229,7 +231,7 @@ struct TupleHistoryTests {
 @Suite("Clocks that are behind at the start")
 struct StoreTimeTests {
   @Test(
-    "what is written after the start replaces what the stores have",
+    "a write after the start replaces the versions in the stores",
     arguments: [180_000, 864_000_000] as [Int64])
   func allBehind(milliseconds: Int64) throws {
     let world = World()
@@ -254,7 +256,7 @@ struct StoreTimeTests {
     }
   }
 
-  @Test("a newcomer without a store takes the time of the others' stores")
+  @Test("a newcomer without a store adopts the time of the others' stores")
   func newcomer() throws {
     let world = World()
     let configuration = World.tuples

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Tuples: late news and wrong clocks")
 struct TupleLateTests {
-  @Test("A removed tuple does not come back with a broadcast that a log repeats to a newcomer")
+  @Test("A removed tuple does not return with a broadcast that a log resends to a newcomer")
   func replay() throws {
     let world = World()
     var configuration = World.tuples
@@ -25,7 +25,7 @@ struct TupleLateTests {
     #expect((members + [newcomer]).allSatisfy { $0.node.tupleCount == 0 })
   }
 
-  @Test("A tuple that is to be written again and was written over by one that lasts is left alone")
+  @Test("A pending rewrite is dropped when a permanent tuple has replaced the tuple")
   func writtenOver() throws {
     let world = World()
     let members = try world.cluster(1, configuration: World.tuples)
@@ -41,7 +41,7 @@ struct TupleLateTests {
     #expect(Array("k".utf8).withUnsafeBytes { members[0].node.tuple(at: $0)?.version } == version)
   }
 
-  @Test("Who believed to live in the future has not been in touch then")
+  @Test("A member whose clock was ahead does not keep a shared time in the future")
   func sharedInTheFuture() throws {
     let world = World()
     let members = try world.cluster(2, configuration: World.tuples)
@@ -72,7 +72,7 @@ struct TupleLateTests {
     #expect(members[0].node.tupleCount == 1)
   }
 
-  @Test("A tuple with time left that cannot be written again does not cost one its life that has none")
+  @Test("A failing renewal of a tuple with time left does not make an urgent one expire")
   func urgent() throws {
     let world = World()
     let members = try world.cluster(2, configuration: World.tuples)
@@ -88,7 +88,7 @@ struct TupleLateTests {
     #expect(members[0].node.tuples().map(\.key) == [Array("long".utf8), Array("short".utf8)])
   }
 
-  @Test("Who is not told of a member that is gone does not give up what it might bring back")
+  @Test("A newcomer that does not know of a departed member still keeps the tombstones")
   func goneMember() throws {
     let world = World()
     let members = try world.cluster(3, configuration: World.tuples)
@@ -105,7 +105,7 @@ struct TupleLateTests {
     #expect([members[0], members[1], newcomer].allSatisfy { $0.node.tombstoneCount == 1 })
   }
 
-  @Test("What an earlier life of a node dated in the future is its own again, and reaches the others")
+  @Test("Tuples that an earlier run dated in the future are the node's own again, and reach the others")
   func earlierLife() throws {
     let world = World()
     let members = try world.cluster(1, configuration: World.tuples)
@@ -166,7 +166,8 @@ struct TupleLateTests {
   }
 
   @Test(
-    "A renewed tuple lasts as long as its node, also when that stood still for longer than the tuple's time")
+    "A renewed tuple lasts as long as its node, also when that was paused for longer than the tuple's lifetime"
+  )
   func pause() throws {
     let world = World()
     let members = try world.cluster(2, configuration: World.tuples)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The map of tuples at its limits", .serialized)
 struct TupleLimitTests {
-  @Test("a full map refuses what is new and counts it; removals go on, and make room once they are known")
+  @Test("a full map refuses and counts new tuples; removals continue, and make room once they are known")
   func capacity() throws {
     var siege = try TupleSiege { $0.tuples?.capacity = 16 }
     let world = siege.world
@@ -24,7 +24,7 @@ struct TupleLimitTests {
     try siege.expectHonestMaps()
   }
 
-  @Test("a map that is full by bytes refuses long values and takes removals")
+  @Test("a map that is full by bytes refuses long values and accepts removals")
   func bytes() throws {
     var siege = try TupleSiege {
       $0.tuples?.bytes = 64 << 10
@@ -53,7 +53,7 @@ struct TupleLimitTests {
     try siege.expectHonestMaps()
   }
 
-  @Test("a buffer of changes that is full defers what comes, and nothing is missing in the end")
+  @Test("a full buffer of changes defers received tuples, and nothing is missing in the end")
   func changeBuffer() throws {
     let siege = try TupleSiege(tuples: 500)
     let world = siege.world
@@ -69,7 +69,7 @@ struct TupleLimitTests {
     #expect(newcomer.changes.count { $0.record.isTold } == 500)
   }
 
-  @Test("two versions of one clock and writer, with different values, come to one everywhere")
+  @Test("two versions of one clock and writer, with different values, converge everywhere")
   func equalVersions() throws {
     for length in [1, 3_000] {
       let siege = try TupleSiege(3)
@@ -114,7 +114,7 @@ struct TupleLimitTests {
     #expect(siege.members[1].tuples["else"] == [5])
   }
 
-  @Test("ephemeral tuples of more writers than are waited for are all given up")
+  @Test("ephemeral tuples of more departed writers than are tracked are all removed")
   func ghosts() throws {
     var siege = try TupleSiege { $0.tuples?.ephemeralGrace = .seconds(2) }
     let world = siege.world
@@ -129,7 +129,7 @@ struct TupleLimitTests {
     try siege.expectHonestMaps()
   }
 
-  @Test("a store that says it was in touch in the future does not keep its node from comparing")
+  @Test("a store that claims it was in touch in the future does not keep its node from comparing")
   func sharedInTheFuture() throws {
     let siege = try TupleSiege(tuples: 50)
     let world = siege.world
@@ -153,7 +153,7 @@ struct TupleLimitTests {
   }
 
   @Test(
-    "what a damaged store says of ends that no member could read is refused",
+    "an expiry from a damaged store that no member could decode is refused",
     arguments: [0, 5, .max] as [UInt64])
   func recalledEnds(end: UInt64) throws {
     let world = World()

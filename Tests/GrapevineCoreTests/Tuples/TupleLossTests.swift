@@ -20,7 +20,7 @@ struct TupleLossTests {
   }
 
   @Test(
-    "what a member lacks since its disk lost it does not count as removed for one that was away for long",
+    "tuples that a member's disk lost do not count as removed for a member that was away for long",
     arguments: [true, false])
   func away(isWhole: Bool) throws {
     let world = World()

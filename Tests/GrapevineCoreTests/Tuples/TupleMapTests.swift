@@ -66,7 +66,7 @@ struct TupleMapTests {
     #expect(members[0].tuples["k"] == [4])
   }
 
-  @Test("A newcomer gets a large map in one stream, from one of its neighbours")
+  @Test("A newcomer receives a large map in one stream, from one of its neighbours")
   func newcomer() throws {
     let (world, members) = try cluster(2)
     try fill(3_000, Array(repeating: 7, count: 32), members[0], world)
@@ -134,7 +134,7 @@ struct TupleMapTests {
     #expect(members[0].changes.last?.record.kind == .expired)
   }
 
-  @Test("Ephemeral tuples vanish with their writer and come back with it")
+  @Test("Ephemeral tuples vanish with their writer and return with it")
   func ephemeral() throws {
     let (world, members) = try cluster(4)
     try world.publish("mine", [1], by: members[3], lifetime: .ephemeral)
@@ -155,7 +155,7 @@ struct TupleMapTests {
     #expect(areEqual(rest))
   }
 
-  @Test("The memory of a removal is given up when all members have it")
+  @Test("A tombstone is dropped when all members have it")
   func stability() throws {
     let (world, members) = try cluster(3)
     try world.publish("k", [1], by: members[0])
@@ -168,7 +168,7 @@ struct TupleMapTests {
   }
 
   @Test(
-    "Whoever comes back from beyond the horizon takes the others' map; without the rule it does not",
+    "A member that returns from beyond the horizon adopts the others' map; without the rule it does not",
     arguments: [true, false])
   func horizon(yields: Bool) throws {
     let (world, members) = try cluster(4) {

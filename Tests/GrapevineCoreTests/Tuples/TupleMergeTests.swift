@@ -34,7 +34,7 @@ struct TupleMergeTests {
     #expect(!isNewsAgain)
   }
 
-  @Test("Of two versions the greater counts, whichever is merged later, and a removal too")
+  @Test("Of two versions the greater wins, whichever is merged later, and a removal too")
   func order() throws {
     let world = World()
     let members = try world.cluster(3, configuration: World.tuples)
@@ -53,7 +53,7 @@ struct TupleMergeTests {
     }
   }
 
-  @Test("What cannot be is refused")
+  @Test("Invalid versions are refused")
   func refused() throws {
     let world = World()
     let members = try world.cluster(1, configuration: World.tuples)

@@ -154,7 +154,7 @@ struct TupleTableTests {
     expect(stage.table.placesUsed <= capacity)
   }
 
-  @Test("a table that is full by number and by bytes takes what replaces, and after a removal what is new")
+  @Test("a table that is full by number and by bytes accepts replacements, and new tuples after a removal")
   func limits() {
     var stage = ModelTable(capacity: 16, bytes: 64 << 10)
     for number in 0..<20 { stage.put(ModelTuple([UInt8(number)], [1, 2, 3], clock: 1)) }
@@ -175,7 +175,7 @@ struct TupleTableTests {
     stage.check()
   }
 
-  @Test("a tuple that is written from its own bytes stays what it is, also when the arena is compacted")
+  @Test("a tuple that is written from its own bytes stays intact, also when the arena is compacted")
   func alias() {
     var stage = ModelTable(capacity: 64, bytes: 1 << 20)
     for number in 0..<20 {
@@ -196,7 +196,7 @@ struct TupleTableTests {
     stage.check()
   }
 
-  @Test("two keys of one hash are both kept, by key, and either is found by the hash until it goes")
+  @Test("two keys of one hash are both kept, by key, and either is found by the hash until it is removed")
   func equalHashes() {
     var table = TupleTable(capacity: 16, bytes: 64 << 10, secret: SecretKey(first: 1, second: 2))
     let tuples = [ModelTuple([1], [1], clock: 1), ModelTuple([2], [2], clock: 1)]
@@ -217,7 +217,7 @@ struct TupleTableTests {
 
 @Suite("TupleTimers: against a sorted list")
 struct TupleTimersTests {
-  @Test("what is due first comes first, whatever came, went and was put off", arguments: [1, 2, 3])
+  @Test("the earliest timer is first, after any additions, removals and postponements", arguments: [1, 2, 3])
   func model(seed: UInt64) throws {
     var table = TupleTable(capacity: 300, bytes: 1 << 20, secret: SecretKey(first: 1, second: 2))
     for number in 0..<300 {

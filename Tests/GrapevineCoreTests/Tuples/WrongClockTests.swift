@@ -38,7 +38,7 @@ struct WrongClockTests {
   }
 
   @Test(
-    "A write by a clock that is ahead replaces what it was written over once the clock is right",
+    "A write by a clock that is ahead replaces the overwritten version once the clock is right",
     arguments: [2, 3])
   func writeAhead(count: Int) throws {
     let (world, members) = try cluster(count)
@@ -84,7 +84,7 @@ struct WrongClockTests {
     #expect(texts(members) == ["second", "second", "second"])
   }
 
-  @Test("A clock that goes further ahead before it is set right loses no write")
+  @Test("A clock that jumps further ahead before it is set right loses no write")
   func furtherAhead() throws {
     let (world, members) = try cluster()
     members[0].clockError = Self.hour / 2
@@ -98,7 +98,7 @@ struct WrongClockTests {
     #expect(texts(members) == ["new", "new", "new"])
   }
 
-  @Test("A write by a clock that is ahead counts over one whose clock is ahead by less than is allowed")
+  @Test("A write by a clock that is ahead wins over one whose clock is ahead by less than is allowed")
   func slightlyAhead() throws {
     let (world, members) = try cluster()
     members[0].clockError = Self.hour
@@ -111,7 +111,7 @@ struct WrongClockTests {
     #expect(texts(members) == ["new", "new", "new"])
   }
 
-  @Test("A later write by a right clock counts for more than one by a clock that was ahead")
+  @Test("A later write by a right clock wins over one by a clock that was ahead")
   func laterWrite() throws {
     let (world, members) = try cluster()
     try write("old", by: members[1], world)
@@ -124,7 +124,7 @@ struct WrongClockTests {
   }
 
   @Test(
-    "What is written after a clock was set back by mistake counts at once, and goes on to when it is right")
+    "A write after a clock was set back by mistake applies at once, and still does when the clock is right")
   func setBackByMistake() throws {
     let (world, members) = try cluster()
     try write("old", by: members[0], world)
@@ -153,7 +153,7 @@ struct WrongClockTests {
   }
 
   @Test(
-    "A write counts over what it replaced when its member's clock had gone wrong a moment before",
+    "A write wins over the version it replaced when its member's clock had jumped a moment before",
     arguments: [1, 2], [false, true])
   func sinceAMoment(writes: Int, restarts: Bool) throws {
     let (world, members) = try clusterAtAJump()
@@ -164,7 +164,7 @@ struct WrongClockTests {
     #expect(texts([first, members[1], members[2]]) == Array(repeating: "new \(writes)", count: 3))
   }
 
-  @Test("What a store missed counts over what it got of the same moment, once the clock is right")
+  @Test("A newer write of the same moment wins once the clock is right, also when the store missed it")
   func incompleteStore() throws {
     let (world, members) = try clusterAtAJump()
     try write("new", by: members[0], world)
@@ -177,7 +177,7 @@ struct WrongClockTests {
     #expect(texts([first, members[1], members[2]]) == ["newer", "newer", "newer"])
   }
 
-  @Test("A later write counts over one by a clock that was wrong for long", arguments: [1, 2])
+  @Test("A later write wins over one by a clock that was wrong for long", arguments: [1, 2])
   func laterByFar(writes: Int) throws {
     let (world, members) = try cluster()
     members[0].clockError = Self.hour
@@ -193,7 +193,7 @@ struct WrongClockTests {
   }
 
   @Test(
-    "A broadcast that is repeated says nothing when its date was of the future at first", arguments: [0, 20])
+    "A resent broadcast is ignored when its timestamp was in the future at first", arguments: [0, 20])
   func repeatedDate(seconds: UInt64) throws {
     let (world, members) = try cluster(2)
     let date = TupleClock(milliseconds: world.timeOfDay(members[1]) + 50_000)
@@ -208,7 +208,7 @@ struct WrongClockTests {
     #expect(members[1].text("k") == (seconds == 0 ? "old" : nil))
   }
 
-  @Test("A member whose clock is set back soon hears all neighbours' clocks, also when questions get lost")
+  @Test("A member whose clock is set back soon receives all neighbours' clocks, also when requests are lost")
   func lostQuestions() throws {
     var configuration = World.tuples
     configuration.tuples?.syncInterval = .seconds(600)
@@ -284,7 +284,7 @@ struct WrongClockTests {
   }
 
   @Test(
-    "What a clock that was ahead has written counts after a restart by a right one", arguments: [false, true])
+    "Writes by a clock that was ahead apply after a restart with a right one", arguments: [false, true])
   func restarted(isWrittenOver: Bool) throws {
     let (world, members) = try cluster()
     try write("old", by: members[1], world)
@@ -302,7 +302,7 @@ struct WrongClockTests {
     #expect(texts(all, "gone") == [nil, nil, nil])
   }
 
-  @Test("What was written alone by a clock that was ahead counts after a restart by a right one")
+  @Test("Writes of a lone member whose clock was ahead apply after a restart with a right one")
   func restartedAlone() throws {
     let (world, members) = try cluster()
     try write("old", by: members[1], world)
@@ -344,7 +344,7 @@ struct WrongClockTests {
   }
 
   @Test(
-    "A member rests while it cannot tell whether its store is of the future: alone, or with a clock in question",
+    "A member stays idle while its store may be of the future: alone, or with a clock in question",
     arguments: [false, true])
   func rests(isAlone: Bool) throws {
     let (world, members) = try cluster()
@@ -363,7 +363,7 @@ struct WrongClockTests {
   }
 }
 
-@Suite("Wrong clocks are told")
+@Suite("Wrong clocks are reported")
 struct ClockNoticeTests {
   private func cluster(_ count: Int) throws -> (World, [Member]) {
     let world = World()
@@ -380,7 +380,7 @@ struct ClockNoticeTests {
 
   private func said(_ members: [Member]) -> [[String]] { members.map { $0.notices.map(\.description) } }
 
-  @Test("A clock that is ahead is told at its member, and at those that refuse its tuples, once")
+  @Test("A clock that is ahead is reported at its member, and at those that refuse its tuples, once")
   func ahead() throws {
     let (world, members) = try cluster(3)
     members[2].clockError = 3_600_000
@@ -401,7 +401,7 @@ struct ClockNoticeTests {
       ])
   }
 
-  @Test("A newcomer is told nothing of a clock that was wrong before")
+  @Test("A newcomer is not notified of a clock that was wrong before")
   func newcomer() throws {
     let (world, members) = try cluster(3)
     members[2].clockError = 3_600_000
@@ -415,7 +415,8 @@ struct ClockNoticeTests {
     #expect(late.text("k") == "early" && late.notices.isEmpty)
   }
 
-  @Test("A member whose clock was behind accuses nobody once it is right, and still tells who is wrong later")
+  @Test(
+    "A member whose clock was behind accuses nobody once it is right, and still reports wrong clocks later")
   func setRight() throws {
     let (world, members) = try cluster(3)
     func goOn() throws {
@@ -436,7 +437,7 @@ struct ClockNoticeTests {
     #expect(members[2].notices.last?.description.contains("1 h 0 min ahead of this one's") == true)
   }
 
-  @Test("A clock that is behind from the start is told at its member and at its neighbours")
+  @Test("A clock that is behind from the start is reported at its member and at its neighbours")
   func behind() throws {
     let (world, members) = try cluster(2)
     var configuration = World.tuples
@@ -454,7 +455,7 @@ struct ClockNoticeTests {
     #expect(said(members + [late]) == [[others], [others], [own]])
   }
 
-  @Test("A wrong clock is told before there is any tuple", arguments: [1, 2, 3])
+  @Test("A wrong clock is reported before there is any tuple", arguments: [1, 2, 3])
   func untilNow(number: Int) throws {
     let world = World()
     for each in 1...3 {
@@ -472,7 +473,7 @@ struct ClockNoticeTests {
     }
   }
 
-  @Test("Of two members each tells by how much the other's clock differs")
+  @Test("Of two members each reports by how much the other's clock differs")
   func two() throws {
     let (world, members) = try cluster(2)
     members[1].clockError = 600_000
@@ -489,7 +490,7 @@ struct ClockNoticeTests {
       ])
   }
 
-  @Test("Clocks that differ by less than is allowed are not told")
+  @Test("Clocks that differ by less than is allowed are not reported")
   func quiet() throws {
     let (world, members) = try cluster(3)
     members[2].clockError = 59_000

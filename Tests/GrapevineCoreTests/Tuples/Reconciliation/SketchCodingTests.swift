@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Sketch: symbols in a datagram")
 struct SketchCodingTests {
-  @Test("the symbols of a set come back, in the bytes that were said", arguments: [0, 1, 10, 5_000])
+  @Test("the symbols of a set round-trip, in the announced number of bytes", arguments: [0, 1, 10, 5_000])
   func roundTrip(count: Int) throws {
     let symbols = SketchModel.symbols(of: SketchModel.items(count, seed: 1), size: 256)
     let coding = SketchCoding(items: UInt64(count))
@@ -28,7 +28,7 @@ struct SketchCodingTests {
   }
 
   @Test(
-    "any symbol comes back, with any size and index",
+    "any symbol round-trips, with any size and index",
     arguments: [0, 1, -1, 63, -64, 1_000_000, .max, .min] as [Int32],
     [0, 1, 1_000_000, UInt64(Int32.max), .max] as [UInt64])
   func anySymbol(count: Int32, items: UInt64) throws {
@@ -41,7 +41,7 @@ struct SketchCodingTests {
     }
   }
 
-  @Test("the count is said as its distance from what is expected")
+  @Test("the count is encoded as its distance from the expected one")
   func bytes() {
     let symbol = SketchSymbol(sum: 0x0102_0304_0506_0708, check: 0x090a_0b0c, count: 49)
     // Expected of 100 items at index 2: 50.
@@ -49,7 +49,7 @@ struct SketchCodingTests {
     #expect(bytes == [1, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
   }
 
-  @Test("a symbol that is cut short is refused at every byte", arguments: [0, 1_000, .max] as [Int32])
+  @Test("a truncated symbol is refused at every byte", arguments: [0, 1_000, .max] as [Int32])
   func cut(count: Int32) {
     let coding = SketchCoding(items: 10)
     let symbol = SketchSymbol(sum: 5, check: 6, count: count)

@@ -55,7 +55,7 @@ struct SketchDecoderTests {
     #expect(received <= max(1, differences * 6))
   }
 
-  @Test("symbols may come in any order, twice, and out of bounds", arguments: 1...5)
+  @Test("symbols may arrive in any order, twice, and out of bounds", arguments: 1...5)
   func anyOrder(seed: UInt64) {
     let pair = Pair(differences: 60, .both, seed: seed)
     let ours = SketchModel.sketch(of: pair.ours, size: 256)
@@ -78,7 +78,7 @@ struct SketchDecoderTests {
     #expect((received, missing) == (200, 200))
   }
 
-  @Test("some symbols may never come")
+  @Test("some symbols may never arrive")
   func gaps() {
     let pair = Pair(differences: 40, .both, seed: 8)
     let ours = SketchModel.sketch(of: pair.ours, size: 256)
@@ -92,7 +92,7 @@ struct SketchDecoderTests {
     #expect(found.theirs == pair.onlyTheirs && found.ours == pair.onlyOurs)
   }
 
-  @Test("little by little comes out what comes out at once")
+  @Test("incremental decoding has the same result as decoding at once")
   func slices() {
     let pair = Pair(differences: 100, .both, seed: 9)
     let ours = SketchModel.sketch(of: pair.ours, size: 512)
@@ -112,7 +112,7 @@ struct SketchDecoderTests {
     #expect(found.theirs == pair.onlyTheirs && found.ours == pair.onlyOurs)
   }
 
-  @Test("a decoder can be used again, and takes no more symbols than both sides have")
+  @Test("a decoder can be reused, and accepts no more symbols than both sides have")
   func again() {
     var decoder = SketchDecoder(limit: 128)
     for seed in 1...3 as ClosedRange<UInt64> {

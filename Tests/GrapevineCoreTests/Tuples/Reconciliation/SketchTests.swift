@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Sketch: the symbols of a set that changes")
 struct SketchTests {
-  @Test("the symbols are those of the set, whatever came and went")
+  @Test("the symbols are those of the set, after any insertions and removals")
   func changes() {
     let items = SketchModel.items(300, seed: 1)
     var sketch = Sketch(key: SketchModel.key, limit: 1 << 10, pendingLimit: 4)
@@ -47,7 +47,7 @@ struct SketchTests {
     #expect(Sketch.bytes(limit: 64, pendingLimit: 4) == 64 * 16 + 4 * 16)
   }
 
-  @Test("growth looks at no more places in a call than it may")
+  @Test("growth visits no more entries in a call than its limit")
   func slices() {
     let items = SketchModel.items(100, seed: 2)
     var sketch = Sketch(key: SketchModel.key, limit: 1 << 10, pendingLimit: 0)
@@ -91,7 +91,7 @@ struct SketchTests {
     #expect(versions == [0, 1, 1, 2, 2, 2])
   }
 
-  @Test("a frozen sketch stays as it is until more changes come than can wait")
+  @Test("a frozen sketch is unchanged until its queue of changes overflows")
   func freezing() {
     let items = SketchModel.items(10, seed: 3)
     var sketch = Sketch(key: SketchModel.key, limit: 256, pendingLimit: 3)

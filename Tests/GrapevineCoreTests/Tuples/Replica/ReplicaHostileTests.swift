@@ -46,7 +46,7 @@ struct ReplicaHostileTests {
     return bytes
   }
 
-  @Test("Peers named may be anybody: nobody is left out but who was named and is a neighbour")
+  @Test("Named peers may be anybody: only neighbours that were named are skipped")
   func peers() {
     let party = party()
     let own = party.replica.identity.value
@@ -66,7 +66,7 @@ struct ReplicaHostileTests {
     #expect(write(party, 2).isEmpty)
   }
 
-  @Test("A message cut short anywhere is refused, and what came before its end counts")
+  @Test("A message truncated anywhere is refused, and the part before its end is applied")
   func truncated() {
     let whole = news([1, 2], "key")
     for length in 1..<whole.count {

@@ -14,7 +14,7 @@ struct ReplicaReaderTests {
     return net
   }
 
-  @Test("A reader gets each tuple once: what was there, and what comes while it reads")
+  @Test("A reader receives each tuple once: present ones, and those that arrive while it reads")
   func once() throws {
     let net = try net(500)
     for index in 0..<50 { try net.remove("key/\(index)", by: 0) }
@@ -49,7 +49,7 @@ struct ReplicaReaderTests {
     #expect(net.parties[0].replica.counters.tuplesRead == UInt64(read.count))
   }
 
-  @Test("A reader is not told what it says, and hears what others say instead")
+  @Test("A reader is not sent its own writes, and receives those of others instead")
   func own() throws {
     let net = try net(0)
     net.parties[0].replica.readerUp(9)
@@ -75,7 +75,7 @@ struct ReplicaReaderTests {
     #expect(net.read(9, at: 0) == ["early=1"])
   }
 
-  @Test("The same value again is no news, unless the reader has not yet been told")
+  @Test("The same value is not sent again, unless the reader has not received it yet")
   func same() throws {
     let net = try net(0)
     net.parties[0].replica.readerUp(9)
@@ -95,7 +95,7 @@ struct ReplicaReaderTests {
     #expect(net.read(9, at: 0) == [])
   }
 
-  @Test("A reader that is a ring behind and takes nothing is told everything again")
+  @Test("A stalled reader that is a ring behind is sent everything again")
   func overrun() throws {
     let net = try net(100, newsSize: 256)
     net.parties[0].replica.readerUp(9)
@@ -117,7 +117,7 @@ struct ReplicaReaderTests {
     #expect(net.areEqual())
   }
 
-  @Test("What comes by comparison is told to readers too")
+  @Test("Tuples received by comparison are sent to readers too")
   func compared() throws {
     let net = ReplicaNet(2)
     net.parties[0].replica.readerUp(9)

@@ -40,7 +40,7 @@ struct ReplicaRepairTests {
     #expect(net.areEqual([0, 1, 2, 3, 4]))
   }
 
-  @Test("A latecomer to a mesh takes 10,000 from one replica, and nothing twice")
+  @Test("A latecomer to a mesh receives 10,000 from one replica, and nothing twice")
   func latecomer() throws {
     let net = ReplicaNet(4)
     net.mesh()
@@ -75,7 +75,8 @@ struct ReplicaRepairTests {
     #expect(net.copies - before == 600 * 3)
   }
 
-  @Test("A link that is more than a ring behind is compared with; writes wait as long as it takes some")
+  @Test(
+    "A link that is more than a ring behind is repaired by comparison; writes wait while it makes progress")
   func overrun() throws {
     let net = ReplicaNet(3, newsSize: 256)
     net.mesh()
@@ -134,7 +135,7 @@ struct ReplicaRepairTests {
     #expect(net.text("a", at: 1) == "c")
   }
 
-  @Test("Changes that find no room come a moment later")
+  @Test("Changes that find no room arrive a moment later")
   func deferred() throws {
     let net = ReplicaNet(2)
     net.link(0, 1)
@@ -146,7 +147,7 @@ struct ReplicaRepairTests {
     #expect(net.areEqual())
   }
 
-  @Test("Who was away for longer than the horizon drops what was removed, and keeps what it wrote")
+  @Test("A replica that was away beyond the horizon drops removed tuples, and keeps its own writes")
   func yielding() throws {
     var rules = ReplicaNet.rules
     (rules.horizon, rules.syncInterval) = (.seconds(400), .seconds(5))

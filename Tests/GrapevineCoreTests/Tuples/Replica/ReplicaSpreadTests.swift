@@ -52,7 +52,7 @@ struct ReplicaSpreadTests {
     #expect(net.copies == 500)
   }
 
-  @Test("A ring of six: each tuple goes both ways round until the ways meet")
+  @Test("A ring of six: each tuple travels in both directions until they meet")
   func ring() throws {
     let net = ReplicaNet(6)
     for index in 0..<6 { net.link(index, (index + 1) % 6) }
@@ -99,7 +99,7 @@ struct ReplicaSpreadTests {
     #expect(throws: TupleError.membershipNeeded) { try net.publish("b", "", by: 0, lifetime: .ephemeral) }
   }
 
-  @Test("Tuples expire everywhere without a word, and renewed ones stay while their replica runs")
+  @Test("Tuples expire everywhere without a message, and renewed ones stay while their replica runs")
   func lifetimes() throws {
     let net = ReplicaNet(3)
     net.mesh()
@@ -122,7 +122,7 @@ struct ReplicaSpreadTests {
     #expect(net.areEqual([0, 2]))
   }
 
-  @Test("A lone replica gives up old removals")
+  @Test("A lone replica drops old tombstones")
   func alone() throws {
     var rules = ReplicaNet.rules
     rules.horizon = .seconds(60)
@@ -136,7 +136,7 @@ struct ReplicaSpreadTests {
     #expect(net.parties[0].replica.tombstoneCount == 0)
   }
 
-  @Test("Values longer than a message travel apart")
+  @Test("Values longer than a message are sent separately")
   func long() throws {
     let net = ReplicaNet(4, messageLimit: 4_096)
     for index in 1..<4 { net.link(index - 1, index) }
