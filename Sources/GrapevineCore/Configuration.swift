@@ -1,8 +1,8 @@
-// Every limit and every time of a node, in one place.
+// All limits and timeouts of a node.
 
 /// The configuration of a node.
 ///
-/// All tables are as large as it says and never grow, so `memoryBound` can be computed from it.
+/// It bounds the size of every table, so `memoryBound` can be computed from it.
 ///
 /// ## Topics
 ///
@@ -26,46 +26,45 @@
 ///
 /// - ``ConfigurationError``
 public struct Configuration: Sendable, Equatable {
-  /// The cluster's name. Nodes of different names do not hear each other; it is not a secret.
+  /// The cluster's name. Nodes with different names ignore each other. It is not a secret.
   ///
   /// Default: empty, chosen here: one cluster needs no name.
   public var clusterName = ""
 
-  /// The greatest size of a datagram, in bytes; 512 to 2,048, the limit of transports.
+  /// The maximum size of a datagram, in bytes; 512 to 2,048, the limit of transports.
   ///
   /// Default: 1,200, chosen here: the size that QUIC requires every path to carry (RFC 9000 §14).
   public var datagramLimit = 1_200
 
-  /// Messages put into one datagram at most; 1 switches packing off.
+  /// The maximum number of messages in one datagram; 1 disables packing.
   ///
   /// Default: no limit but the datagram, chosen here: full packets cost the least.
   public var messagesPerDatagram = Int.max
 
-  /// How the node comes by its neighbours.
+  /// How the node selects its neighbours.
   ///
   /// Default: HyParView, chosen here: few links, which survive most failures (Leitão et al., DSN 2007 §5).
   public var overlay = OverlayKind.hyParView
 
   /// Whether the node prefers near neighbours, so that a message crosses once to each region of the cluster.
   ///
-  /// The tag `region` says where a member is; `region` sets both. It takes effect with lists of members, with HyParView
-  /// or a full view, and with Plumtree. Default: no, chosen here: a cluster in one place has nothing to gain.
+  /// The tag `region` holds a member's location; `region` sets both. Requires the list of members, HyParView
+  /// or a full view, and Plumtree. Default: no, chosen here: a cluster in one place has nothing to gain.
   public var prefersNear = false
 
-  /// How messages travel.
+  /// How messages are disseminated.
   ///
   /// Default: Plumtree, chosen here: one copy for each member (Leitão et al., SRDS 2007 §5).
   public var broadcast = BroadcastStrategy.plumtree
 
-  /// Rumour mongering by `.eager`: neighbours to which a message is pushed, at most.
+  /// Rumour mongering by `.eager`: the maximum number of neighbours to which a message is pushed.
   ///
-  /// Default: 8, chosen here: more than the default view. Pushing to every neighbour but the one it came from is
-  /// HyParView's flooding (Leitão et al., DSN 2007 §4.1). Fewer make it random rumour mongering (Demers et al., PODC
-  /// 1987 §1.4), in which repair serves the members that were left out.
+  /// Default: 8, chosen here: more than the default view. Pushing to every neighbour but the sender is
+  /// HyParView's flooding (Leitão et al., DSN 2007 §4.1). Fewer make it random rumour mongering (Demers et
+  /// al., PODC 1987 §1.4), in which repair serves the members that were left out.
   public var fanout = 8
 
-  /// Rumour mongering by `.eager`: hops after which a message is no longer pushed; 1 to 15. Repair has no
-  /// such limit.
+  /// Rumour mongering by `.eager`: the hop limit for pushing a message; 1 to 15. Repair has no such limit.
   ///
   /// Default: 15, chosen here: the greatest number on the wire. A view of 5 reaches 10^6 members in 10 hops.
   public var rounds = 15
@@ -75,9 +74,9 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 5 = log10(n) + 1 at the 10,000 nodes of HyParView (Leitão et al., DSN 2007 §5.1).
   public var viewTarget = 5
 
-  /// Neighbours a node accepts; at least `viewTarget`, at most 56.
+  /// The maximum number of neighbours; at least `viewTarget`, at most 56.
   ///
-  /// Default: 5, as `viewTarget` (Leitão et al., DSN 2007 §5.1). A full view wants as many as the cluster has
+  /// Default: 5, as `viewTarget` (Leitão et al., DSN 2007 §5.1). A full view needs as many as the cluster has
   /// members.
   public var viewCapacity = 5
 
@@ -106,24 +105,23 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 4, as HyParView (Leitão et al., DSN 2007 §5.1).
   public var shufflePassiveCount = 4
 
-  /// Streams (an origin and a delivery level) remembered at most; at least 8.
+  /// The maximum number of streams (an origin and a delivery level) that are tracked; at least 8.
   ///
-  /// When there are more, the one that has been idle longest is forgotten. The floors of forgotten streams are kept, so that
-  /// their messages are not delivered again. Beyond 8,192 streams, the table only grows for members and active senders.
+  /// Beyond that, the longest idle stream is evicted. Its floor is kept, so that its messages are not delivered again.
+  /// Beyond 8,192 streams, or a quarter of a larger capacity, the table only grows for members and active senders.
   /// Default: 32,768, chosen here: two for each member that `membership.capacity` allows. Memory is allocated as streams are
   /// used: 1.4 KiB for an active one.
   public var streamCapacity = 32_768
 
-  /// How far the messages of one origin may run ahead of the oldest one missing; a power of two from 64 to
-  /// 65,536.
+  /// How far an origin's messages may run ahead of the oldest missing one; a power of two from 64 to 65,536.
   ///
   /// Default: 8,192, chosen here: about 450 full datagrams of small messages, more than a round trip holds.
   public var sequenceWindow = 8_192
 
   /// Payload bytes kept for repair; a power of two from 1 KiB to 2 GiB, and no less than a datagram.
   ///
-  /// Messages of this node that a neighbour lacks take a third of it, and of `logMessages`, at most: the rest is for those
-  /// of others. Beyond that `broadcast` throws `BroadcastError.wouldBlock`.
+  /// This node's messages that a neighbour lacks use at most a third of it, and of `logMessages`. The rest is
+  /// for the messages of others. Beyond that `broadcast` throws `BroadcastError.wouldBlock`.
   ///
   /// Default: 4 MiB, chosen here: 30 s of 1,000 messages of 100 bytes a second.
   public var logBytes = 4 << 20
@@ -133,59 +131,59 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 32,768, chosen here: matches 4 MiB of 128-byte messages.
   public var logMessages = 32_768
 
-  /// Plumtree: time that a message announced by lazy neighbours only may take to come on an eager link, before
-  /// one of them is grafted.
+  /// Plumtree: how long to wait on eager links for a message that only lazy neighbours announced, before one
+  /// of them is grafted.
   ///
   /// Default: 150 ms, chosen here: a lost push is repaired within the tree in about 60 ms; one that was lost
   /// twice, in twice that.
   public var graftTimeout = Duration.milliseconds(150)
 
-  /// Plumtree: hops that a lazy neighbour's way must be shorter for it to replace the eager one; 1 to 15.
+  /// Plumtree: hops by which a lazy neighbour's path must be shorter to replace the eager one; 1 to 15.
   ///
   /// Default: 7, as Plumtree (Leitão et al., SRDS 2007 §4).
   public var optimisationThreshold = 7
 
-  /// Time from a change until neighbours are told of it in a digest: Plumtree's IHAVE is part of it.
+  /// The delay from a change to the digest that announces it to neighbours. Digests include Plumtree's IHAVE.
   ///
   /// Default: 40 ms, chosen here: TCP's usual delayed acknowledgement; pushes have arrived by then.
   public var digestDelay = Duration.milliseconds(40)
 
-  /// Time to wait for a message that seems missing, in case it is only late, before asking for it.
+  /// The delay before a missing message is requested, in case it is only late.
   ///
   /// Default: 5 ms, chosen here: reordering on a path is rarely wider.
   public var reorderGrace = Duration.milliseconds(5)
 
-  /// Time after which an unanswered request goes to another neighbour; doubles up to one second.
+  /// The timeout after which a repair request is retried at another neighbour; doubles up to one second.
   ///
   /// Default: 60 ms, chosen here: above most round trips; measured ones replace it when longer.
   public var repairTimeout = Duration.milliseconds(60)
 
-  /// Time that a gap which no neighbour can fill is kept open before it is reported.
+  /// The timeout after which a gap that no neighbour can fill is reported.
   ///
-  /// Default: 5 s, chosen here: longer than finding another neighbour takes.
+  /// Default: 5 s, chosen here: enough to find another neighbour.
   public var gapPatience = Duration.seconds(5)
 
   /// Whether messages that were sent before this member first joined are delivered, as far as the logs of its
-  /// neighbours hold them; `DeliveryTraits.history` marks them. Otherwise they are passed on and not delivered.
+  /// neighbours hold them. `DeliveryTraits.history` marks them. Otherwise they are forwarded and not delivered.
   ///
   /// Default: yes, chosen here: a newcomer then has the latest messages of the others.
   public var deliversHistory = true
 
-  /// Time that a neighbour which does not keep up may hold back the others.
+  /// How long a slow neighbour may stall the others.
   ///
-  /// Members that pass a message on wait an eighth less for each hop that it came, and half as long at least.
+  /// Members that forward a message wait an eighth less for each hop that it has travelled, and at least half as long.
   ///
   /// Default: 5 s, chosen here: as long as `linkTimeout`.
   public var stallLimit = Duration.seconds(5)
 
-  /// Time without hearing from a neighbour after which it may be asked whether it lives. Idle neighbours take turns.
+  /// The silence after which a neighbour may be sent a keepalive. Idle neighbours alternate in sending them.
   ///
   /// Default: 1 s, the protocol period of SWIM's implementations (Lifeguard, arXiv 1707.00788 §V).
   public var keepaliveInterval = Duration.seconds(1)
 
-  /// Time from the first question that a neighbour does not answer until the link is given up.
+  /// The timeout from the first unanswered keepalive until the link is closed.
   ///
-  /// A neighbour that answers no probe is given up earlier, after times that follow from the measured round
+  /// A neighbour that answers no probe is dropped earlier, after timeouts derived from the measured round
   /// trip and loss. Default: 5 s, chosen here: five keepalives.
   public var linkTimeout = Duration.seconds(5)
 
@@ -199,7 +197,7 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 5 s, chosen here: two halves of a cluster find each other within seconds of a healed partition.
   public var exploreInterval = Duration.seconds(5)
 
-  /// First wait for the answer to a handshake; doubles with each attempt.
+  /// The initial timeout for the reply to a handshake; doubles with each attempt.
   ///
   /// Default: 200 ms, chosen here: above most round trips.
   public var handshakeTimeout = Duration.milliseconds(200)
@@ -209,12 +207,12 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 6, chosen here: at 30 % loss each way, fewer than one in fifty fail.
   public var handshakeAttempts = 6
 
-  /// Time after which joining fails when no contact answers; as long as you like, `.seconds(Int64.max)` for ever.
+  /// The timeout for joining while no contact answers; any length, `.seconds(Int64.max)` for ever.
   ///
   /// Default: 15 s, chosen here: two rounds of attempts at every contact.
   public var joinTimeout = Duration.seconds(15)
 
-  /// Time that `leave` waits for neighbours to take the messages that they lack.
+  /// How long `leave` waits for neighbours to receive the messages that they lack.
   ///
   /// Default: 2 s, chosen here: several repair round trips.
   public var leaveTimeout = Duration.seconds(2)
@@ -224,30 +222,30 @@ public struct Configuration: Sendable, Equatable {
   /// Default: a list, chosen here: most programs need the other members.
   public var membership: MembershipRules? = MembershipRules()
 
-  /// The map of tuples; nil for a node that keeps none and passes none on.
+  /// The map of tuples; nil for a node that neither stores nor forwards tuples.
   ///
   /// Default: a map, chosen here: an empty one costs next to nothing.
   public var tuples: TupleRules? = TupleRules()
 
-  /// Messages to single members, questions and receipts; nil for a node that says, asks and answers nothing. They need
-  /// the list of members.
+  /// Messages to single members, questions and receipts; nil for a node that neither sends nor answers any.
+  /// They need the list of members.
   ///
   /// Default: on, chosen here: they cost nothing until they are used.
   public var direct: DirectRules? = DirectRules()
 
   /// Order and topics: limits for messages that wait for others, and for subscriptions.
   ///
-  /// Default: `OrderRules()`, chosen here: tables that cost nothing until messages with an order come.
+  /// Default: `OrderRules()`, chosen here: the tables cost nothing until ordered messages arrive.
   public var order = OrderRules()
 
-  /// Large messages; nil for a node that neither takes nor passes on any.
+  /// Large messages; nil for a node that neither accepts nor forwards any.
   ///
-  /// Default: up to 64 MiB, chosen here: memory is used as they come.
+  /// Default: up to 64 MiB, chosen here: memory is allocated as they arrive.
   public var transfers: TransferRules? = TransferRules()
 
   /// How many bytes a second the node may send.
   ///
-  /// Default: no limit, chosen here: flow control keeps to what paths and receivers take.
+  /// Default: no limit, chosen here: flow control adapts to the capacity of paths and receivers.
   public var sending = SendingRules()
 
   /// Network coordinates, from which round trips between members are estimated; nil for a node that keeps none. They need
@@ -258,27 +256,26 @@ public struct Configuration: Sendable, Equatable {
 
   /// Compression of large messages and of tuples, for neighbours that have it too: `try .zstd()` of `GrapevineCompression`.
   ///
-  /// Default: none, chosen here: it costs time, and lengths tell something of what was compressed.
+  /// Default: none, chosen here: it costs time, and compressed lengths leak information about the content.
   public var compression: FrameCompression?
 
   /// Whether the node keeps coordinates.
   var tellsCoordinates: Bool { coordinates != nil && membership != nil }
 
-  /// Rules that are left out, to show that the simulator would notice.
+  /// Rules that are disabled, to show that the simulator detects their absence.
   ///
   /// Default: none, chosen here: every rule has its reason.
   package var ablations: Ablations = []
 
-  /// Whether the node's owner takes inquiries, which agents ask each other.
+  /// Whether the node's owner handles inquiries, which agents send each other.
   package var answersInquiries = false
 
-  /// Bytes of each datagram that are left to the transport's layers: `datagramLimit` is that much below the path's
-  /// limit.
+  /// Bytes of each datagram reserved for the transport's layers: the path's limit less `datagramLimit`.
   ///
-  /// Default: 0, chosen here: datagrams travel as they are.
+  /// Default: 0, chosen here: datagrams are sent unchanged.
   package private(set) var datagramOverhead = 0
 
-  /// Leaves so many bytes of each datagram to the transport's layers.
+  /// Reserves bytes of each datagram for the transport's layers.
   package mutating func leaveRoom(_ bytes: Int) {
     datagramLimit -= bytes
     datagramOverhead += bytes
@@ -288,7 +285,7 @@ public struct Configuration: Sendable, Equatable {
   public init() {}
 }
 
-/// How a node comes by its neighbours.
+/// How a node selects its neighbours.
 public enum OverlayKind: Sendable, Equatable {
   /// HyParView (Leitão, Pereira, Rodrigues, DSN 2007): a small active and a larger passive view.
   case hyParView
@@ -300,7 +297,7 @@ public enum OverlayKind: Sendable, Equatable {
   case scamp(ScampRules)
 }
 
-/// How messages travel; on the reliable level, digests and requests repair the losses of each.
+/// How messages are disseminated. On the reliable level, digests and requests repair the losses of each strategy.
 public enum BroadcastStrategy: Sendable, Equatable {
   /// Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007): along a tree of eager links, announced on the others.
   /// Best-effort messages, which nobody repairs, travel as with `eager`.
@@ -308,9 +305,9 @@ public enum BroadcastStrategy: Sendable, Equatable {
   /// Rumour mongering at once: a member pushes each new message to up to `Configuration.fanout` neighbours, for
   /// `Configuration.rounds` hops.
   case eager
-  /// Rumour mongering in cycles (Demers et al., PODC 1987): once a cycle each member contacts one neighbour, and
-  /// spreads new messages until they are found to be known. Digests and requests, which would be faster, wait until
-  /// rumours have had their time. Best-effort messages travel as by `eager`.
+  /// Rumour mongering in cycles (Demers et al., PODC 1987): once a cycle each member contacts one neighbour,
+  /// and spreads new messages until they are found to be known. Digests and requests, which would be faster,
+  /// are delayed until rumours have had time to spread. Best-effort messages travel as by `eager`.
   case rumour(RumourRules)
 }
 
@@ -319,7 +316,7 @@ public struct ConfigurationError: Error, Equatable, CustomStringConvertible {
   /// The value found, and the values allowed.
   public let description: String
 
-  /// Creates an error that says so.
+  /// Creates an error with a description.
   package init(description: String) { self.description = description }
 }
 
@@ -448,13 +445,13 @@ extension Configuration {
     }
   }
 
-  /// Links that can exist at once: neighbours, handshakes under way, and links between gateways.
+  /// The maximum number of links: neighbours, pending handshakes, and links between gateways.
   var linkSlots: Int { viewSlots + bridgeSlots }
 
-  /// Of these, the links without those between gateways.
+  /// The maximum number of links, without those between gateways.
   var viewSlots: Int { viewCapacity + Self.handshakeSlots }
 
-  /// Handshakes that can be under way in a view that is full.
+  /// The number of handshakes that can be pending while the view is full.
   static var handshakeSlots: Int { 4 }
 
   private var bridgeSlots: Int {
@@ -468,16 +465,16 @@ extension Configuration {
       .union(tellsCoordinates ? .coordinates : []).union(compression != nil ? .compression : [])
   }
 
-  /// Whether distances between members count.
+  /// Whether the node considers distances between members.
   var usesRegions: Bool {
     guard prefersNear, membership != nil, broadcast == .plumtree else { return false }
     return overlay == .hyParView || overlay == .full
   }
 
-  /// The region that the node is in, as its tag says. Setting it also sets `prefersNear`.
+  /// The node's region, from its tag. Setting it also sets `prefersNear`.
   ///
-  /// Members of one region are near to each other, others far away. Give every member one. With `auto`, members find out
-  /// by round trips which others are near.
+  /// Members of one region count as near, all others as far. Set it on every member. With `auto`, members
+  /// detect by round trips which others are near.
   public var region: String? {
     get { membership?.tags["region"] }
     set {
@@ -486,14 +483,13 @@ extension Configuration {
     }
   }
 
-  /// Messages of the overlay that can wait for their confirmation: a subscription to every neighbour, and as
-  /// many on their way.
+  /// The maximum number of unacknowledged overlay messages: a subscription to every neighbour, and as many in
+  /// transit.
   var errandCapacity: Int {
     if case .scamp = overlay { 2 * linkSlots } else { 0 }
   }
 
-  /// Bytes that a node's tables take when every one of them is full, large messages among them; an idle node touches
-  /// little of it.
+  /// The bytes that a node's tables use when all are full, large messages included. An idle node touches few.
   public var memoryBound: Int { Node.bytes(self) }
 
   /// The longest payload that one message can carry, in bytes.

@@ -2,9 +2,9 @@
 
 /// The parameters of network coordinates, from which round trips are estimated: Vivaldi (Dabek et al., SIGCOMM 2004).
 public struct CoordinateRules: Sendable, Equatable {
-  /// The least time between two positions that this node tells others.
+  /// The minimum time between two announcements of this node's position.
   ///
-  /// Default: 10 s, chosen here: every member hears of every position, and a member moves little in that time.
+  /// Default: 10 s, chosen here: every member receives every position, and a member moves little in that time.
   public var interval = Duration.seconds(10)
 
   /// Bytes of positions that this node sends in a second, over all links and after a first 5 KB; 1 to 1,000,000.

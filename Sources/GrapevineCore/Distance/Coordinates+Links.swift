@@ -1,26 +1,26 @@
-// How positions travel: each once over each link, in frames that are sent for other reasons. Where it depends on them
-// which links carry messages, many positions that wait have frames of their own.
+// Disseminating positions: each is sent once over each link, piggybacked on other frames. When routing
+// depends on positions, a large backlog is sent in frames of its own.
 
-/// How far a link has told coordinates.
+/// A link's progress in sending coordinates.
 struct CoordinateLink: BitwiseCopyable {
-  /// When the next frame may have some.
+  /// The earliest time for the next frame with coordinates.
   var nextAt = Instant()
-  /// The place to look at next.
+  /// The member index at which the next search starts.
   var place: UInt32 = 0
-  /// The places that it has not told.
+  /// The number of pending positions.
   var waiting = 0
 
   init() {}
 }
 
 extension Coordinates {
-  /// The time between two frames with coordinates on a link. Chosen here: at most 2.4 KB a second.
+  /// The minimum time between two frames with coordinates on a link. Chosen here: at most 2.4 KB a second.
   private static var pause: Nanoseconds { 250_000_000 }
 
   /// Positions that a node sends before `CoordinateRules.bytesPerSecond` applies. Chosen here: 30 members settle with them.
   private static var burst: UInt64 { 256 }
 
-  /// A link came up. Its other end is told all positions, unless it tells them first.
+  /// Handles a new link: queues all positions for its peer. Those that the peer sends first are not sent back.
   mutating func linkUp(_ slot: Int, hearsCoordinates: Bool) {
     linkDown(slot)
     guard isOn, hearsCoordinates else { return }
@@ -39,7 +39,7 @@ extension Coordinates {
     talkers.remove(slot)
   }
 
-  /// Keeps a position, and has all links tell it but those in `known`.
+  /// Stores a position, and queues it on all links except those in `known`.
   mutating func keep(_ coordinate: ToldCoordinate, at place: Int, from known: SlotSet) {
     entries[place] = coordinate
     moves &+= 1
@@ -48,7 +48,7 @@ extension Coordinates {
     tell(place, on: hearers - known)
   }
 
-  /// Has some links tell the position of a place.
+  /// Queues a member's position on some links.
   private mutating func tell(_ place: Int, on slots: SlotSet) {
     let bit: UInt64 = 1 << UInt64(place % 64)
     for slot in slots where untold[word(place, slot)] & bit == 0 {
@@ -58,13 +58,13 @@ extension Coordinates {
     talkers |= slots
   }
 
-  /// The number of words with places of one link.
+  /// The number of 64-bit words in one link's bitmap of pending positions.
   private var groups: Int { (placesUsed + 63) / 64 }
 
-  /// The word that says whether a link has yet to tell a place.
+  /// Returns the index of the word that holds the pending bit of a member and a link.
   private func word(_ place: Int, _ slot: Int) -> Int { place / 64 * links.count + slot }
 
-  /// Notes that a link has told a place, or need not.
+  /// Clears a pending position on a link, because it was sent or is not needed.
   private mutating func didTell(_ place: Int, on slot: Int) {
     let bit: UInt64 = 1 << UInt64(place % 64)
     guard untold[word(place, slot)] & bit != 0 else { return }
@@ -73,13 +73,13 @@ extension Coordinates {
     if links[slot].waiting == 0 { talkers.remove(slot) }
   }
 
-  /// When a link needs a frame for positions alone: when they fill one, and are pressing.
+  /// Returns when a link needs a frame only for positions: when they fill one, and routing depends on them.
   func deadline(_ slot: Int) -> Instant {
     isPressing && talkers.contains(slot) && links[slot].waiting >= Int(ToldCoordinate.countLimit)
       ? links[slot].nextAt : .never
   }
 
-  /// Takes the position of a member that a neighbour told.
+  /// Handles a member's position received from a neighbour.
   mutating func onTold(_ told: ToldCoordinate, at place: Int, from slot: Int) {
     let known = entries[place]
     let isSameRun = known.id == told.id && known.run == told.run
@@ -87,7 +87,7 @@ extension Coordinates {
     if lead == 0 {
       didTell(place, on: slot)
     } else if place == MemberTable.own {
-      // Somebody else speaks for this node: its next position is a later one.
+      // Somebody else announced a position for this node. Its next one must have a higher number.
       if lead > 0, isSameRun { outdo(told.number) }
     } else if lead > 0 {
       keep(told, at: place, from: SlotSet(slot))
@@ -96,7 +96,7 @@ extension Coordinates {
     }
   }
 
-  /// Adds coordinates to a frame that is sent anyway.
+  /// Piggybacks pending coordinates on a frame.
   mutating func write(_ slot: Int, to writer: inout Writer, now: Instant) {
     guard now >= links[slot].nextAt, writer.remaining >= 2 + ToldCoordinate.length else { return }
     links[slot].nextAt = now + Self.pause
@@ -115,14 +115,14 @@ extension Coordinates {
     if count > 0 { writer.overwrite(at: start + 1, with: count) } else { writer.truncate(to: start) }
   }
 
-  /// The next place that a link has to tell; nil when there is none.
+  /// Returns the member index of a link's next pending position; nil when there is none.
   private func nextPlace(_ slot: Int) -> Int? {
     // Neighbours measure against this node most often, so they receive its position first.
     guard untold[word(MemberTable.own, slot)] & 1 == 0 else { return MemberTable.own }
     let start = Int(links[slot].place) < placesUsed ? Int(links[slot].place) : 0
     var group = start / 64
     var places = untold[word(start, slot)] & .max << UInt64(start % 64)
-    // Once around, and to the places before the start.
+    // Wrap around once, to the indexes before the start.
     for _ in 0...groups where places == 0 {
       group = group + 1 < groups ? group + 1 : 0
       places = untold[group * links.count + slot]

@@ -1,13 +1,13 @@
-// Network coordinates: how far members are from each other, also those that never spoke with each other.
+// Network coordinates: estimated round trips between members, also those that never exchanged a message.
 //
-// Every member has a position in a space (`Position`), which moves with each round trip that links and probes measure
-// anyway. Members tell each other all positions in frames that are sent anyway. So every member can say how long the
-// way between any two of them is.
+// Every member has a position in a space (`Position`), which is updated with each round trip that links and
+// probes measure anyway. Members piggyback all positions on other frames. So every member can estimate the
+// round trip between any two members.
 //
-// Difference from Vivaldi: each measurement moves the member several times, by round trips of the last minutes too. A
-// cluster that starts at once so finds its shape with fewer of them.
+// Difference from Vivaldi: each measurement moves the member several times, also by round trips of the last
+// minutes. So a cluster that starts at once converges with fewer measurements.
 
-/// The coordinates of all members, by their places in the table of members, and how they are told.
+/// The coordinates of all members, by index in the member table, and the state of their dissemination.
 struct Coordinates: ~Copyable {
   private let inPlace = InPlace()
   let isOn: Bool
@@ -19,10 +19,10 @@ struct Coordinates: ~Copyable {
   private var measurements: Measurements
   /// The average of the measured round trips, in milliseconds.
   private var usualRoundTrip = 0.0
-  /// The number of the position that was told last, and when the next one may be told.
+  /// The number of the last announced position, and the earliest time for the next one.
   private var number: UInt8 = 0
   private var nextAt = Instant()
-  /// Positions in a row that were told after a short way, up to `longestRest`.
+  /// The backoff: consecutive announcements after only a small move, up to `longestRest`.
   private var rest: UInt64 = 0
   /// Limits the new positions of this node, and the positions of all members that it sends.
   private var announcements = Allowance()
@@ -31,27 +31,27 @@ struct Coordinates: ~Copyable {
   let cost: Nanoseconds
 
   let entries: FixedTable<ToldCoordinate>
-  /// The places that each link has yet to tell: a word for 64 places and a link, the words of one place together.
+  /// The bitmaps of pending positions: one word for 64 members and a link. The words of one member are adjacent.
   let untold: FixedTable<UInt64>
-  /// Places from here on were never used.
+  /// Indexes from this one on were never used.
   var placesUsed = 0
-  /// The positions that were kept so far.
+  /// The number of positions stored so far.
   var moves: UInt64 = 0
-  /// Links whose other end understands coordinates, and those of them with something to tell.
+  /// Links whose peer supports coordinates, and those of them with pending positions.
   var hearers: SlotSet = []
   var talkers: SlotSet = []
   let links: FixedTable<CoordinateLink>
-  /// Whether the ways of messages depend on positions.
+  /// Whether the routing of messages depends on positions.
   var isPressing = false
 
-  /// The pause between two positions is doubled so often while a member hardly moves, and the way after which it begins
-  /// anew: a share of the usual round trip, and at least so many milliseconds. Chosen here: members far from each other
-  /// find their places within minutes, and then rest; in one room there is little to find.
+  /// How often the pause between announcements doubles while a member hardly moves, and the move that resets
+  /// it: a share of the usual round trip, and a minimum in milliseconds. Chosen here: distant members
+  /// converge within minutes, and are then idle; in one room there is little to adjust.
   private static var longestRest: UInt64 { 4 }
   private static var longShare: Double { 0.2 }
   private static var leastLongWay: Double { 2 }
-  /// Earlier round trips that move the node with each new one, and the time after its last announcement for which they do.
-  /// Chosen here: a new cluster then needs fewer measurements, and a settled one little processor time.
+  /// The number of earlier round trips that are replayed with each new one, and for how long after the node's last
+  /// announcement. Chosen here: a new cluster then needs fewer measurements, and a settled one little processor time.
   private static var repetitions: Int { 8 }
   private static var repetitionTime: Nanoseconds { 300_000_000_000 }
   /// New positions that a node announces at the pace of `interval`. Chosen here: a newcomer has settled by then.
@@ -59,14 +59,14 @@ struct Coordinates: ~Copyable {
   /// Further announcements wait for as long as this many positions of each member cost. Chosen here: a member sends each
   /// position 2.5 times on average, so half of the budget remains for newcomers.
   private static var announcementCost: UInt64 { 5 }
-  /// The longest round trip that counts. Chosen here: positions reach a second from the origin, and hardly any network
-  /// takes longer; serf has 10 s.
+  /// The longest round trip that is accepted. Chosen here: positions reach a second from the origin, and
+  /// hardly any network is slower; serf has 10 s.
   private static var longest: Nanoseconds { 2_000_000_000 }
-  /// The way that a node moves before it tells so: a share of its usual round trip, and at least so many milliseconds.
+  /// The move that triggers an announcement: a share of the usual round trip, and a minimum in milliseconds.
   /// Chosen here: well below the expected error, and above the noise of a network in one room.
   private static var shareThatMatters: Double { 0.1 }
   private static var leastThatMatters: Double { 0.25 }
-  /// The change of the expected error that is told. Chosen here: it wavers by less.
+  /// The change of the expected error that triggers an announcement. Chosen here: it fluctuates by less.
   private static var errorThatMatters: Double { 0.25 }
 
   init(configuration: Configuration, seed: UInt64) {
@@ -82,7 +82,7 @@ struct Coordinates: ~Copyable {
     untold = FixedTable(count: (capacity + 63) / 64 * links.count)
   }
 
-  /// Bytes that the tables take when all are full.
+  /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     guard configuration.tellsCoordinates, let members = configuration.membership else { return 0 }
     let words = (members.capacity + 63) / 64 * MemoryLayout<UInt64>.stride
@@ -90,14 +90,14 @@ struct Coordinates: ~Copyable {
       + configuration.linkSlots * (MemoryLayout<CoordinateLink>.stride + words) + Measurements.bytes
   }
 
-  /// A member of the table of members: its place, and what tells whether the place is still its own.
+  /// A member's index in the member table, with the id and run that detect reuse of the index.
   struct Subject {
     var place: Int
     var id: UInt64
     var run: UInt64
   }
 
-  /// The position of a member; nil while none is known of its present run.
+  /// Returns a member's position; nil while none is known of its current run.
   func position(of member: Subject) -> Position? {
     guard isOn, member.place < entries.count else { return nil }
     guard member.place != MemberTable.own else { return number == 0 ? nil : own }
@@ -105,7 +105,7 @@ struct Coordinates: ~Copyable {
     return entry.isOf(member.id, run: member.run) ? entry.position.position : nil
   }
 
-  /// The expected round trip between two members, and how wrong it may be.
+  /// Returns the estimated round trip between two members, and its relative error.
   func roundTrip(from one: Subject, to other: Subject) -> (estimate: Nanoseconds, error: Double)? {
     guard let from = position(of: one), let to = position(of: other) else { return nil }
     guard one.place != other.place else { return (0, 0) }
@@ -115,7 +115,7 @@ struct Coordinates: ~Copyable {
 
 // Measuring.
 extension Coordinates {
-  /// Takes a round trip to another member, and tells the others if this node has moved.
+  /// Updates the position with a round trip to another member, and announces it if this node has moved.
   mutating func measured(
     _ roundTrip: Nanoseconds, to member: Subject, own: Subject, now: Instant, counters: inout Counters
   ) {
@@ -139,7 +139,7 @@ extension Coordinates {
     return isPressing || announcements.pay(interval: pause, burst: Self.announcementBurst, now: now)
   }
 
-  /// Moves by a round trip of the last minutes.
+  /// Replays a random round trip of the last minutes.
   private mutating func repeatAny() {
     guard let earlier = measurements.draw(using: &generator), earlier.place != 0 else { return }
     let entry = entries[Int(earlier.place)]
@@ -154,19 +154,19 @@ extension Coordinates {
     (own, adjustment) = (Position(), Adjustment())
   }
 
-  /// How far this node is from where the others know it, in milliseconds.
+  /// The distance from this node's last announced position, in milliseconds.
   private var way: Double {
     guard number != 0, entries[MemberTable.own].number == number else { return .infinity }
     return own.change(since: entries[MemberTable.own].position.position)
   }
 
-  /// Whether the others know another position or error than this one, by a share that matters.
+  /// Whether the position or the error differs significantly from the announced one.
   private var hasMoved: Bool {
     way > max(Self.leastThatMatters, Self.shareThatMatters * usualRoundTrip)
       || abs(own.error - entries[MemberTable.own].position.position.error) > Self.errorThatMatters
   }
 
-  /// Has the next position count for more than one that another member told of this node.
+  /// Makes the next announcement supersede a position that another member sent for this node.
   mutating func outdo(_ number: UInt8) {
     self.number = number
     nextAt = Instant()

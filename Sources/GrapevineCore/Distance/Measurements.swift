@@ -1,4 +1,4 @@
-// The round trips of late, so that one blip moves nobody and each is of use more than once.
+// Recent round trips, kept to filter outliers and to use each sample more than once.
 
 /// The last round trips to one member, in milliseconds.
 struct Measurement: BitwiseCopyable {
@@ -9,13 +9,13 @@ struct Measurement: BitwiseCopyable {
 
   init() {}
 
-  /// Takes one more round trip.
+  /// Records a round trip.
   mutating func add(_ time: Float) {
     latest = (time, latest.0, latest.1)
     count = min(3, count + 1)
   }
 
-  /// The middle one of the last three; of fewer the least. serf's LatencyFilterSize is 3.
+  /// The median of the last three, or the minimum of fewer. serf's LatencyFilterSize is 3.
   var usual: Float {
     let (first, second, third) = latest
     switch count {
@@ -26,7 +26,7 @@ struct Measurement: BitwiseCopyable {
   }
 }
 
-/// The members that were measured of late.
+/// The members that were measured recently.
 struct Measurements: ~Copyable {
   private let table: FixedTable<Measurement>
   private var used = 0
@@ -39,9 +39,9 @@ struct Measurements: ~Copyable {
 
   static var bytes: Int { capacity * MemoryLayout<Measurement>.stride }
 
-  /// Notes a round trip.
+  /// Records a round trip.
   ///
-  /// - Returns: The usual one to this member.
+  /// - Returns: The filtered round trip to this member.
   mutating func add(_ time: Double, to id: UInt64, at place: Int) -> Double {
     let index = index(of: id)
     table[index].place = UInt32(truncatingIfNeeded: place)
@@ -49,7 +49,7 @@ struct Measurements: ~Copyable {
     return Double(table[index].usual)
   }
 
-  /// The entry of a member. A new one takes that of another, each in its turn.
+  /// Returns the index of a member's entry. A new member replaces the oldest entry when the table is full.
   private mutating func index(of id: UInt64) -> Int {
     for index in 0..<used where table[index].id == id { return index }
     let index = next
@@ -60,7 +60,7 @@ struct Measurements: ~Copyable {
     return index
   }
 
-  /// Any of them.
+  /// Returns a random entry.
   func draw(using generator: inout Generator) -> Measurement? {
     used > 0 ? table[generator.below(used)] : nil
   }

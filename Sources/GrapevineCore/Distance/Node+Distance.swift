@@ -1,13 +1,13 @@
 // How far members are from each other.
 
 extension Node {
-  /// The expected round trip to a member, and how wrong it may be as a share of it; nil while this node or the member
+  /// Returns the estimated round trip to a member, and its relative error; nil while this node or the member
   /// has no coordinate. Nothing is sent.
   public func roundTrip(to member: StableID) -> (estimate: Nanoseconds, error: Double)? {
     roundTrip(from: StableID(membership.ownID), to: member)
   }
 
-  /// The expected round trip between two members; nil while one of them has no coordinate.
+  /// Returns the estimated round trip between two members; nil while one of them has no coordinate.
   public func roundTrip(from one: StableID, to other: StableID) -> (estimate: Nanoseconds, error: Double)? {
     guard let one = coordinateSubject(one.value), let other = coordinateSubject(other.value) else {
       return nil
@@ -15,7 +15,7 @@ extension Node {
     return coordinates.roundTrip(from: one, to: other)
   }
 
-  /// The expected round trip to the member of the given run.
+  /// Returns the estimated round trip to the member with a run.
   public func roundTrip(to run: MemberID) -> (estimate: Nanoseconds, error: Double)? {
     guard coordinates.isOn, let place = membership.table.place(ofRun: run.value) else { return nil }
     return coordinates.roundTrip(
@@ -32,14 +32,14 @@ extension Node {
     return Coordinates.Subject(place: place, id: entry.id, run: entry.run)
   }
 
-  /// Has this node's position follow from a round trip to the run of a member.
+  /// Updates this node's position with a round trip to the run of a member.
   mutating func measured(_ roundTrip: Nanoseconds, toRun run: UInt64, now: Instant) {
     guard coordinates.isOn, let place = membership.table.place(ofRun: run) else { return }
     let (member, own) = (coordinateSubject(at: place), coordinateSubject(at: MemberTable.own))
     coordinates.measured(roundTrip, to: member, own: own, now: now, counters: &counters)
   }
 
-  /// COORDINATES of a neighbour.
+  /// Handles COORDINATES from a neighbour.
   mutating func onCoordinates(_ slot: Int, from cursor: inout Cursor) throws(DecodeError) {
     let count = try cursor.read(UInt8.self)
     guard coordinates.isOn, (1...ToldCoordinate.countLimit).contains(count) else { throw .outOfRange }

@@ -1,19 +1,19 @@
-// Where a member is in a space in which distances are round trips.
+// A member's position in a space in which distances are round trips.
 //
-// Dabek, Cox, Kaashoek, Morris, "Vivaldi: a decentralized network coordinate system", SIGCOMM 2004, with the height of
-// §5.4. The corrections and their numbers are those of HashiCorp's serf, coordinate/config.go: an adjustment, a weak pull
-// to the origin, and a new start when a position makes no sense.
+// Dabek, Cox, Kaashoek, Morris, "Vivaldi: a decentralized network coordinate system", SIGCOMM 2004, with the
+// height of §5.4. The corrections and their numbers are those of HashiCorp's serf, coordinate/config.go: an
+// adjustment, a weak pull to the origin, and a reset when a position is invalid.
 
 /// A position with its height, in milliseconds.
 struct Position: BitwiseCopyable, Equatable {
   var x = 0.0
   var y = 0.0
   var z = 0.0
-  /// The way from the member into the space: what its own access link adds to every round trip.
+  /// The latency that the member's own access link adds to every round trip.
   var height = Position.leastHeight
-  /// Half of the average difference between measured round trips and those that the positions say.
+  /// Half of the average difference between measured round trips and those that the positions predict.
   var adjustment = 0.0
-  /// How wrong its distances are expected to be, as a share of the round trip.
+  /// The expected error of its distances, as a share of the round trip.
   var error = Position.greatestError
 
   /// The least height: serf's HeightMin, 10 µs.
@@ -26,27 +26,27 @@ struct Position: BitwiseCopyable, Equatable {
   private static let stepShare = 0.25
   /// The pull to the origin: serf's GravityRho of 150, which is for distances in seconds.
   private static let gravity = 1_000.0 * 150 * 150
-  /// Positions closer than this are on top of each other: serf's zeroThreshold, 1 µs.
+  /// Positions closer than this coincide: serf's zeroThreshold, 1 µs.
   private static let leastDistance = 0.001
 
-  /// The distance in the space, without the heights.
+  /// Returns the Euclidean distance, without the heights.
   private func span(to other: Position) -> Double {
     let (right, up, ahead) = (x - other.x, y - other.y, z - other.z)
     return (right * right + up * up + ahead * ahead).squareRoot()
   }
 
-  /// The round trip that the positions alone stand for.
+  /// Returns the round trip that the positions predict, without the adjustments.
   func distance(to other: Position) -> Double { span(to: other) + height + other.height }
 
-  /// How far this position is from an earlier one of the same member, by the round trips that it changes.
+  /// Returns the distance from an earlier position of the same member, by its effect on round trips.
   func change(since earlier: Position) -> Double {
     span(to: earlier) + abs(height + adjustment - earlier.height - earlier.adjustment)
   }
 
-  /// Whether it is a number, and near enough to be told.
+  /// Whether it is finite and within the range of the wire format.
   var isSensible: Bool { ToldPosition.canTell(self) }
 
-  /// The expected round trip.
+  /// Returns the estimated round trip.
   func roundTrip(to other: Position) -> Double {
     let distance = distance(to: other)
     let adjusted = distance + adjustment + other.adjustment
@@ -57,7 +57,7 @@ struct Position: BitwiseCopyable, Equatable {
   mutating func move(by measured: Double, from other: Position, using generator: inout Generator) {
     let expected = roundTrip(to: other)
     let weight = error / (error + other.error)
-    // The share of the longer one: a member next door that seems far away would else count a hundredfold.
+    // Relative to the longer one. Otherwise a near member that seems far away would count a hundredfold.
     let wrongness = abs(expected - measured) / max(expected, measured)
     error += (wrongness - error) * Self.errorShare * weight
     push(Self.stepShare * weight * (measured - expected), from: other, using: &generator)
@@ -74,7 +74,7 @@ struct Position: BitwiseCopyable, Equatable {
     height = max(Self.leastHeight, height + force * heights / (span + heights))
   }
 
-  /// Leaves a position on top of this one, in any direction.
+  /// Moves away from a coinciding position, in a random direction.
   private mutating func leave(by force: Double, using generator: inout Generator) {
     func draw() -> Double { Double(generator.next() >> 11) * 0x1p-53 - 0.5 }
     let (right, up, ahead) = (draw(), draw(), draw())
@@ -82,7 +82,7 @@ struct Position: BitwiseCopyable, Equatable {
     (x, y, z) = (x + right * force / length, y + up * force / length, z + ahead * force / length)
   }
 
-  /// Gives way to the pull to the origin, so that the members do not drift away together.
+  /// Applies the pull to the origin, so that the members do not drift away together.
   private mutating func fall() {
     let distance = span(to: Position())
     guard distance > Self.leastDistance else { return }
@@ -91,16 +91,16 @@ struct Position: BitwiseCopyable, Equatable {
   }
 }
 
-/// How much longer round trips were than the positions say: Lee et al., "On suitability of Euclidean embedding for
-/// host-based network coordinate systems", IEEE/ACM ToN 18(1), 2010, as serf has it.
+/// How much measured round trips exceed the predicted ones: Lee et al., "On suitability of Euclidean
+/// embedding for host-based network coordinate systems", IEEE/ACM ToN 18(1), 2010, as in serf.
 struct Adjustment {
-  /// Round trips that count: serf's AdjustmentWindowSize.
+  /// The window of samples: serf's AdjustmentWindowSize.
   private var differences = InlineArray<20, Double>(repeating: 0)
   private var next = 0
 
   init() {}
 
-  /// Takes one more difference.
+  /// Records a difference.
   ///
   /// - Returns: Half of the average, since both ends add theirs.
   mutating func add(_ difference: Double) -> Double {

@@ -1,56 +1,56 @@
-// Questions under way, besides the one of the period.
+// Pending probes, other than the probe of the current period.
 
-/// A PING that was sent for another reason than the period's probe; all zero when free.
+/// A PING sent for another reason than the period's probe; all zero when free.
 struct Call: BitwiseCopyable {
   enum Reason: UInt8 {
     case free = 0
-    /// Somebody asked us to.
+    /// Another member requested an indirect probe.
     case relay
-    /// A suspect of ours, or a member that failed.
+    /// The target is a suspect of this node, or a failed member.
     case again
-    /// Another member that is said to have our name.
+    /// The target is reported to have this node's name.
     case rival
-    /// A run that answers at the address of a lost member.
+    /// The target is a run that answers at the address of a lost member.
     case stranger
   }
 
   var reason = Reason.free
   var number: UInt32 = 0
-  /// The run that was asked.
+  /// The run that was probed.
   var run: UInt64 = 0
   var deadline = Instant()
-  /// Relay: the member that wants to know, and its number of the call. Rival: the address that was asked.
+  /// Relay: the requesting member, and the number of its request. Rival: the address that was probed.
   var requester = Endpoint.zero
   var requesterRun: UInt64 = 0
   var requesterNumber: UInt32 = 0
-  /// Relay: whether it was told that there is no answer yet.
+  /// Relay: whether a NACK was sent to the requester.
   var hasNacked = false
 
   init() {}
 }
 
-/// A few questions, found by their number.
+/// A small table of pending probes, found by number.
 struct CallTable: ~Copyable {
   private let calls: FixedTable<Call>
-  /// When the first of them is over.
+  /// The earliest deadline.
   private(set) var due = Instant.never
 
-  /// Questions under way at most. Chosen here: several members probe through us at once, and each suspect and
-  /// lost member is asked again.
+  /// The maximum number of pending probes. Chosen here: several members probe through this node at once, and
+  /// each suspect and lost member is probed again.
   static var usualCapacity: Int { 64 }
 
   init(capacity: Int) { calls = FixedTable(count: capacity) }
 
-  /// Whether one more may be asked for others: half of the room is for this node's own questions.
+  /// Whether another indirect probe fits. Half of the table is reserved for this node's own probes.
   var hasRoomForOthers: Bool {
     var free = 0
     for place in 0..<calls.count where calls[place].reason == .free { free += 1 }
     return free > calls.count / 2
   }
 
-  /// Adds a question.
+  /// Adds a pending probe.
   ///
-  /// - Returns: False when there is no room.
+  /// - Returns: False when the table is full.
   mutating func add(_ call: Call) -> Bool {
     for place in 0..<calls.count where calls[place].reason == .free {
       calls[place] = call
@@ -60,7 +60,7 @@ struct CallTable: ~Copyable {
     return false
   }
 
-  /// Takes out the question of a number that went to `run`.
+  /// Removes and returns the probe with a number that was sent to `run`.
   mutating func take(_ number: UInt32, run: UInt64) -> Call? {
     for place in 0..<calls.count
     where calls[place].number == number && calls[place].run == run && calls[place].reason != .free {
@@ -70,7 +70,7 @@ struct CallTable: ~Copyable {
     return nil
   }
 
-  /// Takes out one question that had its time; nil when none has.
+  /// Removes and returns one probe that timed out; nil when none has.
   mutating func takeOverdue(now: Instant) -> Call? {
     guard due <= now else { return nil }
     var next = Instant.never
@@ -94,7 +94,7 @@ struct CallTable: ~Copyable {
   }
 }
 
-/// Members to be handed to the overlay, a few at a time.
+/// A small buffer of members to pass to the overlay.
 struct Introductions {
   private var records = InlineArray<8, PeerRecord>(repeating: PeerRecord(id: 0, endpoint: .zero))
   private var count = 0

@@ -1,18 +1,18 @@
-// News about members on their way along links: each piece once over each link, as it comes.
+// Membership updates on links: each is sent once over each link, as it arrives.
 //
-// SWIM tells news on probes only, which takes log n periods. Here a node also tells its neighbours at once, so that
-// the cluster knows within a few round trips. Probes reach the members that links did not.
+// SWIM only piggybacks updates on probes, which needs log n periods. Here a node also sends them to its neighbours at
+// once, so that they reach the cluster within a few round trips. Probes reach the members that links did not.
 
-/// The latest news in the order in which they came, and how far each link has told them.
+/// A ring buffer of the latest updates in order of arrival, with a cursor for each link.
 struct LinkNews: ~Copyable {
-  /// Of each piece the place of the member table, and the slot it came from, plus 1.
+  /// For each update: its index in the member table, and the slot it was received on, plus 1.
   private let places: FixedTable<UInt32>
   private let sources: FixedTable<UInt8>
   private let cursors: FixedTable<UInt64>
   private var head: UInt64 = 0
-  /// Links on which this node is to say that it lives, whatever others have heard.
+  /// Links on which this node has yet to announce itself, whatever others have received.
   private var introductions: SlotSet = []
-  /// When links tell the next news: a little later, together with all that comes until then.
+  /// When the next round of updates is sent. A short delay batches all that arrive until then.
   private(set) var due = Instant.never
   /// The time up to which past rounds have used the allowance, and the earliest time for the next round.
   private var paidUntil = Instant()
@@ -20,21 +20,21 @@ struct LinkNews: ~Copyable {
   /// The value of `head` at the last round.
   private var sentThrough: UInt64 = 0
 
-  /// Pieces that a link may be behind; then its other end has to compare tables. A power of two. Chosen here: 20
-  /// full datagrams.
+  /// The updates by which a link may lag; beyond that its peer has to compare tables. A power of two.
+  /// Chosen here: 20 full datagrams.
   private static var length: Int { 1_024 }
 
-  /// The time that news wait for others to share their datagram. Chosen here: well below a hop of the internet.
+  /// The delay for batching updates into one datagram. Chosen here: well below a hop of the internet.
   private static var delay: Nanoseconds { 5_000_000 }
 
-  /// Rounds that are sent without a pause. Chosen here: the news of a few members that join or fail.
+  /// Rounds that are sent without a pause. Chosen here: the updates of a few members that join or fail.
   private static var burst: UInt64 { 8 }
   /// The pause between further rounds, for each member. Chosen here: small clusters hardly wait, and 100 members
   /// that start at once send each other tens of rounds, not one for each member.
   private static var pausePerMember: Nanoseconds { 400_000 }
   /// The longest pause: GossipInterval of memberlist's DefaultLANConfig.
   private static var longestPause: Nanoseconds { 200_000_000 }
-  /// Pending pieces that are sent without a pause. Chosen here: they fill two datagrams.
+  /// The number of pending updates that are sent without a pause. Chosen here: they fill two datagrams.
   private static var fullRound: UInt64 { 48 }
 
   init(links: Int) {
@@ -43,10 +43,10 @@ struct LinkNews: ~Copyable {
     cursors = FixedTable(count: links)
   }
 
-  /// Bytes of the news on `links` links.
+  /// Returns the bytes that the buffer uses with `links` links.
   static func bytes(links: Int) -> Int { length * 5 + links * 8 }
 
-  /// Has every link tell of a place, but for the slot that told of it.
+  /// Queues a member's update on every link, except the one it was received on.
   mutating func push(_ place: Int, of table: borrowing MemberTable, from slot: Int?, now: Instant) {
     let position = Int(truncatingIfNeeded: head) & (Self.length - 1)
     places[position] = UInt32(truncatingIfNeeded: place)
@@ -57,7 +57,7 @@ struct LinkNews: ~Copyable {
     due = min(due, max(now + Self.delay, isUrgent ? now : nextRound))
   }
 
-  /// A link came up. Its ends compare their tables for earlier news, but that this node lives can be told at once.
+  /// Handles a new link. Its ends compare tables for earlier updates, but this node can announce itself at once.
   mutating func open(_ slot: Int, introduces: Bool = false, now: Instant = Instant()) {
     cursors[slot] = head
     introductions.remove(slot)
@@ -66,13 +66,14 @@ struct LinkNews: ~Copyable {
     due = min(due, now + Self.delay)
   }
 
-  /// Whether a link has something to tell now.
+  /// Whether a link has updates to send now.
   func isDue(_ slot: Int, now: Instant) -> Bool { !hasTold(slot) && due <= now }
 
-  /// Whether a link has told everything.
+  /// Whether a link has no pending updates.
   func hasTold(_ slot: Int) -> Bool { cursors[slot] == head && !introductions.contains(slot) }
 
-  /// Ends a round: every link has sent everything. Many rounds in a row delay the next, so that more news share a datagram.
+  /// Ends a round: every link has sent everything. Many rounds in a row delay the next, so that more updates
+  /// share a datagram.
   mutating func didSendAll(members: Int, now: Instant) {
     let pause = min(Self.longestPause, Self.pausePerMember &* UInt64(members))
     paidUntil = max(paidUntil, now) + pause
@@ -81,9 +82,9 @@ struct LinkNews: ~Copyable {
     (due, sentThrough) = (.never, head)
   }
 
-  /// Writes the waiting pieces for a link, in order: up to `limit` bytes, and at least one piece if that fits.
+  /// Writes a link's pending updates in order: up to `limit` bytes, and at least one update if that fits.
   ///
-  /// - Returns: Whether pieces were skipped, since the link was too far behind.
+  /// - Returns: Whether updates were skipped because the link lagged too far.
   mutating func tell(
     _ slot: Int, limit: Int, of table: borrowing MemberTable, to writer: inout Writer,
     counters: inout Counters

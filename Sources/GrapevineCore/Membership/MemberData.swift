@@ -2,10 +2,10 @@
 
 /// The bytes of a member's name and tags.
 enum MemberData {
-  /// The bytes that one member's name and tags take at most.
+  /// The maximum length of a member's name and tags, in bytes.
   static let lengthLimit = Member.nameLimit + Member.tagLimit
 
-  /// Whether bytes can be a name: UTF-8 without control characters. None at all are: no name.
+  /// Whether bytes are a valid name: UTF-8 without control characters. Empty bytes are valid, and mean no name.
   static func isName(_ bytes: UnsafeRawBufferPointer) -> Bool {
     guard bytes.allSatisfy({ $0 >= 0x20 && $0 != 0x7f }) else { return false }
     return isText(bytes)
@@ -39,7 +39,7 @@ enum MemberData {
     return UnsafeRawBufferPointer(rebasing: bytes[start..<start + length])
   }
 
-  /// The bytes of tags.
+  /// Encodes tags.
   ///
   /// - Throws: `MemberDataError` when they are too long, or a key is empty.
   static func encode(_ tags: [String: String]) throws(MemberDataError) -> [UInt8] {
@@ -65,7 +65,7 @@ enum MemberData {
     return bytes
   }
 
-  /// The tags in bytes for which `areTags` said so.
+  /// Decodes tags that passed `areTags`.
   static func decode(tags bytes: UnsafeRawBufferPointer) -> [String: String] {
     var tags: [String: String] = [:]
     var offset = 0
@@ -75,7 +75,7 @@ enum MemberData {
     return tags
   }
 
-  /// The value of a key in bytes for which `areTags` said so; nil when they do not have it.
+  /// Returns the value of a key in tags that passed `areTags`; nil when the key is missing.
   static func value(of key: StaticString, in tags: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
     let key = UnsafeRawBufferPointer(start: key.utf8Start, count: key.utf8CodeUnitCount)
     var offset = 0
@@ -85,7 +85,7 @@ enum MemberData {
     return nil
   }
 
-  /// Whether tags in bytes for which `areTags` said so have the given value for a key.
+  /// Whether tags that passed `areTags` have a certain value for a key.
   static func has(
     _ tags: UnsafeRawBufferPointer, key: some Sequence<UInt8>, value: some Sequence<UInt8>
   ) -> Bool {
@@ -98,7 +98,7 @@ enum MemberData {
 
   /// Checks a name that a user chose.
   ///
-  /// - Throws: `MemberDataError` when no member can have it.
+  /// - Throws: `MemberDataError` when the name is invalid.
   static func check(name: String) throws(MemberDataError) {
     let bytes = Array(name.utf8)
     guard bytes.count <= Member.nameLimit else {

@@ -50,7 +50,7 @@ struct MemberIndexes: ~Copyable {
   /// The bits that select a chain; 0 while the table is small.
   private var bits: UInt8 = 0
 
-  /// Entries from which on a table is indexed. Chosen here: a scan of fewer takes about as long as two cache misses.
+  /// The number of entries from which a table is indexed. Chosen here: scanning fewer costs about two cache misses.
   private static var leastEntries: Int { 64 }
 
   init(capacity: Int, key: SecretKey) {

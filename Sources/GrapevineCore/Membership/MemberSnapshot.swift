@@ -1,19 +1,19 @@
 // A node's members, as kept over a restart, so that it can join again without an address.
 
-/// A member worth looking for after a restart.
+/// A member to contact after a restart.
 public struct RememberedMember: Sendable, Equatable {
-  /// Which member it is.
+  /// The member's stable id.
   public var id: StableID
-  /// The run of it that was known.
+  /// Its last known run.
   public var run: MemberID
-  /// Its name; nil when its address stands for it.
+  /// Its name; nil when its address identifies it.
   public var name: String?
-  /// Where it was.
+  /// Its last known address.
   public var endpoint: Endpoint
-  /// The incarnation that was known.
+  /// Its last known incarnation.
   public var incarnation: UInt32
 
-  /// Creates a memory of a member; `id` follows from the name or the address.
+  /// Creates a record of a member; `id` is derived from the name or the address.
   public init(run: MemberID, name: String?, endpoint: Endpoint, incarnation: UInt32) {
     id = name.map { StableID(name: $0) } ?? StableID(address: endpoint)
     self.run = run
@@ -23,11 +23,11 @@ public struct RememberedMember: Sendable, Equatable {
   }
 }
 
-/// The members a node knew, and how often it had announced itself.
+/// The members that a node knew, and its own incarnation.
 public struct MemberSnapshot: Sendable, Equatable {
   /// The node's own incarnation; 0 when it never announced itself.
   public var incarnation: UInt32
-  /// The others: those that lived, then those that failed.
+  /// The other members: first the living, then the failed.
   public var members: [RememberedMember]
 
   /// Creates a snapshot.

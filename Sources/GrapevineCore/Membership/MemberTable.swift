@@ -1,47 +1,47 @@
-// Everybody that is known: the living, the suspects, those that failed and those that left.
+// All known members: alive, suspect, failed and left.
 
-/// The table's record of a member; all zero when the place is free.
+/// The table's record of a member; all zero when the entry is free.
 struct MemberEntry: BitwiseCopyable {
   var id: UInt64 = 0
   var run: UInt64 = 0
   var endpoint = Endpoint.zero
-  /// Since when it has its status.
+  /// When its status last changed.
   var since = Instant()
   var incarnation: UInt32 = 0
   var status: UInt8 = 0
   var version: UInt8 = 0
-  /// Whether the order of probes has the place.
+  /// Whether the probe order contains this index.
   var isOrdered = false
-  /// Whether this node has ever heard it itself.
+  /// Whether this node has ever received a frame directly from it.
   var hasAnswered = false
   /// Whether it is known from an earlier run of this node only.
   var isRecalled = false
   /// Whether it was suspected moments after it had joined.
   var wasBrief = false
-  /// Whether it was taken to have failed, and something says that it lives.
+  /// Whether it was declared failed, and there is a hint that it is alive.
   var isHinted = false
-  /// Whether somebody has said that it does not come back: once it is gone, nobody is told of it.
+  /// Whether somebody declared that it will not return. Once it has failed or left, it is hidden.
   var isForgotten = false
   /// The lengths of its name and its tags.
   var nameLength: UInt8 = 0
   var tagsLength: UInt16 = 0
-  /// Members that suspect it besides the first.
+  /// The number of accusers besides the first.
   var confirmations: UInt8 = 0
-  /// Whether the list of suspects has the place.
+  /// Whether the list of suspects contains this index.
   var isListed = false
   /// Whether this node itself raised the suspicion.
   var isAccusedHere = false
-  /// Whether this node has told anybody that the member lives.
+  /// Whether this node has sent the member's ALIVE to anybody.
   var isTold = false
   /// The round trip of the last probe that it answered, in microseconds; 0 before the first.
   var roundTrip: UInt32 = 0
-  /// The number of the latest piece of news about it on links; earlier ones are not told any more.
+  /// The number of its latest update on links; earlier ones are not sent any more.
   var latestNews: UInt32 = 0
-  /// The place of the last member that reached it when this node did not; 0 for none.
+  /// The index of the last member that reached it when this node did not; 0 for none.
   var helper: UInt32 = 0
-  /// The first member that suspected it, and the first two that agreed: parts of their ids.
+  /// Parts of the ids of its first accuser and of the first two that confirmed.
   var accusers: (UInt32, UInt32, UInt32) = (0, 0, 0)
-  /// The last member that suspected it or declared it failed, for the news to others.
+  /// The last member that suspected it or declared it failed. Updates name that member as the accuser.
   var accuser: UInt64 = 0
 
   init() {}
@@ -53,20 +53,20 @@ struct MemberEntry: BitwiseCopyable {
   var isLiving: Bool { isAlive || isSuspect }
   var hasFailed: Bool { status == MemberStatus.failed.rawValue }
   var isGone: Bool { status >= MemberStatus.failed.rawValue }
-  /// Whether the application is not told of it.
+  /// Whether it is hidden from the application.
   var isHidden: Bool { isForgotten && isGone }
 
-  /// Whether `other` is a later incarnation than that of the entry: serial numbers (RFC 1982), which have no
-  /// end that anybody could drive them to.
+  /// Whether `other` is a later incarnation than the entry's. Incarnations are serial numbers (RFC 1982), so
+  /// there is no maximum that anybody could drive them to.
   func isOlder(than other: UInt32) -> Bool { Int32(bitPattern: other &- incarnation) > 0 }
 }
 
-/// The members of a cluster by id, in places that do not move. Place 0 is this node's own.
+/// The members of a cluster by id, at stable indexes. Index 0 is this node.
 struct MemberTable: ~Copyable {
   static let own = 0
 
   private let entries: FixedTable<MemberEntry>
-  /// The names and tags, a piece for each place; pages of members without any are never touched.
+  /// The names and tags, a fixed span for each index. Pages of members without any are never touched.
   private let data: FixedTable<UInt8>
   private let index: PlaceIndex
   private var indexes: MemberIndexes
@@ -78,7 +78,7 @@ struct MemberTable: ~Copyable {
   /// The members by status, without those that are hidden.
   private(set) var counts = MemberCounts()
   private var hiddenCount = 0
-  /// Places from here on were never used.
+  /// Indexes from this one on were never used.
   private(set) var placesUsed = 1
   /// The exclusive or of a hash of every living member: equal in equal tables.
   private(set) var fingerprint: UInt64 = 0
@@ -98,23 +98,23 @@ struct MemberTable: ~Copyable {
     indexes = MemberIndexes(capacity: capacity, key: key)
   }
 
-  /// Bytes of a table of `capacity` places.
+  /// Returns the bytes that a table of `capacity` entries uses.
   static func bytes(capacity: Int) -> Int {
     capacity * (MemoryLayout<MemberEntry>.stride + MemberData.lengthLimit)
       + PlaceIndex.bytes(capacity: capacity) + MemberIndexes.bytes(capacity: capacity)
   }
 
   var capacity: Int { entries.count }
-  /// The members that count as such, this node among them.
+  /// The number of alive and suspect members, this node included.
   var livingCount: Int { counts.alive + counts.suspect }
-  /// The members that are gone and remembered, hidden ones too.
+  /// The number of members that failed or left and are remembered, hidden ones included.
   var goneCount: Int { counts.failed + counts.left + hiddenCount }
 
   subscript(place: Int) -> MemberEntry {
     @inline(__always) _read { yield entries[place] }
   }
 
-  /// Changes fields that count neither for the fingerprint nor for the counts.
+  /// Updates fields that affect neither the fingerprint nor the counts.
   func note(_ place: Int, _ change: (inout MemberEntry) -> Void) { change(&entries[place]) }
 
   private func hash(_ id: UInt64) -> UInt64 { key.position(of: id) }
@@ -123,7 +123,7 @@ struct MemberTable: ~Copyable {
     index.find(hash(id)) { entries[$0].id == id }
   }
 
-  /// An entry's part of the fingerprint, from its id, its run and its incarnation.
+  /// Returns an entry's share of the fingerprint, from its id, run and incarnation.
   static func print(of entry: MemberEntry) -> UInt64 {
     guard entry.isLiving else { return 0 }
     var mixed = entry.id ^ entry.run &* 0x9e37_79b9_7f4a_7c15 ^ UInt64(entry.incarnation) << 17
@@ -158,12 +158,12 @@ struct MemberTable: ~Copyable {
     return hash
   }
 
-  /// The number of other living members with matching tags.
+  /// Returns the number of other living members with matching tags.
   func livingOthers(_ isMeant: (UnsafeRawBufferPointer) -> Bool) -> Int {
     (1..<max(1, placesUsed)).count { entries[$0].isLiving && isMeant(tags($0)) }
   }
 
-  /// Changes an entry but not its id.
+  /// Updates an entry, except its id.
   mutating func update(_ place: Int, _ change: (inout MemberEntry) -> Void) {
     changes &+= 1
     let old = entries[place]
@@ -185,16 +185,16 @@ struct MemberTable: ~Copyable {
     }
   }
 
-  /// Gives this node its place, or another id.
+  /// Sets this node's entry, which may change its id.
   mutating func setOwn(_ entry: MemberEntry) {
     if entries[Self.own].id != 0 { index.leave(Self.own) { hash(entries[$0].id) } }
     update(Self.own) { $0 = entry }
     index.enter(Self.own, count: placesUsed - freeCount) { hash(entries[$0].id) }
   }
 
-  /// Adds a member that is not there.
+  /// Adds a member that is not in the table.
   ///
-  /// - Returns: Its place, and the member that was forgotten for it; nil when all members in the table live.
+  /// - Returns: Its index, and the member that was evicted for it; nil when the table is full of living members.
   mutating func add(_ entry: MemberEntry) -> (place: Int, forgotten: MemberEntry?)? {
     var place = placesUsed
     var forgotten: MemberEntry?
@@ -215,7 +215,7 @@ struct MemberTable: ~Copyable {
     let (isOrdered, isListed) = (entries[place].isOrdered, entries[place].isListed)
     update(place) {
       $0 = entry
-      // An earlier holder of the place may still stand in the order of probes and among the suspects.
+      // The probe order and the list of suspects may still contain the index, from an earlier entry.
       $0.isOrdered = isOrdered
       $0.isListed = isListed
     }
@@ -224,7 +224,7 @@ struct MemberTable: ~Copyable {
     return (place, forgotten)
   }
 
-  /// Whether a member that is gone for less than some time may come back: nobody has had it forgotten.
+  /// Whether a member that failed or left within `time` may return, because nobody has asked to forget it.
   func isAnyMissed(within time: Nanoseconds, now: Instant) -> Bool {
     guard counts.failed + counts.left > 0 else { return false }
     return (1..<placesUsed).contains { place in
@@ -232,7 +232,7 @@ struct MemberTable: ~Copyable {
     }
   }
 
-  /// When the latest of the members left that have not come back; nil when there is none.
+  /// When the latest member left that has not returned; nil when there is none.
   var lastLeft: Instant? {
     guard counts.left > 0 else { return nil }
     return (1..<placesUsed).filter {
@@ -241,13 +241,13 @@ struct MemberTable: ~Copyable {
     .map { entries[$0].since }.max()
   }
 
-  /// The most members that failed at about the same time, as those do that a partition separates. Others failed one by
-  /// one, or had just joined, as short-lived members do that are killed.
+  /// The largest number of members that failed at about the same time, as in a partition. Members that failed one by
+  /// one do not add up. Those that had just joined do not count, such as short-lived members that are killed.
   var failedAtOnce: Int {
     let times = (1..<placesUsed).filter { place in
       entries[place].hasFailed && !entries[place].isForgotten && !entries[place].wasBrief
     }.map { entries[$0].since }.filter { $0 > Membership.longAgo }.sorted()
-    // Members of a large cluster find out one after the other.
+    // In a large cluster, the failures are detected one after the other.
     let window = 60_000_000_000 + UInt64(times.count) * 1_000_000_000
     var (most, first) = (0, 0)
     for (index, time) in times.enumerated() {
@@ -257,7 +257,7 @@ struct MemberTable: ~Copyable {
     return most
   }
 
-  /// The member that has been gone longest.
+  /// Returns the index of the member that failed or left longest ago.
   private func longestGone() -> Int? {
     guard goneCount > 0 else { return nil }
     var oldest: Int?
@@ -268,7 +268,7 @@ struct MemberTable: ~Copyable {
     return oldest
   }
 
-  /// Forgets a member.
+  /// Removes a member.
   mutating func remove(_ place: Int) {
     index.leave(place) { hash(entries[$0].id) }
     update(place) {
@@ -281,12 +281,12 @@ struct MemberTable: ~Copyable {
     firstFree = min(firstFree, place)
   }
 
-  /// A random living member, but for this node and those excepted; nil when there is none.
+  /// Returns a random living member other than this node and those in `except`; nil when there is none.
   func random(
     using generator: inout Generator, alive: Bool = false, except: PlaceSet = PlaceSet()
   ) -> Int? {
     guard placesUsed > 1 else { return nil }
-    // A few draws find one nearly always; then one place after the other.
+    // A few random draws nearly always find one. After them, scan the table.
     var place = 0
     for step in 0..<placesUsed + 15 {
       place = step < 16 ? 1 + generator.below(placesUsed - 1) : 1 + place % (placesUsed - 1)
@@ -296,7 +296,7 @@ struct MemberTable: ~Copyable {
   }
 }
 
-/// A few places.
+/// A small set of member indexes.
 struct PlaceSet {
   private var places = InlineArray<9, UInt32>(repeating: .max)
   private var count = 0
@@ -328,7 +328,7 @@ extension MemberTable {
       count: Int(entries[place].tagsLength))
   }
 
-  /// Keeps name and tags of a member; within their limits.
+  /// Stores a member's name and tags, truncated to their limits.
   func setData(_ place: Int, name: UnsafeRawBufferPointer, tags: UnsafeRawBufferPointer) {
     let nameLength = min(name.count, Member.nameLimit)
     let tagsLength = min(tags.count, Member.tagLimit)
@@ -344,7 +344,7 @@ extension MemberTable {
     }
   }
 
-  /// Writes a member's own statement.
+  /// Writes a member's ALIVE.
   ///
   /// - Returns: False when there is no room; nothing was written.
   func writeAlive(_ place: Int, to writer: inout Writer) -> Bool {
@@ -362,7 +362,7 @@ extension MemberTable {
     return true
   }
 
-  /// Writes the fields of a member's own statement, for which there is room.
+  /// Writes the fields of a member's ALIVE. The caller ensures that they fit.
   func writeFields(_ place: Int, to writer: inout Writer) {
     let entry = entries[place]
     writer.writeVariable(UInt64(entry.incarnation))
@@ -375,7 +375,7 @@ extension MemberTable {
     writer.write(tags(place))
   }
 
-  /// Writes the goodbye of a member that signed it.
+  /// Writes a member's signed LEFT.
   private func writeSignedLeft(_ place: Int, to writer: inout Writer) -> Bool {
     guard writer.remaining >= SignedLeft.lengthLimit else { return false }
     writer.write(MessageKind.signedLeft)
@@ -385,7 +385,7 @@ extension MemberTable {
     return true
   }
 
-  /// Writes the news of a member.
+  /// Writes the update for a member's current state.
   ///
   /// - Returns: False when there is no room; nothing was written.
   func writeNews(_ place: Int, to writer: inout Writer, counters: inout Counters) -> Bool {
@@ -395,7 +395,7 @@ extension MemberTable {
     let isOwnWord = status == .alive || status == .left
     // Statements of a member about itself need its signature.
     guard !proofs.isOn || !isOwnWord || proofs.isSigned(place) else { return true }
-    // LEFT names no run: before anybody knows this one, it would speak of another member with the name.
+    // LEFT names no run. Before anybody knows this run, it would apply to another member with the same name.
     guard status != .left || place != Self.own || entry.isTold else { return true }
     if status == .alive {
       guard writeAlive(place, to: &writer) else { return false }
@@ -413,7 +413,7 @@ extension MemberTable {
     return true
   }
 
-  /// The member at a place, for applications.
+  /// Returns the member at an index, for applications.
   func member(_ place: Int) -> Member? {
     let entry = entries[place]
     guard let status = MemberStatus(rawValue: entry.status) else { return nil }

@@ -1,5 +1,5 @@
-// Members with a link to this node. A member heard on a link lives, and the link reaches it at any address it is
-// listed with: machines have several addresses, change them, or stand behind a NAT.
+// Members with a link to this node. A member heard on a link is alive, and the link reaches it whatever its
+// listed address is: machines have several addresses, change them, or are behind a NAT.
 
 /// A linked member.
 struct MemberWay: BitwiseCopyable {
@@ -26,9 +26,9 @@ struct MemberWays: ~Copyable {
     ways[slot].heardAt = now
   }
 
-  /// Closes a way.
+  /// Removes a link.
   ///
-  /// - Returns: The run that it led to.
+  /// - Returns: The run of its peer.
   mutating func close(_ slot: Int) -> UInt64 {
     up.remove(slot)
     return ways[slot].run
@@ -37,16 +37,16 @@ struct MemberWays: ~Copyable {
   @inline(__always)
   func didHear(_ slot: Int, now: Instant) { ways[slot].heardAt = now }
 
-  /// The other end of a link has another address.
+  /// Updates the address of a link's peer.
   func move(_ slot: Int, to endpoint: Endpoint) { ways[slot].endpoint = endpoint }
 
   func run(_ slot: Int) -> UInt64 { ways[slot].run }
   func endpoint(_ slot: Int) -> Endpoint { ways[slot].endpoint }
 
-  /// The way to a run of a member; nil when there is no link.
+  /// Returns the link to a run of a member; nil when there is none.
   func way(to run: UInt64) -> MemberWay? { slot(of: run).map { ways[$0] } }
 
-  /// The link to a run of a member.
+  /// Returns the slot of the link to a run of a member.
   func slot(of run: UInt64) -> Int? {
     for slot in up where ways[slot].run == run { return slot }
     return nil
@@ -54,15 +54,15 @@ struct MemberWays: ~Copyable {
 }
 
 extension MemberTable {
-  /// Where to send to a member: to the other end of its link, or else to its address.
+  /// Returns the address to send to: that of the member's link, or else its listed one.
   func endpoint(of place: Int) -> Endpoint { ways.way(to: self[place].run)?.endpoint ?? self[place].endpoint }
 
-  /// Whether a member sends from there.
+  /// Whether a source address is the member's listed address or that of its link.
   func isAt(_ place: Int, _ source: Endpoint) -> Bool {
     self[place].endpoint == source || ways.way(to: self[place].run)?.endpoint == source
   }
 
-  /// Whether a member was heard on a link of late.
+  /// Whether a datagram was received on the member's link within `time`.
   func isHeard(_ place: Int, within time: Nanoseconds, now: Instant) -> Bool {
     ways.way(to: self[place].run).map { now.since($0.heardAt) <= time } ?? false
   }

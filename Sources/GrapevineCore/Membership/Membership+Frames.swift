@@ -1,7 +1,7 @@
 // Member frames: from any member to any other.
 
 extension Membership {
-  /// Begins a member frame, if the driver's buffer has room for one.
+  /// Begins a member frame in the driver's next datagram. The caller checks that the buffer has room.
   func beginFrame(_ effects: inout Effects) -> Writer {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.member, in: &writer)
@@ -10,7 +10,7 @@ extension Membership {
     return writer
   }
 
-  /// Completes a member frame with news, as far as there is room, and sends it.
+  /// Piggybacks as many updates as fit, if `withNews`, and sends the member frame.
   mutating func finishFrame(
     _ writer: inout Writer, to endpoint: Endpoint, run: UInt64, withNews: Bool, counters: inout Counters,
     into effects: inout Effects
@@ -22,7 +22,7 @@ extension Membership {
     counters.bytesSent &+= UInt64(writer.count)
   }
 
-  /// Sends a PING to a member, with the news about itself first.
+  /// Sends a PING to a member, preceded by its own record if it is not alive or `tellsRecord` is set.
   mutating func ping(
     _ place: Int, number: UInt32, tellsRecord: Bool = false, counters: inout Counters,
     into effects: inout Effects
@@ -32,7 +32,7 @@ extension Membership {
       return
     }
     var writer = beginFrame(&effects)
-    // Lifeguard's buddy: a suspect learns of the suspicion at once, and can refute it in its answer.
+    // Lifeguard's buddy system: a suspect learns of the suspicion at once, and can refute it in its answer.
     if tellsRecord || !table[place].isAlive && !ablations.contains(.buddy) {
       _ = writeNews(place, to: &writer, counters: &counters)
     }
@@ -43,7 +43,7 @@ extension Membership {
       into: &effects)
   }
 
-  /// Sends a message that has but a number.
+  /// Sends a message whose only field is a number.
   mutating func send(
     _ kind: UInt8, number: UInt32, to endpoint: Endpoint, run: UInt64, withNews: Bool = false,
     isAccused: Bool = false, counters: inout Counters, into effects: inout Effects
@@ -60,7 +60,7 @@ extension Membership {
       &writer, to: endpoint, run: run, withNews: withNews, counters: &counters, into: &effects)
   }
 
-  /// Asks a member to probe another one.
+  /// Sends PING-REQ, which asks a member to probe another one.
   mutating func request(
     number: UInt32, id: UInt64, to helper: Endpoint, run: UInt64, withNews: Bool = true,
     counters: inout Counters, into effects: inout Effects
@@ -77,7 +77,7 @@ extension Membership {
       &writer, to: helper, run: run, withNews: withNews, counters: &counters, into: &effects)
   }
 
-  /// Sends a member nothing but news.
+  /// Sends a member this node's state and pending updates, without a probe.
   mutating func tell(_ place: Int, counters: inout Counters, into effects: inout Effects) {
     guard effects.datagrams.hasRoom else {
       counters.droppedAnswers &+= 1
@@ -91,7 +91,7 @@ extension Membership {
   }
 }
 
-// Arriving messages.
+// Receiving.
 extension Membership {
   /// Whether a datagram, which has the first byte of a member frame, was meant for this node's run.
   func isIntact(_ datagram: RawSpan) -> Bool {
@@ -99,7 +99,7 @@ extension Membership {
       && Frame.isIntact(datagram, key: Frame.memberKey(openKey, run: run))
   }
 
-  /// Takes a member frame that is intact.
+  /// Handles a member frame with a valid checksum.
   mutating func onFrame(
     _ cursor: inout Cursor, from source: Endpoint, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -123,7 +123,7 @@ extension Membership {
       }
     }
     defer {
-      // It was lost, and has just said that it is there.
+      // The member had failed, and has just announced that it is alive.
       if let place = returning, table[place].isAlive {
         introductions.add(PeerRecord(id: table[place].run, endpoint: table[place].endpoint))
       }
@@ -150,7 +150,7 @@ extension Membership {
         let number = try cursor.read(UInt32.self)
         if probe.isActive, probe.number == number { probe.nacks = min(probe.nacks + 1, probe.nacksExpected) }
       default:
-        // A member that is lost may hear nobody, and take all others to have failed.
+        // A failed member may be receiving nothing, and consider all others failed.
         let isLost = returning.map { table[$0].hasFailed } ?? false
         let accuses = try onNews(
           kind, from: nil, isContents: isLost, sender: sender, &cursor, now: now, counters: &counters,
@@ -160,12 +160,12 @@ extension Membership {
     }
   }
 
-  /// Whether an answer with this node's own statement is at most three times as long as the shortest frame that
-  /// accuses and asks it, of 36 bytes: strangers get no long answers. Without name and tags it has 62. A signature is
-  /// too long for that.
+  /// Whether a reply with this node's ALIVE is at most three times as long as the shortest frame that accuses
+  /// and probes it, of 36 bytes. This limits amplification for unknown senders. Without name and tags the
+  /// reply has 62 bytes. A signature exceeds the limit.
   private var isBrief: Bool { !rules.signs && rules.name.utf8.count + tags.count <= 46 }
 
-  /// Whether the other end of a link sent a frame; it may not be a member yet.
+  /// Whether a frame's sender is the peer of a link. It may not be a member yet.
   func isLinked(_ sender: Sender) -> Bool { table.ways.way(to: sender.run)?.endpoint == sender.endpoint }
 
   /// The sender of a member frame.
@@ -173,14 +173,14 @@ extension Membership {
     var id: UInt64
     var run: UInt64
     var endpoint: Endpoint
-    /// Whether it is the member it says it is, at the address that is known.
+    /// Whether its id, run and address match a known member.
     var isKnown = false
-    /// Whether it said that this node does not answer.
+    /// Whether the frame accuses this node, or has an outdated incarnation of it.
     var accusesUs = false
-    /// Whether it asked something.
+    /// Whether the frame contained a request.
     var hasAsked = false
 
-    /// Whether a question is the first in its frame: one frame gets one answer.
+    /// Records a request, and returns whether it is the first in its frame. One frame gets one reply.
     mutating func asks() -> Bool {
       defer { hasAsked = true }
       return !hasAsked

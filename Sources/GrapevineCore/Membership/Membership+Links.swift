@@ -1,7 +1,7 @@
 // Membership on links: a neighbour's messages, and whether there is something to send to it.
 
 extension Membership {
-  /// A datagram of a neighbour arrived.
+  /// Records that a datagram was received from a neighbour.
   @inline(__always)
   mutating func didHear(_ slot: Int, now: Instant) {
     doubt.didHear(now: now)
@@ -9,7 +9,7 @@ extension Membership {
     isReadingContents = false
   }
 
-  /// Takes a message about members that came on a link.
+  /// Handles a membership message received on a link.
   mutating func onLinkMessage(
     _ kind: UInt8, from slot: Int, _ cursor: inout Cursor, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
@@ -33,13 +33,13 @@ extension Membership {
     }
   }
 
-  /// Whether a neighbour is to be told something now.
+  /// Whether updates are due to be sent to a neighbour.
   @inline(__always)
   func hasNews(for slot: Int, now: Instant) -> Bool {
     isEnabled && linkNews.due <= now && linkNews.isDue(slot, now: now)
   }
 
-  /// Everything was sent that is to be sent now.
+  /// Ends the round of updates if every link has sent all that were due.
   @inline(__always)
   mutating func didFlush(_ up: SlotSet, now: Instant) {
     guard linkNews.due <= now, hasTold(up) else { return }

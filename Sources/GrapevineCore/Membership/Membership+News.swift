@@ -1,15 +1,15 @@
-// News of members: taking it in, and passing it on.
+// Membership updates ("news"): receiving and forwarding them.
 
 extension Membership {
-  /// Incarnations that a piece of news may be ahead of the known one. Chosen here: no member refutes so often between
-  /// two pieces of news, and the comparison of such numbers is still correct.
+  /// The most incarnations by which an update may be ahead of the known one. Chosen here: no member refutes
+  /// so often between two updates, and the comparison of such numbers is still correct.
   static var leapLimit: UInt32 { 1 << 16 }
 
-  /// Takes a piece of news.
+  /// Handles an update.
   ///
   /// - Parameters:
-  ///   - slot: The link it came on; nil in a member frame.
-  ///   - isContents: Whether it is no news, but what a neighbour's table holds, or a member that is lost believes.
+  ///   - slot: The link it was received on; nil in a member frame.
+  ///   - isContents: Whether it is no fresh update, but from a neighbour's table or from a failed member.
   ///   - sender: The sender of the member frame; nil on a link.
   /// - Returns: Whether it accuses this node, or has an older incarnation of it.
   mutating func onNews(
@@ -34,13 +34,13 @@ extension Membership {
         return false
       }
       let isOwnWord = sender.map { $0.run == alive.run && $0.endpoint == alive.endpoint } ?? false
-      // A stranger can speak of itself only.
+      // An unknown sender may only announce itself.
       guard isOpen, isOwnWord || sender?.isKnown ?? true else { return false }
       if isOwnWord { catchUp(with: alive) }
       onAlive(
         fromHere(alive, told: slot), from: slot, isContents: isContents, now: now, counters: &counters,
         into: &effects)
-      // A member with old news of this node gets an answer, like one that accuses it.
+      // A member with an outdated incarnation of this node gets a reply, like an accuser.
       return alive.run == run && alive.incarnation != table[MemberTable.own].incarnation
     }
     let verdict = try Verdict(kind, from: &cursor)
@@ -62,12 +62,12 @@ extension Membership {
       guard isClaimInTime(verdict.incarnation, place) else { return false }
     }
     guard isCredible(verdict.incarnation, place, now: now, &counters) else { return false }
-    // News of an earlier incarnation is out of date.
+    // Ignore updates for an earlier incarnation.
     guard entry.incarnation == verdict.incarnation || entry.isOlder(than: verdict.incarnation) else {
       return false
     }
     if isContents, entry.isAlive || sender != nil && entry.isSuspect {
-      // Not to be taken at their word, but worth a look.
+      // Do not trust the verdict, but probe the member next.
       order.hasten(place)
       return false
     }
@@ -75,7 +75,7 @@ extension Membership {
     return false
   }
 
-  /// Tells people once that some members have an identity, and others have none.
+  /// Reports once that some members have an identity, and others have none.
   private mutating func tellIdentity(
     _ kind: Notice.Kind, from slot: Int?, sender: Sender?, into effects: inout Effects
   ) {
@@ -96,13 +96,13 @@ extension Membership {
       suspect(
         place, incarnation: verdict.incarnation, by: verdict.accuser, from: slot, now: now, into: &effects)
     case .failed where entry.isLiving && rules.signs:
-      // A member that reports a failure has seen no more than one that suspects it.
+      // A member that reports a failure has no more evidence than one that suspects it.
       suspect(
         place, incarnation: verdict.incarnation, by: verdict.accuser, from: slot, now: now, into: &effects)
     case .failed where entry.isLiving && ablations.contains(.surprise):
       fail(place, by: verdict.accuser, from: slot, now: now, into: &effects)
     case .failed where entry.isLiving:
-      // A failure that comes as a surprise: it has the time that a suspicion has which many share.
+      // A failure without a prior suspicion gets the timeout of a fully confirmed suspicion.
       if entry.isAlive || entry.incarnation != verdict.incarnation {
         suspect(
           place, incarnation: verdict.incarnation, by: verdict.accuser, from: slot, now: now, into: &effects)
@@ -119,7 +119,7 @@ extension Membership {
     }
   }
 
-  /// A member has said goodbye.
+  /// Marks a member as left, and forwards and reports that.
   mutating func leave(
     _ place: Int, incarnation: UInt32, from slot: Int?, now: Instant, into effects: inout Effects
   ) {
@@ -132,7 +132,7 @@ extension Membership {
     report(.left, place, into: &effects)
   }
 
-  /// Whether a member can have come to an incarnation; if not, it is asked itself.
+  /// Returns whether an incarnation is plausible for a member. If not, schedules a probe of that member.
   private mutating func isCredible(
     _ incarnation: UInt32, _ place: Int, now: Instant, _ counters: inout Counters
   ) -> Bool {
@@ -145,7 +145,7 @@ extension Membership {
     return false
   }
 
-  /// A member announces its incarnation itself, from its own address. That wins over all earlier news.
+  /// Accepts a distant incarnation that a member announces from its own address. That overrides all earlier updates.
   private mutating func catchUp(with alive: AliveNews) {
     guard let place = table.find(alive.id), place != MemberTable.own, table[place].run == alive.run,
       alive.incarnation != table[place].incarnation,
@@ -158,7 +158,7 @@ extension Membership {
 
 // ALIVE.
 extension Membership {
-  /// Takes a member's statement about itself.
+  /// Handles ALIVE, a member's statement about itself.
   ///
   /// - Returns: Whether it is now the known state of another member.
   @discardableResult
@@ -177,12 +177,12 @@ extension Membership {
     }
     let entry = table[place]
     guard rules.signs || isCredible(alive.incarnation, place, now: now, &counters) else { return false }
-    // For a member that is only remembered from an earlier run of this node, the same incarnation is news.
+    // For a member that is only recalled from an earlier run of this node, the same incarnation counts as new.
     let isTie = entry.incarnation == alive.incarnation && (entry.run < alive.run || entry.isRecalled)
     guard entry.isOlder(than: alive.incarnation) || isTie else {
-      // The neighbour takes it to be alive. It may be, on the other side of a former split.
+      // The neighbour considers it alive. It may be, on the other side of a former partition.
       if entry.hasFailed, isContents, entry.incarnation == alive.incarnation { hint(place, now: now) }
-      // Or it has started anew where nobody remembered it, and counts from the beginning.
+      // Or it restarted where nobody remembered it, and its incarnations start over.
       if entry.isGone, entry.run != alive.run {
         challenge(alive, place, now: now, counters: &counters, into: &effects)
       }
@@ -205,14 +205,14 @@ extension Membership {
     unhint(place)
     table.setData(place, name: alive.name, tags: alive.tags)
     enterOrder(place)
-    // A neighbour on this machine may know by now how others get here.
+    // A neighbour on this machine may know by now at which address others reach it.
     if address?.isLoopback == true { settleAddress(now: now) }
     if !(isContents && isNewcomer) { push(place, from: slot, now: now) }
     if let change { report(change, place, into: &effects) }
     return true
   }
 
-  /// The change that a later incarnation of a known member stands for.
+  /// Returns the change that a later incarnation of a known member represents.
   private func change(
     of entry: MemberEntry, by alive: AliveNews, _ place: Int, _ counters: inout Counters
   ) -> MemberChange? {
@@ -230,10 +230,10 @@ extension Membership {
     }
   }
 
-  /// The time between two such answers. Chosen here: a lie that names somebody else makes hardly a stream.
+  /// The minimum time between two challenges. Chosen here: forged updates direct little traffic at a third party.
   private static var challengePause: Nanoseconds { 50_000_000 }
 
-  /// Tells a new run of a member that is gone its last known incarnation, so that it announces itself above that.
+  /// Sends a new run of a failed or left member its last known incarnation, so that it announces a higher one.
   private mutating func challenge(
     _ alive: AliveNews, _ place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -279,7 +279,7 @@ extension Membership {
     order.add(place, using: &generator)
   }
 
-  /// Somebody says that this node is alive: it knows that better.
+  /// Handles an ALIVE with this node's id, and refutes it if it conflicts with this node's state.
   private mutating func onOwn(
     _ alive: AliveNews, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -291,7 +291,7 @@ extension Membership {
       return
     }
     guard isLater || own.incarnation == alive.incarnation else { return }
-    // An earlier run of this node, or another member with its name: of two living ones, the greater run keeps it.
+    // An earlier run of this node, or another member with its name. Of two living ones, the greater run keeps the name.
     if alive.endpoint != own.endpoint {
       counters.nameConflicts &+= 1
       if alive.run > run, now >= rivalAt { askRival(alive, now: now, counters: &counters, into: &effects) }
@@ -299,7 +299,7 @@ extension Membership {
     refute(above: alive.incarnation, now: now, counters: &counters)
   }
 
-  /// Asks a member that is said to have this node's name: only if it answers to that name, it has it.
+  /// Probes a member that is reported to have this node's name. Only an answer under that name proves the conflict.
   private mutating func askRival(
     _ alive: AliveNews, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -316,10 +316,10 @@ extension Membership {
       into: &effects)
   }
 
-  /// The time between two refutations: many lies at once are refuted in one. Chosen here.
+  /// The minimum time between two refutations, so that one refutes many false accusations. Chosen here.
   private static var refutationPause: Nanoseconds { 100_000_000 }
 
-  /// Says that this node lives.
+  /// Announces that this node is alive, with a higher incarnation. Defers that during `refutationPause`.
   mutating func refute(above incarnation: UInt32, now: Instant, counters: inout Counters) {
     guard !ablations.contains(.refutation) else { return }
     let waiting = refutedBy ?? incarnation
@@ -331,7 +331,7 @@ extension Membership {
     refutedBy = nil
     refuteAt = now + Self.refutationPause
     counters.refutations &+= 1
-    // Lifeguard: when others hear a member and this node does not, the fault may be its own.
+    // Lifeguard: having to refute an accusation suggests that this node's own health is poor.
     if now >= blameAt {
       blameAt = now + period
       doubt.change(by: 1)
@@ -340,28 +340,28 @@ extension Membership {
   }
 }
 
-// News to others.
+// Sending updates.
 extension Membership {
-  /// Times that a piece of news is told.
+  /// How many times an update is transmitted.
   var transmissions: Int {
     Suspicion.transmissions(rules.retransmitFactor, members: table.livingCount)
   }
 
-  /// Fills a member frame with news.
+  /// Fills a member frame with pending updates.
   mutating func tellNews(in writer: inout Writer, counters: inout Counters) {
     guard news.count > 0 else { return }
     news.tell(limit: transmissions, of: table, to: &writer, counters: &counters)
   }
 
-  /// Writes the news of a member.
+  /// Writes the update for a member's current state.
   func writeNews(_ place: Int, to writer: inout Writer, counters: inout Counters) -> Bool {
     table.writeNews(place, to: &writer, counters: &counters)
   }
 
-  /// Writes news to a neighbour: up to `limit` bytes, and one piece at least if that fits.
+  /// Writes a neighbour's pending updates: up to `limit` bytes, and at least one if that fits.
   mutating func writeLinkNews(_ slot: Int, limit: Int, to writer: inout Writer, counters: inout Counters) {
     let isBehind = linkNews.tell(slot, limit: limit, of: table, to: &writer, counters: &counters)
-    // The other end finds skipped news by comparing tables.
+    // The peer recovers skipped updates by comparing tables.
     if isBehind { counters.newsSkipped &+= 1 }
   }
 }

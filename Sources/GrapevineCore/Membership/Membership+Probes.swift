@@ -1,6 +1,6 @@
 // Probing, for this node and for others.
 
-/// The probe of the present period.
+/// The probe of the current period.
 struct Probe {
   var isActive = false
   var place = 0
@@ -9,10 +9,10 @@ struct Probe {
   var incarnation: UInt32 = 0
   var number: UInt32 = 0
   var sentAt = Instant()
-  /// When others are asked.
+  /// When indirect probes are requested.
   var askAt = Instant.never
   var hasAsked = false
-  /// Members asked, and those that got no answer either.
+  /// The number of indirect probes requested, and of NACKs received.
   var nacksExpected = 0
   var nacks = 0
 
@@ -20,14 +20,14 @@ struct Probe {
 }
 
 extension Membership {
-  /// Carries on the present period's probe, and ends the period when its time is over.
+  /// Advances the current probe, handles timeouts of relayed probes, and ends the period when it is over.
   mutating func advanceProbes(now: Instant, counters: inout Counters, into effects: inout Effects) {
     if probe.isActive, !probe.hasAsked, now >= probe.askAt {
       askOthers(counters: &counters, into: &effects)
     }
     while var call = calls.takeOverdue(now: now) {
       guard call.reason == .relay, !call.hasNacked else { continue }
-      // The asker waits until its period ends, so a late answer is still passed on.
+      // The requester waits until its period ends, so a late ACK is still forwarded.
       call.hasNacked = true
       call.deadline = now + period
       _ = calls.add(call)
@@ -41,12 +41,12 @@ extension Membership {
     beginPeriod(now: now, counters: &counters, into: &effects)
   }
 
-  /// How many times longer than usual this node takes, since it doubts itself.
+  /// The factor by which poor local health stretches this node's timeouts and periods.
   private var patience: UInt64 {
     ablations.contains(.localHealth) ? 1 : UInt64(doubt.multiplier + 1)
   }
 
-  /// The time for an answer: twice the 99th percentile, once enough were measured.
+  /// The timeout for an ACK: twice the 99th percentile of round trips, once enough were measured.
   private var timeout: Nanoseconds {
     let configured = rules.probeTimeout.asNanoseconds
     guard !ablations.contains(.measuredTimeouts), let late = roundTrips.late else { return configured }
@@ -55,7 +55,7 @@ extension Membership {
 
   private mutating func beginPeriod(now: Instant, counters: inout Counters, into effects: inout Effects) {
     let length = period &* patience
-    // From the time when the period should have begun, so that timers which fire late do not add up.
+    // Count from the scheduled start of the period, so that the delays of late timers do not add up.
     periodAt = now.since(periodAt) < period / 4 ? periodAt + length : now + length
     probe = Probe()
     guard now >= probeAt || !isWatched else { return }
@@ -72,7 +72,7 @@ extension Membership {
     probe.sentAt = now
     probe.askAt = now + timeout &* patience
     if entry.run == silentRun, !isPlain {
-      // Its neighbour has asked several times: others are asked at once, and have the time for their answer.
+      // Several probes on its link have failed. Request indirect probes at once, and leave time for their ACKs.
       probe.askAt = now
       let known = roundTrips.late == nil ? period / 2 : 3 &* timeout
       periodAt = min(periodAt, now + max(period / 4, known) &* patience)
@@ -82,26 +82,27 @@ extension Membership {
     ping(place, number: probe.number, counters: &counters, into: &effects)
   }
 
-  /// Whether a member need not be probed: there is a link to it, and links are watched.
+  /// Whether a member needs no probe, because it has a link that keepalives monitor.
   private func isNeighbour(_ place: Int, now: Instant) -> Bool {
     table.isHeard(place, within: keepalive <= period ? .max : period / 2 &* 3, now: now)
   }
 
-  /// Whether links have no say in verdicts, as in plain SWIM.
+  /// Whether links have no influence on verdicts, as in plain SWIM.
   var isPlain: Bool { ablations.contains(.confirmations) }
 
-  /// Whether neighbours ask each other so often that probes may rest while nothing happens.
+  /// Whether keepalives are so frequent that probes may back off while nothing changes.
   var isWatched: Bool { keepalive <= period && linkCount >= Self.leastWatchers }
-  /// Links that a node has where neighbours find the dead. Chosen here: one alone may be the one that fails.
+  /// The minimum number of links for neighbours to detect failures. Chosen here: a single one may be the one
+  /// that fails.
   private static var leastWatchers: Int { 2 }
 
-  /// The time in which somebody must be heard: a probe's period, or a neighbour's turn.
+  /// The time within which some datagram must be received: 1.5 times a probe's period or a neighbour's keepalive turn.
   var listeningTime: Nanoseconds {
     let turn = keepalive <= period ? Links.turn(keepalive: keepalive, links: linkCount) : 0
     return max(period, turn) / 2 &* 3
   }
 
-  /// Something happened: the next probe is due at once, and others follow in the usual pace.
+  /// Resets the backoff after an event: the next probe is due at once, and others follow at the usual interval.
   mutating func stir(now: Instant) {
     probePace.stir()
     probeAt = now
@@ -113,12 +114,12 @@ extension Membership {
       ? table.random(using: &generator) : order.take(from: table, using: &generator)
   }
 
-  /// PING-REQ: other members may reach one that this node does not.
+  /// Sends PING-REQ: other members may reach one that this node does not.
   private mutating func askOthers(counters: inout Counters, into effects: inout Effects) {
     probe.hasAsked = true
     var asked = PlaceSet()
     asked.insert(probe.place)
-    // First the one that reached it the last time.
+    // Start with the member that reached it last time.
     var last: Int? = Int(table[probe.place].helper)
     for _ in 0..<rules.indirectProbes {
       let known = last.flatMap { $0 != 0 && table[$0].isAlive && $0 != probe.place ? $0 : nil }
@@ -133,24 +134,24 @@ extension Membership {
     }
   }
 
-  /// Nobody got an answer in this period.
+  /// Handles a probe that got no ACK in its period, neither directly nor indirectly.
   private mutating func probeFailed(now: Instant, counters: inout Counters, into effects: inout Effects) {
     probe.isActive = false
     let heardNobody =
       doubt.lastHeard <= probe.sentAt && others >= SelfDoubt.leastMembers
       && now.since(doubt.lastHeard) < SelfDoubt.deafLimit
     if heardNobody, !ablations.contains(.selfDoubt) {
-      // None of the members that were asked for help answered, so the fault is ours.
+      // Nothing was received, not even from the helpers, so the fault is this node's.
       counters.verdictsDiscarded &+= 1
       doubt.change(by: 1)
       return
     }
     counters.probesFailed &+= 1
-    // Lifeguard: this node may have missed the answers of the members it asked. A member that never answered may
-    // never have existed, which is no fault of this node.
+    // Lifeguard: this node may have missed the helpers' replies. A member that never answered may never have
+    // existed, which is no fault of this node.
     let entry = table[probe.place]
     if entry.hasAnswered { doubt.change(by: probe.nacksExpected > 0 ? probe.nacksExpected - probe.nacks : 1) }
-    // A member that has announced itself since lives.
+    // A member that has announced itself since the probe is alive.
     guard entry.id == probe.id, entry.run == probe.run, entry.incarnation == probe.incarnation,
       entry.isLiving
     else { return }
@@ -159,12 +160,12 @@ extension Membership {
       probe.place, incarnation: entry.incarnation, by: ownID, from: nil, now: now, into: &effects)
   }
 
-  /// ACK: a member lives.
+  /// Handles ACK, which shows that a member is alive.
   mutating func onAnswer(
     _ number: UInt32, from sender: Sender, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     if probe.isActive, probe.number == number {
-      // An answer that waited here while this node was stopped says nothing about the network.
+      // An ACK that was queued here while this node was paused is no measure of the network.
       let roundTrip = now.since(probe.sentAt)
       if sender.run == probe.run, roundTrip < period {
         roundTrips.add(roundTrip)
@@ -183,7 +184,7 @@ extension Membership {
       return
     }
     if call.reason == .stranger { return judgeStranger(sender) }
-    // Two members with one name: this run is the lesser.
+    // Two members have one name, and this run is the lesser.
     if call.reason == .rival, sender.id == ownID { conflict = call.requester }
     guard call.reason == .relay else { return }
     send(
@@ -191,7 +192,8 @@ extension Membership {
       counters: &counters, into: &effects)
   }
 
-  /// PING-REQ: another member asks this one to probe a member that both know. A newcomer asks for the holder of its name.
+  /// Handles PING-REQ: probes a member that both know, for the sender. A newcomer requests this for the
+  /// holder of its name.
   mutating func relay(
     _ number: UInt32, _ id: UInt64, for sender: Sender, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -203,7 +205,8 @@ extension Membership {
       counters.droppedExcess &+= 1
       return
     }
-    // Heard since the asker began to wonder. The holder of a name may have been replaced since.
+    // Reply at once if the target was heard since the requester's probe began. Not so for the holder of a
+    // name, which may have been replaced since.
     guard place != MemberTable.own, isNewcomer || !table.isHeard(place, within: period / 2, now: now) else {
       return send(
         MessageKind.pingAnswer, number: number, to: sender.endpoint, run: sender.run, counters: &counters,
@@ -213,7 +216,7 @@ extension Membership {
     call.reason = .relay
     call.number = nextNumber()
     call.run = table[place].run
-    // Lifeguard: the NACK must be there before the period of the asker ends.
+    // Lifeguard: the NACK must arrive before the requester's period ends.
     call.deadline = now + timeout &* 4 / 5
     call.requester = sender.endpoint
     call.requesterRun = sender.run

@@ -1,20 +1,20 @@
-// Comparing tables with a neighbour, which repairs news that did not reach a member.
+// Anti-entropy: comparing tables with a neighbour repairs updates that did not reach a member.
 //
-// A newcomer gets its table like this, and every member compares now and then. Each end hashes the living members of
-// its table in parts, by the first bits of their ids; parts that differ are sent. The asker keeps the state and asks
-// again when no answer comes. The other end keeps nothing, and may ask in its turn.
+// A newcomer receives its table this way, and every member compares periodically. Each end hashes the living members of
+// its table in parts, by the first bits of their ids. Parts that differ are sent. The requester keeps the state, and
+// retries when no reply arrives. The responder is stateless, and may start a comparison of its own.
 
-/// A comparison under way.
+/// The state of a comparison.
 struct SyncState {
   /// When the next one begins.
   var at = Instant.never
   /// When this node became a member.
   var since = Instant()
-  /// When the present question is asked again; never when there is none.
+  /// When the pending request is retried; never when there is none.
   var deadline = Instant.never
   var slot = 0
   var attempts = 0
-  /// The bits of an id that say which part it is in; 0 while the whole tables are compared.
+  /// The number of bits of an id that select its part; 0 while whole tables are compared.
   var bits: UInt8 = 0
   /// The first part that was not compared.
   var next: UInt32 = 0
@@ -30,21 +30,22 @@ struct SyncState {
 }
 
 extension Membership {
-  /// The time from a new link to the comparison. Chosen here: newcomers are told of by then.
+  /// The delay from a new link to the comparison. Chosen here: newcomers have been announced by then.
   static var syncDelay: Nanoseconds { 1_000_000_000 }
-  /// The first pause of a new member. Chosen here: where many start at once, links come and go while news travel.
+  /// The first pause of a new member. Chosen here: when many start at once, links change while updates are in transit.
   static var firstPause: Nanoseconds { 25_000_000 }
   private static var attemptLimit: Int { 5 }
   private static var retryTime: Nanoseconds { 250_000_000 }
-  /// Parts compared at once: one for each bit of a word.
+  /// The number of parts in one request: one for each bit of a `UInt64`.
   private static var partsAtOnce: Int { 64 }
-  /// Datagrams in one answer. Chosen here: as many as the smallest receive buffer holds for one neighbour.
+  /// The maximum number of datagrams in one reply. Chosen here: as many as the smallest receive buffer holds
+  /// for one neighbour.
   private static var framesPerAnswer: Int { 12 }
-  /// Comparisons that a neighbour may ask for. Chosen here: each takes some microseconds.
+  /// The rate limit for a neighbour's requests. Chosen here: each costs some microseconds.
   private static var comparisonInterval: Nanoseconds { 2_000_000 }
   private static var comparisonBurst: UInt64 { 256 }
-  /// Time for which neighbours are told of members that are gone. Chosen here: a member without the news has asked
-  /// the gone one itself by then.
+  /// How long members that failed or left are sent to neighbours. Chosen here: a member that missed the
+  /// update has probed them itself by then.
   private static var tombstoneTime: Nanoseconds { 600_000_000_000 }
 
   mutating func advanceSync(
@@ -59,22 +60,22 @@ extension Membership {
     }
     guard now >= sync.deadline else { return }
     guard sync.attempts < Self.attemptLimit else { return sync.stop() }
-    // A neighbour that is a newcomer itself does not answer yet.
+    // A neighbour that is a newcomer itself does not reply yet.
     if sync.attempts > 0, sync.bits == 0, let slot = generator.slot(of: links.up) { sync.slot = slot }
     sync.attempts += 1
     sync.deadline = now + answerTime(links[sync.slot].path, now: now)
     compare(&links, now: now, counters: &counters, into: &effects)
   }
 
-  /// How long a neighbour has to answer; longer each time, but for a newcomer that knows the path.
+  /// Returns the timeout for a reply. It doubles with each retry, except for a newcomer that has measured the path.
   private func answerTime(_ path: PathTime, now: Instant) -> Nanoseconds {
     let pause = newPause(now: now)
     let isHasty = isNewcomer && pause < Self.syncDelay && path.patience > 0
     return max(min(Self.retryTime, pause), path.patience) << UInt64(isHasty ? 0 : sync.attempts - 1)
   }
 
-  /// The time to a comparison that is due soon: at most half the time that this node has been a member, so that the
-  /// members of a new cluster find at once what links that came and went have not told them.
+  /// Returns the delay of an early comparison: at most half the time that this node has been a member. So the
+  /// members of a new cluster quickly recover updates that they missed while links changed.
   func newPause(now: Instant) -> Nanoseconds {
     min(Self.syncDelay, max(Self.firstPause, now.since(sync.since) / 2))
   }
@@ -84,7 +85,7 @@ extension Membership {
     return jittered(pause < Self.syncDelay ? pause : syncPace.next())
   }
 
-  /// COMPARE: asks whether parts of the table are the same there.
+  /// Sends COMPARE, with the hashes of the next parts of the table.
   private mutating func compare(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -105,7 +106,7 @@ extension Membership {
     InlineArray { $0 < count ? table.hash(of: MemberPart(bits: bits, number: first + $0)) : 0 }
   }
 
-  /// COMPARE of a neighbour: sends the parts that differ, and says how far that went.
+  /// Handles COMPARE: sends the parts that differ, then COMPARED with the progress.
   mutating func onCompare(
     _ cursor: inout Cursor, from slot: Int, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
@@ -134,7 +135,7 @@ extension Membership {
     var next = first + count
     if bits == 0 {
       next = differs == 0 ? 0 : 1
-      // A difference here may be news for us.
+      // The neighbour may have updates that this node lacks.
       if differs != 0, !isNewcomer { sync.at = min(sync.at, now + jittered(newPause(now: now))) }
     } else {
       if differs != 0 { counters.syncs &+= 1 }
@@ -189,7 +190,7 @@ extension Membership {
     entry.isLiving || now.since(entry.since) < Self.tombstoneTime
   }
 
-  /// COMPARED: continues or ends the comparison.
+  /// Handles COMPARED: continues or ends the comparison.
   mutating func onCompared(
     _ cursor: inout Cursor, from slot: Int, now: Instant, counters: inout Counters
   ) throws(DecodeError) {

@@ -1,20 +1,20 @@
 // The members of the cluster.
 //
 // SWIM: Das, Gupta, Motivala, "SWIM: scalable weakly-consistent infection-style process group membership protocol",
-// DSN 2002. Once a period each member probes one other. When it does not answer, some more members probe it. When
-// none of them gets an answer, it is suspected, and has time to refute that before it is declared failed.
+// DSN 2002. Once a period each member probes one other. When that does not answer, more members probe it. When none
+// receives an answer, it is suspected, and has time to refute that before it is declared failed.
 //
-// Lifeguard: Dadgar, Phillips, Currey, arXiv 1707.00788. A member that has reason to doubt itself takes more time, a
-// suspicion that few share lasts longer, and suspects are told first.
+// Lifeguard: Dadgar, Phillips, Currey, arXiv 1707.00788. A member that doubts its own health uses longer
+// timeouts. A suspicion with few confirmations lasts longer. Suspects are notified first.
 //
 // Differences from both:
 // - Timeouts follow from measured round trips.
-// - A node that was stopped, or hears no other member, discards the verdicts of that time.
-// - An accuser asks again as long as the suspicion lasts.
+// - A node that was paused, or receives nothing from other members, discards the verdicts of that time.
+// - An accuser retries its probe as long as the suspicion lasts.
 // - A failure reported without a suspicion before it counts as a suspicion.
-// - News travels along the overlay's links at once, and on probes to members that the links did not reach. Neighbours
-//   compare their tables now and then.
-// - Failed members are asked now and then whether they are back, so that a split cluster becomes one again.
+// - Updates are sent on the overlay's links at once, and piggybacked on probes for members that the links did
+//   not reach. Neighbours compare their tables periodically.
+// - Failed members are probed periodically, so that a partitioned cluster merges again.
 
 /// The list of members and the engine that keeps it.
 struct Membership: ~Copyable {
@@ -43,74 +43,74 @@ struct Membership: ~Copyable {
   var probe = Probe()
   var claim = Claim()
   var sync = SyncState()
-  /// Where this node is, as it was told; and as that or as others see it.
+  /// This node's configured address; and its effective one, which is configured or observed by others.
   var advertised: Endpoint?
   var address: Endpoint? {
     didSet { ownID = Self.id(at: address, named: rules.name) }
   }
-  /// The id of this node; meaningful once it has a name or an address. Kept, since each piece of news is compared with it.
+  /// The id of this node; meaningful once it has a name or an address. Cached, since each update is compared with it.
   private(set) var ownID: UInt64
-  /// Where neighbours see it.
+  /// The addresses at which neighbours see this node.
   var addresses: SeenAddresses
   var tags: [UInt8] = []
 
   /// Whether the node is a member or about to be.
   private(set) var isOpen = false
-  /// Whether others were told of this node.
+  /// Whether this node has announced itself.
   var isAnnounced = false
-  /// Whether this node is a newcomer, which does not pass on the table that it gets.
+  /// Whether this node is a newcomer, which does not forward the table that it receives.
   var isNewcomer = true
-  /// Whether the rest of the datagram being read is of a table.
+  /// Whether the rest of the current datagram holds table contents.
   var isReadingContents = false
-  /// Whether this node has said goodbye.
+  /// Whether this node has left the cluster.
   private(set) var hasLeft = false
-  /// The end of the present period.
+  /// The end of the current period.
   var periodAt = Instant.never
-  /// When suspects of our own are asked again, and members that failed.
+  /// When this node's suspects are probed again, and when failed members are.
   var againAt = Instant.never
   var reconnectAt = Instant.never
-  /// No member has been gone for `rules.memory` before this time.
+  /// No member that failed or left exceeds `rules.memory` before this time.
   var forgetAt = Instant()
-  /// A contact at which nobody is known, to be greeted.
+  /// A contact address without a known member, to be greeted.
   var strangeContact: Endpoint?
-  /// The address of a member of another cluster, to be left alone.
+  /// The address of a member of another cluster, which is not to be contacted.
   var foreigner: Endpoint?
-  /// When the next member that seems to live again is asked; and from which place on.
+  /// When the next failed member that seems alive is probed, and the index at which the search starts.
   var hintAt = Instant.never
   var hintPlace = 0
   var hintCount = 0
-  /// When this node may refute again, and the accusation to refute then.
+  /// When this node may refute again, and the incarnation of the pending accusation.
   var refuteAt = Instant()
   var refutedBy: UInt32?
-  /// Another living member has our name: its address.
+  /// The address of another living member with this node's name.
   var conflict: Endpoint?
   /// The allowance for checks of signed facts.
   let allowance: FactAllowance
-  /// When the reported holder of this node's name may be asked again. Not in step with refutations, which two members
-  /// of one name make in turn.
+  /// When the reported holder of this node's name may be probed again. Independent of refutations, which two
+  /// members with one name send in turn.
   var rivalAt = Instant()
-  /// When this node next doubts itself because of reports of others.
+  /// When an accusation may next lower this node's local health.
   var blameAt = Instant()
-  /// When the next member that starts anew may be told its known state.
+  /// When the next restarted member may be sent its last known state.
   var challengeAt = Instant()
-  /// The number of links, each of which tells the news too.
+  /// The number of links. Each of them also carries updates.
   var linkCount = 0 { didSet { doubt.silence = listeningTime } }
-  /// How often members are probed and tables compared, and from when on the next one is probed.
+  /// The intervals of probes and of table comparisons, and the earliest time for the next probe.
   var probePace: Pace
   var syncPace: Pace
   var probeAt = Instant()
-  /// A neighbour that answered no probes on its link: the next to be probed.
+  /// A neighbour that answered no probes on its link. It is probed next.
   var silentRun: UInt64 = 0
   /// Links to members that somebody suspects, to be probed.
   var doubted: SlotSet = []
-  /// The last answer to a probe, until it is taken.
+  /// The last acknowledged probe, until `takeAnswer` returns it.
   var answered: (run: UInt64, roundTrip: Nanoseconds)?
   /// Members that would be good neighbours.
   var introductions = Introductions()
-  /// Whether this node's own statement waits for its signature, and the members that get it then.
+  /// Whether this node's own statement awaits its signature, and the members that receive it then.
   var isAwaitingSignature = false
   var accusers: [Sender] = []
-  /// Whether people were told that others have an identity and this node has none, or the other way round.
+  /// Whether a notice has reported that others have an identity and this node has none, or the reverse.
   var hasToldIdentity = false
 
   init(identity: MemberID, configuration: Configuration, advertised: Endpoint?, seed: UInt64) {
@@ -144,7 +144,7 @@ struct Membership: ~Copyable {
     tags = (try? MemberData.encode(rules.tags)) ?? []
   }
 
-  /// Bytes that the tables take when all are full.
+  /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     guard let rules = configuration.membership else { return 0 }
     return MemberTable.bytes(capacity: rules.capacity) + MemberWays.bytes(links: configuration.linkSlots)
@@ -155,17 +155,17 @@ struct Membership: ~Copyable {
       + (rules.signs ? MemberProofs.bytes(capacity: rules.capacity) : 0) + FactAllowance.bytes
   }
 
-  /// Takes the run and the round trip of a member that has answered a probe.
+  /// Returns and clears the run and the round trip of the last acknowledged probe.
   mutating func takeAnswer() -> (run: UInt64, roundTrip: Nanoseconds)? {
     guard answered != nil else { return nil }
     defer { answered = nil }
     return answered
   }
 
-  /// The living members but this node.
+  /// The number of living members other than this node.
   var others: Int { max(0, table.livingCount - (isAnnounced ? 1 : 0)) }
 
-  /// A number that nobody can foresee, for a question that only its receiver can answer.
+  /// Returns an unpredictable number, so that only the receiver of a probe can acknowledge it.
   mutating func nextNumber() -> UInt32 {
     numberCount &+= 1
     var hash = SipHash(key: numberKey)
@@ -173,12 +173,12 @@ struct Membership: ~Copyable {
     return UInt32(truncatingIfNeeded: hash.finish())
   }
 
-  /// A time around `interval`: 3/4 to 5/4 of it.
+  /// Returns a random time between 3/4 and 5/4 of `interval`.
   mutating func jittered(_ interval: Nanoseconds) -> Nanoseconds {
     interval - interval / 4 + UInt64(generator.below(Int(truncatingIfNeeded: interval / 2 + 1)))
   }
 
-  /// Something became of a member.
+  /// Reports a change of a member.
   func report(_ change: MemberChange, _ place: Int, into effects: inout Effects) {
     let entry = table[place]
     effects.events.append(.member(change, StableID(entry.id), MemberID(entry.run), entry.endpoint))
@@ -187,19 +187,19 @@ struct Membership: ~Copyable {
 
 // Commands.
 extension Membership {
-  /// The node joins. With `isFounder`, nobody has to be asked whether the name is free.
+  /// Starts joining. A founder need not check whether its name is free.
   mutating func open(isFounder: Bool, now: Instant) {
     guard isEnabled else { return }
     isOpen = true
     hasLeft = false
     isAnnounced = false
     conflict = nil
-    // The machine may be elsewhere by now.
+    // The machine's address may have changed.
     address = advertised
     isNewcomer = !isFounder
     forgetAt = now
     doubt.reset(now: now)
-    // Members from an earlier run count as gone since now.
+    // Members recalled from an earlier run count as failed from now on.
     for place in 1..<max(1, table.placesUsed) where table[place].isRecalled && table[place].since == Instant()
     {
       table.note(place) { $0.since = now }
@@ -208,18 +208,18 @@ extension Membership {
     probe = Probe()
     calls.removeAll()
     claim = Claim()
-    // A founder that knows where it is can say so; another one learns it from its first neighbour.
+    // A founder that knows its address announces itself. Another node learns it from its first neighbour.
     if isFounder, address != nil { announce(above: table[MemberTable.own].incarnation, now: now) }
   }
 
-  /// The node goes on as if it had asked for its name, and nobody had it.
+  /// Announces this node, as if its claim had found the name free.
   mutating func announce(above incarnation: UInt32, now: Instant) {
     guard let address, !isAnnounced else { return }
     isAnnounced = true
     claim = Claim()
     var latest = incarnation
     if let place = table.find(ownID), place != MemberTable.own {
-      // Heard of before this node knew its address: an earlier run of itself.
+      // An earlier run of this node, added before this node knew its address.
       if Int32(bitPattern: table[place].incarnation &- latest) > 0 { latest = table[place].incarnation }
       news.remove(place)
       unhint(place)
@@ -250,7 +250,7 @@ extension Membership {
     }
   }
 
-  /// The id of a node with a name or an address; 0 when it has neither.
+  /// Returns the id of a node with a name or an address; 0 when it has neither.
   private static func id(at address: Endpoint?, named name: String) -> UInt64 {
     guard name.isEmpty else { return StableID(name: name).value }
     return address.map { StableID(address: $0).value } ?? 0
@@ -268,7 +268,7 @@ extension Membership {
     if hintCount > 0 { hintAt = now }
   }
 
-  /// Says something else of this node.
+  /// Replaces this node's tags.
   mutating func setTags(_ bytes: [UInt8], now: Instant) {
     tags = bytes
     guard isAnnounced else { return }
@@ -284,7 +284,7 @@ extension Membership {
     push(MemberTable.own, from: nil, now: now)
   }
 
-  /// Says goodbye.
+  /// Marks this node as left, and announces that.
   mutating func leave(now: Instant, counters: inout Counters, into effects: inout Effects) {
     guard isOpen, isAnnounced, !hasLeft else { return }
     hasLeft = true
@@ -297,7 +297,7 @@ extension Membership {
     if !isAwaitingSignature { sayGoodbye(counters: &counters, into: &effects) }
   }
 
-  /// Tells a few members of a goodbye.
+  /// Sends this node's LEFT directly to a few random members.
   mutating func sayGoodbye(counters: inout Counters, into effects: inout Effects) {
     for _ in 0..<Self.farewells {
       guard let place = table.random(using: &generator) else { break }
@@ -305,13 +305,13 @@ extension Membership {
     }
   }
 
-  /// Whether a neighbour is on the list of living members: those that leave are not, and most that have only just come.
+  /// Whether a neighbour is listed as a living member. Those that are leaving are not, nor are most that just joined.
   func isListed(run: UInt64) -> Bool { !isEnabled || table.place(ofRun: run) != nil }
 
-  /// Whether there are other members, as far as a node knows that leaves. A newcomer need not know them yet.
+  /// Whether a leaving node has to assume that there are other members. A newcomer may not know them yet.
   var knowsOthers: Bool { isEnabled && (isNewcomer || table.livingCount > 0) }
 
-  /// Whether every one of some links has told all there is to tell.
+  /// Whether none of the links in `slots` has pending updates.
   func hasTold(_ slots: SlotSet) -> Bool {
     guard isEnabled else { return true }
     guard !isAwaitingSignature else { return false }
@@ -321,10 +321,10 @@ extension Membership {
     return true
   }
 
-  /// Members told directly of a goodbye, besides the neighbours. Chosen here: SWIM's k.
+  /// The number of members that are sent LEFT directly, besides the neighbours. Chosen here: SWIM's k.
   private static var farewells: Int { 3 }
 
-  /// The node is a member no longer.
+  /// Ends this node's membership, and cancels its timers and probes.
   mutating func shut() {
     isOpen = false
     isAnnounced = false
@@ -341,28 +341,28 @@ extension Membership {
     }
   }
 
-  /// Has all members told the news of a place.
+  /// Queues a member's update for dissemination. In a signed cluster, this node's own first awaits its signature.
   mutating func push(_ place: Int, from slot: Int?, now: Instant) {
     guard place != MemberTable.own || !rules.signs else { return awaitSignature() }
     spread(place, from: slot, now: now)
   }
 
-  /// Has all members told the news of a place; signed, if it must be.
+  /// Queues a member's update for probes and links. It is already signed, if it must be.
   mutating func spread(_ place: Int, from slot: Int?, now: Instant) {
     probePace.stir()
     syncPace.stir()
-    // One that does not get the news is found by a comparison.
+    // A table comparison finds a neighbour that misses the update.
     sync.at = min(sync.at, now + syncPace.usual)
     probeAt = now
-    // Each link counts as one of the times that SWIM tells it, but for half of them.
+    // Each link counts as one of SWIM's transmissions, up to half of them.
     news.push(place, times: min(linkCount, transmissions / 2))
     linkNews.push(place, of: table, from: slot, now: now)
   }
 }
 
-// Over restarts.
+// Restarts.
 extension Membership {
-  /// Remembers members of an earlier run as failed, to be looked for.
+  /// Adds the members of an earlier run as failed, so that they are contacted again.
   mutating func recall(_ snapshot: MemberSnapshot) {
     guard isEnabled, !isOpen else { return }
     table.note(MemberTable.own) { $0.incarnation = max($0.incarnation, snapshot.incarnation) }
@@ -377,7 +377,7 @@ extension Membership {
       entry.incarnation = member.incarnation
       entry.status = MemberStatus.failed.rawValue
       entry.isRecalled = true
-      // Living members come first, so those without a place have failed longest ago.
+      // Living members are first in the snapshot, so those that do not fit have failed longest ago.
       guard table.placesUsed < table.capacity, let (place, _) = table.add(entry) else { return }
       var name = member.name ?? ""
       let none = UnsafeRawBufferPointer(start: nil, count: 0)
@@ -385,8 +385,8 @@ extension Membership {
     }
   }
 
-  /// Takes over since when members of an earlier run are gone. Otherwise one that never comes back would be remembered for
-  /// ever where nodes restart often.
+  /// Restores when the members of an earlier run failed or left. Otherwise nodes that restart often would
+  /// remember a member that never returns for ever.
   mutating func recall(_ gone: [GoneMember], timeOfDay: UInt64, now: Instant) {
     guard isEnabled, !isOpen else { return }
     for member in gone {
@@ -395,17 +395,17 @@ extension Membership {
       if age > rules.memory.asNanoseconds {
         table.remove(place)
       } else {
-        // The driver's clock may have begun later.
+        // The driver's clock may have started later.
         let since = max(now.nanoseconds - min(age, now.nanoseconds), Self.longAgo.nanoseconds)
         table.note(place) { $0.since = Instant(nanoseconds: since) }
       }
     }
   }
 
-  /// Since when a member is gone that went before the driver's clock began.
+  /// The time recorded for a member that failed or left before the driver's clock started.
   static var longAgo: Instant { Instant(nanoseconds: 1) }
 
-  /// The others, the living first, and this node's incarnation.
+  /// The other members, the living first, and this node's incarnation.
   var snapshot: MemberSnapshot {
     var living: [RememberedMember] = []
     var failed: [RememberedMember] = []
@@ -437,11 +437,11 @@ extension Membership {
       askAddress(&links, now: now, counters: &counters, into: &effects)
       if let accused = refutedBy, now >= refuteAt { refute(above: accused, now: now, counters: &counters) }
     }
-    // News leave when links are flushed, which says nothing of how late a step is.
+    // Updates are sent when links are flushed, so their deadline is no measure of how late a step is.
     doubt.expect(max(timersDeadline, now))
   }
 
-  /// Discards verdicts that matured while this node was stopped or deaf.
+  /// Discards verdicts that became due while this node was paused or deaf.
   private mutating func doubtAnything(now: Instant, counters: inout Counters) {
     let stopped = doubt.stoppedFor(now: now) > 0
     let wasDeaf = doubt.listen(others: others, now: now)
@@ -460,7 +460,7 @@ extension Membership {
     isOpen ? min(timersDeadline, linkNews.due) : .never
   }
 
-  /// The earliest time at which something has to be done but telling news.
+  /// The earliest deadline other than that for sending updates.
   private var timersDeadline: Instant {
     var deadline = claim.deadline
     guard isAnnounced, !hasLeft else { return deadline }

@@ -1,19 +1,19 @@
-// News about members, waiting to be told.
+// Pending membership updates, to be piggybacked on probes.
 //
-// Das, Gupta, Motivala, DSN 2002, §4.1: each piece rides on probes and their answers until it was sent
-// λ log n times, those sent least first. A place of the member table has one piece of news at most: its state at the
-// time of telling.
+// Das, Gupta, Motivala, DSN 2002, §4.1: each update is piggybacked on probes and their replies until it was
+// sent λ log n times, the least sent first. An entry of the member table has at most one update: its state at
+// the time of sending.
 
-/// Places of the member table, by how often they were told.
+/// Indexes of the member table, in one linked list (a chain) for each transmit count.
 struct NewsQueue: ~Copyable {
-  /// The greatest number of times anything is told.
+  /// The maximum transmit count.
   static let countLimit = 127
-  /// A place in its chain; `told` is how often it was told, plus 1, and 0 when it is in none.
+  /// The list node of each index. `told` is its transmit count plus 1, or 0 when it is not queued.
   private let links: FixedTable<NewsLink>
   private let chains: FixedTable<NewsChain>
-  /// The number of places that wait.
+  /// The number of pending updates.
   private(set) var count = 0
-  /// No chain above this one has any.
+  /// All chains above this one are empty.
   private var highest = 0
 
   init(capacity: Int) {
@@ -21,19 +21,19 @@ struct NewsQueue: ~Copyable {
     chains = FixedTable(count: Self.countLimit + 1)
   }
 
-  /// Bytes of a queue for `capacity` places.
+  /// Returns the bytes that a queue for `capacity` members uses.
   static func bytes(capacity: Int) -> Int {
     capacity * MemoryLayout<NewsLink>.stride + (countLimit + 1) * MemoryLayout<NewsChain>.stride
   }
 
-  /// Has a place told anew, as if it had been told `times` already.
+  /// Queues a member's update with a transmit count of `times`, replacing an earlier one.
   mutating func push(_ place: Int, times: Int) {
     remove(place)
     append(place, told: min(max(0, times), Self.countLimit))
     count += 1
   }
 
-  /// Takes a place out, if it is there.
+  /// Removes a member's update, if it is queued.
   mutating func remove(_ place: Int) {
     let link = links[place]
     guard link.told > 0 else { return }
@@ -64,14 +64,14 @@ struct NewsQueue: ~Copyable {
     highest = max(highest, told)
   }
 
-  /// Writes waiting pieces while there is room, the least told first and each once. A piece that was told `limit`
-  /// times leaves.
+  /// Writes pending updates while there is room, the least sent first and each once. Removes those that were
+  /// sent `limit` times.
   mutating func tell(
     limit: Int, of table: borrowing MemberTable, to writer: inout Writer, counters: inout Counters
   ) {
     guard count > 0 else { return }
     var hasRoom = true
-    // Pieces that move up a chain are kept aside until that chain was told, so that they are not met again.
+    // Updates that move to the next chain are set aside until that chain was written, so that none is written twice.
     var moved: UInt32 = 0
     var chain = 0
     while chain <= highest, hasRoom {
@@ -101,7 +101,7 @@ struct NewsQueue: ~Copyable {
     while highest > 0, chains[highest].first == 0 { highest -= 1 }
   }
 
-  /// Appends pieces that were kept aside to a chain.
+  /// Appends updates that were set aside to a chain.
   private mutating func release(_ first: UInt32, to chain: Int) {
     var next = first
     while next != 0 {
@@ -113,14 +113,14 @@ struct NewsQueue: ~Copyable {
   }
 }
 
-/// Where a place is in its chain, as numbers from 1; 0 for none.
+/// A node of a chain. Its neighbours are indexes plus 1; 0 for none.
 struct NewsLink: BitwiseCopyable {
   var next: UInt32 = 0
   var previous: UInt32 = 0
   var told: UInt8 = 0
 }
 
-/// The places that were told equally often, as numbers from 1; 0 for none.
+/// The ends of the list of updates with one transmit count, as indexes plus 1; 0 for none.
 struct NewsChain: BitwiseCopyable {
   var first: UInt32 = 0
   var last: UInt32 = 0

@@ -1,9 +1,9 @@
 // The order in which members are probed.
 
-/// The living members in a random order, gone through again and again.
+/// The living members in a random order, probed round-robin.
 ///
-/// Das, Gupta, Motivala, DSN 2002, §4.3: a member is probed by everybody once a round, and at the latest after
-/// two rounds but one; newcomers take a random place, and each round has an order of its own.
+/// Das, Gupta, Motivala, DSN 2002, §4.3: everybody probes a member once a round, so at most two rounds less
+/// one period apart. Newcomers are inserted at a random position, and each round is shuffled.
 struct ProbeOrder: ~Copyable {
   private let places: FixedTable<UInt32>
   private var count = 0
@@ -11,7 +11,7 @@ struct ProbeOrder: ~Copyable {
 
   init(capacity: Int) { places = FixedTable(count: capacity) }
 
-  /// Adds a place at random.
+  /// Inserts a member's index at a random position.
   mutating func add(_ place: Int, using generator: inout Generator) {
     guard count < places.count else { return }
     let position = generator.below(count + 1)
@@ -20,7 +20,7 @@ struct ProbeOrder: ~Copyable {
     count += 1
   }
 
-  /// The place of the next living member; those that are gone leave the order.
+  /// Returns the index of the next living member. Removes the failed and left members that it passes.
   mutating func take(from table: borrowing MemberTable, using generator: inout Generator) -> Int? {
     while count > 0 {
       if next >= count { shuffle(using: &generator) }
@@ -36,10 +36,10 @@ struct ProbeOrder: ~Copyable {
     return nil
   }
 
-  /// Has a place, somewhere in the order, be next.
+  /// Moves a member that is in the order to the next position.
   mutating func hasten(_ place: Int) {
     for position in 0..<count where Int(places[position]) == place {
-      // One that has had its turn has another.
+      // A member that was already probed in this round is probed again.
       if position < next { next -= 1 }
       places[position] = places[next]
       places[next] = UInt32(truncatingIfNeeded: place)

@@ -1,14 +1,14 @@
-// How long answers take, over all members.
+// The round trips of probes, over all members.
 
-/// A histogram of round trips that forgets old ones; the timeout of probes follows from it.
+/// A decaying histogram of round trips, from which the probe timeout is derived.
 ///
-/// The timeout is a quantile of the measured times; memberlist has one constant for every network. Classes are a
-/// quarter of an octave wide, from 2^16 ns on; when there are enough, all counts are halved.
+/// The timeout is a quantile of the measured times; memberlist has one constant for every network. Buckets
+/// are a quarter of an octave wide, from 2^16 ns on. At `horizon` samples, all counts are halved.
 struct RoundTrips {
   private static let classes = 64
   /// Round trips after which counts are halved. Chosen here: a few rounds of 100 members.
   private static var horizon: UInt32 { 512 }
-  /// Round trips below which nothing is said. Chosen here: the quantile is the greatest of them.
+  /// The minimum number of samples for an estimate. Chosen here: the quantile is the greatest of them.
   private static var least: UInt32 { 16 }
 
   private var counts = InlineArray<64, UInt16>(repeating: 0)
@@ -16,7 +16,7 @@ struct RoundTrips {
 
   init() {}
 
-  /// Notes a round trip.
+  /// Records a round trip.
   mutating func add(_ time: Nanoseconds) {
     let place = Self.place(of: time)
     counts[place] &+= 1
@@ -29,7 +29,7 @@ struct RoundTrips {
     }
   }
 
-  /// The time that 99 of 100 answers take at most; nil while too few are known.
+  /// The 99th percentile; nil while there are too few samples.
   var late: Nanoseconds? {
     guard total >= Self.least else { return nil }
     var above = total / 100
@@ -48,7 +48,7 @@ struct RoundTrips {
     return min(classes - 1, (octave - 16) * 4 + quarter)
   }
 
-  /// Where a class ends.
+  /// Returns the upper bound of a bucket.
   private static func end(of place: Int) -> Nanoseconds {
     let octave = UInt64(16 + place / 4)
     return (1 << octave) + (1 << (octave - 2)) * UInt64(place % 4 + 1)

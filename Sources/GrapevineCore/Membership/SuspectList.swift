@@ -1,10 +1,10 @@
-// The suspected members: places of the member table to look at when a suspicion may have lasted long enough.
+// The suspected members: the indexes of the member table to check when a suspicion may have timed out.
 
-/// The places of suspects, and when the first of them has had its time.
+/// The indexes of suspects, and their earliest deadline.
 struct SuspectList: ~Copyable {
   private let places: FixedTable<UInt32>
   private(set) var count = 0
-  /// When the first of them may have had its time.
+  /// The earliest time at which a suspicion may time out.
   var due = Instant.never
   /// Whether this node raised any of the suspicions.
   var isAnyOurs = false
@@ -13,7 +13,7 @@ struct SuspectList: ~Copyable {
 
   subscript(position: Int) -> Int { Int(places[position]) }
 
-  /// Whether there is room for another place; at most one for each member, unless some are no suspects any more.
+  /// Whether no further index fits. There is room for one for each member, but former suspects may still occupy some.
   var isFull: Bool { count == places.count }
 
   mutating func append(_ place: Int) {
@@ -22,7 +22,7 @@ struct SuspectList: ~Copyable {
     count += 1
   }
 
-  /// Lets go of those that are suspects no more.
+  /// Removes the members that are no longer suspects.
   mutating func clear(of table: borrowing MemberTable) {
     var kept = 0
     for position in 0..<count {

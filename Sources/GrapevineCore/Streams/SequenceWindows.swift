@@ -1,8 +1,8 @@
 // Delivering each message exactly once, in bounded memory.
 //
-// Of a reliable stream a node keeps the floor, the number up to which nothing is missing, and one bit for each of the
-// next numbers. Messages beyond these are not taken yet. Of a best-effort stream it keeps the highest number and one
-// bit for each of the last ones; older messages count as duplicates.
+// For a reliable stream a node keeps the floor, the number up to which nothing is missing, and one bit for
+// each of the next numbers. Messages beyond these are not accepted yet. For a best-effort stream it keeps the
+// highest number and one bit for each of the last ones. Older messages count as duplicates.
 
 /// The bits of all streams: one window of `width` numbers each.
 struct SequenceWindows: ~Copyable {
@@ -37,7 +37,7 @@ struct SequenceWindows: ~Copyable {
     words[word] &= ~bit
   }
 
-  /// Unsets the numbers from `first` up to `end`, without it, whole words at a time where it can.
+  /// Clears the numbers in `first..<end`, whole words at a time where possible.
   private func unset(_ first: UInt64, upTo end: UInt64, at place: Int) {
     var sequence = first
     while sequence < end {
@@ -51,7 +51,7 @@ struct SequenceWindows: ~Copyable {
     }
   }
 
-  /// Forgets everything about the stream at `place`.
+  /// Clears the window of the stream at `place`.
   func clear(_ place: Int) {
     words.clear(place * wordsPerStream..<(place + 1) * wordsPerStream)
   }
@@ -111,7 +111,7 @@ struct SequenceWindows: ~Copyable {
     }
   }
 
-  /// Gives up everything missing up to `newFloor`.
+  /// Skips all missing numbers up to `newFloor`.
   ///
   /// - Returns: How many numbers were missing.
   func skip(to newFloor: UInt64, in stream: inout Stream, at place: Int) -> UInt64 {
@@ -132,7 +132,7 @@ struct SequenceWindows: ~Copyable {
     return missing
   }
 
-  /// The next run of held numbers (or of missing ones) after `position`, which ends at `limit`, or nil.
+  /// Returns the next range of received (or missing) numbers after `position` and up to `limit`, or nil.
   func nextRange(
     held: Bool, after position: UInt64, through limit: UInt64, in stream: borrowing Stream, at place: Int
   ) -> SequenceRange? {

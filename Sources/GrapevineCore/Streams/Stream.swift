@@ -1,25 +1,25 @@
 // A node's state of one stream: one origin's messages of one level.
 
-/// The state of a stream; all zero when the place is free.
+/// The state of a stream; all zero when the entry is free.
 struct Stream: BitwiseCopyable {
-  /// The member that sent these messages; 0 when the place is free.
+  /// The member that sent these messages; 0 when the entry is free.
   var origin: UInt64 = 0
   var level: DeliveryLevel = .reliable
-  /// Whether the stream is in the list of those with something missing.
+  /// Whether the stream is in the list of those with missing messages.
   var isIncomplete = false
-  /// Whether the request for missing messages is still to be written, and whether a neighbour is known to have the first of
+  /// Whether a request for missing messages is pending, and whether a neighbour is known to have the first of
   /// them.
   var isRequestDue = false
   var isFirstOffered = false
-  /// Whether an earlier run of this node took messages of it. Missing messages are losses from the start then.
+  /// Whether an earlier run of this node received messages of it. Then missing messages are losses from the start.
   var isRecalled = false
-  /// The slot that the last new message came on.
+  /// The slot on which the last new message was received.
   var parent: UInt8 = MessageLog.ownSource
-  /// The slot of the neighbour asked, and how often in a row without success.
+  /// The slot to which the last request was sent, and the number of consecutive failed requests.
   var requestSlot: UInt8 = 0
   var fruitlessRequests: UInt8 = 0
 
-  /// Reliable: every message up to here was delivered or given up. Best effort: the highest number delivered.
+  /// Reliable: every message up to here was delivered or skipped. Best effort: the highest number delivered.
   var floor: UInt64 = 0
   /// Numbers delivered above `floor`.
   var ahead: UInt32 = 0
@@ -29,23 +29,23 @@ struct Stream: BitwiseCopyable {
   var neededBytes: UInt32 = 0
   /// The highest number that somebody is known to hold.
   var knownHigh: UInt64 = 0
-  /// The highest number that was known at first. A newcomer's neighbours may have forgotten messages up to here before it
+  /// The first value of `knownHigh`. A newcomer's neighbours may have evicted messages up to here before it
   /// joined.
   var firstHigh: UInt64 = 0
-  /// The highest number that has left the log.
+  /// The highest number evicted from the log.
   var evictedHigh: UInt64 = 0
   /// Every neighbour has the messages up to this number.
   var heldThrough: UInt64 = 0
-  /// The last number asked for.
+  /// The last number requested.
   var requestedThrough: UInt64 = 0
   /// Since when the first missing message is missing.
   var missingSince = Instant()
-  /// When to ask next.
+  /// When the next request is due.
   var requestAt = Instant()
   /// Since when nobody offers the first missing message; zero when somebody does.
   var unsuppliedSince = Instant()
 
-  /// Notes that somebody holds the messages up to a number.
+  /// Records that somebody holds the messages up to a number.
   @inline(__always)
   mutating func show(_ last: UInt64) {
     guard knownHigh < last else { return }
@@ -56,7 +56,7 @@ struct Stream: BitwiseCopyable {
 
   init() {}
 
-  /// Notes that a message of the stream went into the log.
+  /// Records that a message of the stream was added to the log.
   @inline(__always)
   mutating func didLog(bytes: Int) {
     logged &+= 1
@@ -64,7 +64,7 @@ struct Stream: BitwiseCopyable {
     neededBytes &+= UInt32(truncatingIfNeeded: bytes)
   }
 
-  /// Notes that the next message of a stream of ours went into the log.
+  /// Records that the next message of one of this node's streams was added to the log.
   @inline(__always)
   mutating func didSend(_ sequence: UInt64, bytes: Int) {
     (floor, knownHigh) = (sequence, sequence)
@@ -72,18 +72,18 @@ struct Stream: BitwiseCopyable {
   }
 }
 
-/// The messages of a stream that a neighbour holds, as far as it told or showed. There is one for each stream and link, so
-/// it is small.
+/// The messages of a stream that a neighbour holds, as far as it announced or sent them. There is one for
+/// each stream and link, so it is small.
 struct LinkProgress: BitwiseCopyable {
-  /// It holds or has given up everything up to here.
+  /// The neighbour holds or has skipped everything up to here.
   private(set) var floor: UInt64 = 0
-  /// How many numbers above that it showed, and how many up to there it can supply.
+  /// How far above the floor it is known to hold messages, and how many up to the floor it can supply.
   private var ahead: UInt32 = 0
   private var available: UInt32 = 0
 
   init() {}
 
-  /// The highest number it showed to hold.
+  /// The highest number that it is known to hold.
   var high: UInt64 {
     @inline(__always) get { floor &+ UInt64(ahead) }
     @inline(__always) set { ahead = UInt32(clamping: max(newValue, floor) &- floor) }
@@ -95,7 +95,7 @@ struct LinkProgress: BitwiseCopyable {
     set { available = UInt32(clamping: floor &+ 1 &- min(newValue, floor &+ 1)) }
   }
 
-  /// Notes that it has everything up to a number.
+  /// Records that it has everything up to a number.
   @inline(__always)
   mutating func raise(to newFloor: UInt64) {
     guard floor < newFloor else { return }
@@ -104,7 +104,7 @@ struct LinkProgress: BitwiseCopyable {
     (self.high, self.low) = (high, low)
   }
 
-  /// Notes that it has these messages.
+  /// Records that it has a range of messages.
   @inline(__always)
   mutating func show(_ first: UInt64, through last: UInt64) {
     if first <= floor &+ 1 { raise(to: last) } else if high < last { high = last }
@@ -114,9 +114,9 @@ struct LinkProgress: BitwiseCopyable {
 /// A message, by its origin and number.
 typealias MessageName = (origin: UInt64, sequence: UInt64)
 
-/// Missing messages that a node does not wait for any longer.
+/// Missing messages that a node has stopped waiting for.
 struct GivenUpMessages {
-  /// The place of their stream.
+  /// The index of their stream.
   var place: Int
   var range: ClosedRange<UInt64>
   /// Whether they were sent before this node joined, so that no gap was reported.

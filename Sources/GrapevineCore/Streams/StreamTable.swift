@@ -1,48 +1,49 @@
-// Which messages are here, and which at each neighbour.
+// The messages that this node and each neighbour have received.
 //
-// The broadcast engine writes here what came; the engine for order reads it.
+// The broadcast engine records received messages here; the engine for order reads them.
 
-/// The memory of a stream that was forgotten.
+/// The record of an evicted stream.
 struct ForgottenStream: BitwiseCopyable {
   var origin: UInt64 = 0
   var floor: UInt64 = 0
   var level: DeliveryLevel = .reliable
-  /// Counts forgotten streams: a later one has a greater number.
+  /// Counts evictions: a later one has a greater number.
   var number: UInt32 = 0
 }
 
 /// All streams of a node, found by origin and level.
 ///
-/// An open-addressed index with a secret seed, since peers choose the origins, over places that do not move.
+/// Streams have stable indexes. An open-addressed hash table finds them. Its seed is secret, since peers
+/// choose the origins.
 struct StreamTable: ~Copyable {
   let streams: FixedTable<Stream>
-  /// Floors of forgotten streams, each in the bucket that its name gives it; the latest ones of a bucket stay.
+  /// Floors of evicted streams, in buckets by the hash of origin and level. A bucket keeps the latest ones.
   private let memories: FixedTable<ForgottenStream>
   private var forgottenCount: UInt32 = 0
   private let index: PlaceIndex
   private let seed: UInt64
-  /// The numbers that are here beyond what all streams have without a gap.
+  /// The numbers received above the floor of each stream.
   let windows: SequenceWindows
-  /// The messages that each neighbour has. The neighbours of a stream lie together, so that few streams take little memory.
+  /// The messages that each neighbour has. The entries of a stream are adjacent, so that few streams use little memory.
   private let progress: FixedTable<LinkProgress>
   private let slots: Int
-  /// Places of streams with something missing.
+  /// The indexes of streams with missing messages.
   let incomplete: FixedTable<UInt32>
   var incompleteCount = 0
   private(set) var count = 0
-  /// Places from here on were never used.
+  /// Indexes from this one on were never used.
   private(set) var placesUsed = 0
   private var lastFound = 0
   /// The highest number of this node's reliable stream that a former neighbour confirmed.
   private(set) var ownConfirmed: UInt64 = 0
-  /// Streams beyond which idle ones are forgotten. It grows up to the capacity, so that senders that are long gone do not fill
-  /// a large table.
+  /// The number of streams beyond which idle ones are evicted. It grows up to the capacity on demand, so that
+  /// senders that left long ago do not fill a large table.
   private(set) var limit: Int
 
-  /// The first `limit`. Chosen here: 2 MiB of idle streams.
+  /// The initial `limit`, unless a quarter of the capacity is more. Chosen here: 2 MiB of idle streams.
   private static var firstLimit: Int { 8_192 }
 
-  /// Streams that are idle for this long are forgotten first. Chosen here: no repair comes later than this.
+  /// Streams that are idle for this long are evicted first. Chosen here: no repair arrives later than this.
   static var retention: Nanoseconds { 60_000_000_000 }
 
   init(capacity: Int, window: Int = 64, slots: Int = 1, seed: UInt64) {
@@ -57,7 +58,7 @@ struct StreamTable: ~Copyable {
     limit = min(capacity, max(Self.firstLimit, capacity / 4))
   }
 
-  /// Bytes that a full table takes.
+  /// Returns the bytes that a full table uses.
   static func bytes(_ configuration: Configuration) -> Int {
     let capacity = configuration.streamCapacity
     let stream =
@@ -78,7 +79,7 @@ struct StreamTable: ~Copyable {
     @inline(__always) nonmutating _modify { yield &progress[place &* slots &+ slot] }
   }
 
-  /// Forgets which messages a neighbour has.
+  /// Resets the record of which messages a neighbour has.
   mutating func forget(_ slot: Int) {
     ownConfirmed = max(ownConfirmed, self[0, on: slot].floor)
     for place in 0..<placesUsed { self[place, on: slot] = LinkProgress() }
@@ -91,15 +92,15 @@ struct StreamTable: ~Copyable {
 
   private func hash(at place: Int) -> UInt64 { hash(streams[place].origin, streams[place].level) }
 
-  /// The number of memories: a power of two. Chosen here: at least four times as many as streams, since neighbours may
-  /// announce a stream long after it was forgotten here.
+  /// Returns the number of records for evicted streams: a power of two. Chosen here: at least four times as
+  /// many as streams, since neighbours may announce a stream long after it was evicted here.
   private static func memoryCount(capacity: Int) -> Int { 2 * PlaceIndex.size(capacity: capacity) }
 
-  /// Memories in a bucket. Chosen here: as many as share a cache line or two.
+  /// The records in a bucket. Chosen here: as many as share a cache line or two.
   private static var bucketSize: Int { 4 }
 
-  /// The places at which a stream's memory may be: in either of two buckets, so that hardly any is displaced before most
-  /// places are taken.
+  /// Returns the indexes at which an evicted stream's record may be. They span two buckets, so that hardly
+  /// any record is displaced before most are in use.
   private func memoryPlaces(_ origin: UInt64, _ level: DeliveryLevel) -> some RandomAccessCollection<Int> {
     let (hash, mask, size) = (hash(origin, level), memories.count - Self.bucketSize, Self.bucketSize)
     let first = Int(truncatingIfNeeded: hash) & mask
@@ -111,14 +112,14 @@ struct StreamTable: ~Copyable {
     memories[place].origin == origin && memories[place].level == level
   }
 
-  /// The memories of reliable streams that were forgotten, the earliest first.
+  /// The records of evicted reliable streams, the earliest first.
   var forgotten: [ForgottenStream] {
     guard forgottenCount > 0 else { return [] }
     return (0..<memories.count).filter { memories[$0].origin != 0 && memories[$0].level == .reliable }
       .map { memories[$0] }.sorted { $0.number < $1.number }
   }
 
-  /// Remembers the floor of a stream that is not there.
+  /// Records the floor of a stream that is not in the table.
   mutating func remember(_ origin: UInt64, _ level: DeliveryLevel = .reliable, floor: UInt64) {
     let places = memoryPlaces(origin, level)
     let known = places.first { isMemory($0, of: origin, level) }
@@ -127,12 +128,12 @@ struct StreamTable: ~Copyable {
     memories[place] = ForgottenStream(origin: origin, floor: floor, level: level, number: forgottenCount)
   }
 
-  /// Up to which number everything of a stream that was forgotten was taken, as far as that is remembered.
+  /// Returns the floor of an evicted stream; 0 when there is no record of it.
   func rememberedFloor(_ origin: UInt64, _ level: DeliveryLevel) -> UInt64 {
     memoryPlaces(origin, level).first { isMemory($0, of: origin, level) }.map { memories[$0].floor } ?? 0
   }
 
-  /// The place of a stream, or nil.
+  /// Returns the index of a stream, or nil. Caches it for the next lookup.
   @inline(__always)
   mutating func find(_ origin: UInt64, _ level: DeliveryLevel) -> Int? {
     if isLastFound(origin, level) { return lastFound }
@@ -141,7 +142,7 @@ struct StreamTable: ~Copyable {
     return found
   }
 
-  /// The same, without remembering it for the next time.
+  /// Returns the index of a stream, or nil, without updating the cache.
   @inline(__always)
   func place(of origin: UInt64, _ level: DeliveryLevel) -> Int? {
     isLastFound(origin, level) ? lastFound : search(origin, level)
@@ -158,7 +159,7 @@ struct StreamTable: ~Copyable {
     }
   }
 
-  /// Whether a stream has to be forgotten, or the table has to grow, before another is added.
+  /// Whether a stream has to be evicted, or the table has to grow, before another is added.
   var isFull: Bool { count >= limit }
 
   /// Makes room for a stream of each level for each member.
@@ -173,9 +174,9 @@ struct StreamTable: ~Copyable {
     limit = min(streams.count, limit + limit / 8)
   }
 
-  /// Adds a stream that is not there yet.
+  /// Adds a stream that is not in the table.
   ///
-  /// - Returns: Its place, or nil when the table is full.
+  /// - Returns: Its index, or nil when the table is full.
   mutating func add(_ origin: UInt64, _ level: DeliveryLevel, now: Instant) -> Int? {
     guard !isFull else { return nil }
     let free = count < placesUsed ? (0..<placesUsed).first { streams[$0].origin == 0 } : nil
@@ -185,7 +186,7 @@ struct StreamTable: ~Copyable {
     stream.origin = origin
     stream.level = level
     stream.lastActive = now
-    // Messages that were delivered before the stream was forgotten must not be delivered again.
+    // Messages that were delivered before the stream was evicted must not be delivered again.
     let floor = rememberedFloor(origin, level)
     (stream.floor, stream.knownHigh, stream.evictedHigh) = (floor, floor, floor)
     streams[place] = stream
@@ -194,12 +195,12 @@ struct StreamTable: ~Copyable {
     return place
   }
 
-  /// The stream to forget for a new one; nil when something is missing of each.
+  /// Returns the stream to evict for a new one; nil when none qualifies, as when each has missing messages.
   ///
-  /// That is the one idle longest, if it is idle for `retention`. Else it is the one idle longest of those that came on the
-  /// same link as most others: a peer that names many origins displaces its own.
+  /// That is the longest idle one, if it has been idle for `retention`. Otherwise it is the longest idle one
+  /// of the link with the most streams, so a peer that names many origins displaces its own.
   ///
-  /// - Parameter isInUse: Whether something still depends on the stream at a place.
+  /// - Parameter isInUse: Whether something still depends on the stream at an index.
   func forgettable(now: Instant, own: UInt64, isInUse: (Int) -> Bool = { _ in false }) -> Int? {
     func isCandidate(_ place: Int) -> Bool {
       streams[place].origin != 0 && streams[place].origin != own && !streams[place].isIncomplete
@@ -227,7 +228,7 @@ struct StreamTable: ~Copyable {
     other.map { streams[place].lastActive < streams[$0].lastActive } ?? true
   }
 
-  /// Forgets the stream at `place` but for its floor, closing the gap that it leaves in the index.
+  /// Removes the stream at `place` but keeps its floor, and closes the gap in the hash table.
   mutating func remove(_ place: Int) {
     let (origin, level, floor) = (streams[place].origin, streams[place].level, streams[place].floor)
     if floor > 0 { remember(origin, level, floor: floor) }
@@ -239,9 +240,9 @@ struct StreamTable: ~Copyable {
   }
 }
 
-// Questions about single messages of the reliable level.
+// Queries about single messages of the reliable level.
 extension StreamTable {
-  /// Whether a message was received or given up, now or before its stream was forgotten.
+  /// Whether a message was received or skipped, also before its stream was evicted.
   func hasTaken(_ name: MessageName) -> Bool {
     guard let place = place(of: name.origin, .reliable) else {
       return name.sequence <= rememberedFloor(name.origin, .reliable)
@@ -249,12 +250,13 @@ extension StreamTable {
     return windows.judge(name.sequence, in: streams[place], at: place) == .duplicate
   }
 
-  /// The number up to which all messages of an origin were received or given up.
+  /// Returns the number up to which all messages of an origin were received or skipped.
   func floor(of origin: UInt64) -> UInt64 {
     place(of: origin, .reliable).map { streams[$0].floor } ?? rememberedFloor(origin, .reliable)
   }
 
-  /// The same of a message by the lower half of its number: the one nearest to those that are here is meant.
+  /// Whether a message was received or skipped, by the lower 32 bits of its number. They stand for the number
+  /// nearest to the floor.
   func hasTaken(_ number: UInt32, of origin: UInt64) -> Bool {
     let floor = floor(of: origin)
     let distance = Int64(Int32(bitPattern: number &- UInt32(truncatingIfNeeded: floor)))

@@ -1,9 +1,9 @@
-// Where members are: the positions from which round trips are estimated.
+// Network coordinates: the positions from which round trips are estimated.
 //
 //   COORDINATES  count(1)  count x [id(8) run(1) number(1) x(2) y(2) z(2) height(2) adjustment(2) error(1)]
 //
-// `run` is the lowest byte of the member's run, and `number` counts the positions that this run has told. Lengths are in
-// units of 2^15 ns, and all but the height have a sign. The error is in 128ths of the round trip.
+// `run` is the lowest byte of the member's run, and `number` counts the positions that this run has announced. Lengths
+// are in units of 2^15 ns, and all but the height are signed. The error is in 128ths of the round trip.
 
 extension MessageKind {
   /// Positions of members. Only for members with `Extensions.coordinates` in their handshake.
@@ -15,7 +15,7 @@ extension Extensions {
   static let coordinates = Extensions(rawValue: 8)
 }
 
-/// A position as it is told, which has no room for nonsense such as infinity.
+/// A position in its wire format, which cannot represent invalid values such as infinity.
 struct ToldPosition: BitwiseCopyable, Equatable {
   var x: Int16 = 0
   var y: Int16 = 0
@@ -31,7 +31,7 @@ struct ToldPosition: BitwiseCopyable, Equatable {
 
   init() {}
 
-  /// The nearest one that can be told.
+  /// Rounds a position to the nearest one that can be encoded.
   init(_ position: Position) {
     x = Self.units(position.x)
     y = Self.units(position.y)
@@ -53,7 +53,7 @@ struct ToldPosition: BitwiseCopyable, Equatable {
     Int16(max(-32_767, min(32_767, (milliseconds / unit).rounded())))
   }
 
-  /// Whether a member can have come to it: no position is perfect, and none is at the end of the scale.
+  /// Whether it is plausible: no position is free of error, and none is at the end of the scale.
   var isSensible: Bool {
     guard (1...Self.errorLimit).contains(error), height > 0, height < UInt16.max else { return false }
     return Self.isInside(x) && Self.isInside(y) && Self.isInside(z) && Self.isInside(adjustment)
@@ -76,15 +76,15 @@ struct ToldCoordinate: BitwiseCopyable, Equatable {
   var number: UInt8 = 0
   var position = ToldPosition()
 
-  /// Bytes of one.
+  /// The encoded length, in bytes.
   static let length = 21
-  /// The greatest number in one message. Chosen here: half of a usual datagram.
+  /// The maximum number in one message. Chosen here: half of a usual datagram.
   static let countLimit: UInt8 = 28
 
-  /// Whether the run of a member told it.
+  /// Whether it belongs to a run of a member.
   func isOf(_ id: UInt64, run: UInt64) -> Bool { self.id == id && self.run == UInt8(truncatingIfNeeded: run) }
 
-  /// Whether a member can have told it.
+  /// Whether its number and position are plausible.
   var isSensible: Bool { number != 0 && position.isSensible }
 
   init(id: UInt64, run: UInt8, number: UInt8, position: ToldPosition) {

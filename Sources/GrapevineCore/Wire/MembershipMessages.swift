@@ -1,30 +1,30 @@
 // Messages about members.
 //
-// A member frame goes from any member to any other, without a link. Its checksum key follows from the run of
-// the receiver, which is only told on links:
+// A member frame is sent from any member to any other, without a link. Its checksum key is derived from the
+// run of the receiver, which is only disclosed on links:
 //
 //   member frame  'm'  checksum(4)  id(8)  run(8)  messages, until the datagram ends
 //
 //   PING       number(4)
-//   PINGREQ    number(4)  id(8)                    ask this member for me
+//   PINGREQ    number(4)  id(8)                    probe this member for me
 //   ACK        number(4)
-//   NACK       number(4)                           the member you asked about does not answer me either
+//   NACK       number(4)                           the target does not answer me either
 //
-// News, in member frames and on links:
+// Updates ("news"), in member frames and on links:
 //
 //   ALIVE      incarnation(v)  run(8)  address  version(1)  length(1)  name  length(v)  tags
 //   SUSPECT    id(8)  incarnation(v)  by(8)
 //   FAILED     id(8)  incarnation(v)  by(8)
 //   LEFT       id(8)  incarnation(v)
 //
-// Where members sign, other messages stand for ALIVE and LEFT: see SignedMessages.swift.
+// In signed clusters, other messages replace ALIVE and LEFT: see SignedMessages.swift.
 //
 // On links only:
 //
 //   CLAIM      id(8)                               0: the member at my address
-//   CLAIMED    id(8)  address  status(1)  incarnation(v)  [run(8)  address]   in brackets: when it lives
+//   CLAIMED    id(8)  address  status(1)  incarnation(v)  [run(8)  address]   in brackets: when it is alive or suspect
 //   COMPARE    bits(1)  first(v)  count(v)  hashes(4 each)
-//   CONTENTS                                       the rest of this frame is of the table, and no news
+//   CONTENTS                                       the rest of this frame is table contents, not updates
 //   COMPARED   bits(1)  next(v)  members(v)
 //
 // An address is a family, 4 or 6, its bytes and a port, as in a peer record. Tags are pairs, ordered by key,
@@ -36,7 +36,7 @@ extension Frame {
   /// The bytes before the messages of a member frame.
   static let memberHeader = 21
 
-  /// The checksum key of frames to a run of a member.
+  /// Returns the checksum key of frames to a run of a member.
   static func memberKey(_ openKey: UInt64, run: UInt64) -> UInt64 {
     openKey ^ run &* 0x9e37_79b9_7f4a_7c15
   }
@@ -59,7 +59,7 @@ extension MessageKind {
   static let compared: UInt8 = 0x4c
 }
 
-/// ALIVE: a member's statement about itself. Name and tags lie in the datagram.
+/// ALIVE: a member's statement about itself. Name and tags point into the datagram.
 struct AliveNews {
   var incarnation: UInt32
   var run: UInt64
@@ -68,10 +68,10 @@ struct AliveNews {
   var name: UnsafeRawBufferPointer
   var tags: UnsafeRawBufferPointer
 
-  /// The greatest number of bytes it takes.
+  /// The maximum encoded length, in bytes.
   static let lengthLimit = 1 + 5 + 8 + 19 + 1 + 1 + Member.nameLimit + 2 + Member.tagLimit
 
-  /// Which member it speaks of.
+  /// The id of the member.
   var id: UInt64 {
     (name.isEmpty ? StableID(address: endpoint) : StableID(name: name)).value
   }
@@ -87,7 +87,7 @@ struct AliveNews {
   }
 }
 
-/// SUSPECT, FAILED and LEFT: somebody says something of a member.
+/// SUSPECT, FAILED and LEFT: a report of a member's status.
 struct Verdict: Equatable {
   var status: MemberStatus
   var id: UInt64
@@ -95,7 +95,7 @@ struct Verdict: Equatable {
   /// The accuser; for LEFT the member itself.
   var accuser: UInt64
 
-  /// The greatest number of bytes it takes.
+  /// The maximum encoded length, in bytes.
   static let lengthLimit = 1 + 8 + 5 + 8
 
   init(status: MemberStatus, id: UInt64, incarnation: UInt32, accuser: UInt64) {
@@ -130,7 +130,7 @@ struct Verdict: Equatable {
   }
 }
 
-/// CLAIMED: the holder of a name, and the address at which the asker is seen.
+/// CLAIMED: the holder of a name, and the address at which the requester is seen.
 struct Claimed: Equatable {
   var id: UInt64
   var observed: Endpoint
