@@ -50,8 +50,9 @@ struct Coordinates: ~Copyable {
   private static var longestRest: UInt64 { 4 }
   private static var longShare: Double { 0.2 }
   private static var leastLongWay: Double { 2 }
-  /// The number of earlier round trips that are replayed with each new one, and for how long after the node's last
-  /// announcement. Chosen here: a new cluster then needs fewer measurements, and a settled one little processor time.
+  /// The number of earlier round trips that are replayed with each new one, and for how long after `nextAt`,
+  /// which each announcement renews. Chosen here: a new cluster then needs fewer measurements, and a settled
+  /// one little processor time.
   private static var repetitions: Int { 8 }
   private static var repetitionTime: Nanoseconds { 300_000_000_000 }
   /// New positions that a node announces at the pace of `interval`. Chosen here: a newcomer has settled by then.
