@@ -71,7 +71,7 @@ struct BackupEndToEndTests {
     #expect(agent.finish().code == 0)
   }
 
-  @Test("what cannot be written or read names the cause")
+  @Test("a backup that cannot be written or read is an error that names the cause")
   func refused() throws {
     let pair = try Pair()
     let missing = try pair.tuples(0, "backup", directory.file("no/file"))

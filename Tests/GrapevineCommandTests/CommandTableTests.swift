@@ -9,7 +9,7 @@ import Testing
 @Suite("Command line: the commands' own tables")
 struct CommandTableTests {
   @Test(
-    "the real tables have no option twice and take their own defaults",
+    "the real tables have no option twice and accept their own defaults",
     arguments: Command.all.flatMap(\.tables) + [
       GrapevineSimulatorCommand.SimulateCommand.table, PapersCommand.table, RegionsCommand.table,
     ])

@@ -10,7 +10,8 @@ import Testing
 @Suite("Agents of other systems, end to end", .timeLimit(.minutes(5)))
 struct DialectEndToEndTests {
 
-  @Test("two agents hear each other's lines and leave on a signal", arguments: AgentDialect.all.map(\.name))
+  @Test(
+    "two agents receive each other's lines and leave on a signal", arguments: AgentDialect.all.map(\.name))
   func pair(dialect: String) throws {
     let founder = try RunningProgram(["agent", "--dialect", dialect, "--json", "--bind", "127.0.0.1:0"])
     let listening = try #require(founder.line(with: "\"dialect\":\"\(dialect)\""))
@@ -30,7 +31,7 @@ struct DialectEndToEndTests {
     #expect(founder.finish().code == 0)
   }
 
-  @Test("what the dialect does not know is refused, and so is an address that it cannot name")
+  @Test("features that the dialect lacks are refused, and so is an address that it cannot name")
   func refusals() throws {
     let named = try RunningProgram(["agent", "--dialect", "gossip-python", "--name", "x"]).finish()
     #expect(named.code == 64)
@@ -62,7 +63,7 @@ struct DialectEndToEndTests {
     #expect(founder.line(with: "xxx")?.hasSuffix(line) == true)
   }
 
-  @Test("an agent leaves at the end of its input when told to, and prints text otherwise")
+  @Test("an agent leaves at the end of its input on request, and prints text otherwise")
   func text() throws {
     let founder = try RunningProgram(["agent", "--dialect", "gossip-python", "--bind", "127.0.0.1:0"])
     let listening = try #require(founder.line(with: "listening on "))
@@ -80,7 +81,7 @@ struct DialectEndToEndTests {
   }
 
   @Test(
-    "a line that is sent alone arrives, or the exit code says that it did not",
+    "a line that is sent alone arrives, or the exit code shows that it did not",
     arguments: AgentDialect.all.map(\.name))
   func alone(dialect: String) throws {
     let founder = try RunningProgram(["agent", "--dialect", dialect, "--bind", "127.0.0.1:0"])
@@ -104,7 +105,7 @@ struct DialectEndToEndTests {
   }
 
   @Test(
-    "a line for a seed that is gone is given up after some seconds, and the error says so",
+    "a line for an unreachable seed is dropped after some seconds, and the error reports that",
     arguments: ["pittacus", "gossip-python"])
   func seedGone(dialect: String) throws {
     let seed = try RunningProgram(["agent", "--dialect", dialect, "--bind", "127.0.0.1:0"])
@@ -140,7 +141,7 @@ struct DialectEndToEndTests {
     }
   }
 
-  @Test("a bridge carries lines between agents of two systems, and says so")
+  @Test("a bridge carries lines between agents of two systems, and reports that")
   func bridge() throws {
     let python = try RunningProgram([
       "agent", "--dialect", "gossip-python", "--json", "--bind", "127.0.0.1:0",

@@ -7,13 +7,13 @@ import Testing
 
 @testable import GrapevineCommand
 
-@Suite("What is sent and asked through an agent: the words", .timeLimit(.minutes(5)))
+@Suite("Messages and questions through an agent: the arguments", .timeLimit(.minutes(5)))
 struct DirectWordTests {
   private func bytes(_ line: String) -> [[UInt8]] {
     Array((ControlLine.words(of: Array(line.utf8)) ?? []).dropFirst())
   }
 
-  @Test("a line says what was meant, whatever is in the words")
+  @Test("a request line survives a round trip, whatever its arguments contain")
   func roundTrip() throws {
     var words = DirectWords()
     words.length = 7
@@ -47,7 +47,7 @@ struct DirectWordTests {
   }
 
   @Test(
-    "what cannot be meant is refused with what is allowed",
+    "invalid arguments are refused with what is allowed",
     arguments: [
       "ask", "ask x", "ask 1 within", "ask 1 within=0", "ask 1 within=x", "ask 1 within=99999999999",
       "ask 1 to=a tag=b=c", "ask 1 tag=b", "ask 1 tag==c", "ask 1 tag=a=b tag=c=d", "ask 1 else=1",
@@ -69,7 +69,7 @@ struct DirectWordTests {
   }
 
   @Test(
-    "the command line says what may not be together",
+    "the command line names incompatible options",
     arguments: [
       ["--topic", "", "x"], ["--topic", String(repeating: "x", count: 256), "x"], ["--order", "lifo", "x"],
       ["--to", "b", "--topic", "a", "x"], ["--to", "b", "--order", "fifo", "x"],
@@ -81,7 +81,7 @@ struct DirectWordTests {
     #expect(throws: UsageError.self) { try SendCommand.main(arguments) }
   }
 
-  @Test("more than an agent takes is refused before it is sent")
+  @Test("a payload beyond an agent's limit is refused before it is sent")
   func length() throws {
     var words = try DirectWords(send: bytes("send a 100"))
     #expect(try words.checkedLength(limit: 100) == 100)
@@ -115,7 +115,7 @@ struct AnswerProgramTests {
     #expect(try answer("true", to: "x") == "")
   }
 
-  @Test("what an answer has no room for is cut off with a warning")
+  @Test("an answer that is too long is truncated with a warning")
   func cut() throws {
     let told = Mutex<[String]>([])
     var program = AnswerProgram(command: "printf 0123456789", limit: 4)
@@ -127,7 +127,7 @@ struct AnswerProgramTests {
     #expect(told.withLock { $0.count } == 1)
   }
 
-  @Test("one that closes its output and goes on is ended in time, with what it started")
+  @Test("a command that closes its output and keeps running is ended in time, with its children")
   func endless() throws {
     let directory = try TemporaryDirectory()
     let program = AnswerProgram(
@@ -155,7 +155,7 @@ struct AnswerProgramTests {
     #expect(try answer("sh -c 'kill -PIPE $$; echo alive'; echo ended", to: "") == "ended")
   }
 
-  @Test("one that fails, or never ends to print, gives no answer")
+  @Test("a command that fails, or never stops printing, produces no answer")
   func failures() {
     #expect(throws: AnswerFailure.self) { try answer("echo partly; exit 3", to: "x") }
     #expect(throws: AnswerFailure.self) { try answer("kill -9 $$", to: "x") }
@@ -163,11 +163,11 @@ struct AnswerProgramTests {
   }
 }
 
-@Suite("What is said of large messages that do not arrive")
+@Suite("Reports of large messages that do not arrive")
 struct TransferReportTests {
   private let id = TransferID(origin: MemberID(0x1234_5678_9abc_def0), sequence: 7)
 
-  @Test("failures and cancellations are told, the rest is not")
+  @Test("failures and cancellations are reported, the rest is not")
   func told() throws {
     #expect(TransferReport(.progress(id, held: 1, total: 2)) == nil)
     #expect(TransferReport(.completed(id, bytes: 2)) == nil)

@@ -21,7 +21,7 @@ struct DistanceEndToEndTests {
     }
   }
 
-  @Test("rtt tells the way between two members, and members --near sorts by it")
+  @Test("rtt prints the round trip between two members, and members --near sorts by it")
   func asked() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("agent.sock")
@@ -47,7 +47,7 @@ struct DistanceEndToEndTests {
     cluster.end()
   }
 
-  @Test("the way to a member that has left is told with that")
+  @Test("the round trip to a member that has left is printed with that status")
   func left() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("agent.sock")
@@ -63,7 +63,7 @@ struct DistanceEndToEndTests {
     #expect(first.finish().code == 0)
   }
 
-  @Test("info lists the regions, and the members that lack one; without regions, it says nothing of them")
+  @Test("info lists the regions, and the members that lack one; without regions, it omits them")
   func regions() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("agent.sock")

@@ -20,7 +20,7 @@ struct EndToEndTests {
     #expect(report["agentsWithoutCounters"]?.count == 0)
   }
 
-  @Test("an agent delivers lines, and on SIGTERM says goodbye and exits with 0")
+  @Test("an agent delivers lines, and on SIGTERM leaves and exits with 0")
   func goodbye() throws {
     let founder = try RunningProgram(["agent", "--json", "--bind", "127.0.0.1:0"])
     let address = try founder.address()
@@ -37,7 +37,7 @@ struct EndToEndTests {
     #expect(founder.finish().code == 0)
   }
 
-  @Test("an agent leaves at the end of its input when told to, with everything sent")
+  @Test("an agent leaves at the end of its input on request, with everything sent")
   func endOfInput() throws {
     let founder = try RunningProgram(["agent", "--json", "--bind", "127.0.0.1:0"])
     let address = try founder.address()
@@ -76,7 +76,7 @@ struct EndToEndTests {
     #expect(first["trace"]?.text?.count == 16)
   }
 
-  @Test("a scenario that is not as expected is exit 2; one that cannot be read says where and is exit 1")
+  @Test("a scenario that is not as expected is exit 2; one that cannot be read names the line and is exit 1")
   func scenarioFailures() throws {
     let directory = try TemporaryDirectory()
     func write(_ text: String) throws -> String { try directory.write(text, to: "scenario.txt") }

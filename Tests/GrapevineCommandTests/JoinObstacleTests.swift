@@ -3,7 +3,7 @@
 import TestSupport
 import Testing
 
-@Suite("An agent that joins nobody says why")
+@Suite("An agent that cannot join reports why")
 struct JoinObstacleTests {
   private func error(joining address: String, _ more: [String] = []) throws -> String {
     let line = ["agent", "--bind", "127.0.0.1:0", "--join", address, "--join-timeout", "0.5"]

@@ -143,7 +143,7 @@ struct KeysEndToEndTests {
     #expect(empty.code == 64)
   }
 
-  @Test("keys of a file are installed, used and retired; what makes no sense is refused with the way out")
+  @Test("keys of a file are installed, used and retired; invalid requests are refused with the remedy")
   func file() throws {
     let place = try Place()
     let (old, new) = (try place.draw("keys"), try place.draw("new"))
@@ -199,7 +199,7 @@ struct KeysEndToEndTests {
     #expect(sealing?["plain"]?.count == 0)
   }
 
-  @Test("a running cluster goes from plain to sealed by its policy")
+  @Test("a running cluster changes from plain to sealed by its policy")
   func migration() throws {
     let place = try Place()
     _ = try place.draw("a")
@@ -221,7 +221,7 @@ struct KeysEndToEndTests {
     #expect((counters(first)?["refusedPlain"]?.count ?? 0) > 0)
   }
 
-  @Test("an agent without keys says so; a demo can be sealed")
+  @Test("an agent without keys reports that; a demo can be sealed")
   func without() throws {
     let place = try Place()
     let agent = try WatchedAgent(control: place.file("plain.sock"))

@@ -57,7 +57,7 @@ struct LostOutputTests {
     #expect(agent.finish().code == 0)
   }
 
-  @Test("a reader that goes away with some of the output has enough, and one that got nothing has not")
+  @Test("a reader that exits after some of the output is no error, and one that got nothing is")
   func readers() throws {
     let help = try run(["--help"], "| head -n 1 >/dev/null")
     #expect(help.error.isEmpty)

@@ -71,7 +71,7 @@ struct MemberOutputTests {
     #expect(record.age(at: 0) == "0 s")
   }
 
-  @Test("events say who, where and, of those that announce something, what")
+  @Test("events show the member, its address and, for announcements, their content")
   func events() throws {
     var member = try Self.member()
     #expect(
@@ -95,7 +95,7 @@ struct MemberOutputTests {
     #expect(record.address == "127.0.0.1:7946" && value["at"]?.count == 9)
   }
 
-  @Test("lines: errors, ends, and what a later agent may say")
+  @Test("lines: errors, ends, and output of a later agent")
   func lines() throws {
     func line(_ text: String) throws -> MemberLine? { MemberLine(try JSONReader.read(Array(text.utf8)[...])) }
     guard case .error("no", nil)? = try line("{\"error\":\"no\"}") else { return #expect(Bool(false)) }
@@ -140,7 +140,7 @@ struct MemberOutputTests {
     #expect { try AgentOptions(line) } throws: { ($0 as? UsageError)?.message.hasPrefix("--region ") == true }
   }
 
-  @Test("an agent's name, tags, address and probe interval go into its configuration")
+  @Test("an agent's name, tags, address and probe interval are stored in its configuration")
   func agentOptions() throws {
     func options(_ line: [String]) throws -> AgentOptions {
       try AgentOptions(try #require(try AgentCommand.table.parse(line)))

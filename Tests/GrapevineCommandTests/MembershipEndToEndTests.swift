@@ -69,7 +69,7 @@ struct MembershipEndToEndTests {
     cluster.end()
   }
 
-  @Test("an agent that stood still accuses nobody when it goes on, and is taken back by all")
+  @Test("a paused agent accuses nobody when it resumes, and is accepted again by all")
   func stopped() throws {
     let cluster = try Cluster(6)
     let before = cluster.agents[5].printed.count
@@ -88,7 +88,7 @@ struct MembershipEndToEndTests {
     cluster.end()
   }
 
-  @Test("an agent that says goodbye has left and has not failed; its neighbours know at once")
+  @Test("an agent that leaves has left and has not failed; its neighbours know at once")
   func leaving() throws {
     let cluster = try Cluster(5)
     cluster.agents[4].signal(SIGTERM)
@@ -135,7 +135,7 @@ struct MembershipEndToEndTests {
   }
 
   @Test(
-    "when an agent comes back whose name another one took meanwhile, one of the two ends and names the other")
+    "when an agent returns and another one has its name, one of the two ends and names the other")
   func nameTakenMeanwhile() throws {
     var cluster = try Cluster(3)
     let old = cluster.agents[2]
@@ -180,7 +180,7 @@ struct MembershipEndToEndTests {
     #expect(founder.terminate().code == 0)
   }
 
-  @Test("grapevine members lists all, by tag and status, and watches who goes")
+  @Test("grapevine members lists all, by tag and status, and watches departures")
   func asked() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("agent.sock")

@@ -84,7 +84,7 @@ struct OperateEndToEndTests {
     end(agent)
   }
 
-  @Test("a question goes to members whose tag is like a pattern")
+  @Test("a question is sent to members whose tag matches a pattern")
   func askedByPattern() throws {
     let place = try Place()
     let (first, address) = try place.agent("a")
@@ -95,7 +95,7 @@ struct OperateEndToEndTests {
     end(first, web, other)
   }
 
-  @Test("the last word of an agent that is not let in is the reason")
+  @Test("the last line of a refused agent is the reason")
   func refused() throws {
     let place = try Place()
     let (first, address) = try place.agent("a")
@@ -185,7 +185,7 @@ struct OperateEndToEndTests {
     end(first, second)
   }
 
-  @Test("nothing is sent where no message is given")
+  @Test("nothing is sent without a message")
   func noMessage() throws {
     let place = try Place()
     let (agent, _) = try place.agent("a")

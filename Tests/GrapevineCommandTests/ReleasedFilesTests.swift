@@ -198,7 +198,8 @@ struct ReleasedFilesTests {
     #expect(killed.stored?.snapshot == MemberSnapshot(incarnation: 2, members: [later, unnamed]))
   }
 
-  @Test("the messages that an agent took are known, and whether it ended in order", arguments: releases)
+  @Test(
+    "the messages that an agent consumed are known, and whether it shut down cleanly", arguments: releases)
   func messages(release: Release) throws {
     for directory in ["stopped", "killed"] {
       let loaded = try SnapshotDirectory(copy.file(directory, of: release)).loadMessages()

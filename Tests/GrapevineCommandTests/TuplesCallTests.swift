@@ -60,7 +60,7 @@ struct TuplesCallTests {
   }
 
   @Test(
-    "what cannot be is refused before anybody is asked",
+    "invalid arguments are refused before an agent is contacted",
     arguments: [
       (.put, ["k"], "VALUE is missing; it is text, --file FILE, or - for standard input"),
       (.put, ["k", "v", "--file", "f"], "found VALUE and --file; one is allowed"),
@@ -124,7 +124,7 @@ struct TuplesCallTests {
   }
 
   @Test(
-    "requests that make no sense are refused in words",
+    "invalid requests are refused with a message",
     arguments: [
       "", "k", "k x", "k -1", "k 99999999999999999999", "k 4294967297", "k 1 expires", "k 1 expires=",
       "k 1 expires=1.5", "k 1 expires=99999999999999999999", "k 1 expires=2251799813685248",
@@ -136,7 +136,7 @@ struct TuplesCallTests {
     #expect(throws: ControlFailure.self) { try TupleWrite(put: words) }
   }
 
-  @Test("removals and watches that make no sense are refused in words")
+  @Test("invalid removals and watches are refused with a message")
   func badOthers() throws {
     for line in ["", "k if-absent", "k if-version=", "k x"] {
       let words = try #require(ControlLine.words(of: Array(line.utf8)))
@@ -148,7 +148,7 @@ struct TuplesCallTests {
     }
   }
 
-  @Test("an agent's options set the limits, and --data says where tuples are kept")
+  @Test("an agent's options set the limits, and --data sets where tuples are kept")
   func agent() throws {
     func options(_ line: String...) throws -> AgentOptions {
       try AgentOptions(try #require(try AgentCommand.table.parse(line)))

@@ -74,7 +74,7 @@ struct TuplesEndToEndTests {
     return found
   }
 
-  @Test("what is written at one agent is read, listed, counted and removed at the other, and watched")
+  @Test("tuples written at one agent are read, listed, counted and removed at the other, and watched")
   func twoAgents() throws {
     let pair = try Pair()
     let watch = try pair.watch(1, "service/")

@@ -128,7 +128,7 @@ struct TuplesOutputTests {
     #expect(try run(.count, [], ["{\"end\":true,\"count\":12}"]).text == "12\n")
   }
 
-  @Test("a line says everything of a tuple and reads back, whatever its bytes are")
+  @Test("a line holds all fields of a tuple and reads back, whatever its bytes are")
   func fields() throws {
     for bytes in [[], [0xff], Array("a\"\u{9b}\u{0}é".utf8), [0xed, 0xa0, 0x80]] as [[UInt8]] {
       var tuple = Self.tuple(bytes, bytes)
@@ -145,7 +145,7 @@ struct TuplesOutputTests {
     }
   }
 
-  @Test("every error says what is wrong; what was lost of an earlier run is said too")
+  @Test("every error names its cause; losses of an earlier run are reported too")
   func words() {
     let errors: [TupleError] = [
       .keyTooLong(limit: 255), .valueTooLong(limit: 9), .lifetimeOutOfRange, .full, .wouldBlock,
@@ -165,7 +165,7 @@ struct TuplesOutputTests {
       Report.text(.damaged(reason: "rot", setAside: "x.damaged"), count: 0)?.contains("x.damaged") == true)
   }
 
-  @Test("a restore says how many tuples were written, and fails when some of the backup are damaged")
+  @Test("a restore reports how many tuples were written, and fails when some of the backup are damaged")
   func restore() throws {
     let end = "{\"end\":true,\"written\":3,\"unchanged\":2,\"leftOut\":1,\"damaged\":"
     #expect(
@@ -181,7 +181,7 @@ struct TuplesOutputTests {
     #expect(damaged.error.contains("the tuple \"k\" is damaged in the backup"))
   }
 
-  @Test("a backup says how many tuples are where")
+  @Test("a backup reports the number of tuples and their location")
   func backup() throws {
     let outcome = try run(.backup, ["/b"], ["{\"end\":true,\"count\":7,\"file\":\"/b\"}"])
     #expect(outcome == Outcome(output: Array("7 tuples are in /b\n".utf8), code: 0))

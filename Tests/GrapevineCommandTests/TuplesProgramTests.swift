@@ -103,7 +103,7 @@ struct TuplesProgramTests {
     try RunningProgram.tuples(line, at: served.path, input: input)
   }
 
-  @Test("values go in and come out to the byte: text, bytes of a file, standard input, nothing")
+  @Test("values are stored and returned to the byte: text, bytes of a file, standard input, nothing")
   func values() async throws {
     let served = try await ControlServerTests.Served(Map().requests)
     let bytes = Data((0..<60_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) })
@@ -126,7 +126,7 @@ struct TuplesProgramTests {
     await served.end()
   }
 
-  @Test("scripts can tell how it ended")
+  @Test("scripts can distinguish how it ended")
   func codes() async throws {
     let served = try await ControlServerTests.Served(Map().requests)
     #expect(try Self.run(served, "get", "k").code == 3)
@@ -171,7 +171,7 @@ struct TuplesProgramTests {
     await served.end()
   }
 
-  @Test("a reader that goes away ends it quietly")
+  @Test("a reader that exits ends it quietly")
   func brokenPipe() async throws {
     let served = try await ControlServerTests.Served(Map().requests)
     let value = Data(String(repeating: "x", count: 60_000).utf8)

@@ -77,7 +77,7 @@ struct UnixEndToEndTests {
     for agent in [newcomer, first] { _ = agent.finish() }
   }
 
-  @Test("what a killed agent left is taken over, and the data directory brings the next one back")
+  @Test("the files of a killed agent are reused, and the data directory brings the next one back")
   func killed() throws {
     let place = try Place()
     let data = place.path + "/data"
@@ -149,7 +149,7 @@ struct UnixEndToEndTests {
   }
 
   @Test(
-    "what does not go together is a usage error, and what the directory refuses says what to do",
+    "incompatible options are a usage error, and a refused directory is reported with the remedy",
     arguments: [
       (["--transport", "unix"], 64, "--bind unix:DIRECTORY"),
       (["--transport", "tcp", "--bind", "unix:/tmp/a"], 64, "--transport unix"),

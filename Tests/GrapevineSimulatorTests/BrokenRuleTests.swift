@@ -5,7 +5,7 @@ import Testing
 
 /// Each rule that is left out on purpose must show in a figure of the simulator, which with the rule is where
 /// it belongs.
-@Suite("Broken rules: the figures tell")
+@Suite("Broken rules: the figures show them")
 struct BrokenRuleTests {
   private static let nodes = 200
 
@@ -55,7 +55,7 @@ struct BrokenRuleTests {
     #expect(views[1].mean < 3 && views[1].component < 0.98, "\(views[1])")
   }
 
-  @Test("newcomers that nobody is told of: right after growing, views are emptier and more clustered")
+  @Test("newcomers that are never announced: right after growing, views are emptier and more clustered")
   func walks() throws {
     let views = try [Ablations(), .walks].map { ablations in
       Views(try Self.laboratory(ablations, seed: 1, warmUp: 0).grow { _ in })
@@ -112,7 +112,7 @@ struct BrokenRuleTests {
     (0..<simulation.processCount).reduce(0) { $0 + simulation.counters(of: $1).requestsSent }
   }
 
-  @Test("a tree that is never grafted: where no new link mends it, each message is asked for again")
+  @Test("a tree that is never grafted: unless a new link repairs it, each message has to be requested")
   func grafts() throws {
     let results = try [Ablations.replacement, [.replacement, .grafts]].map { ablations in
       try (1...3 as ClosedRange<UInt64>).map { seed in
@@ -133,7 +133,7 @@ struct BrokenRuleTests {
     #expect(requests[1] > 2 * requests[0], "\(requests)")
   }
 
-  @Test("a crash in a cluster with every rule: the tree mends itself, at little cost")
+  @Test("a crash in a cluster with every rule: the tree repairs itself, at little cost")
   func intact() throws {
     let simulation = try Self.laboratory([], seed: 1, warmUp: 2).grow { _ in }
     _ = Self.spread(2, over: simulation)

@@ -6,7 +6,7 @@ import Testing
 @Suite("Event queue: earliest first")
 struct EventQueueTests {
   @Test(
-    "events come in the order of their times, and of their scheduling where times are equal",
+    "events are ordered by time, and by scheduling order where times are equal",
     arguments: 1...5 as ClosedRange<UInt64>)
   func order(seed: UInt64) throws {
     var generator = Generator(seed: seed)

@@ -13,7 +13,9 @@ struct LargeLabTests {
     return lab
   }
 
-  @Test("fragments that go on at once are sooner everywhere than messages that are stored and forwarded")
+  @Test(
+    "fragments that are forwarded at once arrive everywhere sooner than messages that are stored and forwarded"
+  )
   func pipelined() throws {
     let ours = try lab().run()
     let theirs = try lab(storesAndForwards: true).run()

@@ -65,7 +65,7 @@ struct ReliabilityTests {
     #expect(report.delivered < report.expected && report.secondsToRepair == nil)
   }
 
-  @Test("the same seed gives the same report and trace, another seed others")
+  @Test("the same seed produces the same report and trace, another seed different ones")
   func replay() throws {
     let scenarios = [5, 5, 6].map { scenario(nodes: 12, loss: 0.3, seed: $0) }
     let reports = try scenarios.map { try $0.run() }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("The rumour lab: Demers' figures come out, and only by Demers' rules")
+@Suite("The rumour lab: Demers' figures are reproduced, and only by Demers' rules")
 struct RumourLabTests {
   private static let runs = 12
 
@@ -37,7 +37,7 @@ struct RumourLabTests {
     #expect(expected.last.contains(try #require(sample.values["last"])))
   }
 
-  @Test("a counter that is not reset leaves table 1", arguments: expected[1...])
+  @Test("a counter that is not reset deviates from table 1", arguments: expected[1...])
   func withoutReset(expected: Expected) throws {
     var rules = RumourRules(.push, removal: .counter(expected.k))
     rules.keepsCounting = true
@@ -46,7 +46,7 @@ struct RumourLabTests {
     #expect(!expected.traffic.contains(try #require(sample.values["traffic"])))
   }
 
-  @Test("a coin in the place of the counter leaves table 1", arguments: expected[1...])
+  @Test("a coin instead of the counter deviates from table 1", arguments: expected[1...])
   func coinInstead(expected: Expected) throws {
     let sample = batch(RumourRules(.push, removal: .coin(expected.k)))
     #expect(!expected.residue.contains(try #require(sample.values["residue"])))
@@ -86,7 +86,7 @@ struct RumourLabTests {
     #expect(asked - (try #require(sample.values["vain"])) <= 1)
   }
 
-  @Test("with 5 % loss a copy that is lost is given again")
+  @Test("with 5 % loss a lost copy is sent again")
   func loss() throws {
     let sample = batch(RumourRules(.pushThenPull, removal: .counter(3)), loss: 0.05, runs: 5)
     #expect((1.03...1.15).contains(try #require(sample.values["traffic"])))

@@ -81,7 +81,7 @@ struct ScampTests {
     #expect(skewed.mean / logarithm(60) > 1.5, "without it: \(skewed.mean)")
   }
 
-  @Test("with leases everybody subscribes again and again, and the views live on")
+  @Test("with leases everybody resubscribes periodically, and the views persist")
   func leases() throws {
     let simulation = try Simulation(
       seed: 5, configuration: Self.configuration { ($0.copies, $0.lease) = (0, .seconds(20)) })
@@ -95,7 +95,7 @@ struct ScampTests {
     #expect(sizes.allSatisfy { (2...9).contains($0) }, "\(sizes)")
   }
 
-  @Test("whom nobody holds any more is held again")
+  @Test("a member whose holders all crashed is added to a partial view again")
   func isolation() throws {
     let simulation = try Simulation(
       seed: 9, configuration: Self.configuration { ($0.copies, $0.isolationTime) = (0, .seconds(3)) })

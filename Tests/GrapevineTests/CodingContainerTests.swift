@@ -38,7 +38,7 @@ struct CodingContainerTests {
     #expect(document == unhex("a3 6161 a2 6161 f6 6162 6178 6162 f5 6163 820102"))
   }
 
-  @Test("nested containers of an array keep their places")
+  @Test("nested containers of an array keep their positions")
   func nestedInArray() throws {
     let document = try encode { encoder in
       var array = encoder.unkeyedContainer()

@@ -43,7 +43,9 @@ struct CodingEnvelopeTests {
     #expect(throws: CodingFailure(.tagLength(found: 0))) { try MessageEnvelope.encode(NoTag()) }
   }
 
-  @Test("what is no typed message is nil", arguments: ["", "00", "00a0", "01", "0241", "02c328", "ff41"])
+  @Test(
+    "bytes that are no typed message yield nil",
+    arguments: ["", "00", "00a0", "01", "0241", "02c328", "ff41"])
   func malformed(_ hex: String) throws {
     #expect(MessageEnvelope.split(unhex(hex)) == nil)
     #expect(try MessageEnvelope.decode(Commit.self, from: unhex(hex)) == nil)

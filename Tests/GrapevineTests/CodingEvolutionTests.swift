@@ -41,14 +41,14 @@ struct CodingEvolutionTests {
     #expect(old == Old(key: "k", count: 7, note: nil))
   }
 
-  @Test("pairs may come in any order")
+  @Test("pairs may be in any order")
   func order() throws {
     let old = try BinaryCoding.decode(
       Old.self, from: unhex("a3 65 636f756e74 07 64 6e6f7465 616e 63 6b6579 616b"))
     #expect(old == Old(key: "k", count: 7, note: "n"))
   }
 
-  @Test("what an unknown field holds does not matter, as long as it is CBOR")
+  @Test("the content of an unknown field is ignored, as long as it is CBOR")
   func anythingUnknown() throws {
     // Maps with integer keys, tags, half floats, simple values and undefined are all skipped.
     let unknown = ["a10102", "c482200a", "f93c00", "f0", "f8ff", "f7", "a0", "80", "d9d9f7a1206161"]
@@ -58,7 +58,7 @@ struct CodingEvolutionTests {
     }
   }
 
-  @Test("a required field that is absent is named, with the path to its place")
+  @Test("a missing required field is named, with its path")
   func requiredAbsent() {
     #expect(throws: CodingFailure(.keyAbsent("count"), path: ["1"])) {
       try BinaryCoding.decode(
@@ -66,7 +66,7 @@ struct CodingEvolutionTests {
     }
   }
 
-  @Test("a field of another type is an error that says which, where and what")
+  @Test("a field of another type is an error that names the field, its path and its type")
   func changedType() {
     // {"key": "k", "count": "x"}: the value of "count" is at byte 13.
     #expect(throws: CodingFailure(.mismatch(expected: "integer", found: "text"), path: ["count"], offset: 13))

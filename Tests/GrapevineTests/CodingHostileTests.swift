@@ -193,7 +193,7 @@ struct CodingHostileTests {
     }
   }
 
-  @Test("maps of many keys in the worst order take time in proportion")
+  @Test("maps of many keys in the worst order need proportional time")
   func manyKeys() throws {
     let keys = (0..<50_000).map { "\($0)" }.sorted(by: >)
     var document: [UInt8] = [0xba, 0, 0, 0xc3, 0x50]

@@ -102,7 +102,7 @@ struct CodingRoundTripTests {
     try same(String(repeating: "x", count: count))
   }
 
-  @Test("equal dictionaries give equal bytes, whatever their history")
+  @Test("equal dictionaries encode to equal bytes, whatever their history")
   func deterministic() throws {
     let keys = (0..<500).map { "key \($0)" }
     var grown: [String: Int] = [:]
@@ -129,7 +129,7 @@ struct CodingRoundTripTests {
     #expect(buffer == [1, 2, 0x61, 0x61])
   }
 
-  @Test("random trees come back, from a fixed seed")
+  @Test("random trees survive a round trip, from a fixed seed")
   func randomTrees() throws {
     var random = Generator(seed: 1)
     func tree(_ depth: Int) -> Tree {

@@ -120,7 +120,7 @@ struct CodingVectorTests {
   }
 
   @Test(
-    "what the profile leaves out is refused, with the reason",
+    "items outside the profile are refused, with the reason",
     arguments: [
       ("5f42010243030405ff", .indefiniteLength), ("7f657374726561646d696e67ff", .indefiniteLength),
       ("9fff", .indefiniteLength), ("bf61610161629f0203ffff", .indefiniteLength),

@@ -3,7 +3,7 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-@Suite("What members say to each other, over real sockets", .timeLimit(.minutes(5)))
+@Suite("Direct messages and questions, over real sockets", .timeLimit(.minutes(5)))
 struct DirectTests {
   struct Load: GossipMessage, Equatable {
     var share: Double
@@ -78,7 +78,7 @@ struct DirectTests {
     await leave(nodes)
   }
 
-  @Test("a question goes to whom it is for, and its answers end when all have answered")
+  @Test("a question reaches its audience, and its answers end when all have answered")
   func questions() async throws {
     let nodes = try await members(4, tags: [[:], ["role": "web"], ["role": "web"], ["role": "db"]])
     let answering = nodes[1...].enumerated().map { index, node in
@@ -108,7 +108,7 @@ struct DirectTests {
     for task in answering { try await task.value }
   }
 
-  @Test("the time for answers ends; whoever stops reading ends the question")
+  @Test("answers end at the timeout; a caller that stops reading ends the question")
   func questionsEnd() async throws {
     let nodes = try await members(3)
     let answers = try await nodes[0].ask("anybody?", within: .milliseconds(200))

@@ -25,7 +25,7 @@ struct DrivenNodeTests {
     #expect(drive([first, second]) { second.lifecycle == .disconnected && first.neighbourCount == 0 })
   }
 
-  @Test("a full outbox throws wouldBlock and nothing that was taken is lost")
+  @Test("a full outbox throws wouldBlock and no accepted message is lost")
   func wouldBlock() throws {
     var configuration = Configuration()
     configuration.logBytes = 64 << 10

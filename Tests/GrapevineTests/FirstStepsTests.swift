@@ -28,7 +28,7 @@ struct FirstStepsTests {
     await first.leave()
   }
 
-  @Test("messages of every kind print as what was said")
+  @Test("messages of every kind print as their content")
   func texts() async throws {
     let first = try await GossipNode(on: network)
     let second = try await GossipNode(on: network)

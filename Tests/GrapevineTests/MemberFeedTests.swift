@@ -4,7 +4,7 @@ import Testing
 
 @testable import Grapevine
 
-@Suite("What becomes of members, on its way to readers", .timeLimit(.minutes(5)))
+@Suite("Member events, on their way to readers", .timeLimit(.minutes(5)))
 struct MemberFeedTests {
   func event(_ number: UInt16, _ change: MemberChange = .joined) -> MemberEvent {
     let endpoint = Endpoint(ipv4: 0x7f00_0001, port: number)
@@ -45,7 +45,7 @@ struct MemberFeedTests {
     #expect(ports == Array(7...1_030))
   }
 
-  @Test("a reader that goes is forgotten; after the end a subscription is empty")
+  @Test("a dropped reader is removed; after the end a subscription is empty")
   func end() async {
     let feed = MemberFeed()
     do {
@@ -86,7 +86,7 @@ struct MemberFeedTests {
 struct AdvertisingTests {
   let bound = Endpoint(ipv4: 0, port: 7_946)
 
-  @Test("a bound address counts when it names one place")
+  @Test("a bound address counts unless it is a wildcard")
   func concrete() {
     #expect(bound.ifConcrete == nil)
     #expect(Endpoint(high: 0, low: 0, port: 1).ifConcrete == nil)
@@ -94,7 +94,7 @@ struct AdvertisingTests {
     #expect(one.ifConcrete == one)
   }
 
-  @Test("port 0 stands for the bound port; other ports are taken as they are")
+  @Test("port 0 stands for the bound port; other ports are unchanged")
   func port() throws {
     #expect(try Endpoint.advertised("10.0.0.4:0", bound: bound).text == "10.0.0.4:7946")
     #expect(try Endpoint.advertised("10.0.0.4:80", bound: bound).text == "10.0.0.4:80")

@@ -32,7 +32,7 @@ struct MembersTests {
     return nil
   }
 
-  @Test("who founds a cluster is its first member, and finds itself")
+  @Test("the founder of a cluster is its first member, and finds itself")
   func founds() async throws {
     let node = try await founder()
     let own = try #require(await node.members.own)
@@ -47,7 +47,7 @@ struct MembersTests {
     #expect(await node.members.localHealth == 0)
   }
 
-  @Test("a newcomer is in the list and among the events, once, with what it says of itself, until it leaves")
+  @Test("a newcomer is in the list and among the events, once, with its announced details, until it leaves")
   func story() async throws {
     let founder = try await founder()
     let watch = await founder.members.watch()
@@ -79,7 +79,7 @@ struct MembersTests {
     #expect(await events.next() == nil)
   }
 
-  @Test("a name that is taken is an error that says by whom, and the holder stays")
+  @Test("a name in use is an error that names the holder, and the holder stays")
   func nameTaken() async throws {
     let founder = try await founder()
     let second = try await GossipNode(on: network, core: configuration("alpha"))
@@ -90,7 +90,7 @@ struct MembersTests {
     #expect(error.description.contains("\"alpha\"") && error.description.contains("another name"))
   }
 
-  @Test("a caller-driven node has the same members and tells the same events")
+  @Test("a caller-driven node has the same members and reports the same events")
   func driven() throws {
     let first = try DrivenNode(transport: network.bind(), configuration: configuration("alpha"))
     let second = try DrivenNode(transport: network.bind(), configuration: configuration("beta"))

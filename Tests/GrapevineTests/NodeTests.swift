@@ -37,7 +37,7 @@ struct NodeTests {
     #expect(await founder.lifecycle == .destroyed)
   }
 
-  @Test("typed messages go to the reader of their type, other messages do not")
+  @Test("typed messages are routed to the reader of their type, other messages are not")
   func typed() async throws {
     let (founder, member) = try await pair()
     var commits = founder.messages(of: Commit.self).makeAsyncIterator()
@@ -113,7 +113,7 @@ struct NodeTests {
     await #expect(throws: JoinError.alreadyJoined) { try await node.join() }
   }
 
-  @Test("a node given its own address as contact founds a cluster")
+  @Test("a node with its own address as contact founds a cluster")
   func joinsItself() async throws {
     let node = try await GossipNode(.init(bind: "127.0.0.1:0"))
     try await node.join([node.localEndpoint.text])
@@ -146,7 +146,7 @@ struct NodeTests {
     #expect(received == 500)
   }
 
-  @Test("what a loop that ended has not read, the next one reads")
+  @Test("messages that an ended loop left unread are read by the next one")
   func endedLoop() async throws {
     let (founder, member) = try await pair()
     for number in 0..<10 { try await member.broadcast([UInt8(number)]) }
@@ -160,7 +160,7 @@ struct NodeTests {
     #expect(seen.sorted() == Array(0..<10))
   }
 
-  @Test("a cancelled reader ends, and the node goes on")
+  @Test("a cancelled reader ends, and the node continues")
   func cancellation() async throws {
     let (founder, member) = try await pair()
     let reader = Task { await founder.messages.first { _ in true } == nil }
@@ -184,7 +184,7 @@ struct NodeTests {
   }
 }
 
-@Suite("A node that goes away", .timeLimit(.minutes(5)))
+@Suite("A node that is released", .timeLimit(.minutes(5)))
 struct EndTests {
   @Test("the last reference gone, its descriptor and its loop are gone, and readers end")
   func deinitialised() async throws {

@@ -7,7 +7,7 @@ import Testing
 struct ReleasedCallsTests {
   struct Commit: GossipMessage, Equatable { var key: String }
 
-  @Test("what a program of the released version calls compiles, and arrives")
+  @Test("the calls of a program for the released version compile, and their messages arrive")
   func broadcasts() async throws {
     let founder = try await GossipNode(.init(bind: "127.0.0.1:0"))
     try await founder.join()

@@ -129,7 +129,7 @@ struct StreamNodeTests {
     _ = nodes
   }
 
-  @Test("contacts, addresses and transports that do not go together are refused, with the reason")
+  @Test("incompatible contacts, addresses and transports are refused, with the reason")
   func kinds() async throws {
     let folder = try TemporaryDirectory()
     let directory = folder.path

@@ -19,7 +19,7 @@ struct TransferNodeTests {
     return (first, second)
   }
 
-  @Test("bytes of any size arrive as one message, and both ends hear how far they are")
+  @Test("bytes of any size arrive as one message, and both ends see the progress")
   func bytes() async throws {
     let (first, second) = try await pair()
     var iterator = second.messages.makeAsyncIterator()
@@ -57,7 +57,7 @@ struct TransferNodeTests {
     await second.leave()
   }
 
-  @Test("what is too long is refused")
+  @Test("a message that is too long is refused")
   func tooLong() async throws {
     var core = Configuration()
     core.transfers?.limit = 64 << 10

@@ -63,7 +63,7 @@ struct ControlEndToEndTests {
     try asked.end()
   }
 
-  @Test("whatever clients do, the agent goes on and answers the next one")
+  @Test("whatever clients do, the agent keeps running and answers the next one")
   func hostile() throws {
     let asked = try Asked()
     for junk in ["\n", "\u{0}\u{1}\u{2}\n", "members\n\n\n\n", "{\"members\": 1}\n", "tags =\n"] {
@@ -105,7 +105,7 @@ struct ControlEndToEndTests {
   }
 
   @Test(
-    "the usual socket is that of the port, for its user alone; where it cannot be, the agent says so and runs"
+    "the usual socket is that of the port, for its user alone; if it cannot be created, the agent reports that and runs"
   )
   func standardPlace() throws {
     let directory = try TemporaryDirectory()
@@ -134,7 +134,7 @@ struct ControlEndToEndTests {
     #expect(ended.code == 0 && ended.error.contains("nobody can ask this agent for its members and tuples"))
   }
 
-  @Test("a watch ends well on a signal, and with an error when the agent goes away")
+  @Test("a watch ends cleanly on a signal, and with an error when the agent exits")
   func watching() throws {
     let asked = try Asked()
     let watch = { try RunningProgram(["members", "--watch", "--json", "--agent", asked.path]) }
@@ -148,7 +148,7 @@ struct ControlEndToEndTests {
     #expect(result.error == "grapevine members: the agent at \(asked.path) has gone away\n")
   }
 
-  @Test("whatever answers in an agent's place is an error in words")
+  @Test("an invalid reply on an agent's socket is an error with a message")
   func badAnswers() throws {
     signal(SIGPIPE, SIG_IGN)
     let directory = try TemporaryDirectory()
@@ -170,7 +170,7 @@ struct ControlEndToEndTests {
     close(socket.descriptor)
   }
 
-  @Test("what was in the data directory is said at the start")
+  @Test("the contents of the data directory are reported at the start")
   func snapshot() throws {
     let directory = try TemporaryDirectory()
     let more = ["--data", directory.file("data"), "--name", "one"]

@@ -9,7 +9,7 @@ import Testing
 
 @testable import GrapevineCommand
 
-@Suite("Control socket: answers, limits and bad manners", .timeLimit(.minutes(5)))
+@Suite("Control socket: answers, limits and misbehaving clients", .timeLimit(.minutes(5)))
 struct ControlServerTests {
   /// A server in a directory of its own.
   struct Served {
@@ -63,7 +63,7 @@ struct ControlServerTests {
     throw ControlFailure("as asked")
   }
 
-  @Test("a request whose client has given up is not carried out later")
+  @Test("a request that its client has abandoned is not carried out later")
   func givenUp() async throws {
     signal(SIGPIPE, SIG_IGN)
     let directory = try TemporaryDirectory()
@@ -85,7 +85,7 @@ struct ControlServerTests {
     await server.stop()
   }
 
-  @Test("a request's words are answered; a word may hold any byte as %XX, and the line end may be CR LF")
+  @Test("a request is answered; an argument may hold any byte as %XX, and the line end may be CR LF")
   func words() async throws {
     let served = try await Served([Self.echo])
     #expect(try served.ask("echo a  b%20c %25\n") == "{\"words\":\"a|b c|%\"}\n")
@@ -102,7 +102,7 @@ struct ControlServerTests {
   }
 
   @Test(
-    "what is no request gets an error and an end",
+    "an invalid request gets an error and an end",
     arguments: [
       ("\n", "unknown request \"\"; allowed are echo WORD..., fail"),
       ("ech\n", "unknown request \"ech\"; allowed are echo WORD..., fail"),
@@ -121,7 +121,7 @@ struct ControlServerTests {
     await served.end()
   }
 
-  @Test("a line that comes byte by byte, and one of exactly the limit, are requests")
+  @Test("a line that arrives byte by byte, and one of exactly the limit, are requests")
   func pieces() async throws {
     let served = try await Served([Self.echo])
     let client = try TestClient(served.path)
@@ -132,7 +132,7 @@ struct ControlServerTests {
     await served.end()
   }
 
-  @Test("a list of megabytes arrives whole and in order, with what comes behind it")
+  @Test("a list of megabytes arrives whole and in order, with the output that follows it")
   func longList() async throws {
     let served = try await Served([Self.list])
     let lines = try served.ask("list\n").split(separator: "\n")
@@ -142,7 +142,7 @@ struct ControlServerTests {
     await served.end()
   }
 
-  @Test("one who never reads is dropped, and holds up nobody meanwhile")
+  @Test("a client that never reads is dropped, and blocks nobody meanwhile")
   func neverReads() async throws {
     let served = try await Served([Self.echo, Self.flood, Self.list], patience: 300_000_000)
     let flooded = try TestClient(served.path)
@@ -158,7 +158,7 @@ struct ControlServerTests {
     await served.end()
   }
 
-  @Test("one who says nothing is told so and dropped")
+  @Test("a client that sends nothing gets an error and is dropped")
   func saysNothing() async throws {
     let served = try await Served([Self.echo], patience: 50_000_000)
     #expect(try served.ask("") == "{\"error\":\"no request came\"}\n")
@@ -182,7 +182,7 @@ struct ControlServerTests {
   }
 
   @Test(
-    "of a hundred requests sixteen are served and the others wait; who waits for too long is told why")
+    "of a hundred requests sixteen are served and the others wait; a client that times out gets the reason")
   func crowd() async throws {
     var busy = Self.quiet
     (busy.name, busy.isLong) = ("busy", false)
@@ -238,7 +238,7 @@ struct ControlServerTests {
     await server.stop()
   }
 
-  @Test("a stopped agent is told of in time, also when its queue is full")
+  @Test("a stopped agent is reported in time, also when its queue is full")
   func stoppedAgent() throws {
     let directory = try TemporaryDirectory()
     let socket = try ControlSocket(path: directory.file("7946.sock"))

@@ -7,7 +7,7 @@ import Testing
 
 @testable import GrapevineCommand
 
-@Suite("Control socket: its place, the dead and the living", .timeLimit(.minutes(5)))
+@Suite("Control socket: its location, stale and live sockets", .timeLimit(.minutes(5)))
 struct ControlSocketTests {
   /// A directory of control sockets.
   struct Folder {
@@ -36,7 +36,7 @@ struct ControlSocketTests {
     }
   }
 
-  @Test("the place is below an absolute XDG_RUNTIME_DIR, else below /tmp with the user's number")
+  @Test("the location is below an absolute XDG_RUNTIME_DIR, else below /tmp with the user's number")
   func place() {
     let path = { ControlPlace(runtimeDirectory: $0, user: 42).path(port: 7_946) }
     #expect(path("/run/user/42") == "/run/user/42/grapevine/7946.sock")
@@ -57,7 +57,7 @@ struct ControlSocketTests {
     close(socket.descriptor)
   }
 
-  @Test("a directory that others may write to, a link to one, and a file in its place are refused")
+  @Test("a directory that others may write to, a link to one, and a file instead of it are refused")
   func badDirectories() throws {
     let folder = try Folder()
     try folder.directory.setMode(0o770)
@@ -96,7 +96,7 @@ struct ControlSocketTests {
     #expect(try Data(contentsOf: URL(filePath: folder.path + "/2.sock")) == Data("text".utf8))
   }
 
-  @Test("a path that is too long, empty or in no directory is refused in words")
+  @Test("a path that is too long, empty or in no directory is refused with a message")
   func badPaths() throws {
     let long = "/tmp/" + String(repeating: "x", count: UnixSocket.pathLimit - 4)
     #expect(
@@ -111,7 +111,7 @@ struct ControlSocketTests {
     #expect(FileManager.default.fileExists(atPath: longest))
   }
 
-  @Test("without --agent the only living socket is found; none and several say what to do")
+  @Test("without --agent the only live socket is found; none and several are errors with the remedy")
   func onlySocket() throws {
     let folder = try Folder()
     let place = folder.place
@@ -129,7 +129,7 @@ struct ControlSocketTests {
     for socket in [first, second] { close(socket.descriptor) }
   }
 
-  @Test("an agent is found in whichever place it is, by itself and by its port")
+  @Test("an agent is found in any of the locations, by itself and by its port")
   func severalPlaces() throws {
     let (login, service) = (try Folder(), try Folder())
     let search = AgentSearch(places: [login.place, service.place], usual: nil)
@@ -145,7 +145,7 @@ struct ControlSocketTests {
     #expect(failure { _ = try nobody.path(of: "") }.contains("looked in \(login.path)"))
   }
 
-  @Test("an agent of another user is asked nothing, and the failure says what to do")
+  @Test("an agent of another user is sent no request, and the error names the remedy")
   func strangers() throws {
     let folder = try Folder()
     let socket = try ControlSocket(path: folder.place.path(number: 1))
@@ -168,7 +168,7 @@ struct ControlSocketTests {
     }
   }
 
-  @Test("what is put where a control socket was is neither changed nor removed")
+  @Test("a file that replaced a control socket is neither changed nor removed")
   func replaced() throws {
     let folder = try Folder()
     let socket = try ControlSocket(path: folder.path + "/1.sock")

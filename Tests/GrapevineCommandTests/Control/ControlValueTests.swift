@@ -58,7 +58,7 @@ struct ControlValueTests {
     }
   }
 
-  @Test("a value arrives whole, whatever its bytes are and in however many pieces it comes")
+  @Test("a value arrives whole, whatever its bytes are and however it is split")
   func values() async throws {
     let served = try await Served([Self.put()])
     #expect(try served.ask("put 5\nab\ncd") == "{\"bytes\":5,\"sum\":\(97 + 98 + 10 + 99 + 100)}\n")
@@ -73,7 +73,7 @@ struct ControlValueTests {
     await served.end()
   }
 
-  @Test("a value that is too long is refused before it comes, one that does not end is not kept")
+  @Test("a value that is too long is refused before it arrives, one that does not end is not kept")
   func tooLong() async throws {
     let count = Count()
     let served = try await Served([Self.put(count)])
@@ -90,7 +90,7 @@ struct ControlValueTests {
     await served.end()
   }
 
-  @Test("a value that ends early is an error and does nothing, whether its sender waits or goes")
+  @Test("a value that ends early is an error and does nothing, whether its sender waits or disconnects")
   func tooShort() async throws {
     let count = Count()
     let served = try await Served([Self.put(count)])
@@ -109,7 +109,7 @@ struct ControlValueTests {
     await served.end()
   }
 
-  @Test("who stops in the middle of a value is told so and dropped")
+  @Test("a client that stalls in the middle of a value gets an error and is dropped")
   func stops() async throws {
     let served = try await Served([Self.put()], patience: 50_000_000)
     #expect(try served.ask("put 10\nabc").contains("announced with 10 bytes, and 3 came"))
@@ -117,7 +117,7 @@ struct ControlValueTests {
     await served.end()
   }
 
-  @Test("words of any bytes, also of none, come through a line as they are")
+  @Test("arguments of any bytes, also empty ones, pass through a line unchanged")
   func words() async throws {
     let every = (0...255).map { UInt8($0) }
     for word in [[], [0xff, 0xfe], every, Array("ü %".utf8), Array("%".utf8)] as [[UInt8]] {
@@ -151,7 +151,7 @@ struct ControlValueTests {
     await served.end()
   }
 
-  @Test("one who asks for what waits for him and never reads is dropped, and whoever answers is told")
+  @Test("a client that requests a stream and never reads is dropped, and the handler is notified")
   func neverReads() async throws {
     let (made, ended) = (Count(), Count())
     let served = try await Served([Self.stream(made, ended), Self.hex], patience: 300_000_000)

@@ -43,7 +43,7 @@ struct HandlerEndToEndTests {
     #expect(delivered.map { $0["payload"]?.text } == ["hello"])
   }
 
-  @Test("a command that fails or takes too long is reported, and the next one runs")
+  @Test("a command that fails or times out is reported, and the next one runs")
   func faults() throws {
     let pair = try AgentPair([
       "--on-timeout", "0.5", "--on",
@@ -75,7 +75,7 @@ struct HandlerEndToEndTests {
     pair.end()
   }
 
-  @Test("what is no handler is refused with what is allowed")
+  @Test("an invalid handler is refused with what is allowed")
   func usage() throws {
     for (text, error) in [
       ("message", "it must be EVENT=COMMAND"), ("message=", "it must be EVENT=COMMAND"),

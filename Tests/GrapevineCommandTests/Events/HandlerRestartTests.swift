@@ -74,7 +74,7 @@ struct HandlerRestartTests {
     #expect(files == [])
   }
 
-  @Test("a killed agent runs its commands again, and gives up one that runs each time that it ends")
+  @Test("a killed agent runs its commands again, and drops one that is running each time that it ends")
   func kill() async throws {
     let directory = try TemporaryDirectory()
     let data = ["--data", directory.file("data")]

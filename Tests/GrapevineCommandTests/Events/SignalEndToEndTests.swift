@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Signals and terminals of an agent, end to end", .timeLimit(.minutes(5)))
 struct SignalEndToEndTests {
-  @Test("SIGUSR1 writes the counters to the log, and SIGHUP reads the files again; the agent goes on")
+  @Test("SIGUSR1 writes the counters to the log, and SIGHUP reloads the files; the agent keeps running")
   func signals() throws {
     let directory = try TemporaryDirectory()
     try directory.write("# what web-1 is\nname web-1\ntag role=web\n--on message=echo one\n", to: "options")
@@ -32,7 +32,7 @@ struct SignalEndToEndTests {
     #expect(end.error.contains("start the agent again for what has changed: --name"), "\(end.error)")
   }
 
-  @Test("an option that cannot change is named until the file says again what the agent was started with")
+  @Test("an option that cannot change is named until the file has the agent's initial value again")
   func fixedOptions() throws {
     let directory = try TemporaryDirectory()
     try directory.write("name a\n", to: "options")
@@ -49,7 +49,8 @@ struct SignalEndToEndTests {
     #expect(end.code == 0 && warnings == 2, "\(end.error)")
   }
 
-  @Test("an agent with a limit that is to leave sends first what it has taken", arguments: [true, false])
+  @Test(
+    "a rate-limited agent sends the messages that it accepted before it leaves", arguments: [true, false])
   func limited(isSignalled: Bool) throws {
     let directory = try TemporaryDirectory()
     let founder = try WatchedAgent()
@@ -95,7 +96,7 @@ struct SignalEndToEndTests {
 
   private static let hasScript = access("/usr/bin/script", X_OK) == 0
 
-  @Test("an agent says goodbye when its terminal is closed", .enabled(if: hasScript, "script(1) is missing"))
+  @Test("an agent leaves when its terminal is closed", .enabled(if: hasScript, "script(1) is missing"))
   func closedTerminal() throws {
     let founder = try WatchedAgent()
     let address = try founder.address()
@@ -112,7 +113,7 @@ struct SignalEndToEndTests {
   }
 
   @Test(
-    "an agent in the background neither stops nor takes what is typed for others",
+    "an agent in the background neither stops nor consumes input that is typed for others",
     .enabled(if: hasScript, "script(1) is missing"))
   func background() throws {
     let directory = try TemporaryDirectory()

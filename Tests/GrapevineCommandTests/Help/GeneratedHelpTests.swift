@@ -42,7 +42,7 @@ struct GeneratedHelpTests {
     return result.output.split(separator: "\n").map(String.init)
   }
 
-  @Test("bash completes commands, verbs, options and their words")
+  @Test("bash completes commands, verbs, options and their values")
   func bash() throws {
     #expect(try completions("me") == ["members"])
     #expect(try completions("help", "forg") == ["forget"])

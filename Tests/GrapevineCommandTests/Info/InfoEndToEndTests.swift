@@ -36,7 +36,7 @@ struct InfoEndToEndTests {
     }
   }
 
-  @Test("info says who the agent is, how it is, and who its neighbours are")
+  @Test("info shows the agent's identity, state and neighbours")
   func info() throws {
     let pair = try Pair()
     let lines = try ControlEndToEndTests.lines(try pair.run("info", "--json").output)
@@ -52,7 +52,7 @@ struct InfoEndToEndTests {
     pair.end()
   }
 
-  @Test("counters are told while the agent runs, also as metrics")
+  @Test("counters are reported while the agent runs, also as metrics")
   func counters() throws {
     let pair = try Pair()
     func sent() throws -> UInt64 {
@@ -100,7 +100,7 @@ struct InfoEndToEndTests {
     pair.end()
   }
 
-  @Test("an agent is found through GRAPEVINE_AGENT, and one that is named but gone is told of")
+  @Test("an agent is found through GRAPEVINE_AGENT, and one that is named but missing is reported")
   func named() throws {
     let pair = try Pair()
     func health(_ agent: String) throws -> (output: String, error: String, code: Int32) {
@@ -112,7 +112,7 @@ struct InfoEndToEndTests {
     pair.end()
   }
 
-  @Test("help of a command comes with help, and misspelt words bring what was meant")
+  @Test("help prints a command's help, and misspellings bring a suggestion")
   func help() throws {
     let agent = try RunningProgram(["help", "agent"]).finish()
     #expect(agent.code == 0 && agent.output.contains("--probe-interval"))

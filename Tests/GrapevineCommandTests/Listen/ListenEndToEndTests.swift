@@ -75,7 +75,8 @@ struct ListenEndToEndTests {
     pair.end()
   }
 
-  @Test("a topic is heard for as long as somebody listens to it, and does not appear in the agent's output")
+  @Test(
+    "a topic is received for as long as somebody listens to it, and does not appear in the agent's output")
   func topics() throws {
     let pair = try AgentPair()
     let all = try pair.listen()
@@ -108,7 +109,7 @@ struct ListenEndToEndTests {
     pair.end()
   }
 
-  @Test("what happens can be followed at any level")
+  @Test("events can be followed at any level")
   func events() throws {
     let pair = try AgentPair()
     let all = try pair.listen(["--events", "info"])

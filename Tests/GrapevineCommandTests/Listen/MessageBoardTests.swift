@@ -15,7 +15,7 @@ struct MessageBoardTests {
     news?.entries.map { $0.message.content.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } } ?? []
   }
 
-  @Test("a listener that reads gets all, one that does not is told exactly how many it missed")
+  @Test("a listener that reads gets all, one that does not gets the exact number that it missed")
   func slow() async {
     // Room for some four messages.
     let board = MessageBoard(byteLimit: 2_200)
@@ -34,7 +34,7 @@ struct MessageBoardTests {
     #expect(await board.next(for: slow)?.missed == 0)
   }
 
-  @Test("nothing is kept without listeners, and who begins to listen hears what comes from then on")
+  @Test("nothing is kept without listeners, and a new listener receives the messages from then on")
   func empty() async {
     let board = MessageBoard()
     board.post(message(1))

@@ -32,7 +32,7 @@ struct PackageTests {
     try #require(end.code == 0, "\(end)")
   }
 
-  @Test("it makes the settings once, leaves them to people, and takes them away with the rest")
+  @Test("it creates the settings once, leaves them to people, and removes them with the rest")
   func settings() throws {
     let settings = "etc/grapevine/agent.conf"
     try run("postinst", "configure", "")
@@ -99,7 +99,7 @@ struct PackageTests {
     }
   }
 
-  @Test("the installation of one part takes only its libraries")
+  @Test("the installation of one part includes only its libraries")
   func parts() throws {
     let libraries = ["libsodium-dev", "libmicrohttpd-dev", "libzmq3-dev"]
     for (part, own) in [

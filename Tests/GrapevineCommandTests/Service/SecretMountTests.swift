@@ -86,7 +86,7 @@ import Testing
       return (end.error, end.code)
     }
 
-    @Test("an agent takes keys from a platform, as root and as another user", arguments: Handover.platforms)
+    @Test("an agent reads keys from a platform, as root and as another user", arguments: Handover.platforms)
     func platforms(handover: Handover) throws {
       // systemd gives credentials to the service's user by an access control list, which tmpfs has no tools for here.
       for user in handover.file.contains("credentials") ? [0] : [0, 65_534] {

@@ -47,14 +47,16 @@ private final class Manager {
   }
 }
 
-@Suite("An agent tells the service manager how it is", .timeLimit(.minutes(5)))
+@Suite("An agent notifies the service manager of its state", .timeLimit(.minutes(5)))
 struct ServiceManagerTests {
   private func agent(_ more: [String], _ environment: [String: String]) throws -> RunningProgram {
     try RunningProgram(
       ["agent", "--bind", "127.0.0.1:0", "--control", "none"] + more, environment: environment)
   }
 
-  @Test("it is ready when it has joined, also after a reload, lives in between, and says that it leaves")
+  @Test(
+    "it is ready when it has joined, also after a reload, sends keepalives in between, and reports that it leaves"
+  )
   func life() throws {
     let directory = try TemporaryDirectory()
     let manager = try Manager(directory.file("notify"))
@@ -72,7 +74,7 @@ struct ServiceManagerTests {
     #expect(agent.finish().code == 0)
   }
 
-  @Test("a start that takes long is extended for as long as the agent lives")
+  @Test("a slow start is extended for as long as the agent is alive")
   func start() throws {
     let directory = try TemporaryDirectory()
     let manager = try Manager(directory.file("notify"))
@@ -84,7 +86,7 @@ struct ServiceManagerTests {
     agent.terminate()
   }
 
-  @Test("it is not ready while no contact answers, and its state says why it ended")
+  @Test("it is not ready while no contact answers, and its state shows why it ended")
   func lonely() throws {
     let directory = try TemporaryDirectory()
     let manager = try Manager(directory.file("notify"))
@@ -150,7 +152,7 @@ struct ServiceManagerTests {
   }
 
   @Test(
-    "signs of life come at half of the time that the manager allows, and only to the process that it watches")
+    "watchdog keepalives are sent at half of the manager's timeout, and only by the process that it watches")
   func pulse() {
     func pulse(_ variables: [String: String]) -> Duration? { ServiceManager { variables[$0] }.pulse }
     #expect(pulse(["NOTIFY_SOCKET": "/n", "WATCHDOG_USEC": "30000000"]) == .seconds(15))

@@ -61,7 +61,7 @@ struct SettingsFileTests {
     #expect(try read(Array("tag \"note=a #1\"".utf8)) == [["--tag", "note=a #1"]])
   }
 
-  @Test("quotes may stand around what follows the key of a tag, and an apostrophe in a word")
+  @Test("quotes may enclose a tag's value, and a word may contain an apostrophe")
   func quotes() throws {
     #expect(try read(Array("tag role=\"web one\"".utf8)) == [["--tag", "role=web one"]])
     #expect(try read(Array("tag note='a #1'".utf8)) == [["--tag", "note=a #1"]])
@@ -113,7 +113,7 @@ struct SettingsFileTests {
   }
 
   @Test(
-    "a tag of the command line takes the place of that in the file, and a later file that of an earlier one")
+    "a tag of the command line overrides that in the file, and a later file an earlier one")
   func tags() throws {
     let first = try directory.write("tag role=web\ntag zone=a\n", to: "first")
     let second = try directory.write("tag zone=b\n", to: "second")
@@ -130,7 +130,8 @@ struct SettingsFileTests {
     #expect(check.code == 0 && check.output.contains(name.trimmingCharacters(in: .newlines)), "\(check)")
   }
 
-  @Test("--check says what the agent would do and changes nothing, or names all that keeps it from starting")
+  @Test(
+    "--check reports what the agent would do and changes nothing, or names all that keeps it from starting")
   func check() throws {
     #expect(try RunningProgram(["keygen", directory.file("keys")]).finish().code == 0)
     let text =
@@ -183,7 +184,7 @@ struct SettingsFileTests {
   #endif
 
   @Test(
-    "root is told to check as the user of the agent",
+    "root is advised to check as the user of the agent",
     .enabled(if: geteuid() == 0, "only root can give files away"))
   func otherUser() throws {
     #expect(try RunningProgram(["keygen", directory.file("keys")]).finish().code == 0)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import GrapevineWebCommand
 
-@Suite("Web page: who may read it")
+@Suite("Web page: access control")
 struct AccessRulesTests {
   private static let secret = "0123456789abcdef"
   private let open = AccessRules(token: nil, names: ["vine", "0.0.0.0"], port: 7980)
@@ -52,7 +52,7 @@ struct AccessRulesTests {
     #expect(status(closed.verdict(on: request, isSafe: false)) == (isSame ? nil : 403))
   }
 
-  @Test("a browser knows that a request comes from the same page, also where a proxy changes the host")
+  @Test("a browser knows that a request is from the same page, also where a proxy changes the host")
   func sameOrigin() {
     var request = Credentials(host: "127.0.0.1:7980", origin: "https://vine.example.com", site: "same-origin")
     #expect(open.verdict(on: request) == .allowed)
@@ -83,7 +83,7 @@ struct AccessRulesTests {
   @Test("a request without a host is refused")
   func noHost() { #expect(status(open.verdict(on: Credentials())) == 403) }
 
-  @Test("with a token, only those who know it read, but probes of health")
+  @Test("with a token, only clients that know it can read, except for health probes")
   func token() {
     let host = "10.1.2.3:7980"
     #expect(status(closed.verdict(on: Credentials(host: host))) == 401)

@@ -43,7 +43,7 @@ struct BrowserTests {
   /// Where `make picture` wants the picture for README; nil in other runs.
   private static let pictureFile = ProcessInfo.processInfo.environment["GRAPEVINE_PICTURE"]
 
-  @Test("the playground has its picture taken", .enabled(if: pictureFile != nil, "make picture does that"))
+  @Test("a screenshot of the playground is saved", .enabled(if: pictureFile != nil, "make picture does that"))
   func picture() throws {
     let demo = try RunningProgram(["demo", "--http", "127.0.0.1:0", "--nodes", "16", "--rate", "2"])
     let line = try #require(demo.line(with: "http://"))

@@ -38,7 +38,7 @@ struct ClusterViewTests {
     #expect(told.map(\.name) == ["reset", "present", "past"])
   }
 
-  @Test("a list beside the changes brings round trips and who was forgotten, and takes nothing back")
+  @Test("a refreshed list adds round trips and forgotten members, and reverts no change")
   func renewal() throws {
     func line(_ id: String, _ status: String, _ more: String = "") -> ArraySlice<UInt8> {
       Array(#"{"id":"\#(id)","status":"\#(status)","since":5\#(more)}"#.utf8)[...]

@@ -19,7 +19,7 @@ struct FailureLogTests {
       status: status)
   }
 
-  @Test("a failure is told while the member is away, and for minutes after its return")
+  @Test("a failure is reported while the member is away, and for minutes after its return")
   func log() throws {
     let (log, alive, failed) = (FailureLog(), try member("a", .alive), try member("a", .failed))
     log.note(.suspected, failed, at: at(10))
@@ -50,7 +50,7 @@ struct FailureLogTests {
     #expect((list + list).cut(to: 16 + list[0].json.utf8.count + 1).count == 1)
   }
 
-  @Test("a page whose agent started later is told of a failure by those that saw it")
+  @Test("a page whose agent started later learns of a failure from the agents that saw it")
   func late() throws {
     let first = try WebAgent()
     let second = try WatchedAgent(["--name", "second"], join: first.address)

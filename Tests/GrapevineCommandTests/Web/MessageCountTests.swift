@@ -5,7 +5,7 @@ import Testing
 
 @testable import GrapevineCommand
 
-@Suite("Playground: how far messages have come")
+@Suite("Playground: how far messages have spread")
 struct MessageCountTests {
   private let sender = PlaygroundAgent(0, directory: "/nowhere", loss: 0)
 

@@ -5,11 +5,11 @@ import TestSupport
 import Testing
 
 @Suite(
-  "Web page, what it says",
+  "Web page: its content",
   .enabled(if: Chromium.path != nil, "there is no Chromium: apt-get install chromium"),
   .timeLimit(.minutes(5)))
 struct PageTests {
-  @Test("it says that the agent is silent, and which members failed, and is well only when all is well")
+  @Test("it shows that the agent is silent, and which members failed, and is healthy only when all is well")
   func troubles() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot", "gamay")
     #expect(try page.shows("The cluster runs well", in: "#troubles"))
@@ -79,7 +79,7 @@ struct PageTests {
     page.end()
   }
 
-  @Test("messages that were fetched after a cut do not count as slow, and a link has one round trip")
+  @Test("messages that were fetched after a partition do not count as slow, and a link has one round trip")
   func times() throws {
     let page = try PlayedPage("merlot", "syrah")
     #expect(try page.shows("1.3 ms", in: "#member-list") && page.shows("from", in: "#member-distance"))
@@ -118,7 +118,7 @@ struct PageTests {
     page.end()
   }
 
-  @Test("Escape and a plain click take marks away")
+  @Test("Escape and a plain click clear marks")
   func marks() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot", isDemo: true)
     #expect(try page.shows("syrah", in: "#member-list"))

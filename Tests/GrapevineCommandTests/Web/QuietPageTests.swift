@@ -10,7 +10,7 @@ import Testing
   .enabled(if: Chromium.path != nil, "there is no Chromium: apt-get install chromium"),
   .timeLimit(.minutes(5)))
 struct QuietPageTests {
-  @Test("a picture that stands still takes no frames")
+  @Test("a static picture renders no frames")
   func frames() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot")
     #expect(try page.shows("3 members", in: "#summary"))
@@ -33,7 +33,7 @@ struct QuietPageTests {
     page.end()
   }
 
-  @Test("a hidden page closes its stream, still changes its title, and goes on when it is seen")
+  @Test("a hidden page closes its stream, still changes its title, and resumes when it is visible")
   func hidden() throws {
     let page = try PlayedPage("merlot", "syrah")
     #expect(try page.shows("2 members", in: "#summary"))
@@ -120,7 +120,7 @@ struct QuietPageTests {
     page.end()
   }
 
-  @Test("in a playground, a process that has ended is told at once, and how far a message has come")
+  @Test("in a playground, an ended process is shown at once, and so is how far a message has spread")
   func playground() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot", isDemo: true)
     try page.run("run('merlot running', 'syrah running', 'pinot running')")
@@ -133,7 +133,7 @@ struct QuietPageTests {
     page.end()
   }
 
-  @Test("both halves of a cut cluster are told, and later what arrived late")
+  @Test("both halves of a partitioned cluster are shown, and later the messages that arrived late")
   func cut() throws {
     let page = try PlayedPage("merlot", "a", "b", "c", isDemo: true)
     try page.run("run('merlot running', 'a running', 'b running', 'c running')")

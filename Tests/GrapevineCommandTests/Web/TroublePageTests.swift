@@ -9,7 +9,7 @@ import Testing
   .enabled(if: Chromium.path != nil, "there is no Chromium: apt-get install chromium"),
   .timeLimit(.minutes(5)))
 struct TroublePageTests {
-  @Test("a page that shows the past says so, tells what has failed since, and returns to the present")
+  @Test("a page that shows the past indicates that, lists what has failed since, and returns to the present")
   func past() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot", "gamay")
     try page.run("change('pinot', 'left', 'left')")
@@ -75,7 +75,7 @@ struct TroublePageTests {
     page.end()
   }
 
-  @Test("a member that only others know is told, with who says so and the next step")
+  @Test("a member that only others know is shown, with the reporting agent and the next step")
   func disagreement() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot")
     #expect(try page.shows("runs well", in: "#troubles"))
@@ -149,7 +149,7 @@ struct TroublePageTests {
     page.end()
   }
 
-  @Test("what nobody confirms any more looks stale")
+  @Test("the page looks stale while the agent is silent")
   func stale() throws {
     let page = try PlayedPage("merlot", "syrah")
     let opacity = "getComputedStyle(document.querySelector('#stage')).opacity"

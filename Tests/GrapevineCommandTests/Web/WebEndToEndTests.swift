@@ -37,7 +37,7 @@ struct WebEndToEndTests {
     web.end()
   }
 
-  @Test("metrics come in both formats of Prometheus, health and readiness as status codes")
+  @Test("metrics are served in both formats of Prometheus, health and readiness as status codes")
   func monitoring() throws {
     let web = try WebAgent()
     let plain = try web.get("/metrics")
@@ -74,7 +74,7 @@ struct WebEndToEndTests {
     web.end()
   }
 
-  @Test("the page is told of members that join, fail and return, of messages, tuples and links")
+  @Test("the page is notified of members that join, fail and return, of messages, tuples and links")
   func events() throws {
     let web = try WebAgent()
     let page = try TestBrowser.events(port: web.port)
@@ -118,7 +118,7 @@ struct WebEndToEndTests {
     web.end()
   }
 
-  @Test("a page that was open before the agent had joined is told who joins, and of the agent")
+  @Test("a page that was open before the agent had joined is notified of joining members, and of the agent")
   func early() throws {
     // Nobody listens where it looks for its contact.
     let web = try WebAgent(["--join-timeout", "forever"], join: "127.0.0.1:9")
@@ -202,7 +202,7 @@ struct WebEndToEndTests {
     web.end()
   }
 
-  @Test("an agent that cannot have its page ends, and says why")
+  @Test("an agent that cannot serve its page ends, and reports why")
   func noPage() throws {
     let web = try WebAgent()
     let directory = try TemporaryDirectory()

@@ -37,7 +37,7 @@ struct WebLoadTests {
     web.end()
   }
 
-  @Test("messages that come faster than people read are counted, and not shown")
+  @Test("messages that arrive faster than people read are counted, and not shown")
   func manyMessages() throws {
     let web = try WebAgent()
     let page = try TestBrowser.events(port: web.port)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("Network coordinates: what members tell each other")
+@Suite("Network coordinates: dissemination")
 struct CoordinateTests {
   private func cluster(_ count: Int) throws -> (World, [Member]) {
     let world = World()
@@ -32,7 +32,7 @@ struct CoordinateTests {
     }
   }
 
-  @Test("a neighbour that does not say that it understands coordinates hears none")
+  @Test("a neighbour that does not announce support for coordinates is sent none")
   func released() throws {
     let (world, members) = try cluster(4)
     var released = try Intruder(200, id: 200, linksWith: members[0], in: world)
@@ -59,7 +59,7 @@ struct CoordinateTests {
     #expect(stage.member.counters.droppedInvalid == 0)
   }
 
-  @Test("a member whose coordinate others tell wrongly tells a later one")
+  @Test("a member whose coordinate others misreport announces a later one")
   func impostor() {
     var configuration = World.listing()
     configuration.coordinates = CoordinateRules()

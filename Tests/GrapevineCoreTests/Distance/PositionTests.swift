@@ -26,7 +26,7 @@ struct PositionTests {
   }
 
   @Test(
-    "what no member can come to is not sensible",
+    "a position that no member can reach is invalid",
     arguments: [Double.nan, .infinity, -.infinity, 1e300, 1_200])
   func nonsense(value: Double) {
     #expect(!Position(x: value).isSensible)
@@ -34,7 +34,7 @@ struct PositionTests {
     #expect(value == 1_200 || !Position(height: value).isSensible)
   }
 
-  @Test("the middle one of the last three round trips counts")
+  @Test("the median of the last three round trips counts")
   func filter() {
     var measurement = Measurement()
     let usual = [10, 500, 12, 11, 700, 900].map { (time: Float) in

@@ -150,7 +150,8 @@ struct AddressTests {
     #expect(try tells(members[3], "two", members[0], in: world))
   }
 
-  @Test("a member behind port forwarding is one neighbour of each other one, whoever of them asked first")
+  @Test(
+    "a member behind port forwarding is one neighbour of each other one, whichever of them connected first")
   func forwardedPort() throws {
     let world = World()
     let (published, outgoing) = (World.endpoint(5), Endpoint(ipv4: 0x0a00_0005, port: 40_000))

@@ -64,7 +64,7 @@ struct ForgetTests {
     }
   }
 
-  @Test("a member that stood still while another one was forgotten does not bring it back")
+  @Test("a member that was paused while another one was forgotten does not bring it back")
   func stale() throws {
     let world = World()
     let members = try world.cluster(6, configuration: Self.configuration)
@@ -83,7 +83,7 @@ struct ForgetTests {
   }
 
   @Test(
-    "a forgotten member is listed again when it goes on, and when it starts anew", arguments: [true, false])
+    "a forgotten member is listed again when it resumes, and when it restarts", arguments: [true, false])
   func back(isSameRun: Bool) throws {
     let (world, living, dead) = try clusterWithDead()
     try forget(dead, by: living[0], in: world)
@@ -99,7 +99,7 @@ struct ForgetTests {
     #expect(living.allSatisfy { $0.node.memberCounts.alive == 5 && $0.node.memberCounts.failed == 0 })
   }
 
-  @Test("one that takes a forgotten member to live forgets it when it is seen to have failed")
+  @Test("a node that considers a forgotten member alive forgets it once it has failed")
   func behind() throws {
     let world = World()
     let members = try world.cluster(4, configuration: Self.configuration)
@@ -119,7 +119,7 @@ struct ForgetTests {
   }
 
   @Test(
-    "only members that are gone can be forgotten; one that lives says so when others are told that it is not")
+    "only members that failed or left can be forgotten; a living one refutes a request to forget it")
   func living() throws {
     let world = World()
     let members = try world.cluster(3, configuration: Self.configuration)

@@ -40,7 +40,7 @@ struct InquiryTests {
     #expect(answers.map(\.kind) == [.answer] && answers.first?.call == asked.call)
   }
 
-  @Test("a node says which messages it has")
+  @Test("a node reports which messages it has")
   func holds() throws {
     let (world, members) = try cluster()
     let sequence = try world.broadcast("hello", from: members[0])

@@ -30,7 +30,7 @@ private let pieceLength = 1 + 1 + 8 + 7 + 1 + 1 + 1
 /// The room that a table needs before it writes a piece.
 private let pieceRoom = AliveNews.lengthLimit - MemberData.lengthLimit
 
-@Suite("Members: news")
+@Suite("Members: updates")
 struct NewsQueueTests {
   private func table(_ count: Int) -> MemberTable {
     var table = MemberTable(count + 1)
@@ -38,7 +38,7 @@ struct NewsQueueTests {
     return table
   }
 
-  @Test("what was told least comes first, and each piece once a datagram")
+  @Test("the least sent updates are written first, each once a datagram")
   func leastFirst() {
     let table = table(6)
     var queue = NewsQueue(capacity: 7)
@@ -53,7 +53,7 @@ struct NewsQueueTests {
     #expect(again == [2, 4, 3, 5, 1] || again == [2, 4, 5, 3, 1])
   }
 
-  @Test("a piece leaves after it was told as often as the limit says", arguments: [1, 2, 7])
+  @Test("an update is removed when it reaches the transmit limit", arguments: [1, 2, 7])
   func limit(limit: Int) {
     let table = table(3)
     var queue = NewsQueue(capacity: 4)
@@ -66,7 +66,7 @@ struct NewsQueueTests {
     #expect(told { queue.tell(limit: limit, of: table, to: &$0, counters: &$1) }.isEmpty)
   }
 
-  @Test("what is pushed anew is told anew, and what is removed is not told")
+  @Test("an update that is queued again is sent again, and a removed one is not sent")
   func anew() {
     let table = table(5)
     var queue = NewsQueue(capacity: 6)
@@ -79,7 +79,7 @@ struct NewsQueueTests {
     #expect(told { queue.tell(limit: 3, of: table, to: &$0, counters: &$1) } == [4, 2])
   }
 
-  @Test("what has no room waits, and comes first next time")
+  @Test("an update that does not fit stays queued, and is written first next time")
   func room() {
     let table = table(5)
     var queue = NewsQueue(capacity: 6)
@@ -129,7 +129,7 @@ struct NewsQueueTests {
     }
   }
 
-  @Test("a link is told what is latest, in order, and not what came from it")
+  @Test("a link is sent the latest updates, in order, except those received on it")
   func link() {
     let table = table(9)
     var news = LinkNews(links: 3)
@@ -161,7 +161,7 @@ struct NewsQueueTests {
     #expect(told { _ = news.tell(1, limit: .max, of: table, to: &$0, counters: &$1) }.isEmpty)
   }
 
-  @Test("a limit is kept to, but for one piece")
+  @Test("a byte limit is obeyed, except for one update")
   func limits() {
     let table = table(9)
     var news = LinkNews(links: 1)
@@ -175,7 +175,7 @@ struct NewsQueueTests {
     #expect(!hasTold)
   }
 
-  @Test("a link too far behind skips what was overwritten, and says so once")
+  @Test("a link that lags too far skips overwritten updates, and reports that once")
   func overrun() {
     let table = table(9)
     var news = LinkNews(links: 2)

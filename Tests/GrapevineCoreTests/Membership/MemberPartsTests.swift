@@ -50,7 +50,7 @@ struct ProbeOrderTests {
     #expect(last.count == 12)
   }
 
-  @Test("newcomers are probed within two rounds, and who is gone no more")
+  @Test("newcomers are probed within two rounds, and departed members are not probed")
   func churn() {
     let round = Round(10, seed: 7)
     for _ in 0..<5 { _ = round.take() }
@@ -66,7 +66,7 @@ struct ProbeOrderTests {
     #expect((1...11).allSatisfy { !round.table[$0].isOrdered })
   }
 
-  @Test("whoever is hastened is next, once")
+  @Test("a hastened member is probed next, once")
   func hasten() {
     let round = Round(10, seed: 9)
     let first = round.take()
@@ -86,7 +86,7 @@ struct SuspicionTests {
     return Double(time) / 1e9
   }
 
-  @Test("a suspicion lasts as long as Lifeguard says")
+  @Test("a suspicion lasts as long as Lifeguard specifies")
   func lifeguard() {
     // 4 log10(128) periods, and six times that.
     #expect(abs(seconds(128, 3) - 8.43) < 0.01)
@@ -97,7 +97,7 @@ struct SuspicionTests {
     #expect(seconds(128, 4) == seconds(128, 3))
   }
 
-  @Test("with few members nobody is waited for who is not there")
+  @Test("a small cluster expects no more confirmations than it has members for")
   func few() {
     #expect(seconds(1, 0) == 4)
     #expect(seconds(2, 0) == seconds(2, 3))
@@ -110,7 +110,7 @@ struct SuspicionTests {
     #expect(seconds(0, 0) == 4)
   }
 
-  @Test("the logarithm is close, and news are told λ log10(n+1) times")
+  @Test("the logarithm is close, and updates are sent λ log10(n+1) times")
   func logarithm() {
     for (count, expected) in [(1, 0), (2, 301), (10, 1_000), (100, 2_000), (1_000, 3_000), (1 << 20, 6_020)] {
       #expect(abs(Int(Suspicion.logarithm(count)) - expected) <= 27, "of \(count)")
@@ -122,7 +122,7 @@ struct SuspicionTests {
     #expect(Suspicion.transmissions(16, members: 1 << 62) <= NewsQueue.countLimit)
   }
 
-  @Test("the time that 99 of 100 answers take is known from 16 on, to a quarter")
+  @Test("the 99th percentile of round trips is known from 16 samples on, to a quarter")
   func roundTrips() throws {
     var trips = RoundTrips()
     for _ in 0..<15 { trips.add(1_000_000) }
@@ -150,7 +150,7 @@ struct SuspicionTests {
   }
 }
 
-@Suite("Members: doubting oneself")
+@Suite("Members: local health")
 struct SelfDoubtTests {
   private let second: Nanoseconds = 1_000_000_000
   private var doubt: SelfDoubt { SelfDoubt(timeout: 500_000_000, period: 1_000_000_000) }
@@ -168,7 +168,7 @@ struct SelfDoubtTests {
     #expect(doubt.multiplier == 0)
   }
 
-  @Test("a timer that is late says that the node was stopped")
+  @Test("a late timer shows that the node was paused")
   func stopped() {
     var doubt = doubt
     let due = Instant(nanoseconds: 10 * second)
@@ -185,7 +185,7 @@ struct SelfDoubtTests {
     #expect(never == 0)
   }
 
-  @Test("who hears nobody is deaf, among enough others, and not for ever")
+  @Test("a node that receives nothing is deaf, if there are enough others, and not for ever")
   func deaf() {
     var doubt = doubt
     let start = Instant(nanoseconds: 10 * second)
@@ -206,7 +206,7 @@ struct SelfDoubtTests {
   }
 }
 
-@Suite("Members: questions under way")
+@Suite("Members: pending probes")
 struct CallTableTests {
   private func call(_ number: UInt32, run: UInt64 = 7, deadline: UInt64 = 100) -> Call {
     var call = Call()
@@ -217,7 +217,7 @@ struct CallTableTests {
     return call
   }
 
-  @Test("only whoever was asked can answer, and once")
+  @Test("only the probed run can acknowledge, and only once")
   func take() {
     var calls = CallTable(capacity: 4)
     _ = calls.add(call(5))
@@ -230,7 +230,7 @@ struct CallTableTests {
     #expect(right?.number == 5)
   }
 
-  @Test("a full table takes no more until one is over")
+  @Test("a full table refuses probes until one is over")
   func full() {
     var calls = CallTable(capacity: 3)
     for number in 1...3 {

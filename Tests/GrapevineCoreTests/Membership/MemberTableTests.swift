@@ -27,7 +27,7 @@ extension MemberTable {
 
 @Suite("Members: the table")
 struct MemberTableTests {
-  @Test("what is added is found, and nothing else")
+  @Test("added members are found, and nothing else")
   func find() {
     var table = MemberTable(16)
     for number in 1...15 {
@@ -58,7 +58,7 @@ struct MemberTableTests {
     #expect(table.counts == expected)
   }
 
-  @Test("a full table forgets whoever has been gone longest, and refuses when all live")
+  @Test("a full table evicts the member that departed longest ago, and refuses when all are alive")
   func full() {
     var table = MemberTable(5)
     _ = table.place(MemberTable.entry(1))
@@ -77,7 +77,7 @@ struct MemberTableTests {
     #expect(table.livingCount == 4)
   }
 
-  @Test("places that became free are used again before others are forgotten")
+  @Test("free entries are reused before members are evicted")
   func reuse() {
     var table = MemberTable(5)
     for number in 1...4 { _ = table.place(MemberTable.entry(number, number == 1 ? .failed : .alive)) }
@@ -91,7 +91,7 @@ struct MemberTableTests {
     #expect(place == 3)
   }
 
-  @Test("who takes the place of another is in the lists of its place no second time")
+  @Test("a member that reuses an index is not added to the lists a second time")
   func listings() {
     var table = MemberTable(5)
     _ = table.place(MemberTable.entry(1, .failed))
@@ -106,7 +106,7 @@ struct MemberTableTests {
   }
 
   @Test(
-    "equal tables have equal fingerprints, however they came to be", arguments: 1...8 as ClosedRange<UInt64>)
+    "equal tables have equal fingerprints, whatever their history", arguments: 1...8 as ClosedRange<UInt64>)
   func fingerprint(seed: UInt64) {
     var generator = Generator(seed: seed)
     var left = MemberTable(64, seed: seed)
@@ -130,7 +130,7 @@ struct MemberTableTests {
     #expect(left.fingerprint != right.fingerprint)
   }
 
-  @Test("incarnations are compared around the end of their numbers")
+  @Test("incarnations are compared across wraparound")
   func wrap() {
     let entry = MemberTable.entry(1, incarnation: .max)
     #expect(entry.isOlder(than: 0))
@@ -140,7 +140,7 @@ struct MemberTableTests {
     #expect(!MemberTable.entry(1, incarnation: 0).isOlder(than: .max))
   }
 
-  @Test("a random member lives and is none of those excepted")
+  @Test("a random member is living and is not one of the excluded")
   func random() {
     var table = MemberTable(64)
     for number in 1...30 {
@@ -161,7 +161,7 @@ struct MemberTableTests {
     #expect(nobody == nil)
   }
 
-  @Test("names and tags keep to their places and their limits")
+  @Test("names and tags stay within their entries and their limits")
   func data() {
     var table = MemberTable(4)
     for number in 1...3 {
@@ -220,7 +220,7 @@ struct MemberTableTests {
   }
 }
 
-@Suite("Primitives: the index of places")
+@Suite("Primitives: the hash index")
 struct PlaceIndexTests {
   @Test(
     "an index finds what a dictionary does", arguments: [(1, 4), (2, 64), (3, 1 << 40)] as [(UInt64, UInt64)])

@@ -25,7 +25,7 @@ struct MembershipEngineTests {
     #expect(stage.changes() == [.joined, .joined, .joined, .joined])
   }
 
-  @Test("who does not answer is probed by k others, and suspected when the period ends")
+  @Test("a member that does not answer is probed by k others, and suspected when the period ends")
   func suspected() throws {
     let stage = try MemberStage(5)
     stage.pass(3_000)
@@ -57,7 +57,7 @@ struct MembershipEngineTests {
     #expect(stage.status(2) == .alive)
   }
 
-  @Test("helpers that say nothing make the node doubt itself and take more time")
+  @Test("silent helpers lower the node's local health and lengthen its timeouts")
   func health() throws {
     let stage = try MemberStage(5)
     stage.pass(2_000)
@@ -75,7 +75,7 @@ struct MembershipEngineTests {
     #expect(stage.member.node.localHealth == 0)
   }
 
-  @Test("a suspect is asked again each period and hears first what is said of it")
+  @Test("a suspect is probed again each period, and is sent its suspicion first")
   func buddy() throws {
     let stage = try MemberStage(5)
     stage.played[2].answers = false
@@ -112,7 +112,7 @@ struct MembershipEngineTests {
     #expect(abs(try time(confirmedBy: []) - (24 - 20 * 0.5)) < 1)
   }
 
-  @Test("what concerns an earlier incarnation is over, and what concerns nobody is ignored")
+  @Test("updates about an earlier incarnation or an unknown member are ignored")
   func outdated() throws {
     let stage = try MemberStage(4)
     stage.played[1].incarnation = 5
@@ -127,7 +127,7 @@ struct MembershipEngineTests {
     #expect(stage.counts.alive == 5)
   }
 
-  @Test("a failure that comes as a surprise is a suspicion, however often it is told")
+  @Test("a failure without a prior suspicion counts as a suspicion, however often it is reported")
   func surprise() throws {
     let stage = try MemberStage(8)
     stage.pass(500)
@@ -145,7 +145,7 @@ struct MembershipEngineTests {
     #expect(abs(Double(stage.world.now.since(start)) / 1e9 - 4) < 0.15)
   }
 
-  @Test("a verdict on a suspicion that had its time is taken at its word")
+  @Test("a failure report is accepted once the suspicion has lasted long enough")
   func verdict() throws {
     let stage = try MemberStage(8)
     stage.pass(500)
@@ -159,7 +159,7 @@ struct MembershipEngineTests {
     #expect(stage.counters.failuresDeclared == 0)
   }
 
-  @Test("who says goodbye has left at once, and a new run of it joins")
+  @Test("a member that sends LEFT has left at once, and a new run of it joins")
   func left() throws {
     let stage = try MemberStage(4)
     stage.say(1, .left(stage.played[1].id, 1))
@@ -171,7 +171,7 @@ struct MembershipEngineTests {
     #expect(stage.changes(1) == [.joined, .left, .joined])
   }
 
-  @Test("a failed member that shows up is asked, refutes and is a member again")
+  @Test("a failed member that reappears is probed, refutes and is a member again")
   func back() throws {
     let stage = try MemberStage(8)
     stage.pass(500)
@@ -185,7 +185,7 @@ struct MembershipEngineTests {
     #expect(stage.changes(3) == [.joined, .suspected, .failed, .merged])
   }
 
-  @Test("an answer counts only from whoever was asked")
+  @Test("an ACK counts only from the member that was probed")
   func strangersAnswer() throws {
     let stage = try MemberStage(5)
     stage.played[2].answers = false

@@ -34,7 +34,7 @@ struct MembershipMessageTests {
     .contents, .compared(bits: 0, next: 0, members: 1), .compared(bits: 16, next: 65_536, members: .max),
   ]
 
-  @Test("every message comes back as it was", arguments: samples)
+  @Test("every message survives a round trip", arguments: samples)
   func roundTrip(message: WireMessage) throws {
     let back = try read(bytes(of: [message])) { cursor in
       (try WireMessage(from: &cursor, sender: 1), cursor.remaining)
@@ -53,7 +53,7 @@ struct MembershipMessageTests {
   }
 
   @Test(
-    "what is out of its range is refused",
+    "values out of range are refused",
     arguments: [
       .alive(AliveRecord(1, run: 0)), .suspect(0, 1, by: 2), .suspect(1, 1, by: 0), .failed(1, 1, by: 0),
       .left(0, 1), .alive(AliveRecord(1, name: "tab\t")), .alive(AliveRecord(1, name: "\u{7f}")),
@@ -106,7 +106,7 @@ struct MemberDataTests {
   private func areTags(_ bytes: [UInt8]) -> Bool { bytes.withUnsafeBytes(MemberData.areTags) }
   private func isName(_ bytes: [UInt8]) -> Bool { bytes.withUnsafeBytes(MemberData.isName) }
 
-  @Test("tags come back as they were")
+  @Test("tags survive a round trip")
   func tags() throws {
     for tags in [
       [:], ["": ""].filter { !$0.key.isEmpty }, ["a": ""], ["zone": "eu", "rôle": "süß", "a": "1"],
@@ -127,7 +127,7 @@ struct MemberDataTests {
     #expect(!areTags(bytes))
   }
 
-  @Test("tags that are too long are refused, and say what is allowed")
+  @Test("tags that are too long are refused, and the error names the limit")
   func long() {
     for tags in [
       ["": "1"], [String(repeating: "k", count: 256): ""], ["k": String(repeating: "v", count: 256)],

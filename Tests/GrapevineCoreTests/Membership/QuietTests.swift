@@ -51,9 +51,10 @@ struct QuietTests {
   }
 }
 
-@Suite("What is done again and again")
+@Suite("Backoff of periodic work")
 struct PaceTests {
-  @Test("pauses grow after some turns without news, up to six times the usual one, and news end that")
+  @Test(
+    "pauses grow after some turns without updates, up to six times the usual one, and an update resets them")
   func pace() {
     var pace = Pace(usual: 10)
     #expect((0..<14).map { _ in pace.next() } == [10, 10, 10, 10, 10, 10, 10, 20, 30, 40, 50, 60, 60, 60])

@@ -2,9 +2,9 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("Members: a node that was stopped or deaf")
+@Suite("Members: a node that was paused or deaf")
 struct SelfDoubtEngineTests {
-  @Test("whoever was stopped accuses nobody of what it missed", arguments: [2, 10, 300])
+  @Test("a node that was paused accuses nobody of the answers it missed", arguments: [2, 10, 300])
   func stopped(seconds: UInt64) throws {
     let stage = try MemberStage(6)
     stage.pass(4_000)
@@ -20,7 +20,7 @@ struct SelfDoubtEngineTests {
     if seconds > 30 { #expect(stage.counters.verdictsDiscarded > 0) }
   }
 
-  @Test("a node that hears nobody accuses nobody for 25 s, and takes all to have failed within 30 s")
+  @Test("a node that receives nothing accuses nobody for 25 s, and declares all failed within 30 s")
   func deaf() throws {
     let stage = try MemberStage(6)
     stage.pass(4_000)
@@ -36,7 +36,7 @@ struct SelfDoubtEngineTests {
     #expect(stage.counts.failed == 6)
   }
 
-  @Test("what is said of others while the node is deaf matures only when it hears again")
+  @Test("suspicions reported while the node is deaf time out only after it receives again")
   func heldBack() throws {
     let stage = try MemberStage(6)
     stage.pass(4_000)
@@ -63,7 +63,7 @@ struct SelfDoubtEngineTests {
     #expect(stage.counts.alive == 6 && stage.changes().filter { $0 == .suspected }.count == 1)
   }
 
-  @Test("a busy wire is not taken for having been stopped")
+  @Test("steady incoming updates are not mistaken for a pause")
   func busy() throws {
     let stage = try MemberStage(6)
     for step in 1...100 {
@@ -76,7 +76,7 @@ struct SelfDoubtEngineTests {
     #expect((29...31).contains(stage.counters.probes))
   }
 
-  @Test("news that keep coming put off no verdict")
+  @Test("a stream of updates delays no verdict")
   func chatter() throws {
     let stage = try MemberStage(8)
     stage.pass(1_000)
@@ -92,7 +92,7 @@ struct SelfDoubtEngineTests {
     #expect(stage.status(7) == .failed)
   }
 
-  @Test("neighbours that chat about members do not take themselves to have been stopped")
+  @Test("neighbours that exchange updates do not conclude that they were paused")
   func news() throws {
     let world = World()
     let members = try world.cluster(4, configuration: World.listing())

@@ -72,9 +72,9 @@ private func slander(_ court: Court, _ victim: Member, _ round: UInt64) {
   }
 }
 
-@Suite("Members that sign what they say of themselves")
+@Suite("Members that sign their statements about themselves")
 struct SignedFactTests {
-  @Test("who holds the cluster's key cannot have a living member taken for dead, gone or another")
+  @Test("a holder of the cluster's key cannot make a living member appear failed, left or replaced")
   func liar() throws {
     let court = try Court(5, isSigned: true)
     let (victim, others) = (court.members[1], court.members.filter { $0.id.value != 2 && $0.id.value != 5 })
@@ -184,7 +184,7 @@ struct SignedFactTests {
   /// The kind of the first message of a member frame.
   private func firstKinds(_ frame: [UInt8]) -> [UInt8] { frame.dropFirst(Frame.memberHeader).prefix(1) + [] }
 
-  @Test("a member that dies is found out by all, one that comes back with its key is taken back")
+  @Test("a member that dies is detected by all, and one that returns with its key is accepted again")
   func crash() throws {
     let court = try Court(6, isSigned: true)
     let dead = court.members[5]
@@ -294,7 +294,7 @@ struct SignedFactTests {
     #expect(court.seen(victim, by: judge)?.status == .alive)
   }
 
-  @Test("who does not sign is no member where others do")
+  @Test("a node that does not sign is no member where others do")
   func unsigned() throws {
     let court = try Court(3, isSigned: true)
     let plain = try court.world.add(9, configuration: named(9), knowsAddress: true)

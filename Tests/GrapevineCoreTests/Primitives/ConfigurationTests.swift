@@ -89,7 +89,7 @@ struct ConfigurationTests {
     },
   ]
 
-  @Test("values at their limits work: two such members talk", arguments: allowedChanges)
+  @Test("values at their limits work: two such members communicate", arguments: allowedChanges)
   func allowed(change: Change) throws {
     var configuration = Configuration()
     change.apply(&configuration)

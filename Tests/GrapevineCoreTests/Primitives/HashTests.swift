@@ -7,7 +7,7 @@ struct SipHashTests {
   static let key = SecretKey(first: 0x0706_0504_0302_0100, second: 0x0f0e_0d0c_0b0a_0908)
 
   @Test(
-    "whole words hash as the authors' test vectors say",
+    "whole words hash to the authors' test vectors",
     arguments: [
       (1, 0x93f5_f579_9a93_2462), (2, 0x3f2a_cc7f_57c2_9bdb),
       (7, 0xb78d_bfaf_3a8d_83bd),

@@ -54,7 +54,7 @@ struct PrimitiveTests {
     #expect(seen == Set(0..<bound))
   }
 
-  @Test("a bound without room gives zero", arguments: [0, -1, Int.min])
+  @Test("an empty bound yields zero", arguments: [0, -1, Int.min])
   func emptyBound(bound: Int) {
     var generator = Generator(seed: 5)
     #expect(generator.below(bound) == 0)

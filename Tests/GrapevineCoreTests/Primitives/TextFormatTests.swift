@@ -23,7 +23,7 @@ struct TextFormatTests {
     #expect(try plainText(bytes) == Array(text.utf8))
   }
 
-  @Test("a byte-order mark of UTF-8 goes, and plain text stays as it is")
+  @Test("a byte-order mark of UTF-8 is removed, and plain text is unchanged")
   func mark() throws {
     #expect(try plainText(Array("\u{feff}a\r\nb".utf8)) == Array("a\r\nb".utf8))
     for text in ["", "a", "a\nb\rc\n", "ü\r\n"] {
@@ -51,7 +51,7 @@ struct TextFormatTests {
     }
   }
 
-  @Test("the first byte that is not UTF-8 is named with its place in the line")
+  @Test("the first byte that is not UTF-8 is named with its position in the line")
   func strangeBytes() {
     #expect(firstStrangeByte(Array("Grüße".utf8)[...]) == nil)
     let line: [UInt8] = [0x0a, 0x47, 0x72, 0xfc, 0xdf]

@@ -11,7 +11,7 @@ struct CursorTests {
     (.max, 10),
   ]
 
-  @Test("a variable-length integer takes the bytes it should and comes back", arguments: boundaries)
+  @Test("a variable-length integer has the expected length and survives a round trip", arguments: boundaries)
   func variable(value: UInt64, length: Int) throws {
     let bytes = written { $0.writeVariable(value) }
     #expect(bytes.count == length)
@@ -60,7 +60,7 @@ struct CursorTests {
   }
 
   @Test(
-    "a claimed length is believed only as far as the bytes go",
+    "a claimed length is accepted only within the available bytes",
     arguments: [5, 6, 1 << 31, 1 << 63, .max] as [UInt64])
   func claims(count: UInt64) throws {
     let remaining = try read([1, 2, 3, 4]) { cursor in

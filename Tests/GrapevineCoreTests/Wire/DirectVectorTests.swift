@@ -34,7 +34,7 @@ struct DirectVectorTests {
     payload.withUnsafeBytes { writer.write($0) }
   }
 
-  @Test("what is written is what the document shows")
+  @Test("written messages match the document")
   func written() {
     let report = CountReport(origin: Self.third, call: 2, version: 4, count: 17)
     func word(_ kind: UInt8) -> [UInt8] {
@@ -61,7 +61,7 @@ struct DirectVectorTests {
     #expect(Self.documented == expected)
   }
 
-  @Test("what is shown is read as the document says, and nothing shorter is read at all")
+  @Test("the examples decode as documented, and truncated ones are refused")
   func read() throws {
     let bytes = try #require(Self.documented["say"])
     func headers(_ bytes: [UInt8]) throws(DecodeError) -> [(

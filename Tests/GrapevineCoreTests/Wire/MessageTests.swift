@@ -49,7 +49,7 @@ struct MessageTests {
       [[1], [], [UInt8](repeating: 7, count: 300)]),
   ]
 
-  @Test("every message comes back as it was", arguments: samples)
+  @Test("every message survives a round trip", arguments: samples)
   func roundTrip(message: WireMessage) throws {
     let bytes = bytes(of: [message])
     let back = try read(bytes) { cursor in
@@ -107,7 +107,7 @@ struct MessageTests {
     #expect(throws: DecodeError.outOfRange) { try read(bytes) { try PeerRecord(from: &$0) } }
   }
 
-  @Test("a gossip header says in its first byte what it is", arguments: 0...15 as ClosedRange<UInt8>)
+  @Test("a gossip header's first byte identifies its kind", arguments: 0...15 as ClosedRange<UInt8>)
   func headerFlags(hops: UInt8) throws {
     for (level, isTagged, count) in [(DeliveryLevel.reliable, false, 1), (.bestEffort, true, 5)]
       as [(DeliveryLevel, Bool, UInt64)]

@@ -20,7 +20,7 @@ struct ScampMessageTests {
     ]
   }()
 
-  @Test("what is written is read, and what is cut short is not", arguments: samples)
+  @Test("messages survive a round trip, and truncated ones are refused", arguments: samples)
   func roundTrip(message: WireMessage) throws {
     let body = bytes(of: [message])
     let (again, rest) = try read(body) { (try WireMessage(from: &$0, sender: 1), $0.remaining) }
@@ -51,7 +51,7 @@ struct ScampMessageTests {
     #expect(throws: ConfigurationError.self) { try configuration.validate() }
   }
 
-  @Test("what errands take is part of the memory bound")
+  @Test("unacknowledged overlay messages are part of the memory bound")
   func memory() {
     let scamp = scampConfiguration()
     var other = scamp

@@ -32,7 +32,7 @@ struct TransferVectorTests {
     }
   }
 
-  @Test("what is announced is what the document shows, and is read as such")
+  @Test("an announcement matches the document, and decodes as such")
   func announced() throws {
     let announcement = try Self.announcement()
     let payload = announcement.withPayload { Array($0) }
@@ -62,7 +62,7 @@ struct TransferVectorTests {
     #expect(withdrawn?.isWithdrawal == true && withdrawn?.sequence == 7)
   }
 
-  @Test("what a sender says is what the document shows")
+  @Test("a sender's messages match the document")
   func sent() throws {
     var counters = Counters()
     var effects = Effects(for: World.small)
@@ -86,7 +86,7 @@ struct TransferVectorTests {
     #expect(words == Self.documented["have"])
   }
 
-  @Test("what a receiver asks and says is what the document shows, and it reads what is shown")
+  @Test("a receiver's requests and reports match the document, and it decodes the examples")
   func received() throws {
     var counters = Counters()
     var effects = Effects(for: World.small)
@@ -133,7 +133,7 @@ struct TransferVectorTests {
     try hear("gone", &receiver)
   }
 
-  @Test("what a receiver says that has given up is what the document shows")
+  @Test("the message of a receiver that aborts matches the document")
   func givenUp() throws {
     var counters = Counters()
     var effects = Effects(for: World.small)

@@ -45,7 +45,7 @@ struct TupleMessageTests {
     .part(.max, 0, [UInt8](repeating: 5, count: 256)),
   ].map { (message: TupleWire) in .tuple(message) }
 
-  @Test("every message comes back as it was", arguments: samples)
+  @Test("every message survives a round trip", arguments: samples)
   func roundTrip(message: WireMessage) throws {
     let back = try read(bytes(of: [message])) { cursor in
       (try WireMessage(from: &cursor, sender: 5), cursor.remaining)
@@ -78,7 +78,8 @@ struct TupleMessageTests {
     }
   }
 
-  @Test("a record is no longer than was said, and what is said to nobody is not said", arguments: records)
+  @Test(
+    "a record is no longer than its computed length, and local traits are not encoded", arguments: records)
   func length(record: WireRecord) {
     var tuple = record.tuple
     if record.apart != nil { tuple.value = [UInt8](repeating: 0, count: record.apartLength) }
@@ -124,7 +125,7 @@ struct TupleMessageTests {
     }
   }
 
-  @Test("a time to live leads no further than time can be told")
+  @Test("a time to live cannot exceed the range of timestamps")
   func timeToLive() {
     func record(_ milliseconds: UInt64, _ ttl: UInt64) -> [UInt8] {
       written { writer in

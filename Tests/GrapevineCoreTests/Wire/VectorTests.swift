@@ -193,7 +193,7 @@ struct VectorTests {
   }
 
   @Test(
-    "an example decodes to what the document says, and encodes to the same bytes", arguments: WireVector.all)
+    "an example decodes as documented, and encodes to the same bytes", arguments: WireVector.all)
   func vector(vector: WireVector) throws {
     let bytes = try #require(documented[vector.name])
     #expect(messages(in: bytes, sender: vector.senderID) == vector.messages)
@@ -203,7 +203,7 @@ struct VectorTests {
     }
   }
 
-  @Test("the keys follow as the document says")
+  @Test("the keys are derived as documented")
   func keys() {
     func bytes(_ value: UInt64) -> [UInt8] { written { $0.write(value) } }
     let keys = Links.linkKeys(

@@ -2,9 +2,9 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("Buffers: writing stays in its place")
+@Suite("Buffers: writing stays within bounds")
 struct WriterTests {
-  @Test("what was written can be overwritten and taken back")
+  @Test("written bytes can be overwritten and truncated")
   func overwrite() {
     let bytes = written { writer in
       writer.write(UInt8(1))

@@ -5,7 +5,7 @@ import Testing
 
 /// Each rule of membership that is left out on purpose must show in a figure, which with the rule is where it
 /// belongs.
-@Suite("Broken rules of membership: the figures tell")
+@Suite("Broken rules of membership: the figures show them")
 struct BrokenMembershipTests {
   /// How unevenly members are probed in a round: the variance of the datagrams that each of ten gets while
   /// everybody probes nine times. Where each probes each other once it is nothing.
@@ -65,7 +65,7 @@ struct BrokenMembershipTests {
     ) { _ in }
   }
 
-  @Test("suspicions with the least time: members blocked for longer than that take others for failed")
+  @Test("suspicions with the minimum timeout: members blocked for longer than that declare others failed")
   func confirmations() throws {
     let cells = try [[.selfDoubt, .surprise], [.selfDoubt, .surprise, .confirmations]].map {
       try Self.blocked($0, count: 4, milliseconds: 20_000)
@@ -73,7 +73,7 @@ struct BrokenMembershipTests {
     #expect(cells[1].falsePositives > 20 && cells[0].falsePositives * 5 < cells[1].falsePositives, "\(cells)")
   }
 
-  @Test("verdicts that matured while nobody was heard: members blocked for long take others for failed")
+  @Test("verdicts that became due while nothing was received: members blocked for long declare others failed")
   func selfDoubt() throws {
     let cells = try [[], [.selfDoubt, .surprise]].map { try Self.blocked($0, count: 8, milliseconds: 25_000) }
     #expect(cells[0].falsePositives == 0 && cells[1].falsePositives > 20, "\(cells)")

@@ -6,7 +6,7 @@ import Testing
 @Suite("Laboratories of membership: what is assumed, what is counted")
 struct MembershipLabTests {
   @Test(
-    "a cluster that is there at once: everybody knows everybody, and nobody says that anybody came or failed")
+    "a cluster that starts fully formed: everybody knows everybody, and no join or failure is reported")
   func assumed() throws {
     let simulation = try MembershipLab(nodes: 24, seed: 1).start()
     var opinions: [MemberOpinion] = []
@@ -30,7 +30,7 @@ struct MembershipLabTests {
     #expect(!simulation.isMembershipComplete())
   }
 
-  @Test("who is known: the members of a process, what it thinks of them, and whether all agree")
+  @Test("membership views: the members of a process, their statuses, and whether all agree")
   func questions() throws {
     let simulation = try MembershipLab(nodes: 8, seed: 1).start()
     simulation.run(seconds: 2) { _ in }
@@ -52,7 +52,7 @@ struct MembershipLabTests {
     #expect(simulation.memberCounts(of: 99 % 8).alive == 8 && simulation.member(of: 3, seenBy: 5)?.run != run)
   }
 
-  @Test("a crash is first suspected at the end of a period, as soon as the formulas say")
+  @Test("a crash is first suspected at the end of a period, as soon as the formulas predict")
   func detection() throws {
     let sample = try DetectionTables.sample(nodes: 10, victims: 1, clusters: 60, ablation: [], seed: 1)
     let periods = try #require(sample.values["periods"])
@@ -61,7 +61,7 @@ struct MembershipLabTests {
     #expect(sample.histograms["periods"]?.keys.allSatisfy { $0 >= 1 } ?? false)
   }
 
-  @Test("a crowd that talks while members come and go: everything is delivered")
+  @Test("a large cluster that broadcasts during churn: everything is delivered")
   func crowd() throws {
     let talk = try EnduranceTables.talk(nodes: 30, rate: 50, length: 6, seed: 1, hasMembers: true) { _ in }
     #expect(talk.delivered == 1 && talk.refused == 0 && talk.flaps == 0, "\(talk)")

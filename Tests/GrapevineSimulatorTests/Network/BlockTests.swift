@@ -3,7 +3,7 @@ import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Blocked processes, and those that hear little")
+@Suite("Blocked processes, and those that receive little")
 struct BlockTests {
   private static func second(_ count: Double) -> Instant { Instant(nanoseconds: UInt64(count * 1e9)) }
 
@@ -22,7 +22,7 @@ struct BlockTests {
   }
 
   // Shorter than neighbours wait before they give up a link.
-  @Test("what a blocked process sends leaves, and what arrives is handled, when the block ends")
+  @Test("a blocked process's datagrams are sent, and arrivals are handled, when the block ends")
   func block() throws {
     let simulation = try cluster(2)
     var heard: [(node: Int, time: Instant)] = []
@@ -123,7 +123,7 @@ struct BlockTests {
     #expect(simulation.isBlocked(1))
   }
 
-  @Test("what is held back is bounded in bytes in both directions, and what exceeds it is counted")
+  @Test("queued datagrams are bounded in bytes in both directions, and the excess is counted")
   func bounds() throws {
     var model = NetworkModel()
     model.sendBufferBytes = 3_000
@@ -142,7 +142,8 @@ struct BlockTests {
     #expect((1...2).contains(simulation.counters(of: 1).deliveries))
   }
 
-  @Test("every datagram is accounted for when blocked processes crash, and the same seed gives the same run")
+  @Test(
+    "every datagram is accounted for when blocked processes crash, and the same seed produces the same run")
   func conservation() throws {
     func run(seed: UInt64) throws -> (trace: UInt64, traffic: NetworkCounters) {
       let simulation = try Simulation(seed: seed, model: .hostile(loss: 0.1))

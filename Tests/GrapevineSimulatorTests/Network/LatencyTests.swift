@@ -57,7 +57,7 @@ struct LatencyTests {
     #expect((0.2...0.3).contains(Double(delays.count { $0 == 40 }) / Double(delays.count)))
   }
 
-  @Test("log-normal: bad arguments are brought inside")
+  @Test("log-normal: invalid arguments are clamped")
   func badArguments() {
     #expect(LogNormalDelay(median: .milliseconds(1), sigma: .nan).sigma == 0)
     #expect(LogNormalDelay(median: .milliseconds(1), sigma: 99).sigma == 3)
@@ -87,7 +87,7 @@ struct LatencyTests {
     #expect(abs(share(delays, below: 105) - 0.5) < 0.01)
   }
 
-  @Test("nodes measure the round trip that the model gives their link")
+  @Test("nodes measure the round trip that the model assigns to their link")
   func roundTrip() throws {
     let simulation = try Simulation(seed: 1, model: model(.fixed(.milliseconds(30))))
     simulation.start(contacts: [])

@@ -84,7 +84,7 @@ struct NetworkTests {
     #expect((0.15...0.21).contains(dropped / received))
   }
 
-  @Test("a partition separates, and what was said meanwhile comes across when it heals")
+  @Test("a partition separates members, and messages sent meanwhile arrive when it heals")
   func partition() throws {
     let simulation = try cluster(12)
     var heard = [Int](repeating: 0, count: 12)
@@ -103,7 +103,7 @@ struct NetworkTests {
     #expect(heard == (0..<12).map { $0 == 0 ? 0 : 1 })
   }
 
-  @Test("a crashed process hears nothing and its restart is another member")
+  @Test("a crashed process receives nothing and its restart is another member")
   func crash() throws {
     let simulation = try cluster(4)
     let identity = simulation.identity(of: 2)
@@ -138,7 +138,7 @@ struct NetworkTests {
     #expect(simulation.counters(of: 0).droppedMalformed == before.droppedMalformed + 2)
   }
 
-  @Test("the same seed gives the same run, to the byte; another seed another")
+  @Test("the same seed produces the same run, to the byte; another seed a different one")
   func replay() throws {
     let model = NetworkModel.hostile(loss: 0.2)
     let traces = try [7, 7, 8].map { try cluster(20, seed: $0, model: model).trace }

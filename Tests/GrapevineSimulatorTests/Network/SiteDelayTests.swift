@@ -9,7 +9,7 @@ struct SiteDelayTests {
     try SiteDelays(csv: Array(text.utf8), file: "d.csv")
   }
 
-  @Test("a bare matrix: rows are where datagrams come from")
+  @Test("a bare matrix: rows are the sources of datagrams")
   func bare() throws {
     let sites = try read("0.5,10\n20.25,0.5\n")
     #expect(sites.names == ["1", "2"])
@@ -31,7 +31,7 @@ struct SiteDelayTests {
   }
 
   @Test(
-    "a table that a spreadsheet saved gives the same delays",
+    "a table that a spreadsheet saved yields the same delays",
     arguments: [
       "eu;us\n1,5;40\n41;2\n", "eu;us\r\n1.5;40\r\n41;2\r\n", "eu\tus\n1,5\t40\n41\t2",
       "\teu\tus\neu\t1.5\t40\nus\t41\t2",
@@ -54,7 +54,7 @@ struct SiteDelayTests {
     #expect(try read("0,1.500\n2.500,0").delay(from: 0, to: 1) == 1_500_000)
   }
 
-  @Test("an explicit list of sites is repeated; one that says nothing usable is every site in turn")
+  @Test("an explicit list of sites is repeated; one without a usable entry means every site in turn")
   func assignment() throws {
     var sites = try read("1,2,3\n4,5,6\n7,8,9")
     #expect((0..<4).map(sites.site) == [0, 1, 2, 0])
@@ -66,7 +66,7 @@ struct SiteDelayTests {
   }
 
   @Test(
-    "what cannot be read names file, line, what was found and what is allowed",
+    "a parse error names file, line, what was found and what is allowed",
     arguments: [
       ("", "d.csv:1: found no delays; allowed is a line of milliseconds for each site"),
       ("a,b\n", "d.csv:1: found no delays; allowed is a line of milliseconds for each site"),

@@ -3,7 +3,7 @@ import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Access links, pauses, clocks and one-way cuts")
+@Suite("Access links, pauses, clocks and one-way partitions")
 struct SpecialTests {
   private static func second(_ count: Double) -> Instant { Instant(nanoseconds: UInt64(count * 1e9)) }
 
@@ -33,14 +33,14 @@ struct SpecialTests {
     #expect(link.departure(of: 1_200, now: start, free: Instant()) == start + 1_200_000_000)
   }
 
-  @Test("limits of a link that make no sense are brought inside", arguments: [Int.min, 0, Int.max])
+  @Test("invalid limits of a link are clamped", arguments: [Int.min, 0, Int.max])
   func limits(number: Int) {
     let link = Bandwidth(bytesPerSecond: number, queueBytes: number)
     #expect(link.time(of: 2_048) > 0 && link.time(of: .max) >= link.time(of: 2_048))
     #expect(link.departure(of: 1_200, now: Instant(), free: Instant()) != nil)
   }
 
-  @Test("throughput is what the access link lets through, and the rest is counted as dropped")
+  @Test("throughput is limited by the access link, and the rest is counted as dropped")
   func throughput() throws {
     let simulation = try cluster(2)
     let rate = 20_000
@@ -57,7 +57,7 @@ struct SpecialTests {
     #expect(simulation.traffic.droppedQueue > 0)
   }
 
-  @Test("a paused process sends and handles nothing; what arrived is handled when it goes on")
+  @Test("a paused process sends and handles nothing; arrivals are handled when it resumes")
   func pause() throws {
     let simulation = try cluster(4)
     var heard: [Instant] = []
@@ -114,7 +114,7 @@ struct SpecialTests {
     #expect(simulation.counters(of: 1).droppedMalformed + simulation.counters(of: 1).droppedChecksum <= 6)
   }
 
-  @Test("a clock is exact, never goes back, and its inverse is the first moment", arguments: 1...8)
+  @Test("a clock is exact, never runs backwards, and its inverse is the first moment", arguments: 1...8)
   func clock(seed: Int) {
     var generator = Generator(seed: UInt64(seed))
     var clock = VirtualClock()
@@ -159,7 +159,7 @@ struct SpecialTests {
     #expect(simulation.isConnected())
   }
 
-  @Test("a one-way cut lets datagrams pass to greater groups only")
+  @Test("a one-way partition passes datagrams to greater groups only")
   func oneWay() throws {
     let simulation = try cluster(2)
     simulation.partition(isOneWay: true) { $0 }
@@ -194,7 +194,7 @@ struct SpecialTests {
     #expect(traffic.bytesSent > traffic.sent * 10 && traffic.bytesArrived < traffic.bytesSent)
   }
 
-  @Test("with every model and fault at once, the same seed gives the same run")
+  @Test("with every model and fault at once, the same seed produces the same run")
   func replay() throws {
     func trace(seed: UInt64) throws -> UInt64 {
       var model = NetworkModel.hostile(loss: 0.1)

@@ -24,7 +24,7 @@ struct LargeOrderRunTests {
   }
 
   @Test(
-    "with losses, small messages of a sender come after the large ones that it sent before them",
+    "with losses, a sender's small messages are delivered after the large ones that it sent before them",
     arguments: [1, 2] as [UInt64])
   func order(seed: UInt64) throws {
     let count = 6

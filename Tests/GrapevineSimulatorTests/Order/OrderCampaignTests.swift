@@ -20,7 +20,7 @@ struct OrderCampaignTests {
     #expect(total.causalBytes < total.vectorBytes)
   }
 
-  @Test("nodes that deliver messages as they come are found out")
+  @Test("nodes that deliver messages in order of arrival are detected")
   func ablation() throws {
     var failed = 0
     for seed in 0..<2 as Range<UInt64> {

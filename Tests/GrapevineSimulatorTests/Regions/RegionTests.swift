@@ -26,7 +26,7 @@ struct RegionTests {
     #expect(near.median <= chance.median)
   }
 
-  @Test("members that measure know after a minute who is near, but for a few")
+  @Test("members that measure know after a minute which others are near, with few exceptions")
   func measured() throws {
     let copies = try (1...4 as ClosedRange<UInt64>).map { seed in
       var lab = RegionLab(seed: seed)

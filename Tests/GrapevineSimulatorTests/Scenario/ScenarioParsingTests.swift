@@ -32,7 +32,7 @@ struct ScenarioParsingTests {
     #expect(scenario.expectations.map(\.measure) == [.delivered, .duplicates, .damaged])
   }
 
-  @Test("every line of the example means what it says")
+  @Test("every line of the example is parsed as written")
   func example() throws {
     let scenario = try read(
       """
@@ -105,7 +105,7 @@ struct ScenarioParsingTests {
     #expect(refusal(of: least + "overlay scamp").hasPrefix("s.txt:3: found settings that cannot work; view"))
   }
 
-  @Test("every line about members means what it says")
+  @Test("every line about members is parsed as written")
   func members() throws {
     let scenario = try read(
       least + """
@@ -125,7 +125,7 @@ struct ScenarioParsingTests {
     #expect(scenario.expectations[0].time == 20_000_000_000 && scenario.expectations[1].limit == 3)
   }
 
-  @Test("limits and urgent messages mean what they say, and a limit that is too low is refused")
+  @Test("limits and urgent messages are parsed as written, and a limit that is too low is refused")
   func limits() throws {
     let scenario = try read(
       least + """
@@ -287,7 +287,7 @@ struct ScenarioParsingTests {
     #expect(refusal(of: text) == message)
   }
 
-  @Test("an unknown word names every word that is known")
+  @Test("the error for an unknown keyword lists the known ones")
   func unknown() {
     let found = refusal(of: "node 5")
     #expect(found.hasPrefix("s.txt:1: found \"node\"; allowed are nodes, skew, regions, overlay, broadcast"))
@@ -350,7 +350,7 @@ struct ScenarioParsingTests {
     #expect(found.hasPrefix(message), "\(found)")
   }
 
-  @Test("what is no text, too long or too much is refused with its line")
+  @Test("input that is no text, too long or too much is refused with its line")
   func binary() {
     func line(_ bytes: [UInt8]) -> Int? {
       do {
@@ -404,7 +404,7 @@ struct ScenarioParsingTests {
       error?.message == "found 0xfc as byte 17, which is not UTF-8; allowed is text that was saved as UTF-8")
   }
 
-  @Test("names are unique and the words of one first word equally many")
+  @Test("directives are unique, and those with the same first keyword have equally many keywords")
   func table() {
     #expect(Set(Directive.all.map(\.usage)).count == Directive.all.count)
     #expect(Scenario.grammar.count == Directive.all.count)

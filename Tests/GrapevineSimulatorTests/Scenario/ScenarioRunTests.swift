@@ -38,7 +38,7 @@ struct ScenarioRunTests {
     #expect((1...8).contains(copies))
   }
 
-  @Test("what is not as expected is said so, with what was measured")
+  @Test("a failed expectation is reported with the measured value")
   func judged() throws {
     let report = try report(
       """
@@ -78,7 +78,7 @@ struct ScenarioRunTests {
     #expect(report.coverage.last?.share == 1)
   }
 
-  @Test("processes crash, restart, leave and pause as often as said")
+  @Test("processes crash, restart, leave and pause as often as specified")
   func lifecycle() throws {
     let report = try report(
       """
@@ -99,7 +99,7 @@ struct ScenarioRunTests {
     #expect(report.traffic.droppedAbsent > 0)
   }
 
-  @Test("crashes for a while come back")
+  @Test("temporarily crashed processes restart")
   func crashFor() throws {
     let report = try report(
       """
@@ -112,7 +112,7 @@ struct ScenarioRunTests {
     #expect(report.members == 20)
   }
 
-  @Test("processes are blocked and deafened for as long as said")
+  @Test("processes are blocked and deafened for as long as specified")
   func block() throws {
     let report = try report(
       """
@@ -152,7 +152,7 @@ struct ScenarioRunTests {
     #expect(soon.secondsToAgree == nil && soon.verdicts[0].measured == "never" && !soon.holds)
   }
 
-  @Test("changes of the network happen when they are said")
+  @Test("changes of the network happen at the specified times")
   func change() throws {
     let lossy =
       "nodes 10\nat 0s..1s join\nat 5s broadcast 5 from 1 over 1s\nat 4s loss 50%\nat 20s loss 0%\nat 21s end"
@@ -161,7 +161,7 @@ struct ScenarioRunTests {
     #expect(report.traffic.droppedLoss > 0)
   }
 
-  @Test("urgent messages pass by those that wait for a limit, and only they count for 'urgent'")
+  @Test("urgent messages overtake those that wait for a limit, and only they count for 'urgent'")
   func urgent() throws {
     let text = """
       nodes 10
@@ -188,7 +188,8 @@ struct ScenarioRunTests {
   }
 
   @Test(
-    "with clocks that differ, delays and pauses, the same seed gives the same report; another seed another")
+    "with clocks that differ, delays and pauses, the same seed produces the same report; another seed a different one"
+  )
   func replay() throws {
     let text = """
       nodes 16

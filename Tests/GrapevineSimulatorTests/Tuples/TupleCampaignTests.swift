@@ -5,7 +5,7 @@ import Testing
 @testable import GrapevineCore
 @testable import GrapevineSimulator
 
-@Suite("Tuples: maps come together")
+@Suite("Tuples: maps converge")
 struct TupleCampaignTests {
   private static func reports(
     _ seeds: ClosedRange<UInt64>, isShort: Bool = true, _ ablations: Ablations = []

@@ -51,7 +51,7 @@ struct ContactSearchTests {
     return contacts
   }
 
-  @Test("a name is looked up each second while the node joins, and its failure is told once")
+  @Test("a name is looked up each second while the node joins, and its failure is reported once")
   func late() {
     let search = search(["seed"])
     #expect(settle(search, second: 1) == nil)
@@ -92,7 +92,7 @@ struct ContactSearchTests {
     #expect(lost.failure == .unresolved(text: "silent:9", host: "silent", reason: reason))
   }
 
-  @Test("a node joins through a name that appears after it was told to join")
+  @Test("a node joins through a name that appears after the join began")
   func joins() async throws {
     let founder = try await GossipNode(.init(bind: "127.0.0.1:0"))
     try await founder.join()

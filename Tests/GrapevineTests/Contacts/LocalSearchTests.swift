@@ -44,7 +44,7 @@ struct LocalSearchTests {
     #expect(newcomer.patientUntil == Instant(nanoseconds: 1_500 * Self.millisecond))
   }
 
-  @Test("two newcomers hear each other, and neither goes on to found a cluster")
+  @Test("two newcomers discover each other, and neither proceeds to found a cluster")
   func together() throws {
     var (first, second) = (search(1), search(2))
     let now = Instant(nanoseconds: 200 * Self.millisecond)

@@ -3,7 +3,7 @@ import GrapevineTransport
 import TestSupport
 import Testing
 
-@Suite("A reader that is cancelled takes nothing more", .timeLimit(.minutes(5)))
+@Suite("A cancelled reader consumes nothing more", .timeLimit(.minutes(5)))
 struct CancelledReaderTests {
   struct Job: GossipMessage, Equatable { var number: Int }
 
@@ -115,7 +115,7 @@ struct CancelledReaderTests {
     #expect(handled == Array(0..<Self.count) && late == 0)
   }
 
-  @Test("what came while nobody read a type goes to its next reader")
+  @Test("messages of a type without a reader are kept for its next reader")
   func between() async throws {
     let (founder, member) = try await pair()
     var first: TypedMessages<Job>.Iterator? = founder.messages(of: Job.self).makeAsyncIterator()

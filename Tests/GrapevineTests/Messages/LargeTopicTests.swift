@@ -20,7 +20,7 @@ struct LargeTopicTests {
     return nodes
   }
 
-  @Test("what is sent in a topic and an order comes in it, however long it is")
+  @Test("a message keeps its topic and its order, however long it is")
   func order() async throws {
     let nodes = try await nodes(2)
     try await nodes[1].subscribe("news")
@@ -55,7 +55,7 @@ struct LargeTopicTests {
     for node in nodes { await node.leave() }
   }
 
-  @Test("what cannot be sent is refused")
+  @Test("a message that cannot be sent is refused")
   func refused() async throws {
     let nodes = try await nodes(1)
     let (bytes, long) = ([UInt8](repeating: 1, count: 5_000), String(repeating: "x", count: 256))
@@ -76,7 +76,7 @@ struct LargeTopicTests {
     await nodes[0].leave()
   }
 
-  @Test("receipts of a large message count who has all of it")
+  @Test("receipts of a large message count the members that have all of it")
   func receipts() async throws {
     let nodes = try await nodes(4)
     let bytes = [UInt8](repeating: 3, count: 300_000)

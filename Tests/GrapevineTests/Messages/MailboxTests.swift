@@ -5,7 +5,7 @@ import Testing
 
 @Suite("From the node's thread to the application's tasks", .timeLimit(.minutes(5)))
 struct MailboxTests {
-  @Test("a mailbox is full by what waits in it, until that is taken")
+  @Test("queued messages fill a mailbox until they are read")
   func weight() {
     let told = Mutex(0)
     let mailbox = Mailbox<[UInt8]>(limit: 100, weightLimit: 10) { $0.count }

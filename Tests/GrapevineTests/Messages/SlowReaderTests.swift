@@ -10,7 +10,7 @@ import Testing
 struct ReaderPatienceTests {
   private let second: UInt64 = 1_000_000_000
 
-  @Test("the node waits for four seconds, and goes on without its readers until they have caught up")
+  @Test("the node waits for four seconds, and continues without its readers until they have caught up")
   func patience() {
     var patience = ReaderPatience(Configuration())
     let start = Instant(nanoseconds: 10 * second)
@@ -32,7 +32,7 @@ struct ReaderPatienceTests {
     #expect(holds(8 * second, isFull: true))
   }
 
-  @Test("a reader that takes something now and then is waited for")
+  @Test("a reader that reads occasionally is waited for")
   func progress() {
     var patience = ReaderPatience(Configuration())
     for step in 0..<10 {
@@ -44,7 +44,7 @@ struct ReaderPatienceTests {
     }
   }
 
-  @Test("slow readers are waited for as long as they read, and get as many more messages as they took")
+  @Test("slow readers are waited for as long as they read, and get as many more messages as they consumed")
   func slowness() {
     var patience = ReaderPatience(Configuration())
     var waiting = 100
@@ -57,7 +57,7 @@ struct ReaderPatienceTests {
     }
   }
 
-  @Test("what was missed is told as the ranges of each origin, and best-effort messages are only counted")
+  @Test("missed messages are reported as ranges for each origin, and best-effort messages are only counted")
   func gaps() {
     var buffer = DeliveryBuffer(messages: 16, bytes: 64)
     for (origin, sequence) in [(1, 5), (1, 6), (2, 9), (1, 7), (1, 9)] as [(UInt64, UInt64)] {
@@ -82,7 +82,9 @@ struct ReaderPatienceTests {
 
 @Suite("One member of three does not read", .timeLimit(.minutes(5)))
 struct HeldReaderTests {
-  @Test("the sender goes on, the healthy member gets everything, and the held one is told what it missed")
+  @Test(
+    "the sender continues, the healthy member gets everything, and the stalled one is notified of what it missed"
+  )
   func held() async throws {
     var core = Configuration()
     core.stallLimit = .milliseconds(1_000)

@@ -30,7 +30,7 @@ struct TopicNodeTests {
     return (founder, member)
   }
 
-  @Test("a node hears its topics, and each message says which one it is of")
+  @Test("a node receives its topics, and each message names its topic")
   func topics() async throws {
     let (founder, member) = try await pair()
     try await founder.subscribe("news")
@@ -50,7 +50,7 @@ struct TopicNodeTests {
     for node in [member, founder] { await node.leave() }
   }
 
-  @Test("a topic's messages go to the reader of the topic, typed ones of it to theirs")
+  @Test("a topic's messages are routed to the reader of the topic, typed ones of it to theirs")
   func readers() async throws {
     let (founder, member) = try await pair()
     let topic = founder.topic("store")
@@ -72,7 +72,7 @@ struct TopicNodeTests {
     for node in [member, founder] { await node.leave() }
   }
 
-  @Test("gossip.rs's example: messages of all kinds are received in one place, by their tags")
+  @Test("gossip.rs's example: messages of all kinds are received by one reader, by their tags")
   func router() async throws {
     let (founder, member) = try await pair()
     let (lines, done) = AsyncStream.makeStream(of: String.self)
@@ -103,7 +103,7 @@ struct TopicNodeTests {
     try await receiving.value
   }
 
-  @Test("what cannot be decoded is counted, and an earlier version's tag can be routed")
+  @Test("undecodable messages are counted, and an earlier version's tag can be routed")
   func versions() async throws {
     struct Broken: GossipMessage {
       static let tag = "Ping"
@@ -125,7 +125,7 @@ struct TopicNodeTests {
     try await receiving.value
   }
 
-  @Test("what cannot be sent is refused before it is staged")
+  @Test("a message that cannot be sent is refused before it is staged")
   func refusals() async throws {
     let (founder, member) = try await pair()
     let long = String(repeating: "x", count: 256)

@@ -11,14 +11,14 @@ struct NoticeTests {
   private static let slow = Notice.Kind("slow") { "\($0.label) is \($0.amountText) late" }
 
   @Test(
-    "An amount is told in its two largest units",
+    "An amount is printed in its two largest units",
     arguments: [(0, "0 s"), (59, "59 s"), (60, "1 min 0 s"), (3_600, "1 h 0 min"), (90_000, "1 d 1 h")])
   func amounts(seconds: Int, text: String) {
     let notice = Notice(Self.slow, name: "web-1", amount: .seconds(seconds))
     #expect(notice.description == "web-1 is \(text) late")
   }
 
-  @Test("The first reader gets what was told before, and each one what is told from then on")
+  @Test("The first reader gets earlier notices, and each reader those from its subscription on")
   func feed() async {
     let feed = NoticeFeed()
     let notices = (1...3).map { Notice(Self.slow, member: MemberID($0)) }
@@ -35,7 +35,7 @@ struct NoticeTests {
   }
 
   @Test(
-    "A disk that fails is told once a minute at most, and that it works when all writers have written again")
+    "A disk failure is reported at most once a minute, and recovery when all writers have written again")
   func disk() async {
     let feed = NoticeFeed()
     let watch = DiskWatch { feed.tell($0) }
@@ -56,7 +56,7 @@ struct NoticeTests {
       ])
   }
 
-  @Test("A node says that its disk takes nothing, and when it takes it again")
+  @Test("A node reports when writes to its disk fail, and when they succeed again")
   func node() async throws {
     let storage = MemoryStorage()
     let node = try await GossipNode(on: MemoryNetwork(), tupleStorage: storage)

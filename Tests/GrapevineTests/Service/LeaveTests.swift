@@ -3,7 +3,7 @@ import Grapevine
 import TestSupport
 import Testing
 
-@Suite("What leave releases", .timeLimit(.minutes(5)))
+@Suite("Resources that leave releases", .timeLimit(.minutes(5)))
 struct LeaveTests {
   /// An address that no other test uses: all of 127.0.0.0/8 is loopback on Linux (RFC 1122, 3.2.1.3).
   private static func address(_ number: Int) -> String {

@@ -125,7 +125,7 @@ struct SnapshotDirectoryTests {
   }
 
   @Test(
-    "what is no file, or too long a one, is set aside without being read",
+    "an entry that is no file, or too long a one, is set aside without being read",
     arguments: ["pipe", "directory", "link", "long"])
   func strange(kind: String) throws {
     let path = temporary.file("members")
@@ -157,7 +157,7 @@ struct SnapshotDirectoryTests {
   }
 
   #if os(Linux)
-    @Test("whoever leaves frees it at once, although a process that was just started still has its file")
+    @Test("a node that leaves frees it at once, although a process that was just started still has its file")
     func inherited() throws {
       var first: SnapshotDirectory? = try SnapshotDirectory(temporary.path)
       let lock = temporary.path + "/" + SnapshotDirectory.lockName
@@ -173,7 +173,7 @@ struct SnapshotDirectoryTests {
     }
   #endif
 
-  @Test("a directory that cannot be is an error that says why and what to do")
+  @Test("an unusable directory is an error with the cause and the remedy")
   func unusable() throws {
     let missing = temporary.file("a/b")
     #expect(throws: SnapshotError.notCreated(directory: missing, error: ENOENT)) {
@@ -200,7 +200,7 @@ struct SnapshotDirectoryTests {
     chmod(temporary.path, 0o700)
   }
 
-  @Test("errors are sentences with a way out")
+  @Test("errors are sentences with a remedy")
   func texts() {
     let directory = "/data"
     let texts: [(SnapshotError, String)] = [

@@ -20,7 +20,7 @@ struct SnapshotFormatTests {
     SnapshotFormat.magic + [0, version, 0, 0, 0, 7, 0] + withUnsafeBytes(of: count.bigEndian) { Array($0) }
   }
 
-  @Test("what was written is read", arguments: [0, 1, 3, 4_096])
+  @Test("a snapshot survives a round trip", arguments: [0, 1, 3, 4_096])
   func roundTrip(count: Int) throws {
     let stored = storedSnapshot(count)
     #expect(try SnapshotFormat.decode(SnapshotFormat.encode(stored)) == stored)
@@ -37,7 +37,7 @@ struct SnapshotFormatTests {
           incarnation: 9)
       ]))
 
-  @Test("the bytes are those that the format says")
+  @Test("the bytes match the format")
   func layout() throws {
     func sum(_ bytes: [UInt8]) -> [UInt8] {
       withUnsafeBytes(of: SnapshotFormat.checksum(bytes[...]).bigEndian) { Array($0) }
@@ -74,7 +74,7 @@ struct SnapshotFormatTests {
     #expect(SnapshotFormat.salvage(Array(bytes.prefix(40))) == nil)
   }
 
-  @Test("a later version is named, and none of its records is taken for one of this version")
+  @Test("a later version is named, and none of its records is mistaken for one of this version")
   func newer() throws {
     var bytes = SnapshotFormat.encode(storedSnapshot(0))
     bytes[9] = 3
@@ -130,7 +130,7 @@ struct SnapshotFormatTests {
     for content in wrong { #expect(throws: SnapshotDamage.self) { try decode(sealing: content) } }
   }
 
-  @Test("records of chance are refused, or read and written again as they are")
+  @Test("random records are refused, or read and written again unchanged")
   func chance() throws {
     var generator = Generator(seed: 11)
     func bytes(_ count: Int, below limit: UInt64 = 256) -> [UInt8] {

@@ -85,7 +85,7 @@ struct SnapshotNodeTests {
     }
   }
 
-  @Test("a node that was stopped and started again is a member again without being told whom to join")
+  @Test("a restarted node is a member again without any contact")
   func restart() async throws {
     let founder = try await GossipNode(on: network)
     try await founder.join()
@@ -108,7 +108,7 @@ struct SnapshotNodeTests {
     #expect(try #require(stored).snapshot.incarnation > 0)
   }
 
-  @Test("a disk that fails later is counted, and the node lives and leaves")
+  @Test("a disk that fails later is counted, and the node keeps running and leaves")
   func failingDisk() async throws {
     let node = try await GossipNode(on: network, dataDirectory: temporary.path)
     let obstacle = try Obstacle(in: temporary)
@@ -132,7 +132,7 @@ struct SnapshotNodeTests {
     #expect(await node.lifecycle == .connected)
   }
 
-  @Test("a node that is dropped without a word frees its directory")
+  @Test("a node that is dropped without leaving frees its directory")
   func dropped() async throws {
     do {
       let node = try await GossipNode(on: network, dataDirectory: temporary.path)

@@ -40,7 +40,7 @@ struct SnapshotWriterTests {
     #expect(try loaded() == storedSnapshot(2))
   }
 
-  @Test("a snapshot written by the caller comes after all before it")
+  @Test("a snapshot written by the caller is ordered after all earlier ones")
   func now() async throws {
     let writer = SnapshotWriter(try SnapshotDirectory(temporary.path))
     for round in 1...50 {
@@ -81,7 +81,7 @@ struct SnapshotWriterTests {
     #expect(try loaded() == storedSnapshot(4))
   }
 
-  @Test("what could not be written is tried again, and is no reason to stop")
+  @Test("a failed write is retried, and is no reason to stop")
   func retry() async throws {
     let keeper = try SnapshotKeeper(directory: temporary.path, name: "own")
     let obstacle = try Obstacle(in: temporary)
@@ -101,7 +101,7 @@ struct SnapshotWriterTests {
     #expect(try SnapshotFormat.decode(temporary.read("members")) == storedSnapshot(2))
   }
 
-  @Test("what a node forgets while it leaves is kept, and its last incarnation counts")
+  @Test("members that a node forgets while it leaves are kept, and its last incarnation counts")
   func parting() throws {
     let keeper = try SnapshotKeeper(directory: temporary.path, name: "own")
     #expect(keeper.last(storedSnapshot(3).snapshot) == nil)

@@ -29,7 +29,7 @@ struct TakenMessagesTests {
     return texts
   }
 
-  @Test("a node that starts again is told nothing twice, not even what it sent itself")
+  @Test("a restarted node receives nothing twice, not even its own messages")
   func cleanRestart() async throws {
     let founder = try await GossipNode(on: network)
     try await founder.join()
@@ -48,7 +48,7 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
-  @Test("what a reader had not taken when the node left comes again, and nothing else")
+  @Test("messages that were unread when the node left are delivered again, and nothing else")
   func unread() async throws {
     let founder = try await GossipNode(on: network)
     try await founder.join()
@@ -92,7 +92,7 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
-  @Test("a message that a reader is at work on is not noted as taken")
+  @Test("a message that a reader is processing is not recorded as consumed")
   func atWork() async throws {
     let founder = try await GossipNode(on: network)
     try await founder.join()
@@ -114,7 +114,7 @@ struct TakenMessagesTests {
   }
 
   @Test(
-    "what a killed run may have taken is marked, whatever became of the clock; what it noted does not come again",
+    "messages that a killed run may have consumed are marked, whatever the clock did; recorded ones are not redelivered",
     arguments: [0, 3_600_000] as [UInt64])
   func killed(ahead: UInt64) async throws {
     let founder = try await GossipNode(on: network)
@@ -144,7 +144,7 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
-  @Test("a large message is noted once it was taken, and not only with the next message")
+  @Test("a large message is recorded once it was consumed, and not only with the next message")
   func large() async throws {
     let founder = try await GossipNode(on: network)
     try await founder.join()
@@ -161,7 +161,7 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
-  @Test("a newcomer is told what is history, and a member that returns is not")
+  @Test("a newcomer's old messages are marked as history, and those of a returning member are not")
   func history() async throws {
     let founder = try await GossipNode(on: network)
     try await founder.join()
@@ -178,7 +178,7 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
-  @Test("what is stored of messages is read back, and any damage to it is found")
+  @Test("the stored record of messages is read back, and any damage to it is detected")
   func format() throws {
     let stored = StoredMessages(
       isComplete: true, writtenAt: 5, uptime: 4, joinedAt: 3,

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Grapevine
 
-@Suite("What becomes of tuples, on its way to readers", .timeLimit(.minutes(5)))
+@Suite("Tuple changes, on their way to readers", .timeLimit(.minutes(5)))
 struct TupleFeedTests {
   /// All waiting entries of a queue after the end of its feed.
   func rest(of subscription: Subscription<TupleQueue>) async -> [TupleNews] {
@@ -13,7 +13,7 @@ struct TupleFeedTests {
     return news
   }
 
-  @Test("the tuples that are there come first, then the mark, then changes, in order")
+  @Test("existing tuples are delivered first, then the mark, then changes, in order")
   func order() async {
     let feed = TupleFeed()
     let reader = feed.subscribe(to: .everything, renewals: false, present: [tuple("a"), tuple("b")])
@@ -30,7 +30,7 @@ struct TupleFeedTests {
       ])
   }
 
-  @Test("of a key that is not read the latest state waits, in the place of the first")
+  @Test("the latest state of an unread key is queued, at the position of the first")
   func conflation() async {
     let feed = TupleFeed()
     let reader = feed.subscribe(to: .everything, renewals: false, present: nil)
@@ -64,7 +64,8 @@ struct TupleFeedTests {
   }
 
   @Test(
-    "what changes before it is told as present is told as it is then, or not at all, and back as a change")
+    "a tuple that changes before it is reported as present is reported in its new state or not at all, and its return as a change"
+  )
   func present() async {
     let feed = TupleFeed()
     let reader = feed.subscribe(
@@ -83,7 +84,7 @@ struct TupleFeedTests {
       ])
   }
 
-  @Test("renewals are told to those who ask, and never hide that a value is new")
+  @Test("renewals are reported on request, and never hide that a value is new")
   func renewals() async {
     let feed = TupleFeed()
     let quiet = feed.subscribe(to: .everything, renewals: false, present: nil)
@@ -100,7 +101,7 @@ struct TupleFeedTests {
     #expect(allNews == [.changed(change(.renewed, "a", clock: 3)), new])
   }
 
-  @Test("a reader is told what is in its scope")
+  @Test("a reader receives the changes in its scope")
   func scopes() async {
     let feed = TupleFeed()
     let prefix = feed.subscribe(to: .prefix("service/"), renewals: false, present: nil)
@@ -148,7 +149,7 @@ struct TupleFeedTests {
     }
   }
 
-  @Test("a reader that waits is told at once; it goes on after cancellation and at the end")
+  @Test("a waiting reader is notified at once; it resumes after cancellation and at the end")
   func waiting() async {
     let feed = TupleFeed()
     let reader = feed.subscribe(to: .everything, renewals: false, present: nil)
@@ -166,7 +167,7 @@ struct TupleFeedTests {
     #expect(await last.value == nil)
   }
 
-  @Test("a reader that goes is forgotten; after the end a subscription is empty")
+  @Test("a dropped reader is removed; after the end a subscription is empty")
   func end() async {
     let feed = TupleFeed()
     #expect(!feed.isRead)

@@ -28,7 +28,7 @@ struct TupleKeeperTests {
 
   func stored(_ key: String) -> StoredTuple? { storage.now.records[Array(key.utf8)] }
 
-  @Test("a write is acknowledged when it is in the store, with all that came with it")
+  @Test("a write is acknowledged when it is in the store, with the rest of its batch")
   func acknowledged() async throws {
     #expect(keeper.ticket == 0)
     note(.published, "a", "1")
@@ -47,7 +47,7 @@ struct TupleKeeperTests {
     #expect(keeper.record == TupleStoreStatistics(written: 2, batches: 1))
   }
 
-  @Test("what is forgotten or has expired goes from the store")
+  @Test("forgotten and expired tuples are removed from the store")
   func forgotten() async throws {
     for key in ["a", "b", "c"] { note(.published, key) }
     advance()
@@ -58,7 +58,7 @@ struct TupleKeeperTests {
     #expect(storage.now.records.keys.sorted { $0[0] < $1[0] } == [Array("c".utf8)])
   }
 
-  @Test("what comes while the store writes is one batch, of the newest state of each key")
+  @Test("changes that arrive while the store writes form one batch, of the newest state of each key")
   func groupCommit() async throws {
     storage.set { $0.isHeld = true }
     note(.published, "a", "0")
@@ -80,7 +80,7 @@ struct TupleKeeperTests {
     #expect(stored("a") == StoredTuple(tuple("a", "100", clock: 100)))
   }
 
-  @Test("a write that the store refuses is told so, and is in the store when that works again")
+  @Test("a write that the store refuses is reported, and is stored when the store recovers")
   func failure() async throws {
     storage.set { $0.isBroken = true }
     note(.published, "a", "1")
@@ -121,7 +121,7 @@ struct TupleKeeperTests {
     #expect(keeper.deadline == .never)
   }
 
-  @Test("attempts come further and further apart, and what gathers meanwhile is one state of each key")
+  @Test("retries back off, and meanwhile one state of each key is buffered")
   func backoff() async throws {
     storage.set { $0.isBroken = true }
     let start = MonotonicClock.now()
@@ -153,7 +153,7 @@ struct TupleKeeperTests {
     storage.release()
   }
 
-  @Test("what others share is written by itself when it has advanced by half a minute")
+  @Test("the shared timestamp is written on its own when it has advanced by half a minute")
   func shared() async throws {
     let first = TupleClock(milliseconds: 100_000)
     advance(sharedAt: first)
@@ -219,7 +219,7 @@ struct TupleKeeperTests {
     #expect(await eventually { storage.now.closed == 1 })
   }
 
-  @Test("a node says that its store was damaged, and leaves it closed")
+  @Test("a node reports that its store was damaged, and leaves it closed")
   func node() async throws {
     let storage = MemoryStorage()
     storage.set { $0.damage = TupleStoreDamage(reason: "it is broken", setAside: "tuples.damaged") }
