@@ -2,7 +2,7 @@
 
 import GrapevineConsole
 
-/// Becomes `grapevine-bench`, which was built into the same directory.
+/// Executes `grapevine-bench`, which was built into the same directory.
 enum BenchCommand {
   /// Returns only when the benchmarks cannot be started.
   static func main(_ arguments: [String]) -> Int32 {

@@ -2,7 +2,7 @@
 
 import GrapevineConsole
 
-/// Becomes `grapevine-simulate`, which was built into the same directory.
+/// Executes `grapevine-simulate`, which was built into the same directory.
 enum SimulateCommand {
   /// Returns only when the simulator cannot be started.
   static func main(_ arguments: [String]) -> Int32 {

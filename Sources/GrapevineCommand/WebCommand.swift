@@ -2,14 +2,14 @@
 
 import GrapevineConsole
 
-/// Becomes `grapevine-web`, which was built into the same directory.
+/// Executes `grapevine-web`, which was built into the same directory.
 enum WebCommand {
   static let program = SiblingProgram(
     command: "web", name: "grapevine-web",
     remedy:
       "install the package grapevine-web, or build it with 'make web'")
 
-  /// Where the page is unless somebody says otherwise.
+  /// The page's default address.
   static let address = "127.0.0.1:7980"
 
   /// Returns only when that program cannot be started.

@@ -2,7 +2,7 @@
 
 import GrapevineConsole
 
-/// Becomes `grapevine-zgossip`, which was built into the same directory.
+/// Executes `grapevine-zgossip`, which was built into the same directory.
 enum ZGossipCommand {
   /// Returns only when the node's program cannot be started.
   static func main(_ arguments: [String]) -> Int32 {

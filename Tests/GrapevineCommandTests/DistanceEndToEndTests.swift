@@ -88,7 +88,8 @@ struct DistanceEndToEndTests {
     #expect(try run(["rtt", "new", "--agent", path]).code == 0)
     let result = try run(["rtt", "old", "--agent", path], until: 1)
     #expect(
-      result.code == 1 && result.error.contains("old has no coordinate: it has told none yet"), "\(result)")
+      result.code == 1 && result.error.contains("old has no coordinate: it has announced none yet"),
+      "\(result)")
     let table = try run(["members", "--near", "--agent", path]).output
     #expect(table.contains("alive; local health") && table.contains("\nold has no coordinate"), "\(table)")
     for agent in [off, other, first] {

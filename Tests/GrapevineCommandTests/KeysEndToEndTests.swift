@@ -108,7 +108,7 @@ struct KeysEndToEndTests {
     third.signal(SIGTERM)
     #expect(third.finish().code == 0)
     #expect(first.wait { $0.contains { $0["change"]?.text == "left" } })
-    #expect(try keys("use", new).error.contains("these members are away, and come back only with"))
+    #expect(try keys("use", new).error.contains("these members are away, and can rejoin only with"))
     for agent in [first, second] { agent.signal(SIGTERM) }
     for agent in [first, second] { #expect(agent.finish().code == 0) }
   }

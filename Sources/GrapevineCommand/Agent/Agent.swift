@@ -1,8 +1,8 @@
 // A running agent: a node, its input and its output.
 //
-// Everything here runs on one thread, the console's. It may block in `write` while the output is not read; then the
-// agent takes no more messages from the node, and the node holds back its neighbours. Standard input is read on
-// another thread, which may block as well. The node's own thread never does.
+// Everything here runs on the console's thread, which may block in `write` while the output is not read. The
+// agent then receives no more messages from the node, and the node applies backpressure to its neighbours.
+// Standard input is read on another thread, which may block as well. The node's own thread never blocks.
 
 import Grapevine
 import GrapevineCompression
@@ -16,9 +16,9 @@ import Synchronization
 /// One member of a cluster between standard input and standard output.
 actor Agent {
   let options: AgentOptions
-  /// Hears how the agent is.
+  /// Receives notifications of the agent's state.
   nonisolated let manager: ServiceManager
-  /// Messages for people while it runs.
+  /// The log for people.
   nonisolated let log: AgentLog
   let loop: EventLoop
   private(set) var node: GossipNode?
@@ -28,24 +28,24 @@ actor Agent {
   private(set) var tags: AgentTags?
   /// The options as they were read last.
   var present: AgentOptions
-  /// The node, for threads that must not wait for this one, which a slow reader of the output may hold up.
+  /// The node, for threads that must not wait for this one: a slow reader of the output may block it.
   nonisolated let reachable = Mutex<GossipNode?>(nil)
   var output = JSONWriter()
   var isFlushPlanned = false
   private(set) var isEnding = false
   private(set) var hasJoined = false
-  /// Whether the service manager was told that the agent is ready.
+  /// Whether the service manager was notified that the agent is ready.
   private(set) var isReady = false
-  /// The last reason that a contact gave for not letting this agent in.
+  /// The latest reason why a contact refused this agent.
   var refusal: Notice?
   /// The member that was found to have this one's name.
   var nameHolder: Endpoint?
   /// The state of a member for the service manager; nil before it has joined.
   private nonisolated let known = Mutex<String?>(nil)
   private nonisolated let parting = Mutex<Task<Farewell, Never>?>(nil)
-  /// Whether the agent has a limit of what it sends.
+  /// Whether the agent has a rate limit.
   nonisolated let isLimited: Mutex<Bool>
-  /// The control socket, which must not stay behind however the process ends.
+  /// The control socket, which must be removed however the process exits.
   nonisolated let control = Mutex<ControlSocket?>(nil)
   private var readers: [Task<Void, Never>] = []
   /// The commands that run for events.
@@ -120,7 +120,7 @@ actor Agent {
       listeners.didJoin()
       try startInput(node, listeners)
     } catch JoinError.hasLeft {
-      // A signal came before joining began.
+      // A signal arrived before joining began.
       await end(ExitCode.success)
     } catch {
       guard !isEnding else { return }
@@ -131,7 +131,8 @@ actor Agent {
     }
   }
 
-  /// The contacts but for the agent itself. A name server that is silent holds nobody up: joining asks it again.
+  /// Returns the contacts without the agent itself. A silent name server does not block this: joining retries
+  /// the lookup.
   private func contacts(of node: GossipNode) async -> [String] {
     let (contacts, own) = (options.contacts, node.localEndpoint)
     let others = await blocking("grapevine-names", atMost: .seconds(2)) {
@@ -143,7 +144,7 @@ actor Agent {
     return others ?? contacts
   }
 
-  /// Says why nobody answers, while the agent goes on trying.
+  /// Reports why no contact answers, while the agent keeps retrying.
   private func tellObstacle(_ node: GossipNode) async {
     guard options.node.core.joinTimeout > JoinDiagnosis.delay else { return }
     try? await Task.sleep(for: JoinDiagnosis.delay)
@@ -154,7 +155,7 @@ actor Agent {
     log.complain(JoinDiagnosis.text(obstacle, at: contacts))
   }
 
-  /// Why the agent ends, with the cause of its own that only this machine or a contact knows.
+  /// Returns why the agent exits, including a cause that only this machine or a contact knows.
   private func reason(of error: any Error) async -> String {
     guard case JoinError.noContactAnswered(let contacts) = error else {
       return InterfaceAddress.text(of: error)
@@ -166,24 +167,24 @@ actor Agent {
     return "no contact answered (\(contacts.joined(separator: ", "))): \(obstacle)"
   }
 
-  /// Why a contact did not let this agent in, with the key that people can compare.
+  /// Returns why a contact refused this agent, with the key's name for comparison.
   private func text(of refusal: Notice) -> String {
     guard refusal.kind == .otherKeys, let key = keys?.sealing else { return refusal.description }
     return "\(refusal.description); the key here is \(key)"
   }
 
-  /// The exit code after an error: a service tries again unless it is `ExitCode.usage`.
+  /// Returns the exit code for an error. A service is restarted unless it is `ExitCode.usage`.
   nonisolated func exitCode(of error: any Error) -> Int32 {
     options.isFromFile && Self.isLasting(error) ? ExitCode.usage : ExitCode.failure
   }
 
-  /// Whether another start would end in the same way until somebody has changed something, so that a service need not try.
-  /// The agent waits for things that may come by themselves, such as a network or a contact. A contact that refuses it
-  /// may be set right from the other side.
+  /// Whether a restart would fail in the same way until somebody changes something, so that a service need
+  /// not retry. A network or a contact may become available by itself. A contact's refusal may be fixed on
+  /// the contact's side.
   private static func isLasting(_ error: any Error) -> Bool {
     switch error {
     case let error as SecurityError: error.reason != .memory
-    // The other member has answered, so it lives; each start would disturb it.
+    // The other member has answered, so it is alive; each restart would disturb it.
     case JoinError.nameTaken, AddressError.loopback: true
     case let error as SnapshotError:
       if case .unusable(_, _, let number) = error {
@@ -204,7 +205,7 @@ actor Agent {
     }
   }
 
-  /// Tells the service manager that the agent lives, from the node's thread: one that hangs says nothing.
+  /// Sends a heartbeat to the service manager from the node's thread, so that a hung thread sends none.
   nonisolated func showLife() {
     let known = known.withLock { $0 }
     let state = known == nil ? ServiceManager.State.starting : .alive
@@ -217,14 +218,14 @@ actor Agent {
     }
   }
 
-  /// Tells the service manager once the node is ready. Until then, `showLife` asks for more time.
+  /// Notifies the service manager once the node is ready. Until then, `showLife` extends the start timeout.
   private func tellReadiness(of node: GossipNode) async {
     guard await node.waitUntilReady() else { return }
     isReady = true
     manager.tell(.ready, .status(await presence(of: node)))
   }
 
-  /// The state of a member for the service manager, with the address that `grapevine members` lists.
+  /// Returns the status for the service manager, with the address that `grapevine members` lists.
   nonisolated private func presence(of node: GossipNode) async -> String {
     let endpoint = await node.members.own?.endpoint ?? node.localEndpoint
     let isEverywhere = endpoint.ipv4 == 0 || endpoint.high | endpoint.low == 0
@@ -233,21 +234,22 @@ actor Agent {
     return text
   }
 
-  /// The longest time that an agent with limits hands over messages before it leaves. Chosen here: service managers kill
-  /// after 90 s (systemd-system.conf(5), DefaultTimeoutStopSec).
+  /// The timeout for a rate-limited agent to hand over its messages before it leaves. Chosen here: service
+  /// managers kill after 90 s (systemd-system.conf(5), DefaultTimeoutStopSec).
   nonisolated static var longestHandover: Duration { .seconds(60) }
 
-  /// The warning when that time was too short.
+  /// The warning when that timeout expires.
   nonisolated static var lackOfMessages: String {
     "neighbours lack messages that waited for the limits of what is sent"
   }
 
-  /// Has the node say goodbye, also while the output is held up.
+  /// Starts leaving, even while the output is blocked.
   nonisolated func partNow() {
     if let node = reachable.withLock({ $0 }) { _ = part(node) }
   }
 
-  /// Waits for running commands, sends the messages that wait for limits, and leaves. Later calls wait for the first.
+  /// Waits for running commands, sends the messages queued by rate limits, and leaves. Later calls wait for
+  /// the first.
   nonisolated func part(_ node: GossipNode) -> Task<Farewell, Never> {
     parting.withLock { task in
       if let task { return task }
@@ -266,7 +268,7 @@ actor Agent {
     }
   }
 
-  /// The warning when tuples end with a node: it is the last of its cluster and has no store.
+  /// Returns a warning if tuples are lost with a node: it is the last of its cluster and has no store.
   nonisolated private static func loss(with node: GossipNode) async -> String? {
     let count = await node.tuplesAtRisk
     guard count > 0 else { return nil }
@@ -285,7 +287,7 @@ actor Agent {
       for reader in readers { await reader.value }
       for report in await handlers.finish() { tell(report) }
       if code == ExitCode.success, let failure = nameFailure {
-        // Found out only while it left.
+        // The conflict was detected only while leaving.
         log.complain(.error, "\(failure)")
         code = exitCode(of: failure)
       }
@@ -298,13 +300,13 @@ actor Agent {
     _exit(Standard.exitCode(code))
   }
 
-  /// Removes the control socket, and the node's own if that is one, also while the output is held up.
+  /// Removes the control socket, and the node's own if that is one, even while the output is blocked.
   nonisolated func removeSockets() {
     removeControl()
     reachable.withLock { $0 }?.releaseSeat()
   }
 
-  /// Starts answering questions with the output of a command, if the user gave one.
+  /// Starts answering questions with the output of a command, if the user configured one.
   private func startAnswering(_ node: GossipNode) throws {
     guard let command = options.answerCommand else { return }
     let answering = try EventLoop(name: "answers")

@@ -21,7 +21,7 @@ enum AgentCommand {
       Option(
         name: "--bind", placeholder: "HOST:PORT", value: .text(default: "0.0.0.0:0"),
         help:
-          "The UDP address to bind to, or a network interface such as eth0:7946, whose address it follows; port 0 takes a free one. Or unix:DIRECTORY[/NUMBER]: Unix sockets in a directory, "
+          "The UDP address to bind to, or a network interface such as eth0:7946, whose address it follows; port 0 picks a free one. Or unix:DIRECTORY[/NUMBER]: Unix sockets in a directory, "
           + "for agents of one machine that share it; without a number, the lowest that is free"),
       Option(
         name: "--join", placeholder: "ADDR", value: .list,
@@ -40,14 +40,15 @@ enum AgentCommand {
         name: "--dialect", placeholder: "SYSTEM",
         value: .choice(["grapevine"] + AgentDialect.all.map(\.name), default: "grapevine"),
         help:
-          "The system to speak: \((["grapevine"] + AgentDialect.all.map(\.name)).joined(separator: ", ")); with another than "
+          "The protocol to use: \((["grapevine"] + AgentDialect.all.map(\.name)).joined(separator: ", ")); with any other than "
           + "grapevine, --bind must be one address, and only --advertise, --join, --join-timeout, --exit-at-end, --json and "
-          + "the options of that system are understood besides"
+          + "the options of that system are accepted"
       ),
     ] + DialectTuning.options.map(\.option) + [
       Option(
         name: "--cluster", placeholder: "NAME", value: .text(default: ""),
-        help: "The cluster's name; agents of different names do not hear each other", defaultText: "none"),
+        help: "The cluster's name; agents with different cluster names ignore each other", defaultText: "none"
+      ),
       Option(
         name: "--name", placeholder: "NAME", value: .text(default: ""),
         help:
@@ -57,7 +58,7 @@ enum AgentCommand {
       Option(
         name: "--tag", placeholder: "KEY=VALUE", value: .list,
         help:
-          "What the member says of itself to all others, at most \(Member.tagLimit) bytes; may be given several times",
+          "A tag that all other members see, at most \(Member.tagLimit) bytes in all; may be given several times",
         defaultText: "none"),
       Option(
         name: "--advertise", placeholder: "HOST:PORT", value: .text(default: ""),
@@ -78,23 +79,23 @@ enum AgentCommand {
         name: "--http", placeholder: "[HOST:PORT]", value: .text(default: ""),
         help:
           "Show the cluster on a web page there, or alone at \(WebCommand.address), and metrics for monitoring at /metrics, "
-          + "/health and /ready. It changes nothing",
+          + "/health and /ready. The page is read-only",
         defaultText: "none", alone: WebCommand.address),
       Option(
         name: "--http-token", placeholder: "FILE", value: .text(default: ""),
         help:
-          "A file with a secret that requests of the page must know, and that only its owner may read; needed where others "
-          + "than this machine reach the page",
+          "A file, readable only by its owner, with a secret that requests for the page must include; required when other "
+          + "machines can reach the page",
         defaultText: "none"),
       Option(
         name: "--answer", placeholder: "COMMAND", value: .text(default: ""),
         help:
           "Answer questions of other members with what this shell command prints; it gets the question on standard input. "
-          + "An answer fits into a datagram: what is printed beyond is cut off, with a warning on standard error",
+          + "An answer must fit into a datagram: longer output is truncated, with a warning on standard error",
         defaultText: "answer nothing"),
       Option(
         name: "--probe-interval", placeholder: "TIME", value: .time(0.1...60, default: 1),
-        help: "Time between two probes of members, one each; the longer, the later a failure is seen"),
+        help: "Time between probes, each of one member; a longer time detects failures later"),
       Option(
         name: "--coordinates", placeholder: "WHETHER", value: .choice(["on", "off"], default: "on"),
         help: "Whether to estimate round trips for 'grapevine rtt', from what is measured anyway"),
@@ -106,8 +107,8 @@ enum AgentCommand {
       Option(
         name: "--identity", placeholder: "FILE", value: .text(default: ""),
         help:
-          "The file of this member's identity, of 'grapevine keygen --identity': sign what it says of itself, and take "
-          + "no other member's word for what one says of itself. All agents of a cluster have one, or none has",
+          "The file of this member's identity, of 'grapevine keygen --identity': sign this member's announcements, and accept "
+          + "another member's only with its signature. Either all agents of a cluster have an identity, or none",
         defaultText: "none: nothing is signed"),
       Option(
         name: "--keys", placeholder: "FILE", value: .text(default: ""),
@@ -120,15 +121,15 @@ enum AgentCommand {
         value: .choice(PlaintextPolicy.allCases.map(\.name), default: PlaintextPolicy.sealedOnly.name),
         help:
           "What is sent and accepted with --keys: require-plain, send-plain (accepts both), send-sealed (accepts both) or "
-          + "require-sealed. A running cluster gets from plain to sealed step by step, each on all members before the next"
+          + "require-sealed. A running cluster moves from plain to sealed step by step, each on all members before the next"
       ),
     ] + tupleOptions + handlerOptions + [
       Option(
         name: "--topic", placeholder: "NAME", value: .list,
         help:
-          "Hear this topic, in which `grapevine send --topic` and programs send; may be given several times. The lines of "
+          "Subscribe to this topic, which `grapevine send --topic` and programs send to; may be given several times. The lines of "
           + "standard input have no topic",
-        defaultText: "only what has no topic"),
+        defaultText: "only messages without a topic"),
       Option(
         name: "--history", placeholder: "WHAT",
         value: .choice(["deliver", "skip", "handle"], default: "deliver"),
@@ -139,30 +140,30 @@ enum AgentCommand {
       Option(
         name: "--level", placeholder: "LEVEL",
         value: .choice(["reliable", "best-effort"], default: "reliable"),
-        help: "What is promised for the lines: reliable or best-effort"),
+        help: "The delivery guarantee for the lines: reliable or best-effort"),
       Option(
         name: "--overlay", placeholder: "KIND",
         value: .choice(["hyparview", "scamp", "full"], default: "hyparview"),
         help:
-          "How the agent comes by its neighbours: hyparview, scamp or full; all agents of a cluster choose the same"
+          "How the agent chooses its neighbours: hyparview, scamp or full; all agents of a cluster choose the same"
       ),
       Option(
         name: "--region", placeholder: "NAME", value: .text(default: ""),
         help:
-          "Where the agent is: a message then crosses once to each region of the cluster. Give all agents their region, "
-          + "or auto to all: they then measure who is near. All see it as the tag region",
-        defaultText: "none: neighbours are chosen by chance"),
+          "Where the agent is: a message then crosses once to each region of the cluster. Set a region on all agents, "
+          + "or auto on all: they then measure who is near. Members see it as the tag region",
+        defaultText: "none: neighbours are chosen at random"),
       Option(
         name: "--view", placeholder: "N", value: .integer(1...56, default: Configuration().viewTarget),
         help: "Neighbours, 1 to 56", defaultText: "5; with scamp and full 56"),
       Option(
         name: "--broadcast", placeholder: "WAY",
         value: .choice(["plumtree", "eager", "rumour"], default: "plumtree"),
-        help: "How messages travel: plumtree (along a tree), eager (pushed on at once) or rumour (in cycles)"),
+        help: "How messages travel: plumtree (along a tree), eager (forwarded at once) or rumour (in cycles)"),
       Option(
         name: "--fanout", placeholder: "N", value: .integer(1...56, default: 56),
         help:
-          "Neighbours to which --broadcast eager pushes a message at most; given alone, it chooses that way",
+          "The most neighbours to which --broadcast eager pushes a message; without --broadcast, it implies eager",
         defaultText: "all neighbours"),
       Option(
         name: "--transport", placeholder: "KIND",
@@ -175,8 +176,8 @@ enum AgentCommand {
       Option(
         name: "--rate-limit", placeholder: "RATE", value: .rate(SendingRules.allowed),
         help:
-          "Bytes that the agent may send in a second, IP headers included, such as 500KB/s; what is over it waits, "
-          + "large messages the longest",
+          "Bytes that the agent may send in a second, IP headers included, such as 500KB/s; the excess is queued, "
+          + "and large messages wait longest",
         defaultText: "no limit"),
       Option(
         name: "--link-rate-limit", placeholder: "RATE", value: .rate(SendingRules.allowed),
@@ -192,24 +193,24 @@ enum AgentCommand {
       Option(
         name: "--config", placeholder: "FILE", value: .list,
         help:
-          "Read options from this file too, one a line as NAME VALUE, such as: tag role=web. Where an option or the key "
-          + "of a tag counts once, that of the command line does. SIGHUP reads it again",
+          "Read options from this file too, one a line as NAME VALUE, such as: tag role=web. For a single-valued option or "
+          + "a tag's key, the command line wins. SIGHUP reloads the file",
         defaultText: "none"),
       Option(
         name: "--check", value: .flag,
-        help: "Read the options and the files that they name, say what the agent would do, and end"),
+        help: "Read the options and the files that they name, print what the agent would do, and exit"),
       Option(
         name: "--log-level", placeholder: "LEVEL",
         value: .choice(LogLevel.allCases.map { "\($0)" }, default: "info"),
         help:
-          "The least that is told of what happens: error, warning, info or debug. Where standard error is no terminal, "
+          "The lowest level that is logged: error, warning, info or debug. Where standard error is no terminal, "
           + "each line then begins with the date, the time and the level",
         defaultText: "info, and the text alone where standard error is no terminal"),
       Option(name: "--exit-at-end", value: .flag, help: "Leave when standard input ends; otherwise stay"),
       Option(name: "--json", value: .flag, help: "Print one JSON object a line"),
       Option(
         name: "--no-member-events", value: .flag,
-        help: "Print nothing of what becomes of members, which in large clusters is a lot"),
+        help: "Print no member events, which are frequent in large clusters"),
     ],
     notes: """
       Text: deliveries go to standard output, events to standard error; control characters of a message are shown as
@@ -220,21 +221,21 @@ enum AgentCommand {
         snapshot       the members that were in the directory of --data
         tuples         the tuples that were there; damagedTuple is one that was left out
         lifecycle      the agent joins, is a member, leaves
-        broadcast      a line was taken from standard input; rejected: it was too long to send
+        broadcast      a line was read from standard input; rejected: it was too long to send
         delivery       a message to all; direct: one to this member alone
         neighbourUp    a link to a neighbour began; neighbourDown: it ended
         member         "change" is joined, suspected, recovered, failed, left, updated or merged
         nameConflict   another member has this member's name
         gap            messages that this agent missed, with their origin and numbers
         orderGap       a message was delivered without one that belongs before it. If both are the same message, it is a
-                       large one whose content did not come
+                       large one whose content did not arrive
         transfer       a large message whose "state" is failed or cancelled
-        notice         something that a person should set right, such as a wrong clock; "text" says it
+        notice         a problem that an operator should fix, such as a wrong clock; "text" describes it
         joinFailed     no contact answered
-        versionMismatch  another version of the protocol was heard
+        versionMismatch  a datagram of another protocol version was received
         handler        what a command of --on printed ("output"), or how it ended ("seconds", and "fault" if it failed);
-                       how many events were left out ("missed"), or are handled after the next start ("kept")
-        reloaded       SIGHUP came; "changed" names the options that count from now on
+                       how many events were dropped ("missed"), or are handled after the next start ("kept")
+        reloaded       SIGHUP was received; "changed" names the options whose new values apply
         counters       what was counted: the last line, and after each SIGUSR1
 
       "at" is in nanoseconds of CLOCK_MONOTONIC, which all processes of a machine share; "time" is the same moment in
@@ -249,22 +250,22 @@ enum AgentCommand {
       The control socket is $XDG_RUNTIME_DIR/grapevine/PORT.sock, or /tmp/grapevine-UID/PORT.sock without that variable,
       where PORT is the bound UDP port, or DIRECTORY/NUMBER.ctl with --bind unix:DIRECTORY; only its user may use it. For
       a service whose unit says RuntimeDirectory=grapevine it is /run/grapevine/PORT.sock.
-      Without --control, an agent that cannot have one says so and runs without.
+      Without --control, an agent that cannot create the socket warns and runs without it.
 
-      --on EVENT=COMMAND runs a shell command for each message, message:TOPIC (which it then hears, and does not print), tuple:PREFIX
+      --on EVENT=COMMAND runs a shell command for each message, message:TOPIC (which it subscribes to, and does not print), tuple:PREFIX
       (a change of a tuple), question, and for each member that joined, failed, left, updated, merged, suspected or
       recovered. It gets the message, the tuple's value, the question or the member in JSON on its standard input. What it
-      prints and how it ended goes to the log. While it runs others wait, up to 1,024; then the oldest are left out. An
+      prints and how it ended goes to the log. While it runs, up to 1,024 events are queued; then the oldest are dropped. An
       event is handled when its command has exited. With --data, the others are handled after the next start.
 
       \(EventVariables.help(EventVariables.ofMessages + EventVariables.ofOthers))
 
-      SIGINT (Ctrl-C) and SIGTERM make the agent hand over what its neighbours lack, say goodbye and exit; a second one
-      ends it at once. So does SIGHUP when its terminal was closed, unless it runs under nohup. Another SIGHUP has it read
-      the files of --keys and --config again: tags, topics, handlers, rate limits and the log level change at once. SIGUSR1 writes the
+      SIGINT (Ctrl-C) and SIGTERM make the agent hand over what its neighbours lack, leave the cluster and exit; a second one
+      ends it at once. So does SIGHUP when its terminal was closed, unless it runs under nohup. Any other SIGHUP reloads
+      the files of --keys and --config: tags, topics, handlers, rate limits and the log level change at once. SIGUSR1 writes the
       counters to the log.
 
-      systemd hears when the agent has joined (Type=notify), and that it lives (WatchdogSec=). For a service with
+      The agent notifies systemd when it has joined (Type=notify), and sends heartbeats (WatchdogSec=). For a service with
       LoadCredential=, --keys, --identity and --http-token may be $CREDENTIALS_DIRECTORY/NAME in a file of --config.
       """,
     exitCodes: [
@@ -274,13 +275,13 @@ enum AgentCommand {
       ),
       (
         ExitCode.failure,
-        "the address cannot be bound, no contact answered, another member has the name, or --control, --http or --keys cannot be had; "
+        "the address cannot be bound, no contact answered, another member has the name, or --control, --http or --keys is unusable; "
           + "with --dialect and --exit-at-end also when a line reached nobody"
       ),
       (
         ExitCode.usage,
-        "the command line or a file of --config cannot be understood, or a file, directory, port or name in it cannot be "
-          + "had: another start would end in the same way"
+        "the command line or a file of --config cannot be understood, or a file, directory, port or name in it is "
+          + "unusable: a restart would fail in the same way"
       ),
       (ExitCode.interrupted, "ended at once by a second signal"),
     ],
@@ -297,11 +298,11 @@ enum AgentCommand {
   private static let tupleOptions = [
     Option(
       name: "--tuple-limit", placeholder: "N", value: .integer(16...1 << 24, default: TupleRules().capacity),
-      help: "Tuples held at most, removed ones that are remembered among them; what is more is refused"),
+      help: "The most tuples to hold, including remembered removals; further ones are refused"),
     Option(
       name: "--tuple-bytes", placeholder: "BYTES",
       value: .integer(64 << 10...4 << 30, default: TupleRules().bytes),
-      help: "Bytes of keys and values held at most"),
+      help: "The most bytes of keys and values to hold"),
     Option(
       name: "--value-limit", placeholder: "BYTES",
       value: .integer(1...1 << 24 - 1, default: TupleRules().valueLimit),
@@ -314,7 +315,7 @@ enum AgentCommand {
       help: "Time for which removed tuples are remembered for agents that are away"),
     Option(
       name: "--tuple-handover", placeholder: "TIME", value: .time(0.001...3_600, default: 10),
-      help: "Time to leave in while no other agent has all tuples written here"),
+      help: "Timeout for leaving while no other agent has all tuples written here"),
   ]
 
   private static let handlerOptions = [
@@ -364,8 +365,8 @@ enum AgentCommand {
     manager.tell(.leaving)
     agent.partNow()
     Task(executorPreference: loop) { await agent.end(ExitCode.success) }
-    // Leaving takes two timeouts at most, behind running commands and messages that wait for limits; after that, only an
-    // unread output holds it up.
+    // Leaving needs at most two timeouts, after running commands and rate-limited messages. Beyond that, only
+    // an unread output can block it.
     let handover = agent.isLimited.withLock { $0 } ? Agent.longestHandover : .zero
     let tuples = options.node.core.tuples?.handoverTimeout ?? .zero
     let limit = options.node.core.leaveTimeout * 2 + .seconds(2) + handover + tuples + Handlers.stopLimit
@@ -374,7 +375,7 @@ enum AgentCommand {
     _exit(code)
   }
 
-  /// The options of a command line and of the lines of its files.
+  /// Returns the options from a command line and the lines of its files.
   private static func read(_ arguments: Arguments, _ lines: [SettingsFile.Line]) throws(UsageError)
     -> AgentOptions
   {
@@ -385,7 +386,7 @@ enum AgentCommand {
     }
   }
 
-  /// Reads the files again that the command line names.
+  /// Reloads the files that the command line names.
   private static func reload(_ agent: Agent, _ list: [String]) {
     let options: Result<AgentOptions, UsageError>
     do throws(UsageError) {

@@ -1,4 +1,4 @@
-// Where an agent can be asked while it runs.
+// The control socket and the web page of a running agent.
 
 import Grapevine
 import GrapevineConsole
@@ -8,9 +8,10 @@ import GrapevineTransport
 import Synchronization
 
 extension Agent {
-  /// Answers at the control socket from now on.
+  /// Starts handling requests on the control socket.
   ///
-  /// - Throws: When the socket that the user asked for cannot be made. For the default one there is only a warning.
+  /// - Throws: When the socket that the user specified cannot be created. The default socket only causes a
+  ///   warning.
   func startControl(_ node: GossipNode, _ listeners: Listeners, _ tags: AgentTags) async throws {
     do {
       guard let socket = try openControl(node) else { return }
@@ -18,7 +19,7 @@ extension Agent {
       let requests = ControlRequest.all(
         of: node, options.node, tuples: options.node.core.tuples, keys: keys, tags: tags,
         listeners: listeners,
-        // As if a signal had come from outside: one way to end is enough.
+        // Sends a signal, so that the agent has a single shutdown path.
         part: { await self.part(node).value }, end: { kill(getpid(), SIGTERM) })
       try await ControlServer(socket, requests: requests) { [weak self] in self?.renewControl(node) }.start()
     } catch {
@@ -28,7 +29,7 @@ extension Agent {
     }
   }
 
-  /// Listens where the agent can be asked; nil when it shall not be.
+  /// Opens the control socket; returns nil when it is disabled.
   private nonisolated func openControl(_ node: GossipNode) throws(ControlFailure) -> ControlSocket? {
     switch options.control {
     case .none: return nil
@@ -43,7 +44,8 @@ extension Agent {
     }
   }
 
-  /// Makes the control socket anew after it was removed; nil while that fails, or when the agent ends.
+  /// Recreates the control socket after it was removed. Returns nil if that fails, or if the agent is
+  /// exiting.
   private nonisolated func renewControl(_ node: GossipNode) -> ControlSocket? {
     control.withLock { socket in
       guard socket != nil, let made = try? openControl(node) else { return nil }
@@ -53,9 +55,9 @@ extension Agent {
     }
   }
 
-  /// Shows the cluster on a web page from now on, if the user wants one.
+  /// Starts the web page, if the user asked for one.
   ///
-  /// - Throws: `ControlFailure` when there can be none.
+  /// - Throws: `ControlFailure` when the page cannot be served.
   func startPage() async throws {
     guard let address = options.webAddress else { return }
     guard let path = control.withLock({ $0?.path }) else {

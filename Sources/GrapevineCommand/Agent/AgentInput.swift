@@ -35,10 +35,10 @@ enum AgentInput {
     }
   }
 
-  /// Waits until neighbours have all that was broadcast, while a limit of what the agent sends holds it up. The time that
-  /// leaving takes would be too short.
+  /// Waits until neighbours have received all broadcasts that a rate limit delays. The leave timeout would be
+  /// too short for that.
   ///
-  /// - Returns: False when the limit holds it up for longer than `longest`.
+  /// - Returns: False when the rate limit delays them for longer than `longest`.
   @discardableResult
   static func waitForLimits(of node: GossipNode, longest: Duration? = nil) async -> Bool {
     let end = longest.map { MonotonicClock.now() + $0.asNanoseconds } ?? .never
@@ -53,7 +53,7 @@ enum AgentInput {
     return true
   }
 
-  /// Looks at the node after which the limit is not what holds it up. Chosen here: two seconds of them, as long as
-  /// leaving takes.
+  /// Polls without a link at its limit, after which the rate limit is not the cause of the delay. Chosen
+  /// here: two seconds in all, like the leave timeout.
   private static let pausesWithoutLimit = 100
 }

@@ -6,7 +6,7 @@ import GrapevinePlatform
 import GrapevineTransport
 import Synchronization
 
-/// The importance of an event. Events below the log's level are left out.
+/// The importance of an event. Events below the log's level are dropped.
 enum LogLevel: Int, CaseIterable, Comparable, Sendable {
   case error, warning, info, debug
 
@@ -34,14 +34,14 @@ final class AgentLog: Sendable {
   enum Form: Sendable {
     /// The text alone, for scripts.
     case bare
-    /// The same with the level, as `journal` has it.
+    /// The text with its level in the format of `journal`.
     case bareJournal
     /// With the time of day, on a terminal.
     case terminal
     /// With date, time and level, for files.
     case dated
-    /// With the level as a number in front, which the journal of systemd takes off; it has the time itself. Source:
-    /// sd-daemon(3).
+    /// With the level as a numeric prefix, which systemd's journal removes. The journal adds the time.
+    /// Source: sd-daemon(3).
     case journal
   }
 
@@ -63,7 +63,7 @@ final class AgentLog: Sendable {
     state = Mutex(level ?? .info)
   }
 
-  /// Events below this level are left out.
+  /// Events below this level are dropped.
   var level: LogLevel {
     get { state.withLock { $0 } }
     set { state.withLock { $0 = newValue } }
@@ -75,7 +75,7 @@ final class AgentLog: Sendable {
   /// The beginning of complaints in lines that show no level.
   static let prefix = "grapevine agent: "
 
-  /// Writes a line, if it matters enough.
+  /// Writes a line if its level is enabled.
   func write(_ level: LogLevel, _ text: String) {
     guard level <= self.level else { return }
     Standard.error(line(level, text, at: WallClock.milliseconds()))
@@ -84,13 +84,13 @@ final class AgentLog: Sendable {
   /// Writes a line that a user has asked for.
   func tell(_ text: String) { Standard.error(line(.info, text, at: WallClock.milliseconds())) }
 
-  /// Writes a complaint, if it matters enough.
+  /// Writes a complaint if its level is enabled.
   func complain(_ level: LogLevel, _ text: String) { write(level, Self.prefix + text) }
 
   /// Writes a complaint that is a warning.
   func complain(_ text: String) { complain(.warning, text) }
 
-  /// The line of an event.
+  /// Formats an event as a line.
   func line(_ level: LogLevel, _ text: String, at time: UInt64) -> String {
     if form == .bare { return text + "\n" }
     if form == .bareJournal { return "<\(level.priority)>\(text)\n" }
@@ -105,7 +105,7 @@ final class AgentLog: Sendable {
 }
 
 extension WallClock {
-  /// Date and time (UTC) as RFC 3339 has them, to the millisecond.
+  /// Formats date and time (UTC) as in RFC 3339, to the millisecond.
   static func date(_ milliseconds: UInt64) -> String {
     var (seconds, parts) = (time_t(milliseconds / 1_000), tm())
     gmtime_r(&seconds, &parts)
@@ -121,8 +121,8 @@ extension WallClock {
 }
 
 extension JSONWriter {
-  /// When something was: on the machine's monotonic clock in nanoseconds, and in milliseconds since 1970, which compare
-  /// across machines.
+  /// Writes a time twice: in nanoseconds of the machine's monotonic clock, and in milliseconds since 1970 for
+  /// comparing machines.
   mutating func moment(_ at: UInt64 = MonotonicClock.now().nanoseconds) {
     field("at", at)
     let age = MonotonicClock.now().nanoseconds - min(at, MonotonicClock.now().nanoseconds)

@@ -14,7 +14,7 @@ struct AgentOptions: Sendable {
   var node: GossipNode.Configuration
   var contacts: [String]
   var level: DeliveryLevel
-  /// The topics that the agent hears.
+  /// The topics that the agent subscribes to.
   var topics: [String]
   var exitsAtEnd: Bool
   var isJSON: Bool
@@ -40,16 +40,17 @@ struct AgentOptions: Sendable {
   /// The commands that are run for events.
   var handlers: [HandlerOption] = []
   var handlerLimits: HandlerLimits
-  /// Whether some of them come from a file: then 64 is the exit code of all lasting faults, whichever file has them.
+  /// Whether some options are from a file. Then all permanent errors exit with 64, whichever file causes
+  /// them.
   var isFromFile: Bool { given["--config"]?.isEmpty == false }
-  /// The values of all options as given, to find the changes in a file that is read again.
+  /// The raw values of all options, to detect changes on reload.
   private(set) var given: [String: [String]] = [:]
 
-  /// Where the agent can be asked.
+  /// The location of the control socket.
   enum Control: Equatable {
-    /// Nowhere.
+    /// No control socket.
     case none
-    /// Where `grapevine members` looks, if that can be.
+    /// The default path, where `grapevine members` looks, if it is usable.
     case standard
     /// At this socket.
     case path(String)
@@ -80,12 +81,12 @@ struct AgentOptions: Sendable {
     for handler in arguments.list("--on") { handlers.append(try HandlerOption(handler)) }
     handlerLimits = HandlerLimits(arguments)
     if arguments.has("--log-level") { logLevel = LogLevel(name: arguments.text("--log-level")) }
-    // An agent may have as many topics as the option takes; a node's own limit is meant for programs.
+    // An agent may have as many topics as its options name; the node's own limit is meant for programs.
     core.order.topics = max(core.order.topics, topics.count + handlers.count)
     node = .init(bind: InterfaceAddress.replaced(in: arguments.text("--bind")), core: core)
     interface = InterfaceAddress.interface(in: arguments.text("--bind"))
     node.injectedLoss = arguments.real("--loss")
-    // Set by a demo for its own agents, which then can be asked to be deaf.
+    // A demo sets this for its own agents, which then accept requests to simulate a partition.
     if ControlPlace.variable(Playground.variable) != nil { node.cut = NetworkCut() }
     switch arguments.text("--transport") {
     case "tcp": node.transport = .tcp
@@ -148,7 +149,8 @@ struct AgentOptions: Sendable {
     }
   }
 
-  /// Bytes of a region's name. Chosen here: it shares the room of a member's tags, and all members keep it.
+  /// The maximum length of a region's name, in bytes. Chosen here: it counts towards a member's tags, and all
+  /// members store it.
   private static let regionLimit = 64
 
   private static func hasRegion(_ arguments: Arguments) throws(UsageError) -> Bool {
@@ -165,12 +167,12 @@ struct AgentOptions: Sendable {
     let isIgnored = arguments.text("--overlay") == "scamp" || broadcast(arguments) != .plumtree
     guard !isIgnored else {
       throw AgentCommand.table.failure(
-        "--region needs --overlay hyparview or full, and --broadcast plumtree: leave it away, or choose these"
+        "--region needs --overlay hyparview or full, and --broadcast plumtree: remove --region, or choose these"
       )
     }
     guard region != "auto" || arguments.text("--coordinates") != "off" else {
       throw AgentCommand.table.failure(
-        "--region auto measures with coordinates: leave --coordinates off away, or name the region")
+        "--region auto measures with coordinates: remove --coordinates off, or name the region")
     }
     return true
   }
@@ -183,7 +185,7 @@ struct AgentOptions: Sendable {
       return
     }
     guard control != .none else {
-      throw AgentCommand.table.failure("--http needs the control socket: leave --control none away")
+      throw AgentCommand.table.failure("--http needs the control socket: remove --control none")
     }
     if arguments.has("--http-token") { webTokenFile = try Self.secret("--http-token", arguments) }
     webAddress = try AgentCommand.table.pageAddress(
@@ -198,7 +200,7 @@ struct AgentOptions: Sendable {
     node.tupleStorage = SQLiteTupleStorage(path: directory + "/tuples.sqlite")
   }
 
-  /// How messages travel.
+  /// Returns the broadcast strategy.
   private static func broadcast(_ arguments: Arguments) -> BroadcastStrategy {
     let usual = arguments.has("--fanout") && !arguments.has("--broadcast") ? "eager" : "plumtree"
     return switch arguments.has("--broadcast") ? arguments.text("--broadcast") : usual {
@@ -230,13 +232,13 @@ struct AgentOptions: Sendable {
     policy = PlaintextPolicy(name: arguments.text("--plaintext")) ?? .sealedOnly
   }
 
-  /// The name of a file that may be a credential of systemd (systemd.exec(5), LoadCredential=): in settings, no shell puts
-  /// the directory in place of its variable.
+  /// Returns a file name, expanding the directory of systemd's credentials (systemd.exec(5),
+  /// LoadCredential=). No shell expands variables in a settings file.
   private static func secret(_ name: String, _ arguments: Arguments) throws(UsageError) -> String {
     let (text, variable) = (arguments.text(name), "CREDENTIALS_DIRECTORY")
     guard text.hasPrefix("$\(variable)/") else { return text }
     guard let directory = ControlPlace.variable(variable) else {
-      // `AgentCheck` says that only the service can read it.
+      // `AgentCheck` reports that only the service can read it.
       guard !arguments.has("--check") else { return text }
       throw AgentCommand.table.failure(
         "\(name) is \(quoted(text)), which only a service with LoadCredential= has: add that to its unit, or name a file"
@@ -245,19 +247,19 @@ struct AgentOptions: Sendable {
     return directory + text.dropFirst(variable.count + 1)
   }
 
-  /// The keys of `--keys`; nil without them.
+  /// Reads the keys of `--keys`; returns nil without that option.
   func readKeys() throws(SecurityError) -> ClusterKeys? {
     guard let keyFile else { return nil }
     return try ClusterKeys(file: keyFile, policy: policy)
   }
 
-  /// The identity of `--identity`; nil without it.
+  /// Reads the identity of `--identity`; returns nil without that option.
   func readIdentity() throws(SecurityError) -> MemberSigner? {
     guard let identityFile else { return nil }
     return try MemberSigner(file: identityFile)
   }
 
-  /// The compression of `--compress`; nil without it.
+  /// Returns the compression of `--compress`; nil without that option.
   func readCompression() throws(CompressionError) -> FrameCompression? {
     compresses ? try .zstd() : nil
   }
@@ -273,7 +275,7 @@ struct AgentOptions: Sendable {
     }
     guard chosen == nil || chosen == "unix" else {
       throw AgentCommand.table.failure(
-        "--bind is \(node.bind), which only --transport unix can be; leave one of both away")
+        "--bind is \(node.bind), which only --transport unix can be; remove one of them")
     }
     guard !arguments.has("--advertise") else {
       throw AgentCommand.table.failure(
@@ -301,7 +303,7 @@ struct AgentOptions: Sendable {
     }
   }
 
-  /// The name, the tags and the times of membership.
+  /// Returns the membership rules: name, tags and timeouts.
   private static func membership(_ arguments: Arguments) throws(UsageError) -> MembershipRules {
     var rules = MembershipRules()
     rules.name = arguments.text("--name")
@@ -326,7 +328,7 @@ struct AgentOptions: Sendable {
     return rules
   }
 
-  /// The limits of tuples.
+  /// Returns the limits of tuples.
   private static func tuples(_ arguments: Arguments) throws(UsageError) -> TupleRules {
     var rules = TupleRules()
     rules.capacity = arguments.integer("--tuple-limit")
@@ -345,9 +347,10 @@ struct AgentOptions: Sendable {
     return rules
   }
 
-  /// Makes the directory of `--data` for its owner only, since the store of tuples is opened before the members'.
+  /// Creates the directory of `--data` with access for its owner only, since the tuple store is opened before
+  /// the member snapshot.
   ///
-  /// - Throws: `SnapshotError` when there is none afterwards.
+  /// - Throws: `SnapshotError` when the directory does not exist afterwards.
   func prepareData() throws(SnapshotError) {
     guard let directory = node.dataDirectory else { return }
     let error = mkdir(directory, 0o700) == 0 ? 0 : errno

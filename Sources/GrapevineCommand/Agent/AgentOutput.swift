@@ -6,12 +6,12 @@ import GrapevineCore
 import GrapevineTransport
 
 extension Agent {
-  /// Output that is collected before it is written. Chosen here: the size of a Linux pipe.
+  /// The size of the output buffer. Chosen here: the size of a Linux pipe.
   private static var outputBytes: Int { 64 << 10 }
 
   func printMessages(_ messages: Messages) async {
     var reader = messages.makeAsyncIterator()
-    // Messages that are not written yet come again when the process is killed.
+    // If the process is killed, messages that are not yet written are delivered again.
     reader.isConfirmed = true
     while let message = await reader.next(isolation: self) {
       if listeners?.isForAgent(message) != false {
@@ -35,7 +35,7 @@ extension Agent {
     }
   }
 
-  /// Prints which large messages did not come, or did not go.
+  /// Prints the large messages that could not be sent or received.
   func printTransfers(_ updates: AsyncStream<TransferUpdate>) async {
     for await update in updates {
       guard let end = TransferReport(update) else { continue }
@@ -61,8 +61,9 @@ extension Agent {
         if event == .lifecycle(.destroyed) { return }
         continue
       }
-      // Both sequences have the same events in the same order, and drop the oldest when the output is held up for
-      // long. This one has members alone, so it drops later, and never lacks an event that the other one still has.
+      // Both sequences have the same events in the same order, and drop the oldest when the output blocks for
+      // long. This one has member events only, so it drops later and never lacks an event that the other
+      // still has.
       while let told = await memberEvents?.next(isolation: self) {
         print(told)
         if told.change == change, told.member.id == id, told.member.run == run { break }
@@ -118,30 +119,30 @@ extension Agent {
     nameHolder.map { .nameTaken(name: options.node.core.membership?.name ?? "", by: $0.text) }
   }
 
-  /// Prints that a line was taken.
+  /// Prints that a line was broadcast.
   func tookLine(_ line: [UInt8], isLarge: Bool, sequence: UInt64, at: UInt64) {
     guard options.isJSON else { return }
     write { Report.broadcast(line, isLarge: isLarge, sequence: sequence, at: at, &$0) }
   }
 
-  /// Prints that a line was not taken, being too long.
+  /// Prints that a line was rejected as too long.
   func refusedLine(bytes: Int, limit: Int) {
     log.complain("a line of \(bytes) bytes was not sent: a message has at most \(limit) bytes")
     guard options.isJSON else { return }
     write { Report.refused(bytes: bytes, limit: limit, &$0) }
   }
 
-  /// Whether messages go to a terminal, where their senders have names.
+  /// Whether messages are printed on a terminal, where senders are shown by name.
   private var isForPeople: Bool { !options.isJSON && Standard.isOutputTerminal }
 
-  /// The names of the members in an event; for scripts, the first digits of their runs.
+  /// Returns a lookup of the names of an event's members; for scripts, of the first digits of their runs.
   private func names(in event: Event) async -> (MemberID) -> String? {
     guard log.hasNames, let names = listeners?.names else { return { String($0.description.prefix(8)) } }
     for run in event.runs { _ = await names.label(of: run) }
     return { names.known($0)?.name.map(Terminal.printable) }
   }
 
-  /// Adds output, which is written once there is nothing else to do.
+  /// Buffers output, which is flushed once the agent is idle.
   func write(_ body: (inout JSONWriter) -> Void) {
     body(&output)
     guard !isFlushPlanned else { return }
@@ -156,7 +157,7 @@ extension Agent {
     let code = Standard.tell(output.bytes) { news = $0 }
     output.removeAll()
     if let news { complain(ofOutput: news) }
-    // The reader of the output is gone, so the agent leaves.
+    // The output's reader has closed it, so the agent leaves.
     if let code, !isEnding { Task(executorPreference: loop) { await self.end(code) } }
   }
 

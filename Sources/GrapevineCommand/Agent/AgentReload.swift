@@ -8,16 +8,16 @@ import GrapevineTransport
 import Synchronization
 
 extension Agent {
-  /// The options that count from the moment on when they are read again.
+  /// The options that a reload applies immediately.
   private static let changeable: Set<String> = [
     "--tag", "--topic", "--on", "--on-limit", "--on-timeout", "--log-level", "--rate-limit",
     "--link-rate-limit",
   ]
 
-  /// The options that say how to join, which has happened: a change counts at the next start without a word.
+  /// The options for joining, which is over. A change applies at the next start and is not reported.
   private static let forStart: Set<String> = ["--join", "--join-timeout"]
 
-  /// Has the commands run that the options name.
+  /// Installs the handlers that the options name.
   func setHandlers(_ options: AgentOptions) async throws {
     guard let listeners else { return }
     try await listeners.setHandlers(options.handlers, options.handlerLimits) { [weak self] in
@@ -25,7 +25,7 @@ extension Agent {
     }
   }
 
-  /// Takes the options that were read again, or says why they cannot be read. The service manager waits for the end.
+  /// Applies reloaded options, or reports why they cannot be read. The service manager waits until this ends.
   func reload(_ read: Result<AgentOptions, UsageError>) async {
     if isReady { manager.tell(.reloading) }
     switch read {
@@ -35,7 +35,7 @@ extension Agent {
     if isReady { manager.tell(.ready) }
   }
 
-  /// Takes the keys and the options that were read again, as far as they can change.
+  /// Reloads the keys, and applies the options that can change at run time.
   private func take(_ new: AgentOptions) async {
     guard !isEnding, let node else { return }
     let changed = Self.changeable.filter { new.given[$0] != present.given[$0] }.sorted()
@@ -83,7 +83,7 @@ extension Agent {
     }
   }
 
-  /// Prints the counters; as text also while the output is held up.
+  /// Prints the counters; as text even while the output is blocked.
   nonisolated func tellCounters() {
     guard let node = reachable.withLock({ $0 }) else { return }
     // A thread of its own, since the log may be read slowly.

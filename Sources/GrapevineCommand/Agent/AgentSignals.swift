@@ -7,30 +7,30 @@ import GrapevinePlatform
 struct AgentSignals {
   /// The request that a signal stands for.
   enum Request: Equatable {
-    /// To say goodbye and end.
+    /// Leave the cluster and exit.
     case leave
-    /// To read files again.
+    /// Reload the files.
     case reload
-    /// To write the counters to the log.
+    /// Write the counters to the log.
     case count
-    /// To show that the agent lives: nobody asked for anything else for so long.
+    /// Send a heartbeat: no signal was received within the interval.
     case pulse
   }
 
   private static let numbers = [SIGINT, SIGTERM, SIGHUP, SIGUSR1]
 
-  /// Whether the agent began at a terminal that may close. With `nohup` it lives on without it.
+  /// Whether the agent started on a terminal that may close. With `nohup` it outlives the terminal.
   private let endsWithTerminal = JobControl.hasTerminal && !Signals.isIgnored(SIGHUP)
-  /// As the first process of a container it inherits the children of all others there, and must take note of their end.
+  /// Whether the agent is a container's first process, which inherits all orphans there and must reap them.
   private let reapsOrphans = getpid() == 1
 
-  /// How long to wait for a signal; nil for ever.
+  /// The timeout of a wait for a signal; nil for none.
   private let pulse: Duration?
 
   /// Blocks the signals in this thread and in those it starts from now on; call it before starting any.
   init(pulse: Duration? = nil) {
     self.pulse = pulse
-    // Where it was ignored the system forgets how children end (waitpid(2)).
+    // If it is ignored, the system discards the exit status of children (waitpid(2)).
     signal(SIGCHLD, SIG_DFL)
     Signals.block(Self.numbers + JobControl.stops + (reapsOrphans ? [SIGCHLD] : []))
   }
@@ -50,7 +50,8 @@ struct AgentSignals {
     }
   }
 
-  /// Whether a SIGHUP says that the terminal was closed: the system tells the shell, and that its jobs.
+  /// Whether a SIGHUP means that the terminal was closed: the kernel sends it to the shell, and the shell to
+  /// its jobs.
   ///
   /// An agent that outlived its terminal may still be asked to reload by somebody else.
   private func isFromClosedTerminal(_ sender: pid_t?) -> Bool {
@@ -58,7 +59,7 @@ struct AgentSignals {
     return sender == nil || sender == getsid(0) || sender == getppid()
   }
 
-  /// The next signal, or 0 when none came in time, and the process that sent it; nil where that was the system.
+  /// Returns the next signal, or 0 on timeout, and the process that sent it; nil for the kernel.
   private func wait() -> (number: Int32, sender: pid_t?) {
     var set = Signals.set(Self.numbers + (reapsOrphans ? [SIGCHLD] : []))
     #if os(Linux)

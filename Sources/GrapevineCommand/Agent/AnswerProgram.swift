@@ -1,7 +1,7 @@
 // A shell command that answers questions for an agent.
 //
-// One command after the other, on a thread of its own that may wait for the command. Later questions wait, and are
-// dropped when their time ends. The next command does not wait until an answer is confirmed.
+// Commands run one at a time, on a separate thread that may block. Later questions are queued, and dropped at
+// their deadline. The next command does not wait until an answer is acknowledged.
 
 import Grapevine
 import GrapevineConsole
@@ -17,16 +17,16 @@ struct AnswerFailure: Error, CustomStringConvertible {
 /// Answers questions with the output of a command.
 struct AnswerProgram: Sendable {
   let command: String
-  /// Bytes of an answer at most; longer output is cut off.
+  /// The maximum length of an answer, in bytes; longer output is truncated.
   let limit: Int
-  /// Time for the command. Chosen here: longer than most questions last.
+  /// The command's timeout. Chosen here: longer than most questions last.
   var patience: Nanoseconds = 30_000_000_000
   /// Finds the member that asks.
   var find: @Sendable (StableID) async -> Member? = { _ in nil }
-  /// Called when the command fails or its output is cut off.
+  /// Called when the command fails or its output is truncated.
   var warn: @Sendable (String) -> Void = { Standard.error("grapevine agent: \($0)\n") }
 
-  /// Bytes after which a command is ended. Chosen here: far more than an answer can have.
+  /// Bytes of output after which a command is killed. Chosen here: far more than an answer can hold.
   private static let outputLimit = 1 << 20
 
   /// Answers questions until the node leaves.
@@ -36,8 +36,8 @@ struct AnswerProgram: Sendable {
     for await question in questions {
       do {
         let answer = try output(for: question.payload, await variables(question))
-        // A crashed asker is noticed after seconds only, and other questions do not wait for that. An answer that
-        // comes to nothing does no harm.
+        // Detecting a crashed asker needs seconds, and other questions do not wait for that. A lost answer is
+        // harmless.
         Task(executorPreference: executor) { try? await question.answer(answer) }
         await Task.yield()
       } catch {
@@ -46,7 +46,7 @@ struct AnswerProgram: Sendable {
     }
   }
 
-  /// The variables of a question, as commands of `--on` have them.
+  /// Returns the environment for a question, the same as for commands of `--on`.
   private func variables(_ question: MemberQuestion) async -> [String: String] {
     var variables = EventVariables(event: "question")
     let asker = await find(question.sender)
@@ -55,10 +55,10 @@ struct AnswerProgram: Sendable {
     return variables.all
   }
 
-  /// The output of the command, with the question on its standard input; without the end of a last line.
+  /// Runs the command with the question on its standard input. Returns its output without trailing newlines.
   ///
   /// - Parameter environment: Variables besides those of this process.
-  /// - Throws: When it cannot be started, ends with another code than 0, or takes too long.
+  /// - Throws: When the command cannot be started, exits with a code other than 0, or times out.
   func output(
     for question: [UInt8], _ environment: [String: String] = [:]
   ) throws(AnswerFailure) -> [UInt8] {

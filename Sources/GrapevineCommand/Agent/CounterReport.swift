@@ -6,7 +6,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension Report {
-  /// The counters of the core as fields, those of the transport as an object of their own.
+  /// Writes the event with all counters: the core's as fields, the transport's as a nested object.
   static func counters(_ statistics: GossipNode.Statistics, _ output: inout JSONWriter) {
     output.object { object in
       object.field("event", "counters")
@@ -14,7 +14,7 @@ extension Report {
     }
   }
 
-  /// All counters as fields, those of the transport as an object of their own.
+  /// Writes all counters as fields, the transport's as a nested object.
   static func fields(of statistics: GossipNode.Statistics, _ object: inout JSONWriter) {
     fields(of: statistics.core, &object)
     object.field("unread", statistics.unread)
@@ -35,7 +35,7 @@ extension Report {
     object.moment()
   }
 
-  /// Every stored number of a structure, under its own name.
+  /// Writes every stored number of a structure under its name.
   private static func fields(of counters: Any, _ object: inout JSONWriter) {
     for case (let name?, let value) in Mirror(reflecting: counters).children {
       if let number = value as? UInt64 { object.field(name, number) }
@@ -43,7 +43,7 @@ extension Report {
     }
   }
 
-  /// The same in a line: all counters above zero, by their names in JSON.
+  /// Returns one line with all counters above zero, by their names in JSON.
   static func text(_ statistics: GossipNode.Statistics) -> String {
     var writer = JSONWriter()
     counters(statistics, &writer)

@@ -1,4 +1,4 @@
-// How much the events of a node matter to people.
+// The log levels of a node's events.
 
 import Grapevine
 import GrapevineCore

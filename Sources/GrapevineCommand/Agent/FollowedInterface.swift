@@ -1,5 +1,5 @@
-// An agent that is bound to an interface by its name keeps to it when the interface gets another address. One that is
-// bound to an address says when the machine has lost it.
+// An agent that is bound to an interface by name follows the interface's address. An agent that is bound to
+// an address reports when the machine loses it.
 
 import Grapevine
 import GrapevineConsole
@@ -8,7 +8,7 @@ import GrapevineTransport
 
 /// The interface of `--bind eth0:PORT`, or the one with the address of `--bind`.
 struct FollowedInterface {
-  /// Something for the log.
+  /// An entry for the log.
   struct Change: Equatable {
     var level: LogLevel
     var text: String
@@ -17,20 +17,20 @@ struct FollowedInterface {
   let name: String
   /// Whether the agent was bound to the interface, and not to an address.
   let isNamed: Bool
-  /// The last trouble that people were told of; empty when there is none.
+  /// The last problem that was reported; empty when there is none.
   private var trouble = ""
 
-  /// The time between two looks. Chosen here: well below the six seconds after which others declare a member failed. Where
-  /// nothing can be done but to tell people, it may be longer.
+  /// The polling interval. Chosen here: well below the six seconds after which others declare a member
+  /// failed. It may be longer where the agent can only report the loss.
   var pause: Duration { .seconds(isNamed ? 1 : 5) }
 
-  /// Nil for an agent whose address no interface can lose.
+  /// Returns nil for an agent whose address no interface can lose.
   init?(named name: String?, or bound: Endpoint) {
     guard let interface = name ?? InterfaceAddress.interface(with: bound) else { return nil }
     (self.name, isNamed) = (interface, name != nil)
   }
 
-  /// Moves a node whose address is gone to the one that its interface has.
+  /// Moves a node that has lost its address to the current address of its interface.
   mutating func follow(_ node: GossipNode) async -> Change? {
     // A node with neighbours still has its address.
     if !isNamed, await !node.neighbours.isEmpty, trouble.isEmpty { return nil }
@@ -45,7 +45,7 @@ struct FollowedInterface {
         "\(loss): other members cannot reach it. Start it again with --bind \(name):\(bound.port), which follows the "
           + "address of \(name)")
     }
-    // An address of the link alone has a scope.
+    // A link-local address has a scope.
     guard let next = present.first(where: { ($0.ipv4 == nil) == (bound.ipv4 == nil) && $0.scope == 0 }) else {
       return troubled("\(loss): other members cannot reach it until \(name) has an address")
     }
@@ -72,10 +72,10 @@ struct FollowedInterface {
 }
 
 extension Agent {
-  /// Has the node follow its interface, if it was bound to one, until it has left.
+  /// Keeps the node on its interface's address, if it is bound to one, until the node has left.
   nonisolated func followInterface(_ node: GossipNode) {
     guard let bound = FollowedInterface(named: options.interface, or: node.localEndpoint) else { return }
-    // Not on this thread, which a slow reader of the output may hold up.
+    // Not on this thread, which a slow reader of the output may block.
     Task(executorPreference: node.executor) { [log, loop] in
       var interface = bound
       while await node.lifecycle != .destroyed {

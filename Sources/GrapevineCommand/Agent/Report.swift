@@ -37,7 +37,8 @@ enum Report {
     }
   }
 
-  /// The tuples found in the store: their number, and the number of records, which include removed tuples.
+  /// Writes the tuples found in the store: their number, and the number of records, which include removed
+  /// tuples.
   static func tuples(
     _ recovery: TupleRecovery, _ findings: TupleStoreFindings, count: Int, _ output: inout JSONWriter
   ) {
@@ -64,19 +65,19 @@ enum Report {
     }
   }
 
-  /// How loading the tuples of the last run ended, for people; nil when there were none.
+  /// Returns the outcome of loading the last run's tuples, for people; nil when there were none.
   static func text(_ recovery: TupleRecovery, count: Int) -> String? {
     recovery.logEntry(count: count).map { ($0.level == .warning ? AgentLog.prefix : "") + $0.message }
   }
 
-  /// The findings of a store when it was opened, for people.
+  /// Returns a store's findings on opening, for people.
   static func texts(_ findings: TupleStoreFindings) -> [String] {
     var texts = findings.logEntries { quoted(TupleRecord.shown(key: $0, isHex: false)) }.map(\.message)
     if findings.damaged > 0 { texts[texts.count - 1] = AgentLog.prefix + texts[texts.count - 1] }
     return texts
   }
 
-  /// A message.
+  /// Writes a delivered message.
   ///
   /// - Parameter sender: The sender's name for people; nil for the form that scripts read.
   static func delivery(
@@ -124,7 +125,7 @@ enum Report {
     }
   }
 
-  /// A line that was taken; of one that is longer than a datagram only the length.
+  /// Writes a line that was broadcast; only its length if it is longer than a datagram.
   static func broadcast(
     _ line: [UInt8], isLarge: Bool = false, sequence: UInt64, at: UInt64, _ output: inout JSONWriter
   ) {
@@ -195,7 +196,7 @@ enum Report {
     }
   }
 
-  /// The event for people; nil when the exit tells the same.
+  /// Returns the event as text for people; nil when the error on exit reports the same.
   ///
   /// - Parameter name: Finds a member's name; nil for one without a name, or with a name that is not known yet.
   static func text(_ event: Event, name: (MemberID) -> String?) -> String? {

@@ -1,4 +1,4 @@
-// Members of a directory of Unix sockets that was removed and made anew, as at a logout and the next login.
+// Members in a directory of Unix sockets that was removed and recreated, as at a logout and the next login.
 
 import Grapevine
 import GrapevineTransport
@@ -24,12 +24,12 @@ struct ReturningSockets {
 
   private var isOneThere: Bool { contacts.contains(where: \.isTaken) }
 
-  /// Waits for one of them, since members that live on come back within a second. An agent that came before them would
-  /// take their numbers, and stand alone.
+  /// Waits for one of the sockets, since running members recreate theirs within a second. An agent that bound
+  /// first would occupy their numbers and stay alone.
   func wait() async {
     guard !contacts.isEmpty, !isOneThere else { return }
     for _ in 0..<20 where !isOneThere { try? await Task.sleep(for: .milliseconds(100)) }
-    // The others are on their way.
+    // The other sockets follow shortly.
     if isOneThere { try? await Task.sleep(for: .seconds(1)) }
   }
 }

@@ -5,15 +5,15 @@ import GrapevineConsole
 import GrapevineCore
 import GrapevineTransport
 
-/// The end of a large message that is not whole, of this member's or of another one.
+/// A large message that ended incomplete, whether this member or another one sent it.
 struct TransferReport {
   let id: TransferID
-  /// Why it was given up; nil when it was cancelled.
+  /// Why it failed; nil when it was cancelled.
   let failure: TransferFailure?
   /// The report for people.
   let text: String
 
-  /// Takes an update; nil when there is nothing to say: it goes on, or is complete.
+  /// Creates a report from an update; returns nil for a transfer that is in progress or complete.
   init?(_ update: TransferUpdate) {
     switch update {
     case .progress, .completed: return nil

@@ -33,7 +33,7 @@ enum BridgeCommand {
         defaultText: "none: nothing is sealed"),
       Option(
         name: "--settle", placeholder: "TIME", value: .time(0...3_600, default: 3),
-        help: "Time at first in which nothing is carried: clusters hand a newcomer what was spread before"),
+        help: "Initial time in which nothing is carried, since clusters send earlier messages to a new peer"),
       Option(
         name: "--join-timeout", placeholder: "TIME", value: .time(0.1...3_600, default: 15, isEndless: true),
         help: "Time after which joining a cluster fails when no peer answers, or forever"),
@@ -48,7 +48,7 @@ enum BridgeCommand {
       A message that is too long for another system, or is no text where only text is carried, is refused and reported;
       the other clusters get it all the same. Of a cluster of Grapevine, plain messages of the reliable level are carried.
 
-      Bridges may connect clusters in any shape, rings too: each message comes once everywhere. So the first message of a
+      Bridges may connect clusters in any shape, rings too: each message arrives once everywhere. So the first message of a
       sender waits for 0.3 to 0.7 s, in which another bridge may bring it. The same text from another sender within 5 s
       counts as a copy. Several bridges between a cluster of Grapevine and the same other cluster find each other by their
       tags, and one of them carries.
@@ -147,16 +147,16 @@ struct BridgeOptions: Sendable {
     }
     guard native != nil || !arguments.has("--keys") else {
       throw BridgeCommand.table.failure(
-        "--keys means nothing without a cluster of Grapevine: give --join or --bind")
+        "--keys means nothing without a cluster of Grapevine: add --join or --bind")
     }
     guard dialects.count + (native == nil ? 0 : 1) >= 2 else {
       let names = AgentDialect.all.map { "--\($0.name)" }.joined(separator: ", ")
-      throw BridgeCommand.table.failure("a bridge has two sides; give two of \(names) and --join")
+      throw BridgeCommand.table.failure("a bridge has two sides; specify two of \(names) and --join")
     }
   }
 
-  /// Where to bind for peers on this machine. Others must be able to reach the bridge, at an address that nobody but the
-  /// user knows.
+  /// Returns the default bind address for peers on this machine. Remote peers need a reachable address, which
+  /// only the user knows.
   private static func usualBind(_ name: String, _ contacts: [String]) throws(UsageError) -> String {
     let isLocal = contacts.allSatisfy { contact in
       guard let address = (try? Endpoint(contact))?.ipv4 else { return false }

@@ -88,7 +88,7 @@ actor BridgeRunner {
     var (output, note) = (JSONWriter(), "")
     body(&output, &note)
     if !note.isEmpty { Standard.error(note) }
-    // The reader of the output is gone, so the bridge ends.
+    // The output's reader has closed it, so the bridge exits.
     if let code = Standard.tell(output.bytes), !isEnding {
       Task(executorPreference: console.loop) { await self.end(code) }
     }

@@ -1,4 +1,5 @@
-// The links between all members, and the failures that each saw: an agent asks all others, at a bounded rate.
+// The links between all members, and the failures that each detected. An agent queries all others at a
+// bounded rate.
 
 import Grapevine
 import GrapevineConsole
@@ -6,11 +7,11 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// The links of all members, as they were told last.
+/// The links of all members, as last reported.
 final class ClusterLinks: Sendable {
   struct State: Sendable {
     var members: [(id: StableID, links: MemberLinks, failures: [MemberFailure])] = []
-    /// Living members that did not tell, such as those of older versions.
+    /// Living members that did not respond, such as those of older versions.
     var silent: [StableID] = []
     /// In milliseconds since 1970.
     var time: UInt64 = 0
@@ -28,22 +29,22 @@ final class ClusterLinks: Sendable {
   private struct Latest {
     var state = State()
     var askedAt: Instant?
-    /// Until when nobody is asked, whatever changes.
+    /// The earliest time of the next query, whatever changes.
     var earliest = Instant(nanoseconds: 0)
-    /// Whether the links were others than the time before.
+    /// Whether the links changed between the last two queries.
     var isMoving = true
     /// The members and the agent's own links when all were asked.
     var seen: [String] = []
   }
 
-  /// Time for others to answer. Chosen here: far beyond what one needs that runs.
+  /// The timeout for answers. Chosen here: far more than a running agent needs.
   private static let answerTime = Duration.seconds(1)
-  /// Answers a second on average, each a small datagram that is confirmed by another. Chosen here: in a cluster of 1,000
-  /// members everybody is asked each 20 s.
+  /// Average answers per second; each is a small datagram plus its acknowledgement. Chosen here: a cluster of
+  /// 1,000 members is queried every 20 s.
   private static let answerRate: UInt64 = 50
   /// The shortest time between two inquiries. Chosen here.
   private static let shortestPause: Nanoseconds = 900_000_000
-  /// How much longer it is while nothing changes. Chosen here.
+  /// The factor by which that time grows while nothing changes. Chosen here.
   private static let calm: Nanoseconds = 10
 
   private let node: GossipNode
@@ -51,7 +52,7 @@ final class ClusterLinks: Sendable {
 
   init(_ node: GossipNode) { self.node = node }
 
-  /// The links of all members. However many ask, the cluster is asked no more often than it is stated above.
+  /// Returns the links of all members. The rate limits above hold however many clients call this.
   func state() async throws -> State {
     let now = MonotonicClock.now()
     if let state = latest.withLock({ $0.earliest > now ? $0.state : nil }) { return state }
@@ -94,7 +95,7 @@ final class ClusterLinks: Sendable {
 }
 
 extension ControlRequest {
-  /// Tells the links between all members, and the failures that the others saw.
+  /// Returns the request that lists the links between all members, and the failures that the others detected.
   static func links(of node: GossipNode) -> ControlRequest {
     let links = ClusterLinks(node)
     return ControlRequest(name: "links", usage: "links") { words, answer in

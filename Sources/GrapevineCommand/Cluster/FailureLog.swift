@@ -1,4 +1,5 @@
-// How this agent learnt that other members failed. A page asks all agents, and shows who noticed first and who disagrees.
+// The failures of other members that this agent detected. The web page queries all agents, and shows which
+// noticed first and which disagree.
 
 import Grapevine
 import GrapevineConsole
@@ -11,7 +12,8 @@ struct MemberFailure: Equatable, Sendable {
   /// The member's id, as `StableID` is written.
   let member: String
   let name: String
-  /// When it was suspected, declared failed and heard again, in milliseconds: ago in answers of agents, else since 1970.
+  /// When it was suspected, was declared failed and returned, in milliseconds: an age in agents' answers,
+  /// otherwise since 1970.
   var (suspected, failed, returned): (UInt64?, UInt64?, UInt64?)
 
   init(member: String, name: String, _ suspected: UInt64?, _ failed: UInt64?, _ returned: UInt64?) {
@@ -21,7 +23,7 @@ struct MemberFailure: Equatable, Sendable {
 
   /// Reads an item of another agent's answer.
   private init?(_ value: JSONValue) {
-    // Nothing but an id gets on: others show it.
+    // Accepts only a valid id, since clients display it.
     guard let id = value["id"]?.text, id.utf8.count == 16, Hexadecimal.bytes(id) != nil,
       let name = value["name"]?.text, name.utf8.count <= Member.nameLimit
     else { return nil }
@@ -29,7 +31,7 @@ struct MemberFailure: Equatable, Sendable {
       member: id, name: name, value["suspected"]?.count, value["failed"]?.count, value["returned"]?.count)
   }
 
-  /// Reads the answer of another agent, in which times are ago; older versions tell no failures.
+  /// Reads another agent's answer, in which times are ages. Older versions report no failures.
   static func list(_ answer: JSONValue, now: UInt64) -> [MemberFailure] {
     guard case .array(let list)? = answer["failures"] else { return [] }
     return list.compactMap(MemberFailure.init).map { failure in
@@ -55,7 +57,7 @@ struct MemberFailure: Equatable, Sendable {
 }
 
 extension [MemberFailure] {
-  /// As many as fit into so many bytes.
+  /// Returns the first failures that fit into `bytes`.
   func cut(to bytes: Int) -> [MemberFailure] {
     var room = bytes - 16
     return Array(
@@ -82,7 +84,7 @@ final class FailureLog: Sendable {
 
   /// Failures that are remembered. Chosen here: more than fit into an answer.
   private static let limit = 64
-  /// Time for which a member that returned is remembered. Chosen here: what the page's timeline shows.
+  /// Time for which a member that returned is remembered. Chosen here: the span of the page's timeline.
   private static let memory: Nanoseconds = 300_000_000_000
 
   private let records = Mutex<[Record]>([])
@@ -113,7 +115,8 @@ final class FailureLog: Sendable {
     }
   }
 
-  /// The failures of members that are still away, and of those that returned within minutes; the latest first.
+  /// Returns the failures of members that are still away, and of those that returned within minutes; the
+  /// latest first.
   func failures(among members: [Member], now: Instant) -> [MemberFailure] {
     let living = Set(members.filter { $0.status == .alive }.map(\.id))
     let away = Set(members.filter { $0.status == .failed || $0.status == .suspect }.map(\.id))

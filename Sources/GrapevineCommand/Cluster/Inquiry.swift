@@ -1,7 +1,7 @@
 // Questions between agents, and their answers.
 //
-// An inquiry is a kind and its fields; the answer is JSON. Nodes without an agent, and agents of commit 1868684, pass
-// inquiries on and do not answer.
+// An inquiry is a kind and its fields; the answer is JSON. Nodes without an agent, and agents of commit
+// 1868684, forward inquiries and do not answer.
 
 import Grapevine
 import GrapevineConsole
@@ -51,7 +51,8 @@ struct InquiryAnswers: Sendable {
     Task(executorPreference: node.executor) { await log.follow(node) }
     for await question in node.inquiries {
       let answer = await answer(to: question)
-      // The asker may have gone, which shows after seconds only: others do not wait for that.
+      // The asker may have crashed, which is detected only after seconds. Other inquiries do not wait for
+      // that.
       Task(executorPreference: node.executor) { try? await question.answer(answer) }
     }
   }
@@ -64,7 +65,7 @@ struct InquiryAnswers: Sendable {
       // Half of the answer at most: the links matter more.
       let seen = log.failures(among: members, now: MonotonicClock.now())
       let failures = seen.cut(to: node.directLimit / 2).json
-      // Behind the links stands `,"failures":`.
+      // The links are followed by `,"failures":`.
       let rest = node.directLimit - failures.utf8.count - 12
       let links = await MemberLinks(of: node, among: members).cut(to: rest)
       writer.object { object in
@@ -102,13 +103,13 @@ struct InquiryAnswers: Sendable {
   }
 }
 
-/// Remembers which changes of keys were carried out, so that none counts twice.
+/// Remembers which key changes were applied, so that none is applied twice.
 private final class SealerMemory: Sendable {
   /// Chosen here: more than the changes of any run.
   private static let limit = 1_024
   private let sealers = Mutex<[MemberID]>([])
 
-  /// Adds the sealer of a change; false when it is there already.
+  /// Adds the sealer of a change; returns false when it is already known.
   func add(_ sealer: MemberID) -> Bool {
     sealers.withLock { sealers in
       guard !sealers.contains(sealer) else { return false }

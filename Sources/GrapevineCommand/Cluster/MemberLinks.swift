@@ -1,4 +1,4 @@
-// The links of one member, as agents tell each other.
+// The links of one member, as agents exchange them.
 
 import Grapevine
 import GrapevineConsole
@@ -19,22 +19,22 @@ struct MemberLinks: Equatable, Sendable {
 
   private(set) var links: [Link] = []
 
-  /// The links of a node to those of its members.
+  /// Collects a node's links to those neighbours that are among `members`.
   init(of node: GossipNode, among members: [Member]) async {
     let present = await node.links
     for link in present {
       guard let member = members.first(where: { $0.run == link.member }) else { continue }
       links.append(Link(member: member.id.description, roundTrip: link.roundTrip, isTree: link.isTree))
     }
-    // Those that matter first, where not all fit into an answer.
+    // Tree links first, in case not all fit into an answer.
     links.sort { ($0.isTree ? 0 : 1, $0.member) < ($1.isTree ? 0 : 1, $1.member) }
   }
 
-  /// Reads the answer of another agent; nil for one that does not tell its links.
+  /// Reads another agent's answer; returns nil if it has no links.
   init?(_ answer: JSONValue) {
     guard case .array(let list)? = answer["links"] else { return nil }
     for case .array(let parts) in list {
-      // Nothing but an id gets on: others show it.
+      // Accepts only a valid id, since clients display it.
       guard parts.count == 3, let member = parts[0].text, member.utf8.count == 16,
         Hexadecimal.bytes(member) != nil, let roundTrip = parts[1].count
       else { return nil }
@@ -42,7 +42,7 @@ struct MemberLinks: Equatable, Sendable {
     }
   }
 
-  /// As many links as fit into an answer of so many bytes.
+  /// Returns the first links that fit into an answer of `bytes`.
   func cut(to bytes: Int) -> MemberLinks {
     var (cut, room) = (self, bytes - 16)
     cut.links = links.prefix { link in

@@ -1,19 +1,20 @@
-// Which members do not have a message, or may not have heard a command: those that say so, and those that do not answer.
+// Finds the members that lack a message or may have missed a command: those that report so, and those that do
+// not answer.
 
 import Grapevine
 import GrapevineCore
 
 extension GossipNode {
-  /// Time for agents to say whether they have a message. Chosen here: a running one needs far less.
+  /// The timeout for agents to report whether they have a message. Chosen here: a running one needs far less.
   private static let answerTime = Duration.seconds(2)
 
-  /// Those of some members that are not known to have a message of this node's.
+  /// Returns those of `members` that are not known to have received a message of this node.
   func members(_ members: [Member], without sequence: UInt64) async throws -> [Member] {
     let holders = try await senders(of: .holds(sequence)) { $0.hasPrefix(#"{"holds":true"#) }
     return members.filter { !holders.contains($0.id) }
   }
 
-  /// The living members that answer no agent. Those of commit 1868684 are among them.
+  /// Returns the living members that answer no inquiry. These include agents of commit 1868684.
   func silentMembers() async throws -> [Member] {
     let others = await members.all.filter { $0.isLiving && $0.run != identity }
     guard !others.isEmpty else { return [] }

@@ -1,4 +1,4 @@
-// One change of keys for all members: an agent asks all others, and says which of them lack a key.
+// One key change for all members: an agent sends it to all others, and reports which of them lack a key.
 
 import Grapevine
 import GrapevineConsole
@@ -27,20 +27,20 @@ struct SharedKeys: Sendable {
     var members: [MemberKeys]
     /// Members that do not have the keys they should have.
     var missing: [MemberKeys]
-    /// Whether anything was asked to change.
+    /// Whether the change was attempted rather than refused.
     var isDone = true
-    /// Members that have failed or left: they are locked out when they come back without the key.
+    /// Members that have failed or left: they are locked out when they return without the key.
     var away: [Member] = []
   }
 
-  /// Time for others to write their files. Chosen here: a disk needs far less.
+  /// The timeout for others to write their files. Chosen here: a disk needs far less.
   private static let answerTime = Duration.seconds(5)
 
-  /// Carries out a change here and at all others.
+  /// Applies a change here and on all other members.
   ///
-  /// No key seals before all have it, and none goes that still seals somewhere.
+  /// A key is not used before all members have it, and not retired while any member seals with it.
   ///
-  /// - Parameter isForced: Whether members do not count that lack the key, still seal with it, or do not answer.
+  /// - Parameter isForced: Whether to ignore members that lack the key, still seal with it, or do not answer.
   func carryOut(_ change: KeysChange, isForced: Bool) async throws -> Outcome {
     switch change {
     case .list:
@@ -63,7 +63,7 @@ struct SharedKeys: Sendable {
       try keys.retire(id)
       return try await outcome(of: .retire(id)) { $0.names.contains(id.description) }
     case .policy:
-      throw ControlFailure("a step is taken by each agent: grapevine keys policy STEP")
+      throw ControlFailure("the policy is set on each agent: grapevine keys policy STEP")
     }
   }
 
@@ -74,7 +74,7 @@ struct SharedKeys: Sendable {
     return Outcome(members: members, missing: members.filter { $0.state.map(isMissing) ?? true })
   }
 
-  /// Why a change must not be made yet; nil when it may be.
+  /// Returns why a change must not be made yet; nil when it may be.
   private func refusal(_ isForced: Bool, isMissing: (KeysState) -> Bool) async throws -> Outcome? {
     guard !isForced else { return nil }
     var outcome = try await outcome(of: .list, isMissing: isMissing)
@@ -82,10 +82,10 @@ struct SharedKeys: Sendable {
     return outcome.missing.isEmpty ? nil : outcome
   }
 
-  /// Asks all others; this agent's own keys are among the answers.
+  /// Sends a change to all other members. Returns their keys and this agent's own.
   private func ask(_ change: SharedKeyChange) async throws -> [MemberKeys] {
     let frame = try keys.seal(change, by: node.identity)
-    // One that does not answer may count as failed by the end of the time, and is to be named all the same.
+    // A member that does not answer may be declared failed before the timeout, and must still be listed.
     let asked = await node.members.all.filter(\.isLiving)
     var answers: [StableID: JSONValue] = [:]
     for await answer in try await node.inquire(Inquiry.keys(frame).bytes, within: Self.answerTime) {

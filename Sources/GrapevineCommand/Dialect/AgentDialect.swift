@@ -23,7 +23,7 @@ struct AgentDialect: Sendable {
   let hasLengthPrefix: Bool
   /// How its programs write text.
   let text: DialectText
-  /// The name of an originator, as text for people.
+  /// Formats the name of an originator for people.
   let nameOf: @Sendable ([UInt8]) -> String
 
   static let all = [
@@ -78,7 +78,7 @@ struct AgentDialect: Sendable {
   @Sendable private static func pittacusAddress(_ origin: [UInt8]) -> Endpoint? {
     guard origin.count == 8 else { return nil }
     let address = origin[..<4].reduce(0) { $0 << 8 | UInt32($1) }
-    // Of an IPv6 address it has the first four bytes only, which name nobody.
+    // For an IPv6 address Pittacus keeps only the first four bytes, which identify no peer.
     guard address >> 24 != 0, address >> 28 != 2, address >> 28 != 15 else { return nil }
     return Endpoint(ipv4: address, port: UInt16(origin[4]) << 8 | UInt16(origin[5]))
   }
@@ -110,13 +110,13 @@ struct DialectOptions: Sendable {
   /// Whether messages begin with their length in four digits.
   var hasLengthPrefix = false
   var tuning = DialectTuning()
-  /// Nil for ever.
+  /// Nil for no timeout.
   var joinTimeout: Duration? = .seconds(15)
 
   /// How programs of the system write text.
   var text: DialectText { AgentDialect.named(dialect)?.text ?? .plain }
 
-  /// One address of each contact.
+  /// Returns one address for each contact.
   func resolvedContacts() throws -> [Endpoint] {
     var endpoints: [Endpoint] = []
     let isIPv4Only = AgentDialect.named(dialect)?.isIPv4Only == true

@@ -84,7 +84,8 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
     }
   }
 
-  /// Waits until another peer has each line; the exit code tells whether one does.
+  /// Waits until another peer has received each line. Returns an exit code that reports whether that
+  /// happened.
   private func confirm(_ node: DialectNode<Engine>) async -> Int32 {
     let lost = await node.confirm()
     if lost > 0, !isEnding {
@@ -139,7 +140,7 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
   private func print(_ body: (inout JSONWriter) -> Void) {
     var output = JSONWriter()
     body(&output)
-    // The reader of the output is gone, so the agent leaves.
+    // The output's reader has closed it, so the agent leaves.
     if let code = Standard.tell(output.bytes), !isEnding {
       Task(executorPreference: console.loop) { await self.end(code) }
     }

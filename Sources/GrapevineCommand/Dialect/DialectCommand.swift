@@ -10,8 +10,8 @@ enum DialectCommand {
   private static let understood: Set<String> = [
     "--dialect", "--bind", "--advertise", "--join", "--join-timeout", "--exit-at-end", "--json", "--config",
   ]
-  /// The time that a one-shot has to find a seed, unless --join-timeout says another one. Chosen here: as long as it
-  /// waits for an acknowledgement then.
+  /// The default of --join-timeout with --exit-at-end. Chosen here: as long as the wait for an
+  /// acknowledgement afterwards.
   private static let brief = Duration.seconds(5)
 
   static func main(_ dialect: AgentDialect, _ arguments: Arguments) throws(UsageError) -> Int32 {
@@ -34,7 +34,7 @@ enum DialectCommand {
     }
     manager.tell(.leaving)
     Task(executorPreference: console.loop) { await agent.end(ExitCode.success) }
-    // Leaving takes no time on these wires; only an unread output holds it up.
+    // Leaving is immediate in these protocols; only an unread output can block it.
     _exit(Signals.waitForSecond(limit: .seconds(3)) == nil ? ExitCode.success : ExitCode.interrupted)
   }
 

@@ -16,8 +16,8 @@ struct DialectTuning: Sendable {
   static let options: [(dialect: String, option: Option)] = [
     option(
       "gossip-python", "--length-prefix", "", .flag,
-      "begin each message with its length in four digits, and take that off again. Needed where the originals' programs "
-        + "read it, as the README of gossip_python has them"),
+      "begin each message with its length in four digits, and remove it on receipt. Needed where the originals' programs "
+        + "read it, as in the README of gossip_python"),
     option(
       "pittacus", "--message-max-size", "BYTES", messageSize,
       "the MESSAGE_MAX_SIZE that the cluster was built with; a line has 26 bytes fewer. Longer messages of others are "

@@ -1,4 +1,4 @@
-// `grapevine ask`: asks the members of a cluster something, and prints their answers as they come.
+// `grapevine ask`: asks the members of a cluster something, and prints their answers as they arrive.
 
 import GrapevineConsole
 import GrapevineCore
@@ -7,7 +7,7 @@ import GrapevineCore
 enum AskCommand {
   static let table = CommandLineTable(
     name: "ask",
-    summary: "Has an agent that runs on this machine ask other members, and prints their answers.",
+    summary: "Asks other members through an agent on this machine, and prints their answers.",
     options: [
       Option(
         name: "--to", placeholder: "MEMBER", value: .list,
@@ -29,15 +29,15 @@ enum AskCommand {
       )
     ],
     notes: """
-      Agents answer that were started with --answer COMMAND: the command gets the question on its standard input, and
-      what it prints is the answer, cut off where a datagram has no room for more; then that agent warns on its standard
+      Only agents started with --answer COMMAND answer. The command receives the question on its standard input, and
+      its output is the answer. An agent truncates an answer that exceeds a datagram, and warns on its standard
       error. Each line of text has the name or address of a member, a tab and its answer, with
       control characters shown as \\xNN.
       """,
     exitCodes: [
       (ExitCode.success, "all members that were asked have answered"),
       (ExitCode.failure, "no agent, no answer from it, or no such member"),
-      (ExitCode.broken, "the time was over before all had answered, or nobody was there to ask"),
+      (ExitCode.broken, "the timeout expired before all had answered, or nobody was there to ask"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: """

@@ -4,7 +4,7 @@ import Grapevine
 import GrapevineConsole
 import GrapevineCore
 
-/// Asks the agent, and hands each line of the answer to a function that prints it.
+/// Sends a request to the agent, and passes each line of the response to a function that prints it.
 struct DirectCall {
   /// `send` or `ask`, for error messages.
   let command: String
@@ -17,10 +17,12 @@ struct DirectCall {
     isJSON = arguments.has("--json")
   }
 
-  /// Bytes that are read, and one more. Chosen here: more than agents take, which refuse it with their own limit.
+  /// The most bytes that are read, plus one. Chosen here: more than agents accept, so that they report their
+  /// own limit.
   static let readLimit = 128 << 20
 
-  /// The text of the operand, or without one or with `-` all of standard input; with a file, all of that.
+  /// Returns the content of the file, or else the operand's text. Without either, or with `-`, returns all of
+  /// standard input.
   static func payload(_ operand: String?, file: String? = nil) throws(ControlFailure) -> [UInt8] {
     if let operand, operand != "-", file == nil { return RawText.bytes(of: operand) }
     let isTyped = operand == nil && file == nil
@@ -41,12 +43,12 @@ struct DirectCall {
     return value
   }
 
-  /// Sends a request and takes its answer.
+  /// Sends a request and handles its response.
   ///
   /// - Parameters:
-  ///   - patience: Milliseconds to wait for the next line.
+  ///   - patience: The timeout for each line, in milliseconds.
   ///   - isSilent: Whether nothing is printed, in spite of the options.
-  ///   - take: Prints a line; the last one has `end`. Its result is the exit code.
+  ///   - take: Handles a line; the last one has `end`. Returns the text to print and the exit code.
   /// - Returns: The exit code; 1 when something fails.
   func run(
     _ request: @autoclosure () throws(ControlFailure) -> (line: String, value: [UInt8]), patience: Int32,
@@ -63,7 +65,7 @@ struct DirectCall {
           throw ControlFailure("the agent at \(path) has gone away")
         }
         guard let value = try? JSONReader.read(line[...]) else {
-          throw ControlFailure("what answers is no agent: it sent no JSON")
+          throw ControlFailure("the process at the socket is not an agent: it sent no JSON")
         }
         if let error = value["error"]?.text {
           throw ControlFailure(saidByAgent: error, reason: value["reason"]?.text)
@@ -75,7 +77,7 @@ struct DirectCall {
           continue
         }
         let bytes = isJSON ? line + [UInt8(ascii: "\n")] : Array((text ?? "").utf8)
-        // The reader of the output is gone.
+        // The output's reader has closed it.
         guard Standard.write(bytes, to: 1) else { return ExitCode.success }
         if isEnd { return code }
       }

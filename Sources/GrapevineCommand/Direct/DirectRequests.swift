@@ -6,7 +6,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// The requests about messages and questions. Docs/control.md describes them.
+  /// Returns the requests about messages and questions. Docs/control.md describes them.
   static func talk(of node: GossipNode, _ listeners: Listeners) -> [ControlRequest] {
     [send(node), broadcast(node, listeners), ask(node)]
   }
@@ -62,7 +62,8 @@ extension ControlRequest {
       })
   }
 
-  /// Broadcasts, and tells how many members have the message until all have it or the time is over.
+  /// Broadcasts, and reports how many members have received the message, until all have or the timeout
+  /// expires.
   private static func count(
     _ payload: [UInt8], for time: Duration, _ node: GossipNode, _ answer: ControlAnswer,
     whenSent: () -> Void
@@ -73,7 +74,7 @@ extension ControlRequest {
     let others = receivers.count
     var last = others > 0 ? await follow(broadcast.counts, until: others, for: time, answer) : 0
     let missing = last < others ? try await node.members(receivers, without: broadcast.sequence) : []
-    // Receipts may be lost with the members that passed them on; these have been asked one by one.
+    // Receipts may be lost with the members that forwarded them, so members were also asked directly.
     last = max(last, others - missing.count)
     try await answer.post { writer in
       writer.object { object in
@@ -85,7 +86,7 @@ extension ControlRequest {
     }
   }
 
-  /// Tells each change of a count until it is full or the time is over; returns the last.
+  /// Sends each update of a count until it is complete or the timeout expires; returns the last count.
   private static func follow(
     _ counts: AsyncStream<Int>, until others: Int, for time: Duration, _ answer: ControlAnswer
   ) async -> Int {
@@ -101,7 +102,7 @@ extension ControlRequest {
               object.field("members", others)
             }
           }
-          // On the way there it may be too great for a moment, while members change the neighbour they report to.
+          // The count may briefly be too high while members change the neighbour they report to.
           if count == others { break }
         }
         return last
@@ -161,7 +162,8 @@ extension ControlRequest {
       })
   }
 
-  /// The members with a tag; its value may be a pattern of the shell, for which they are asked one by one.
+  /// Returns the members with a tag. Its value may be a shell pattern; matching members are then asked
+  /// individually.
   private static func audience(_ tag: (key: String, value: String), of node: GossipNode) async -> Audience {
     guard tag.value.contains(where: { "*?[".contains($0) }) else {
       return .tagged(key: tag.key, value: tag.value)
@@ -172,7 +174,7 @@ extension ControlRequest {
     return .members(meant.map(\.id))
   }
 
-  /// The living member of a name or at an address.
+  /// Returns the living member with a name or an address.
   private static func member(_ name: String, of node: GossipNode) async throws -> Member {
     guard let member = await node.members.member(named: name), member.isLiving else {
       throw ControlFailure(
@@ -206,19 +208,19 @@ extension ControlRequest {
     switch error {
     case .notConnected: "the agent is not a member of a cluster, or is leaving it"
     case .disabled: "the agent keeps no list of members"
-    case .unknownMember: "this node itself or nobody living is meant"
+    case .unknownMember: "the receiver is this node itself, or no living member"
     default: error.description
     }
   }
 }
 
 extension MemberCounts {
-  /// The members that are there, besides this one.
+  /// The living members other than this one.
   var others: Int { max(0, alive + suspect - 1) }
 }
 
 extension MemberReport {
-  /// The name and address of a member.
+  /// Writes the name and address of a member.
   static func names(of member: Member, _ object: inout JSONWriter) {
     if let name = member.name { object.field("name", name) }
     object.field("address", member.endpoint.text)

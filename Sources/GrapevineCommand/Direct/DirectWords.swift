@@ -1,4 +1,4 @@
-// The words behind requests to send and to ask, for both ends: as an agent reads them and as a client writes them.
+// The arguments of the requests to send and to ask, as an agent parses them and as a client formats them.
 
 import GrapevineConsole
 import GrapevineCore
@@ -11,19 +11,19 @@ struct DirectWords: Equatable {
   var members: [String] = []
   /// The tag that members must have.
   var tag: (key: String, value: String)?
-  /// How long to count receipts or to take answers; nil for no receipts, and for the usual time.
+  /// How long to count receipts or collect answers; nil for no receipts, or the default timeout.
   var time: Duration?
   /// The topic of a message to all; none when it is empty.
   var topic = ""
   /// The order of a message to all.
   var order = MessageOrder.unordered
-  /// Whether a message to all passes by others.
+  /// Whether a message to all overtakes queued messages.
   var isUrgent = false
 
   static let sendUsage = "send MEMBER LENGTH"
   static let broadcastUsage = "broadcast LENGTH [count=MS | topic=NAME order=fifo|causal|urgent]"
   static let askUsage = "ask LENGTH [within=MS] [tag=KEY=VALUE | to=MEMBER...]"
-  /// The longest time, in milliseconds: a day, as of questions.
+  /// The longest timeout, in milliseconds: a day, as for questions.
   private static let longest: UInt64 = 86_400_000
 
   init() {}
@@ -58,7 +58,7 @@ struct DirectWords: Equatable {
     }
   }
 
-  /// The order of a name: `fifo`, `causal`, or `none`.
+  /// Parses an order: `fifo`, `causal`, or `none`.
   static func order(named name: String) -> MessageOrder? {
     switch name {
     case "none": .unordered
@@ -68,7 +68,7 @@ struct DirectWords: Equatable {
     }
   }
 
-  /// The fault of a topic, in words; nil when it is valid.
+  /// Returns why a topic is invalid; nil when it is valid.
   static func fault(ofTopic topic: String) -> String? {
     guard !topic.isEmpty else { return "is empty; it must be a name of 1 to 255 bytes" }
     return topic.utf8.count <= 255 ? nil : "has \(topic.utf8.count) bytes; it must have 1 to 255"
@@ -97,17 +97,17 @@ struct DirectWords: Equatable {
     length = try Self.length(first, usage)
   }
 
-  /// The length, if an agent takes so much.
+  /// Returns the length, or throws if it exceeds the agent's limit.
   func checkedLength(limit: Int) throws(ControlFailure) -> Int {
     guard length <= limit else {
-      // Of longer ones the client does not know the length.
+      // The client does not know the length of longer input.
       let found = length > DirectCall.readLimit ? "more than \(DirectCall.readLimit)" : "\(length)"
       throw ControlFailure("it has \(found) bytes; at most \(limit) are allowed: send it in parts")
     }
     return length
   }
 
-  /// The line that asks for it.
+  /// Returns the request line.
   func line(_ name: String) -> String {
     func word(_ name: String, _ value: String) -> String {
       " \(name)=" + (value.isEmpty ? "" : ControlLine.escaped(value))
@@ -130,7 +130,7 @@ struct DirectWords: Equatable {
   }
 }
 
-// Reading words.
+// Parsing arguments.
 extension DirectWords {
   private static func unknown(_ word: String, _ usage: String) -> ControlFailure {
     ControlFailure("found \(quoted(word)); it is \(usage)")

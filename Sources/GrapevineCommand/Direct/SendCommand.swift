@@ -1,4 +1,4 @@
-// `grapevine send`: says something through an agent that runs on this machine.
+// `grapevine send`: sends a message through an agent that runs on this machine.
 
 import GrapevineConsole
 import GrapevineCore
@@ -7,21 +7,22 @@ import GrapevineCore
 enum SendCommand {
   static let table = CommandLineTable(
     name: "send",
-    summary: "Has an agent that runs on this machine send a message, to one member or to all.",
+    summary: "Sends a message to one member or to all, through an agent on this machine.",
     options: [
       Option(
         name: "--to", placeholder: "MEMBER", value: .text(default: ""),
-        help: "The member's name or address: only it gets the message, and has confirmed it when this ends",
+        help:
+          "The member's name or address: only it receives the message, and the command waits for its confirmation",
         defaultText: "all members"),
       Option(
         name: "--count", placeholder: "TIME", value: .time(0.001...86_400, default: 5),
         help:
-          "Print how many members have all of the message until all have, for that time at most; then ask those that have not, and name "
-          + "them; goes without --topic, --order and --urgent",
+          "Print how many members have received the whole message, until all have or the time is over; then ask the others, and name "
+          + "them; cannot be combined with --topic, --order and --urgent",
         defaultText: "do not count"),
       Option(
         name: "--topic", placeholder: "NAME", value: .text(default: ""),
-        help: "Send it in this topic: only who hears that gets it, as agents do with --topic NAME",
+        help: "Send it in this topic: only subscribers receive it, such as agents with --topic NAME",
         defaultText: "to all members"),
       Option(
         name: "--order", placeholder: "ORDER", value: .choice(["none", "fifo", "causal"], default: "none"),
@@ -31,7 +32,7 @@ enum SendCommand {
       Option(
         name: "--urgent", value: .flag,
         help:
-          "Have it pass by all messages that wait, here and on its way; it must fit into a datagram, and goes with none of "
+          "Overtake all queued messages, here and on the way; the message must fit into a datagram. Cannot be combined with "
           + "--to, --count and --order"),
       Option(
         name: "--file", placeholder: "PATH", value: .text(default: ""),
@@ -50,10 +51,10 @@ enum SendCommand {
     exitCodes: [
       (
         ExitCode.success,
-        "the message was taken; with --to it was confirmed, with --count all members have it"
+        "the agent accepted the message; with --to it was confirmed, with --count all members have it"
       ),
       (ExitCode.failure, "no agent, no answer, no such member, or nothing was confirmed"),
-      (ExitCode.broken, "with --count: the time was over before all members had it"),
+      (ExitCode.broken, "with --count: the timeout expired before all members had it"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: """
@@ -83,7 +84,7 @@ enum SendCommand {
     words.order = DirectWords.order(named: arguments.text("--order")) ?? .unordered
     let isPlain = words.topic.isEmpty && words.order == .unordered
     guard isPlain || !arguments.has("--to") else {
-      throw table.failure("found --to beside --topic or --order, which are of messages to all")
+      throw table.failure("found --to beside --topic or --order, which apply only to messages to all")
     }
     guard isPlain || !arguments.has("--count") else {
       throw table.failure("found --count beside --topic or --order; only messages without both are counted")
@@ -107,8 +108,8 @@ enum SendCommand {
     return run(words, arguments)
   }
 
-  /// Milliseconds for an agent to answer, in addition to the time that the user gave. Chosen here: twice the longest
-  /// time of a message to a member.
+  /// The timeout for an agent's response in milliseconds, added to the user's time. Chosen here: twice the
+  /// longest timeout of a direct message.
   static let patience: Int32 = 20_000
 
   private static func run(_ words: DirectWords, _ arguments: Arguments) -> Int32 {

@@ -6,7 +6,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// The requests about distances. Docs/control.md describes them.
+  /// Returns the requests about distances. Docs/control.md describes them.
   static func distances(of node: GossipNode) -> [ControlRequest] { [roundTrip(node), near(node)] }
 
   private static func roundTrip(_ node: GossipNode) -> ControlRequest {
@@ -51,7 +51,7 @@ extension ControlRequest {
     }
   }
 
-  /// The member of a name, an address or an id; without one the agent itself.
+  /// Returns the member with a name, an address or an id; without one, the agent itself.
   private static func member(_ word: String?, of node: GossipNode) async throws -> Member {
     guard let word else {
       if let own = await node.members.own { return own }
@@ -78,7 +78,7 @@ struct Distance: Sendable, Comparable {
     estimate = await node.members.roundTrip(from: from.id, to: member.id)
     guard estimate == nil else { return }
     let own = await node.members.own
-    // The agent comes first: without a coordinate of its own, it may know none of others.
+    // Checks the agent first: without a coordinate of its own, it may know none of others.
     for end in [own, from, member].compactMap(\.self) {
       let known = await node.members.roundTrip(from: end.id, to: end.id)
       guard known == nil else { continue }
@@ -94,10 +94,10 @@ struct Distance: Sendable, Comparable {
   private static func reason(_ member: Member) -> String {
     guard member.isLiving else { return "it has \(member.status)" }
     return
-      "it has told none yet, so try again in a minute; or it runs with --coordinates off, or an earlier version"
+      "it has announced none yet, so try again in a minute; or it runs with --coordinates off, or an earlier version"
   }
 
-  /// The nearest first, and last those of unknown distance.
+  /// Sorts the nearest first, and those of unknown distance last.
   static func < (left: Distance, right: Distance) -> Bool {
     switch (left.estimate, right.estimate) {
     case (let one?, let other?) where one.time != other.time: one.time < other.time

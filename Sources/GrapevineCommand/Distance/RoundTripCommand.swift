@@ -11,10 +11,10 @@ enum RoundTripCommand {
     options: [.agent, .agentJSON],
     operands: [
       Operand(name: "MEMBER", help: "Its name, address or id", isRequired: true),
-      Operand(name: "MEMBER", help: "Another one; without it, the way is that from the agent"),
+      Operand(name: "MEMBER", help: "Another one; without it, the round trip from the agent"),
     ],
     notes: """
-      Members estimate round trips from coordinates (Vivaldi), which they tell each other. The error is the expected one, and
+      Members estimate round trips from coordinates (Vivaldi), which they exchange. The error is the expected one, and
       large in the first minutes of a cluster. `grapevine members --near` sorts all members by distance.
 
       JSON: {"from": ..., "to": ..., "estimate": ..., "estimateError": ...}, the time in nanoseconds and the error as a share
@@ -31,7 +31,7 @@ enum RoundTripCommand {
       grapevine rtt web-3 db-1
       """)
 
-  /// Milliseconds for the agent to answer. Chosen here: a running agent needs far less.
+  /// The timeout for the agent's response, in milliseconds. Chosen here: a running agent needs far less.
   private static let patience: Int32 = 10_000
 
   static func main(_ list: [String]) throws(UsageError) -> Int32 {
@@ -46,7 +46,7 @@ enum RoundTripCommand {
     }
   }
 
-  /// An estimate as text, such as `83 ms, give or take 9 %`; nil without one.
+  /// Formats an estimate, such as `83 ms ± 9 %`; returns nil without one.
   static func text(_ line: JSONValue) -> String? {
     line["estimate"]?.count.map { text($0, error: line["estimateError"]?.number ?? 0) }
   }

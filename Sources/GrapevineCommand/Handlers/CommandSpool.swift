@@ -26,7 +26,8 @@ actor CommandSpool {
 
   /// Time after which a file is synchronised. Chosen here: most commands have exited, so that they cost the disk nothing.
   private static let syncDelay = Duration.milliseconds(500)
-  /// The longest time of synchronising at once, and at the end. Chosen here: a disk may take 10 ms for each file.
+  /// The time limit of one synchronisation, and of the last one on exit. Chosen here: a disk may need 10 ms
+  /// for each file.
   private static let (syncTime, lastSyncTime) = (Duration.milliseconds(100), Duration.seconds(1))
   /// The longest file: the longest message, and as much again for the rest.
   private static let fileLimit = 128 << 20
@@ -55,7 +56,7 @@ actor CommandSpool {
     (directory, self.names, self.warn) = (Self.directory(in: data), names, warn)
   }
 
-  /// The directory of the files.
+  /// Returns the directory of the files.
   static func directory(in data: String) -> String { data + "/commands" }
 }
 
@@ -76,7 +77,7 @@ extension CommandSpool {
   /// Counts a start of a command.
   nonisolated func didStart(_ number: UInt64) { change(number) { $0?.event.starts += 1 } }
 
-  /// Forgets a command.
+  /// Removes a command.
   nonisolated func remove(_ number: UInt64) { change(number) { $0 = nil } }
 
   private nonisolated func change(_ number: UInt64, _ body: (inout QueuedCommand?) -> Void) {
@@ -92,7 +93,7 @@ extension CommandSpool {
 
 // The commands of earlier runs.
 extension CommandSpool {
-  /// Starts after which a command is given up: it may be what ends the agent. Chosen here.
+  /// Starts after which a command is dropped, since it may be what kills the agent. Chosen here.
   private static let startLimit = 3
 
   /// Queues the events of earlier runs whose commands have not exited, oldest first. Those without a handler stay on the
@@ -119,7 +120,7 @@ extension CommandSpool {
       + interrupted.map { HandlerReport(handler: $0, what: .missed($1, .interrupted)) }
   }
 
-  /// The handler with the command, or else the only one for the event: its command has changed.
+  /// Returns the handler with the same command, or else the event's only handler, whose command has changed.
   private static func handler(for command: QueuedCommand, among handlers: [Handler]) -> Handler? {
     let ofEvent = handlers.filter { $0.option.name == command.on }
     return ofEvent.first { $0.option.command == command.command } ?? (ofEvent.count == 1 ? ofEvent[0] : nil)
@@ -148,7 +149,7 @@ extension CommandSpool {
     return found
   }
 
-  /// The number and the starts in the name of a file; nil for other files.
+  /// Returns the number and the starts in a file's name; nil for other files.
   private static func numbers(in name: String) -> (UInt64, Int)? {
     let parts = name.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count == 2, let number = UInt64(parts[0]), let starts = Int(parts[1]) else { return nil }
@@ -169,7 +170,7 @@ extension CommandSpool {
     return queue.withLock { $0.changed.isEmpty }
   }
 
-  /// Brings the files up to date.
+  /// Updates the files.
   private func write() async {
     let changed = queue.withLock { queue in
       defer { (queue.changed, queue.isWritePlanned) = ([], false) }
@@ -181,7 +182,7 @@ extension CommandSpool {
       let error = update(number)
       if error != 0 { failed = (failed.numbers.union([number]), error) }
     }
-    // The next change tries them again.
+    // The next change retries them.
     queue.withLock { $0.changed.formUnion(failed.numbers) }
     report(failed.error)
     planSync()
@@ -248,7 +249,7 @@ extension CommandSpool {
     }
   }
 
-  /// Synchronises files for at most a time. The others follow once new ones are written.
+  /// Synchronises files for at most `time`, and schedules the rest.
   private func synchronize(for time: Duration) {
     isSyncPlanned = false
     guard !unsynced.isEmpty else { return }

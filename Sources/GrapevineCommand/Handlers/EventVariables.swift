@@ -3,7 +3,7 @@
 import GrapevineConsole
 import GrapevineTransport
 
-/// The variables of an event. All are there, empty where they say nothing, so that none comes from elsewhere.
+/// The variables of an event. All are set, if need be to an empty value, so that none is inherited.
 struct EventVariables: Sendable {
   /// The kind of event.
   let event: String
@@ -59,10 +59,10 @@ struct EventVariables: Sendable {
   /// The other variables of an agent's handlers.
   static let ofOthers: [(name: String, value: String)] = [
     ("GRAPEVINE_KEY", "the key of a tuple; empty for a key with a NUL byte, which no variable can hold"),
-    ("GRAPEVINE_CHANGE", "what became of it, such as published or removed"),
+    ("GRAPEVINE_CHANGE", "its change, such as published or removed"),
   ]
 
-  /// A paragraph of a help text.
+  /// Returns a paragraph for a help text.
   static func help(_ rows: [(name: String, value: String)]) -> String {
     "A command finds in its environment:\n\n" + table(rows).dropLast()
   }

@@ -52,7 +52,7 @@ struct HandlerOption: Equatable, Sendable {
     (self.event, name, command) = (event, parts[0], parts[1])
   }
 
-  /// The topic that the agent must hear for it.
+  /// The topic that the agent must subscribe to for it.
   var topic: String? {
     guard case .message(let topic) = event else { return nil }
     return topic
@@ -63,9 +63,9 @@ struct HandlerOption: Equatable, Sendable {
 struct HandlerLimits: Equatable, Sendable {
   /// Commands of one handler that run at once.
   var count: Int
-  /// Time for each.
+  /// The timeout of each command.
   var time: Nanoseconds
-  /// Whether also messages count that were sent before the agent joined.
+  /// Whether messages that were sent before the agent joined are handled too.
   var hasHistory: Bool
 
   init(_ arguments: Arguments) {

@@ -6,7 +6,7 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// Something that a command is run for.
+/// An event that a command runs for.
 struct HandlerEvent: Sendable {
   var variables: EventVariables
   /// The standard input of the command.
@@ -53,7 +53,7 @@ final class Handler: Sendable {
       return dropped
     }
 
-    /// Takes the next event to run a command for; nil while there is none.
+    /// Removes and returns the next event to handle; nil while there is none.
     mutating func next() -> HandlerEvent?? {
       guard !isStopped else { return .some(nil) }
       guard let event = events.popFirst() else { return isFinished ? .some(nil) : nil }
@@ -63,7 +63,8 @@ final class Handler: Sendable {
     }
   }
 
-  /// Events queued at most, and bytes of them unless they are of one; the oldest make room. Chosen here.
+  /// The queue's limits in events and bytes; a single event may be larger. The oldest events are dropped
+  /// first. Chosen here.
   private static let lineLimit = (events: 1_024, bytes: 16 << 20)
 
   let option: HandlerOption
@@ -106,7 +107,7 @@ final class Handler: Sendable {
   /// Events whose commands have not exited.
   var openCount: Int { state.withLock { $0.running + $0.events.count } }
 
-  /// Takes the number of events that were displaced and not reported yet.
+  /// Returns the number of dropped events that were not yet reported, and resets it.
   func takeMissed() -> Int {
     state.withLock { state in
       defer { state.missed = 0 }
@@ -162,7 +163,7 @@ final class Handler: Sendable {
 
 /// The part of a command's output that fits into the log.
 struct HandlerOutput {
-  /// Bytes of one run that go to the log. Chosen here: some screens.
+  /// The most bytes of one run that are logged. Chosen here: a few screens.
   private static let limit = 16 << 10
 
   private var kept: [UInt8] = []
@@ -173,7 +174,7 @@ struct HandlerOutput {
     count += bytes.count
   }
 
-  /// The lines, and how much is not among them.
+  /// Returns the lines, with a note of how many bytes were dropped.
   func finish() -> [String] {
     var lines = kept.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
     if count > kept.count { lines.append("... and \(count - kept.count) bytes more") }

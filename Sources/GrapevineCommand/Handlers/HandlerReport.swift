@@ -51,7 +51,7 @@ struct HandlerReport: Sendable {
     }
   }
 
-  /// The same for programs.
+  /// Writes the report as JSON.
   func write(to output: inout JSONWriter) {
     output.object { object in
       object.field("event", "handler")

@@ -1,4 +1,4 @@
-// All handlers of an agent, and the events they get.
+// All handlers of an agent, and the events they receive.
 
 import Grapevine
 import GrapevineConsole
@@ -18,8 +18,8 @@ final class Handlers: Sendable {
     var isStopped = false
   }
 
-  /// Time for the commands that run when the agent stops. Chosen here: with the time that leaving takes, below the 10 s
-  /// after which `docker stop` kills (https://docs.docker.com/reference/cli/docker/container/stop/).
+  /// The timeout for running commands when the agent stops. Chosen here: together with leaving, below the 10
+  /// s after which `docker stop` kills (https://docs.docker.com/reference/cli/docker/container/stop/).
   static let stopLimit = Duration.seconds(5)
 
   /// The data directory; nil without one.
@@ -46,7 +46,7 @@ final class Handlers: Sendable {
     }
   }
 
-  /// Replaces all handlers. Those that stop first handle their waiting events.
+  /// Replaces all handlers. The old ones first handle their queued events.
   ///
   /// - Throws: `TransportError` when the process cannot start more threads.
   func set(
@@ -71,7 +71,7 @@ final class Handlers: Sendable {
     if isStopped { for handler in new { handler.stop() } }
   }
 
-  /// Tells of a message.
+  /// Queues a message for the handlers that match it.
   ///
   /// - Parameter isForAgent: Whether the agent itself is subscribed to its topic, and not only a listener.
   func take(_ message: HeardMessage, isForAgent: Bool) {
@@ -88,7 +88,7 @@ final class Handlers: Sendable {
     }
   }
 
-  /// Tells of a question, which is answered by others if at all.
+  /// Queues a question for its handlers, which do not answer it.
   func take(_ question: MemberQuestion) {
     for handler in all where handler.option.event == .question {
       var variables = EventVariables(event: "question")
@@ -127,7 +127,7 @@ extension Handlers {
     }
   }
 
-  /// The spool of the data directory; nil without one, or while it would have nothing to keep.
+  /// Returns the spool of the data directory; nil without one, or while it would have nothing to keep.
   private func openSpool(_ names: MemberNames, isNeeded: Bool) throws(TransportError) -> CommandSpool? {
     guard let data else { return nil }
     return try spool.withLock { spool throws(TransportError) in

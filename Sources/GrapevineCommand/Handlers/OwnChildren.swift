@@ -1,4 +1,4 @@
-// Children that somebody waits for, and orphans that nobody does.
+// Child processes that have an owner, and orphans that have none.
 
 import GrapevinePlatform
 import Synchronization
@@ -22,12 +22,13 @@ enum OwnChildren {
     processes.withLock { _ = $0.remove(process) }
   }
 
-  /// Takes note of the end of all other children, so that they do not stay as zombies.
+  /// Reaps all other children, so that they do not remain zombies.
   ///
-  /// The system shows one dead child at a time, and this process's own stays until its owner has waited for it.
+  /// The system reports one dead child at a time, and a child of our own stays until its owner has waited for
+  /// it.
   static func reapOrphans() {
     #if os(Linux)
-      // A bound, since an owner may be held up.
+      // Bounded, since an owner may be blocked.
       for _ in 0..<Self.patience {
         var details = siginfo_t()
         guard waitid(P_ALL, 0, &details, WEXITED | WNOHANG | WNOWAIT) == 0, details.process > 0 else {
@@ -45,8 +46,8 @@ enum OwnChildren {
     #endif
   }
 
-  /// Milliseconds for an owner to take note of its child. Chosen here: owners look nearly as often.
+  /// Milliseconds for an owner to reap its child. Chosen here: owners poll nearly as often.
   private static let pause: Int32 = 20
-  /// Dead children that are looked at for one signal. Chosen here; the next signal goes on with the rest.
+  /// The most dead children handled for one signal. Chosen here; the next signal handles the rest.
   private static let patience = 100
 }

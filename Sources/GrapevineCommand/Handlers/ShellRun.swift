@@ -10,14 +10,15 @@ struct ShellRun {
   let command: String
   /// Variables besides those of this process.
   var environment: [String: String] = [:]
-  /// Time for the command; nil without limit.
+  /// The command's timeout; nil for none.
   var patience: Nanoseconds?
-  /// Bytes after which a command that goes on printing is ended.
+  /// Bytes of output after which the command is killed.
   var outputLimit = Int.max
-  /// Whether its standard error counts as output; otherwise it goes to this process's standard error.
+  /// Whether its standard error counts as output; otherwise it shares this process's standard error.
   var joinsErrors = false
 
-  /// Gives the command the limit of open files that this process began with (POSIX, `ulimit`; dash(1), -S).
+  /// A shell prefix that restores the limit of open files that this process started with (POSIX, `ulimit`;
+  /// dash(1), -S).
   private static var limit: String { OpenFiles.limitForOthers.map { "ulimit -S -n \($0); " } ?? "" }
 
   /// Reads after the command's end, for output still in the pipe. Limited, since a process that it left in the
@@ -31,18 +32,19 @@ struct ShellRun {
     var time: Nanoseconds = 0
   }
 
-  /// Bytes of its input that wait at once. Chosen here: the size of a pipe.
+  /// The most bytes of input that are buffered. Chosen here: the size of a pipe.
   private static let inputPart = 64 << 10
-  /// Milliseconds between two looks whether a command that prints nothing has ended: at first, and at most. Chosen here.
+  /// The first and the longest interval, in milliseconds, of polling whether a silent command has exited.
+  /// Chosen here.
   private static let pauses: (first: Int32, last: Int32) = (2, 50)
 
   /// Runs the command.
   ///
-  /// Processes that it left in the background may go on, but their output is not read.
+  /// Processes that it left in the background may keep running, but their output is not read.
   ///
   /// - Parameters:
   ///   - input: Its standard input.
-  ///   - take: Takes its output, part by part.
+  ///   - take: Receives its output, chunk by chunk.
   func run(_ input: [UInt8], take: ([UInt8]) -> Void) -> End {
     let start = MonotonicClock.now()
     guard
@@ -79,7 +81,7 @@ struct ShellRun {
     }
   }
 
-  /// Writes as much input as the command takes, and closes the input after the last byte.
+  /// Writes as much input as the command accepts, and closes the input after the last byte.
   private func feed(_ child: ChildProcess, _ input: inout ArraySlice<UInt8>) {
     child.writeOutgoing()
     while child.input >= 0, !child.hasOutgoing {

@@ -19,7 +19,7 @@ struct Command: Sendable {
     (self.name, self.summary, self.tables, self.run) = (name, summary, tables, run)
   }
 
-  /// The command of a name.
+  /// Returns the command with a name.
   static func named(_ name: String) throws(UsageError) -> Command {
     if let command = all.first(where: { $0.name == name }) { return command }
     let names = all.map(\.name)
@@ -44,27 +44,30 @@ struct Command: Sendable {
       "rtt", "Ask an agent how far two members are from each other", [RoundTripCommand.table],
       RoundTripCommand.main),
     Command("info", "Ask an agent who it is, and what it has counted", [InfoCommand.table], InfoCommand.main),
-    Command("join", "Have an agent join another member", [JoinCommand.table], JoinCommand.main),
-    Command("leave", "Have an agent leave its cluster and end", [LeaveCommand.table], LeaveCommand.main),
+    Command("join", "Make an agent join another member", [JoinCommand.table], JoinCommand.main),
+    Command("leave", "Make an agent leave its cluster and exit", [LeaveCommand.table], LeaveCommand.main),
     Command(
-      "forget", "Remove members that do not come back from everybody's list", [ForgetCommand.table],
+      "forget", "Remove members that are gone for good from all member lists", [ForgetCommand.table],
       ForgetCommand.main),
-    Command("tags", "Show and change what an agent says of itself", [TagsCommand.table], TagsCommand.main),
+    Command("tags", "Show and change an agent's tags", [TagsCommand.table], TagsCommand.main),
     Command(
-      "health", "Say with the exit code whether an agent is well", [HealthCommand.table], HealthCommand.main),
+      "health", "Report with the exit code whether an agent is ready", [HealthCommand.table],
+      HealthCommand.main),
     Command(
       "tuples", "Read and write the key/value map that the agents of a cluster share",
       TuplesVerb.allCases.map(\.table), TuplesCommand.main),
     Command(
-      "send", "Have an agent send a message to one member or to all", [SendCommand.table], SendCommand.main),
+      "send", "Send a message to one member or to all, through an agent", [SendCommand.table],
+      SendCommand.main),
     Command(
-      "ask", "Have an agent ask other members something, and print their answers", [AskCommand.table],
+      "ask", "Ask other members through an agent, and print their answers", [AskCommand.table],
       AskCommand.main),
     Command(
       "listen", "Print the messages that an agent delivers, or run a command for each", [ListenCommand.table],
       ListenCommand.main),
     Command(
-      "keygen", "Draw a key with which the agents of a cluster seal what they send", [KeygenCommand.table],
+      "keygen", "Generate a key with which the agents of a cluster seal what they send",
+      [KeygenCommand.table],
       KeygenCommand.main),
     Command("keys", "Show and change the keys of agents", [KeysCommand.table], KeysCommand.main),
     Command(

@@ -31,7 +31,7 @@ enum Completions: String, CaseIterable {
     }
   }
 
-  /// Commands and, where they have any, their verbs, as they are written behind `grapevine`.
+  /// Commands and, where they have any, their verbs, as they are written after `grapevine`.
   private static var entries: [(words: String, table: CommandLineTable)] {
     Command.all.flatMap(\.tables).map { ($0.name, $0) }
   }
@@ -139,7 +139,7 @@ extension Completions {
     }
   }
 
-  /// Text within single quotes, in which brackets and colons have a meaning.
+  /// Escapes text for single quotes, in which brackets and colons have a meaning.
   private static func zsh(_ text: String) -> String {
     text.reduce(into: "") { escaped, letter in
       switch letter {
@@ -187,7 +187,7 @@ extension Completions {
 
   private static func isBehind(_ words: String) -> String { "__fish_seen_subcommand_from \(words)" }
 
-  /// Text within single quotes.
+  /// Returns text in single quotes.
   private static func fish(_ text: String) -> String {
     var escaped = "'"
     for letter in text {

@@ -18,7 +18,7 @@ enum HelpCommand {
     ],
     operands: [
       Operand(name: "COMMAND", help: "The command, such as agent"),
-      Operand(name: "VERB", help: "What it is to do, such as put behind tuples"),
+      Operand(name: "VERB", help: "The command's verb, such as put for tuples"),
     ],
     exitCodes: [
       (ExitCode.success, "the help was printed"),
@@ -57,14 +57,14 @@ enum HelpCommand {
       ExitCode.failure,
       "failure, such as a port in use, no agent that answers, or output that cannot be written"
     ),
-    (ExitCode.broken, "not all of it: some messages did not arrive, or some members did not answer"),
-    (ExitCode.nothing, "nothing is there that was asked for, such as a tuple or a member"),
+    (ExitCode.broken, "partial success: some messages did not arrive, or some members did not answer"),
+    (ExitCode.nothing, "the requested item, such as a tuple or a member, does not exist"),
     (ExitCode.condition, "a condition does not hold, and nothing was written"),
     (ExitCode.usage, "the command line cannot be understood"),
     (ExitCode.interrupted, "ended at once by a second signal"),
   ]
 
-  /// The list of all commands.
+  /// Returns the list of all commands.
   static func overview(width: Int) -> String {
     Paragraphs.wrapped(introduction, width: width)
       + CommandLineTable.list(Command.all.map { ($0.name, $0.summary) }, width: width)

@@ -10,7 +10,7 @@ struct ManualPage {
 
   var text: String { lines.joined(separator: "\n") + "\n" }
 
-  /// The page of a command.
+  /// Creates the page of a command.
   init(of command: Command) {
     begin("grapevine-\(command.name)", command.summary)
     guard !command.tables.isEmpty else {
@@ -38,7 +38,7 @@ struct ManualPage {
     add(bold("grapevine") + "(1)")
   }
 
-  /// The page of all commands.
+  /// Creates the page of all commands.
   init(of commands: [Command]) {
     begin("grapevine", "reliable gossip between processes")
     heading("Synopsis")
@@ -60,7 +60,7 @@ struct ManualPage {
     add("\(escaped(name)) \\- \(escaped(summary))")
   }
 
-  /// Options, notes, exit codes and examples of a table.
+  /// Adds the options, notes, exit codes and examples of a table.
   private mutating func describe(_ table: CommandLineTable) {
     heading("Options")
     list(table.rows)
@@ -88,14 +88,14 @@ struct ManualPage {
     }
   }
 
-  /// Text with its own lines and columns.
+  /// Adds text that keeps its lines and columns.
   private mutating func verbatim(_ text: String) {
     lines.append(".nf")
     for line in text.split(separator: "\n", omittingEmptySubsequences: false) { add(escaped(String(line))) }
     lines.append(".fi")
   }
 
-  /// A line of text: a dot or an apostrophe at its beginning would be a macro.
+  /// Adds a line of text. A leading dot or apostrophe is escaped, since it would start a macro.
   private mutating func add(_ line: String) {
     lines.append(line.hasPrefix(".") || line.hasPrefix("'") ? "\\&" + line : line)
   }

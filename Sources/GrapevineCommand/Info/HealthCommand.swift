@@ -7,7 +7,7 @@ enum HealthCommand {
   static let table = CommandLineTable(
     name: "health",
     summary:
-      "Says with its exit code whether an agent on this machine is ready: a member with the tuples of its cluster.",
+      "Reports with its exit code whether an agent on this machine is ready: a member with the tuples of its cluster.",
     options: [
       Option(
         name: "--within", placeholder: "TIME", value: .time(0.01...3_600, default: 2),
@@ -16,7 +16,7 @@ enum HealthCommand {
     ],
     notes: """
       For the health checks of containers and services, and for deploys that replace one agent after the other. An agent
-      that still joins, or takes over the tuples of its cluster, is not ready: give it time at the start, as with
+      that still joins, or receives the tuples of its cluster, is not ready: allow time at the start, as with
       HEALTHCHECK --start-period or a startupProbe. Once it is ready, it stays so until it leaves.
       """,
     exitCodes: [
@@ -34,7 +34,7 @@ enum HealthCommand {
     let time = Duration.seconds(arguments.seconds("--within"))
     return DirectCall("health", arguments).run(("health", []), patience: time.wholeMilliseconds) { line, _ in
       let lifecycle = line["lifecycle"]?.text ?? "unknown"
-      // Agents of earlier versions do not say whether they are ready.
+      // Agents of earlier versions do not report whether they are ready.
       let isReady = line["ready"]?.truth ?? (lifecycle == "connected")
       let state = Terminal.printable(lifecycle) + (InfoText.progress(line).map { ", not ready: \($0)" } ?? "")
       let text = "\(state); local health \(line["localHealth"]?.count ?? 0)\n"

@@ -8,7 +8,7 @@ import GrapevineTransport
 enum InfoCommand {
   static let table = CommandLineTable(
     name: "info",
-    summary: "Asks an agent that runs on this machine who it is, how it is and who its neighbours are.",
+    summary: "Asks an agent that runs on this machine for its identity, state and neighbours.",
     options: [
       Option(name: "--counters", value: .flag, help: "Print what it has counted since it started"),
       Option(
@@ -20,7 +20,7 @@ enum InfoCommand {
       .agent, .agentJSON,
     ],
     notes: """
-      "waiting" is what the agent has taken and not finished yet; numbers that stay high mean that a neighbour, the disk
+      "waiting" is the work that the agent has accepted and not yet finished; numbers that stay high mean that a neighbour, the disk
       or a reader does not keep up. Docs/operations.md explains the counters to watch.
 
       JSON: a line {"neighbour": ..., "address": ..., "roundTrip": ...} for each neighbour, with the time in nanoseconds,
@@ -37,7 +37,7 @@ enum InfoCommand {
       grapevine info --prometheus >/var/lib/node_exporter/grapevine.prom
       """)
 
-  /// Milliseconds for the agent to answer. Chosen here: a running agent needs far less.
+  /// The timeout for the agent's response, in milliseconds. Chosen here: a running agent needs far less.
   private static let patience: Int32 = 10_000
 
   static func main(_ list: [String]) throws(UsageError) -> Int32 {
@@ -66,7 +66,7 @@ enum InfoCommand {
     call.run(("counters", []), patience: patience) { line, _ in (InfoText.counters(line), ExitCode.success) }
   }
 
-  /// Asks for both, and prints nothing if one of them does not come.
+  /// Requests state and counters, and prints nothing unless both are received.
   private static func metrics(_ call: DirectCall, _ format: OpenMetrics.Format) -> Int32 {
     var metrics = OpenMetrics()
     for request in ["info", "counters"] {

@@ -7,7 +7,7 @@ import GrapevinePlatform
 import GrapevineTransport
 
 extension ControlRequest {
-  /// The requests about the agent. Docs/control.md describes them.
+  /// Returns the requests about the agent. Docs/control.md describes them.
   static func info(
     of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners
   ) -> [ControlRequest] {
@@ -177,7 +177,7 @@ struct AgentState: Sendable {
 }
 
 extension JSONWriter {
-  /// The number of members in each status.
+  /// Writes the number of members in each status.
   mutating func fields(of counts: MemberCounts) {
     field("alive", counts.alive)
     field("suspect", counts.suspect)

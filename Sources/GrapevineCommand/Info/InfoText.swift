@@ -6,7 +6,7 @@ import GrapevineTransport
 
 /// The text of `grapevine info`.
 enum InfoText {
-  /// The state of an agent and a table of its neighbours.
+  /// Formats the state of an agent and a table of its neighbours.
   static func state(_ info: JSONValue, _ neighbours: [JSONValue], now: UInt64) -> String {
     var rows: [(name: String, value: String)] = []
     func add(_ name: String, _ value: String?) {
@@ -43,7 +43,7 @@ enum InfoText {
     return progress(info).map { "\(time), not ready: \($0)" } ?? time
   }
 
-  /// How many tuples have come; nil when none are missing.
+  /// Returns how many tuples were received; nil when none are missing.
   static func progress(_ info: JSONValue) -> String? {
     guard let present = info["tupleProgress"]?["present"]?.count,
       let expected = info["tupleProgress"]?["expected"]?.count
@@ -52,7 +52,7 @@ enum InfoText {
     return "it has \(present) of \(expected) tuples"
   }
 
-  /// Removals that are remembered, and until when.
+  /// Returns how many removals are remembered, and their expiry.
   static func removals(_ value: JSONValue?) -> String? {
     guard let count = value?["count"]?.count, let until = value?["until"]?.count else { return nil }
     return "\(count) remembered until \(WallClock.date(until)) at the latest"
@@ -69,17 +69,18 @@ enum InfoText {
 
   private static func number(_ value: JSONValue?) -> String? { value?.count.map { "\($0)" } }
 
-  /// The numbers of an object that are not 0, in the order of their names; nil when there is none.
+  /// Returns the numbers of an object that are not 0, in the order of their names; nil when there is none.
   private static func pairs(_ value: JSONValue?) -> String? {
     guard case .object(let fields)? = value else { return nil }
     let numbers = fields.compactMapValues(\.count).filter { $0.value > 0 }.sorted { $0.key < $1.key }
     return numbers.isEmpty ? nil : numbers.map { "\(words($0.key)) \($0.value)" }.joined(separator: ", ")
   }
 
-  /// Names that a row has at most. Chosen here.
+  /// The most names in a row. Chosen here.
   private static let namesAtOnce = 5
 
-  /// The regions with their members, and the members without one; nil where nobody has one.
+  /// Returns the regions with their member counts, and the members without a region; nil when no member has
+  /// one.
   private static func regions(_ info: JSONValue) -> String? {
     guard case .object(let regions)? = info["regions"] else { return nil }
     let counts = regions.compactMapValues(\.count).sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
@@ -123,12 +124,12 @@ enum InfoText {
       })
   }
 
-  /// A round trip, given in nanoseconds.
+  /// Formats a round trip in nanoseconds.
   static func roundTrip(_ nanoseconds: UInt64) -> String {
     Fixed.text(Double(nanoseconds) / 1e6, decimals: nanoseconds < 10_000_000 ? 2 : 0) + " ms"
   }
 
-  /// A line for each counter, those of parts with the part's name before them.
+  /// Returns a line for each counter. Nested counters are prefixed with the name of their group.
   static func counters(_ line: JSONValue) -> String {
     let rows = OpenMetrics.numbers(of: line).map {
       (name: $0.path.joined(separator: "."), value: "\($0.value)")

@@ -4,7 +4,7 @@ import GrapevineConsole
 import GrapevineSecurity
 
 extension ControlRequest {
-  /// Shows or changes the keys of the agent; it says so when it has none.
+  /// Shows or changes the agent's keys; fails when it has none.
   static func keys(_ keys: ClusterKeys?) -> ControlRequest {
     ControlRequest(
       name: "keys", usage: "keys [install FILE | use KEY | retire KEY | policy STEP]"

@@ -1,33 +1,33 @@
-// `grapevine keygen`: draws a key for a cluster, or an identity for a member.
+// `grapevine keygen`: generates a key for a cluster, or an identity for a member.
 
 import GrapevineConsole
 import GrapevineSecurity
 
-/// Draws a key or an identity and writes it to a file of its own.
+/// Generates a key or an identity and writes it to a new file.
 enum KeygenCommand {
   static let table = CommandLineTable(
     name: "keygen",
     summary:
-      "Draws a key for a cluster, or an identity for a member, and writes it to a new file, which only its owner can "
+      "Generates a key for a cluster, or an identity for a member, and writes it to a new file, which only its owner can "
       + "read.",
     options: [
       Option(
         name: "--identity", value: .flag,
-        help: "Draw the identity of a member, with which it signs what it says of itself")
+        help: "Generate a member's identity, with which it signs its announcements")
     ],
-    operands: [Operand(name: "FILE", help: "The file, which must not be there yet", isRequired: true)],
+    operands: [Operand(name: "FILE", help: "The file, which must not exist yet", isRequired: true)],
     notes: """
       The key is 32 random bytes. Its name, which is printed and is no secret, follows from them. Copy the file to every
-      member over a way that nobody else can read, with mode 0600 and the user that runs the agent as its owner; then
-      'grapevine agent --keys FILE'. To change the key of a running cluster, draw a new one into another file and see
+      member over a channel that nobody else can read, with mode 0600 and the user that runs the agent as its owner; then
+      'grapevine agent --keys FILE'. To change the key of a running cluster, generate a new one into another file and see
       'grapevine keys --help'.
 
-      An identity is a key pair (Ed25519) of one member alone: draw it where the member runs, and copy it nowhere. Its
+      An identity is a key pair (Ed25519) of one member alone: generate it where the member runs, and copy it nowhere. Its
       public key, which is printed, is no secret.
       """,
     exitCodes: [
       (ExitCode.success, "the file was written"),
-      (ExitCode.failure, "the file is there already, or cannot be written"),
+      (ExitCode.failure, "the file already exists, or cannot be written"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: """

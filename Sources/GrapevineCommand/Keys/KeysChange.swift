@@ -3,7 +3,7 @@
 import GrapevineConsole
 import GrapevineSecurity
 
-/// Something that is done to keys.
+/// An operation on keys.
 enum KeysChange: Equatable, Sendable {
   case list
   case install(file: String)
@@ -31,7 +31,7 @@ enum KeysChange: Equatable, Sendable {
     }
     switch verb {
     case "list":
-      guard what == nil else { throw ControlFailure("list stands alone") }
+      guard what == nil else { throw ControlFailure("list takes no arguments") }
       self = .list
     case "install":
       guard let what, !what.isEmpty else { throw ControlFailure("install needs the name of a file of keys") }
@@ -61,7 +61,7 @@ enum KeysChange: Equatable, Sendable {
     return id
   }
 
-  /// The words of a request to an agent, with the name of a file as `path` makes it.
+  /// Returns the arguments of a request to an agent; `path` maps file names.
   func words(path: (String) -> String) -> [String] {
     switch self {
     case .list: []
@@ -75,7 +75,7 @@ enum KeysChange: Equatable, Sendable {
   /// Changes a file of keys, which is there already.
   func apply(toFile path: String) throws -> KeysState {
     if case .policy = self {
-      throw ControlFailure("a file has no policy: give --plaintext to the agent, or ask one that runs")
+      throw ControlFailure("a file has no policy: pass --plaintext to the agent, or ask one that runs")
     }
     var state = try apply(to: ClusterKeys(file: path))
     state.policy = nil
@@ -119,7 +119,7 @@ struct KeysState: Equatable, Sendable {
     file = value["file"]?.text
   }
 
-  /// The fields of an object.
+  /// Writes the fields of an object.
   func write(to object: inout JSONWriter) {
     object.field("keys", list: names)
     object.field("seals", sealing)

@@ -37,16 +37,16 @@ enum KeysCommand {
       list      Show the names of the keys; an asterisk stands before the one that seals.
       install   Add the keys of a file, which 'grapevine keygen' wrote: they open from now on.
       use       Seal with that key from now on. Do so once every member has it.
-      retire    Take that key away, for good. Do so once every member seals with another one, and what was sealed with
+      retire    Remove that key for good. Do so once every member seals with another one, and what was sealed with
                 it has arrived.
       policy    Ask for, or with a step change, what a running agent sends and accepts: require-plain, send-plain
                 (accepts both), send-sealed (accepts both), require-sealed. Members at neighbouring steps understand each
-                other. It is not kept in the file: give --plaintext when the agent starts again.
+                other. It is not kept in the file: pass --plaintext when the agent starts again.
 
-      A running agent reads the file itself, so name one that its user can read, and keeps every change in the file of its
-      --keys before it counts. A cluster changes its key without losing a message in three steps, each on all members
+      A running agent reads the file itself, so name one that its user can read, and saves every change in the file of its
+      --keys before applying it. A cluster changes its key without losing a message in three steps, each on all members
       before the next: install, use, retire. With --all each of them is one command. New keys then travel to the others
-      sealed with the present one: where that may be known to strangers, copy the file to each member instead. A member that was away comes back by itself as long as it has a key that
+      sealed with the present one: where that may be known to strangers, copy the file to each member instead. A member that was away rejoins by itself as long as it has a key that
       seals for others, and others still open what it seals; after that, install the new key into its file and use it
       there: 'grapevine keys install NEW --file FILE', then use and retire.
       """,
@@ -85,7 +85,7 @@ enum KeysCommand {
     }
   }
 
-  /// Milliseconds for an agent to write its file. Chosen here: a slow disk needs far less.
+  /// The timeout for an agent to write its file, in milliseconds. Chosen here: a slow disk needs far less.
   private static let patience: Int32 = 30_000
 
   private static func ask(_ agent: String, _ change: KeysChange) throws(ControlFailure) -> KeysState {
@@ -97,7 +97,7 @@ enum KeysCommand {
       throw ControlFailure("the agent at \(path) has gone away")
     }
     guard let value = try? JSONReader.read(line[...]) else {
-      throw ControlFailure("what answers is no agent: it sent what is no JSON")
+      throw ControlFailure("the process at the socket is not an agent: it sent no JSON")
     }
     if let reason = value["error"]?.text {
       throw ControlFailure(saidByAgent: reason)
@@ -108,10 +108,10 @@ enum KeysCommand {
     return state
   }
 
-  /// Has an agent change the keys of all members.
+  /// Changes the keys of all members through an agent.
   private static func changeAll(_ change: KeysChange, _ arguments: Arguments) throws(UsageError) -> Int32 {
     guard !arguments.has("--file") else { throw table.failure("found --all and --file; one is allowed") }
-    if case .policy = change { throw table.failure("a step is taken by each agent: leave --all away") }
+    if case .policy = change { throw table.failure("the policy is set on each agent: remove --all") }
     let words = ["cluster-keys"] + change.words { absolute($0) } + (arguments.has("--force") ? ["force"] : [])
     var members: [JSONValue] = []
     return DirectCall("keys", arguments).run((ControlLine.line(words), []), patience: patience) {
@@ -124,7 +124,7 @@ enum KeysCommand {
     }
   }
 
-  /// The name of a file as an agent in another directory finds it.
+  /// Returns the absolute path, since the agent may run in another directory.
   static func absolute(_ path: String) -> String {
     guard !path.hasPrefix("/"), let here = getcwd(nil, 0) else { return path }
     defer { free(here) }

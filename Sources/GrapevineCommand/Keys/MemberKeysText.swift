@@ -4,8 +4,8 @@ import GrapevineConsole
 
 /// The text of `grapevine keys --all`.
 enum MemberKeysText {
-  /// A table of members and their keys, and the exit code; standard error names the members that lack a key they
-  /// should have.
+  /// Returns a table of members and their keys, and the exit code; standard error names the members that lack
+  /// a key they should have.
   static func result(
     _ end: JSONValue, _ members: [JSONValue], of change: KeysChange
   ) -> (output: String?, code: Int32) {
@@ -26,11 +26,11 @@ enum MemberKeysText {
 
   private static func warn(_ text: String) { Standard.error("grapevine keys: \(text)\n") }
 
-  /// The advice about members that are away; nil when nothing changes for them.
+  /// Returns advice about members that are away; nil when nothing changes for them.
   private static func advice(_ change: KeysChange) -> String? {
     switch change {
     case .install: "these members are away: copy the new key into their files before you use it"
-    case .use, .retire: "these members are away, and come back only with the new key in their files"
+    case .use, .retire: "these members are away, and can rejoin only with the new key in their files"
     case .list, .policy: nil
     }
   }

@@ -1,18 +1,18 @@
-// A message as listeners and handlers get it.
+// A message as listeners and handlers receive it.
 
 import Grapevine
 import GrapevineConsole
 import GrapevineCore
 import GrapevineTransport
 
-/// Something that was delivered to the agent, or sent to all through it.
+/// A message that was delivered to the agent, or broadcast through it.
 struct HeardMessage: Sendable {
   /// Its bytes: a copy, or for long payloads a reference to the batch they arrived in.
   enum Content: Sendable {
     case copied([UInt8])
     case held(Payload)
 
-    /// Bytes that are copied at most on the node's thread. Chosen here: that takes some microseconds.
+    /// The most bytes that are copied on the node's thread. Chosen here: a few microseconds of work.
     private static let copyLimit = 64 << 10
 
     init(_ payload: Payload) {
@@ -47,14 +47,15 @@ struct HeardMessage: Sendable {
   var sentAt = WallClock.milliseconds()
   /// Whether it was sent before this member first joined the cluster.
   var isHistory = false
-  /// Whether it was sent before this run of the agent joined: news for its output, but no reason to act any more.
+  /// Whether it was sent before this run of the agent joined. Such a message is printed, but by default not
+  /// handled.
   var isOld = false
   var mayBeRepeated = false
   let at = MonotonicClock.now()
 
-  /// A message to all, or to those that hear its topic.
+  /// Wraps a broadcast, with or without a topic.
   ///
-  /// - Parameter joinedAt: When the agent joined, or where that is still to come, when it began.
+  /// - Parameter joinedAt: When the agent joined, or when it started if it has not joined yet.
   init(_ message: Message, joinedAt: Instant) {
     (sender, content) = (message.sender, Content(message.payload))
     (sequence, topic, level) = (message.sequence, message.topic, message.level)
@@ -62,22 +63,22 @@ struct HeardMessage: Sendable {
     isOld = isHistory || message.sentTime.age(at: at) > at.since(joinedAt) + Self.slack
   }
 
-  /// A message to this agent alone.
+  /// Wraps a direct message.
   init(_ message: DirectMessage) {
     (sender, content, isDirect) = (message.run, .copied(message.payload), true)
   }
 
-  /// A message that was sent through this agent.
+  /// Wraps a message that was sent through this agent.
   init(own payload: [UInt8], topic: String?, by member: MemberID) {
     (sender, content, self.topic, isOwn) = (member, .copied(payload), topic, true)
   }
 
-  /// By how much the age of a new message may be told too long: two units of `CoarseTime`.
+  /// The most by which a new message's age can be overestimated: two units of `CoarseTime`.
   private static let slack: Nanoseconds = 2 << 25
 
   /// Writes it as `grapevine agent --json` prints deliveries, with the name of its sender.
   ///
-  /// - Parameter limit: Bytes of the payload at most; one that is cut has its whole length as `length`.
+  /// - Parameter limit: The most bytes of payload. A truncated payload has its full length in `length`.
   func write(_ label: MemberLabel?, limit: Int = .max, to output: inout JSONWriter) {
     output.object { object in
       object.field("event", isDirect ? "direct" : "delivery")
@@ -98,7 +99,7 @@ struct HeardMessage: Sendable {
     }
   }
 
-  /// The beginning of a text, without a part of a character.
+  /// Truncates a text at a character boundary.
   private static func cut(_ bytes: UnsafeRawBufferPointer, _ limit: Int) -> UnsafeRawBufferPointer {
     guard bytes.count > limit else { return bytes }
     var end = limit

@@ -1,4 +1,4 @@
-// `grapevine listen`: its options, and how it hears an agent.
+// `grapevine listen`: its options, and how it receives an agent's messages.
 
 import GrapevineConsole
 import GrapevineCore
@@ -14,8 +14,8 @@ enum ListenCommand {
       Option(
         name: "--topic", placeholder: "NAME", value: .list,
         help:
-          "Only messages of this topic, which the agent hears as well from now on; may be given several times",
-        defaultText: "what the agent hears"),
+          "Only messages of this topic, which the agent subscribes to as well; may be given several times",
+        defaultText: "all that the agent receives"),
       Option(
         name: "--exec", placeholder: "COMMAND", value: .text(default: ""),
         help:
@@ -36,16 +36,16 @@ enum ListenCommand {
     ],
     notes: """
       Text: the sender's name or address, the topic in brackets, and the message in one line; control characters are shown
-      as \\xNN. "listening" on standard error says that nothing is missed from then on. Messages that are sent through the agent itself are heard too.
+      as \\xNN. "listening" on standard error says that nothing is missed from then on. Messages that are sent through the agent itself are printed too.
 
       JSON: {"event": "delivery", "sender": ..., "name": ..., "payload": ..., ...}, or "direct" for a message to this agent
       alone. An agent waits for no listener: one that reads too slowly misses messages, and gets {"event": "missed",
-      "count": ...} in their place; as text, a line on standard error says so.
+      "count": ...} in their place; as text, a line on standard error reports it.
 
       \(EventVariables.help(EventVariables.ofMessages))
       """,
     exitCodes: [
-      (ExitCode.success, "SIGINT or SIGTERM came, or nobody reads the output"),
+      (ExitCode.success, "SIGINT or SIGTERM was received, or nobody reads the output"),
       (ExitCode.failure, "no agent, several agents, no answer, or the agent went away"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
@@ -68,7 +68,7 @@ enum ListenCommand {
       throw table.failure("--exec is empty; it must be a shell command")
     }
     for name in ["--topic", "--exec", "--history"] where arguments.has("--events") && arguments.has(name) {
-      throw table.failure("found --events and \(name), which is of messages; one is allowed")
+      throw table.failure("found --events and \(name), which applies to messages; one is allowed")
     }
     // Another thread reads and prints; this one waits for a signal.
     Signals.block()
@@ -83,7 +83,8 @@ enum ListenCommand {
     }
   }
 
-  /// Milliseconds for an agent to begin. Chosen here: a running agent needs far less.
+  /// The timeout for the agent's first response, in milliseconds. Chosen here: a running agent needs far
+  /// less.
   private static let patience: Int32 = 10_000
   /// The longest line: the longest message, with each byte in the longest way that JSON has.
   private static let lineLimit = 1 << 30

@@ -9,7 +9,7 @@ struct ListenOutput {
   private let isJSON: Bool
   private let command: String?
   private let hasHistory: Bool
-  /// Whether the agent tells of all messages from now on.
+  /// Whether the agent has confirmed that it sends all further messages.
   private(set) var hasBegun = false
 
   init(_ arguments: Arguments) {
@@ -18,23 +18,23 @@ struct ListenOutput {
     hasHistory = arguments.has("--history") ? arguments.text("--history") == "deliver" : command == nil
   }
 
-  /// Takes a line.
+  /// Handles a line.
   ///
-  /// - Returns: False when the reader of the output is gone.
+  /// - Returns: False when the output's reader has closed it.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   mutating func take(_ line: [UInt8]) throws(ControlFailure) -> Bool {
-    // Programs read it themselves: from then on only messages and gaps come.
+    // Programs parse the line themselves; only messages and gaps follow.
     if isJSON, hasBegun, hasHistory { return Standard.write(line + [UInt8(ascii: "\n")], to: 1) }
     let value: JSONValue
     do { value = try JSONReader.read(line[...]) } catch {
-      throw ControlFailure("what answers is no agent: it sent what is \(error)")
+      throw ControlFailure("the process at the socket is not an agent: it sent what is \(error)")
     }
     if let error = value["error"]?.text {
       throw ControlFailure(saidByAgent: error)
     }
     if value["end"] == .bool(true) {
       hasBegun = true
-      // People see nothing else until the first message comes, and scripts may wait for it.
+      // People see nothing else until the first message arrives, and scripts may wait for it.
       if !isJSON { Standard.error("listening\n") }
     }
     guard hasHistory || value["old"] != .bool(true) else { return true }
@@ -60,12 +60,12 @@ struct ListenOutput {
   }
 }
 
-/// A message as an agent tells of it.
+/// A message as an agent reports it.
 struct ListenedMessage {
   let payload: [UInt8]
   private let value: JSONValue
 
-  /// Reads a line; nil for one that says something else.
+  /// Parses a line; returns nil if it is not a message.
   init?(_ value: JSONValue) {
     guard let event = value["event"]?.text, event == "delivery" || event == "direct",
       let text = value["payload"]?.text

@@ -6,7 +6,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Tells of messages until the client closes the connection. Docs/control.md describes it.
+  /// Sends messages until the client closes the connection. Docs/control.md describes it.
   static func listen(_ listeners: Listeners) -> ControlRequest {
     let usage = "listen [brief] [topic=NAME]..."
     var request = ControlRequest(name: "listen", usage: usage) { words, answer in
@@ -33,7 +33,7 @@ extension ControlRequest {
 
   private static func topic(_ word: String, _ usage: String) throws(ControlFailure) -> String {
     guard word.hasPrefix("topic=") else {
-      throw ControlFailure("found \(quoted(word)) behind listen; it is \(usage)")
+      throw ControlFailure("found \(quoted(word)) after listen; it is \(usage)")
     }
     let topic = String(word.dropFirst(6))
     if let fault = DirectWords.fault(ofTopic: topic) { throw ControlFailure("topic \(fault)") }
@@ -61,7 +61,7 @@ extension ControlRequest {
   /// Bytes of a payload that people are shown. Chosen here.
   private static let briefBytes = 1_024
 
-  /// The line of a message whose payload may be cut.
+  /// Returns the line of a message, whose payload may be truncated.
   private nonisolated(nonsending) static func brief(
     _ message: HeardMessage, _ names: MemberNames
   ) async -> [UInt8] {
@@ -71,7 +71,7 @@ extension ControlRequest {
     return writer.bytes
   }
 
-  /// The line of a message, which is written for the first listener that comes to it.
+  /// Returns the line of a message. It is formatted for the first listener, and cached.
   private nonisolated(nonsending) static func line(
     of entry: MessageBoard.Entry, _ names: MemberNames
   ) async -> [UInt8] {

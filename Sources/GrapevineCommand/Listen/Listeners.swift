@@ -11,7 +11,7 @@ final class Listeners: Sendable {
   private struct State {
     /// The topics of the agent itself.
     var own: Set<String> = []
-    /// How many hear a topic: the agent itself, listeners and handlers.
+    /// The number of subscribers of each topic: the agent itself, listeners and handlers.
     var topics: [String: Int] = [:]
     /// Whether the node reports its deliveries.
     var isTold = false
@@ -36,9 +36,9 @@ final class Listeners: Sendable {
   /// Begins to listen.
   ///
   /// - Parameters:
-  ///   - topics: The topics to hear, to which the agent is subscribed from now on; without any, all that the agent hears
-  ///     anyway.
-  ///   - isBrief: Whether it gets no more than people can read.
+  ///   - topics: The topics to receive, which the agent subscribes to. Without any, all that the agent
+  ///     receives anyway.
+  ///   - isBrief: Whether the listener receives only as much as people can read.
   /// - Returns: The listener's number on the board.
   /// - Throws: `TopicError`; then there is no new listener.
   func begin(_ topics: [String], isBrief: Bool = false) async throws -> Int {
@@ -60,7 +60,7 @@ final class Listeners: Sendable {
     await unhear(topics)
   }
 
-  /// Hears these topics for the agent itself, in place of those before.
+  /// Replaces the agent's own subscriptions.
   func setTopics(_ topics: [String]) async throws {
     let topics = Set(topics)
     try await hear(Array(topics))
@@ -71,7 +71,7 @@ final class Listeners: Sendable {
     await unhear(Array(before))
   }
 
-  /// Has these commands run for events, in place of those before.
+  /// Replaces the handlers, and updates the subscriptions that they need.
   func setHandlers(
     _ options: [HandlerOption], _ limits: HandlerLimits,
     report: @escaping @Sendable (HandlerReport) async -> Void
@@ -83,7 +83,7 @@ final class Listeners: Sendable {
     if handlers.hearMessages { await beTold() }
   }
 
-  /// Has the node report its deliveries, from the first listener on.
+  /// Registers for the node's deliveries when the first listener needs them.
   private func beTold() async {
     let isNew = state.withLock { state in
       defer { state.isTold = true }
@@ -93,7 +93,7 @@ final class Listeners: Sendable {
     await node.overhear { [weak self] in self?.take($0) }
   }
 
-  /// Has the node hear topics, once more each.
+  /// Adds one subscriber to each topic.
   private func hear(_ topics: [String]) async throws {
     for (index, topic) in topics.enumerated() {
       let isNew = state.withLock { state in
@@ -129,17 +129,18 @@ final class Listeners: Sendable {
     return state.withLock { $0.own.contains(topic) }
   }
 
-  /// Tells of a message that was sent to all through this agent: it is delivered to all others, and here only so.
+  /// Notifies listeners and handlers of a broadcast sent through this agent, since the node delivers it only
+  /// to other members.
   func sent(_ payload: [UInt8], topic: String? = nil) {
     sentMessages.wrappingAdd(1, ordering: .relaxed)
     take(HeardMessage(own: payload, topic: topic, by: node.identity))
   }
 
-  /// Messages that were sent to all through this agent. The core's `broadcasts` also counts what the cluster tells itself,
+  /// The number of broadcasts sent through this agent. The core's `broadcasts` also counts internal ones,
   /// such as tuples.
   var sentCount: UInt64 { sentMessages.load(ordering: .relaxed) }
 
-  /// Called on the node's thread.
+  /// Handles a delivery, on the node's thread.
   private func take(_ overheard: Overheard) {
     switch overheard {
     case .message(let message): take(HeardMessage(message, joinedAt: joining.time))
@@ -157,7 +158,7 @@ final class Listeners: Sendable {
   }
 }
 
-/// When the agent joined, or where that is still to come, when it began.
+/// When the agent joined, or when it started if it has not joined yet.
 final class JoiningTime: Sendable {
   private let state = Mutex((time: MonotonicClock.now(), hasJoined: false))
 

@@ -15,25 +15,25 @@ struct MemberLabel: Equatable, Sendable {
   var text: String { Terminal.printable(name ?? address) }
 }
 
-/// The names of the runs of members that were asked for, looked up once a minute each: a member may move.
+/// A cache of members' names by run. An entry expires after a minute, since a member may move.
 final class MemberNames: Sendable {
-  /// Runs that are remembered at most. Chosen here: then all are forgotten, and looked up again.
+  /// The cache's capacity. Chosen here: a full cache is cleared.
   private static let limit = 1_024
 
   private let node: GossipNode
   private let known = Mutex<[MemberID: (label: MemberLabel, until: Instant)]>([:])
-  /// How long a label counts. Chosen here.
+  /// How long a cached label is valid. Chosen here.
   private static let patience: Nanoseconds = 60_000_000_000
 
   init(_ node: GossipNode) { self.node = node }
 
-  /// The label of a run, if it was looked up already.
+  /// Returns the cached label of a run.
   func known(_ run: MemberID) -> MemberLabel? {
     guard let entry = known.withLock({ $0[run] }), MonotonicClock.now() < entry.until else { return nil }
     return entry.label
   }
 
-  /// The label of a run; nil when the node does not know it, or not yet.
+  /// Returns the label of a run; nil when the node does not know it, or not yet.
   nonisolated(nonsending) func label(of run: MemberID) async -> MemberLabel? {
     if let label = known(run) { return label }
     guard let member = await find(run) else { return nil }
@@ -45,7 +45,7 @@ final class MemberNames: Sendable {
     return label
   }
 
-  /// The member of a run; the agent itself also while it does not know its own address.
+  /// Returns the member of a run, including the agent itself while it does not know its own address.
   private nonisolated(nonsending) func find(_ run: MemberID) async -> Member? {
     if let member = await node.member(ofRun: run) { return member }
     return run == node.identity ? await node.lonelyMember : nil

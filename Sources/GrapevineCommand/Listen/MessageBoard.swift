@@ -1,7 +1,7 @@
 // The latest messages of an agent, for listeners that each read at their own pace.
 //
-// All listeners share one bounded list. The node's thread appends to it and never waits. A listener that falls so far
-// behind that the list has moved on is told how many messages it missed.
+// All listeners share one bounded list. The node's thread appends to it and never waits. A listener that
+// falls behind the oldest entry is notified of how many messages it missed.
 
 import GrapevineCore
 import GrapevineTransport
@@ -12,7 +12,7 @@ final class MessageBoard: Sendable {
   /// A message on the board, and its line once a listener has asked for that.
   final class Entry: Sendable {
     let message: HeardMessage
-    /// Whether it is also for listeners that want few.
+    /// Whether brief listeners receive it too.
     let isSample: Bool
     private let written = Mutex<[UInt8]?>(nil)
 
@@ -27,7 +27,7 @@ final class MessageBoard: Sendable {
     }
 
     fileprivate var weight: Int { 2 * message.content.count + Self.overhead }
-    /// Bytes that an entry takes besides its payload, which is there once more as a line. Chosen here.
+    /// An entry's size in bytes besides its payload, which is stored a second time as a line. Chosen here.
     private static let overhead = 512
   }
 
@@ -42,11 +42,11 @@ final class MessageBoard: Sendable {
     /// The number of the next entry to look at.
     var place: Int
     var missed = 0
-    /// How many messages had been skipped when it was told of these last.
+    /// The count of skipped messages at the listener's last notification.
     var skipped: Int
-    /// The topics that are heard; an empty one stands for messages without a topic.
+    /// The subscribed topics; an empty one stands for messages without a topic.
     var topics: Set<String>
-    /// Whether it wants no more than people can read.
+    /// Whether it receives only as much as people can read.
     var isBrief: Bool
 
     func hears(_ message: HeardMessage) -> Bool { topics.contains(message.topic ?? "") }
@@ -54,7 +54,7 @@ final class MessageBoard: Sendable {
 
   fileprivate struct State: ~Copyable, WaitedFor {
     var entries = FrontQueue<Entry>()
-    /// The number of the first entry, and of the one that comes next.
+    /// The numbers of the first entry and of the next one.
     var first = 0
     var next = 0
     var weight = 0
@@ -65,20 +65,21 @@ final class MessageBoard: Sendable {
     var waiters = Waiters<News?>()
   }
 
-  /// Bytes kept at most, unless they are of one message. Chosen here: half a minute of 1,000 short messages a second.
+  /// The most bytes that are buffered; a single message may be larger. Chosen here: half a minute of 1,000
+  /// short messages a second.
   static let byteLimit = 16 << 20
-  /// Entries and bytes that a listener gets at once, at least one entry. Chosen here: as much as a socket takes at
-  /// once.
+  /// The most entries and bytes that a listener receives in one batch of at least one entry. Chosen here: as
+  /// much as a socket accepts at once.
   private static let newsLimit = (entries: 256, bytes: 64 << 10)
 
   private let state = Mutex(State())
   private let byteLimit: Int
-  /// Until when all listeners have enough, in nanoseconds; 0 while one of them wants more.
+  /// The end of the pause for brief listeners, in nanoseconds; 0 while any listener wants more.
   private let restsUntil = Atomic<UInt64>(0)
-  /// Messages that came meanwhile, of which nothing is kept.
+  /// Messages that were skipped during such pauses.
   private let skipped = Atomic<Int>(0)
-  /// Time for which listeners that want few get none once they have enough. Chosen here: people see no difference, and
-  /// the node's thread looks at the clock alone.
+  /// The pause for brief listeners that have reached their rate. Chosen here: people see no difference, and
+  /// the node's thread only reads the clock.
   private static let rest: Nanoseconds = 50_000_000
 
   init(byteLimit: Int = MessageBoard.byteLimit) { self.byteLimit = byteLimit }
@@ -114,15 +115,15 @@ final class MessageBoard: Sendable {
       while state.weight > byteLimit, state.next - state.first > 1 { state.dropFirst() }
       return state.waiters.takeAll()
     }
-    // An empty answer has them look again.
+    // An empty result makes the waiters check again.
     for one in waiting { one.resume(returning: News()) }
   }
 
   /// Begins to listen: to messages from now on.
   ///
   /// - Parameters:
-  ///   - topics: The topics to hear; an empty one stands for messages without a topic.
-  ///   - isBrief: Whether it gets no more than people can read.
+  ///   - topics: The topics to receive; an empty one stands for messages without a topic.
+  ///   - isBrief: Whether the listener receives only as much as people can read.
   /// - Returns: The listener's number.
   func begin(_ topics: Set<String>, isBrief: Bool = false) -> Int {
     state.withLock { state in
@@ -145,7 +146,7 @@ final class MessageBoard: Sendable {
     }
   }
 
-  /// Waits for messages that a listener hears; nil when there will be none, or the task is cancelled.
+  /// Waits for a listener's next messages. Returns nil when there will be none, or the task is cancelled.
   nonisolated(nonsending) func next(for listener: Int) async -> News? {
     while true {
       let news = await state.wait(cancelled: nil) { state -> News?? in
@@ -158,7 +159,7 @@ final class MessageBoard: Sendable {
     }
   }
 
-  /// No message will come any more.
+  /// Marks the end of the messages, and wakes all waiting listeners.
   func finish() {
     let waiting = state.withLock { state in
       state.isFinished = true
@@ -169,7 +170,7 @@ final class MessageBoard: Sendable {
 }
 
 extension MessageBoard.State {
-  /// Drops the oldest entry, and counts it for each listener that had yet to get it.
+  /// Drops the oldest entry, and counts it for each listener that had not received it.
   fileprivate mutating func dropFirst() {
     guard let entry = entries.popFirst() else { return }
     weight -= entry.weight
@@ -180,7 +181,7 @@ extension MessageBoard.State {
     first += 1
   }
 
-  /// The entries that a listener has not got yet; nil when there are none.
+  /// Returns the entries that a listener has not received yet; nil when there are none.
   fileprivate mutating func takeNews(
     for id: Int, _ limit: (entries: Int, bytes: Int), skipped: Int
   ) -> MessageBoard.News? {
@@ -197,7 +198,8 @@ extension MessageBoard.State {
       news.entries.append(entry)
       bytes += entry.message.content.count
     }
-    // Those that want few are told of others with the next message: in between they would be told all the time.
+    // Brief listeners learn of missed messages with the next message; otherwise they would be notified
+    // constantly.
     if news.entries.isEmpty, listener.isBrief { listener.missed = news.missed }
     listeners[id] = listener
     // The board drops messages that all listeners have.
@@ -206,7 +208,7 @@ extension MessageBoard.State {
   }
 }
 
-/// How many messages a second those get that want few.
+/// The rate limit of messages for brief listeners.
 private struct SampleRate {
   /// Messages a second, and at once. Chosen here: more than people can read.
   private static let limit = 200.0

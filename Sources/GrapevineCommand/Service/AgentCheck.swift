@@ -8,7 +8,7 @@ import GrapevinePlatform
 import GrapevineSecurity
 import GrapevineTransport
 
-/// Says what an agent would do with its options, or all that keeps it from starting.
+/// Reports what an agent would do with its options, or everything that prevents its start.
 struct AgentCheck {
   private let options: AgentOptions
   /// The limits of the service that has these settings; nil when none has.
@@ -30,8 +30,8 @@ struct AgentCheck {
     add(
       "join", options.contacts.joined(separator: ", "),
       orElse: "nobody: the agent founds a cluster, or returns to it")
-    add("region", options.node.core.region ?? "", orElse: "none: messages cross to others as chance has it")
-    add("limits", limits, orElse: "none: the agent sends as fast as others take it")
+    add("region", options.node.core.region ?? "", orElse: "none: messages cross between regions at random")
+    add("limits", limits, orElse: "none: the agent sends as fast as others can receive")
     seal()
     compress()
     data()
@@ -61,7 +61,8 @@ struct AgentCheck {
 
   private static let held = ", which a program holds now; that is right if it is this agent"
 
-  /// Binds and lets go at once. An agent that runs with these options holds its port, so that is no fault.
+  /// Binds and closes the socket at once. A port in use is no error, since an agent with these options may be
+  /// running.
   private mutating func address() {
     let bind = options.node.bind
     guard !UnixAddress.isWritten(bind) else { return add("address", bind) }
@@ -104,7 +105,7 @@ struct AgentCheck {
     }
     guard options.identityFile != nil else { return }
     secret("identity", options.identityFile) { options in
-      try options.readIdentity().map { _ in "signs what the agent says of itself" }
+      try options.readIdentity().map { _ in "signs the agent's announcements" }
     }
   }
 
@@ -116,7 +117,7 @@ struct AgentCheck {
     }
   }
 
-  /// Reads a secret, unless only the service can, or says why that is impossible.
+  /// Reads a secret, unless only the service can, or reports why that is impossible.
   private mutating func secret(
     _ name: String, _ file: String?, orElse other: String = "",
     _ read: (AgentOptions) throws -> String?
@@ -135,7 +136,7 @@ struct AgentCheck {
     }
   }
 
-  /// For root, the user that a secret belongs to: the one that the agent runs as.
+  /// Returns a secret's owner if root runs the check and another user owns it. The agent runs as that user.
   private static func otherUser(of file: String) -> String? {
     var status = stat()
     guard geteuid() == 0, stat(file, &status) == 0, status.st_uid != 0 else { return nil }
@@ -169,7 +170,7 @@ struct AgentCheck {
     }
   }
 
-  /// Whether members and tuples can be kept.
+  /// Checks that members and tuples can be stored.
   private mutating func data() {
     guard let directory = options.node.dataDirectory else {
       return add("data", "none: members and tuples are forgotten at the end")

@@ -88,7 +88,8 @@ struct PathCheck {
       || options.node.dataDirectory.map { Self.parent(of: $0 + "/x") } == directory
   }
 
-  /// Returns the error number of access(2), or nil. Without a mode, the path must be a directory that takes new files.
+  /// Returns the error number of access(2), or nil. Without a mode, the path must be a directory that accepts
+  /// new files.
   private static func refusal(of path: String, _ mode: Int32? = nil) -> Int32? {
     access(mode == nil ? path + "/" : path, mode ?? W_OK | X_OK) == 0 ? nil : errno
   }

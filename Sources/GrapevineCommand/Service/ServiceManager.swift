@@ -1,4 +1,4 @@
-// The service manager that started the agent, such as systemd, and what it wants to hear.
+// Notifications for the service manager that started the agent, such as systemd.
 //
 // Sources: sd_notify(3): datagrams with lines NAME=VALUE to the Unix socket that NOTIFY_SOCKET names; a name that
 // begins with @ is one without a file (unix(7), abstract). sd_watchdog_enabled(3): WATCHDOG_USEC and WATCHDOG_PID.
@@ -9,24 +9,24 @@ import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 
-/// Tells the service manager how the agent is. Without one, nothing happens.
+/// Notifies the service manager of the agent's state. Without one, nothing is sent.
 struct ServiceManager: Sendable {
   /// The name of its socket; nil without a service manager.
   let socket: String?
-  /// The time between two signs of life: half of the time after which it kills the agent, as sd_watchdog_enabled(3)
-  /// recommends. Nil when it does not watch.
+  /// The heartbeat interval: half of the watchdog timeout, as sd_watchdog_enabled(3) recommends. Nil without
+  /// a watchdog.
   let pulse: Duration?
 
-  /// A state that the agent tells.
+  /// A state that the agent reports.
   enum State: Equatable {
     /// It is a member with the tuples of its cluster.
     case ready
     /// It reads its files again, and is `ready` afterwards.
     case reloading
     case leaving
-    /// It lives.
+    /// It is alive.
     case alive
-    /// It lives, and is not ready yet: the start may take longer.
+    /// It is alive but not ready yet, which extends the start timeout.
     case starting
     /// One line for people.
     case status(String)
@@ -39,8 +39,8 @@ struct ServiceManager: Sendable {
     pulse = socket != nil && !isForOther && limit > 0 ? .microseconds(limit / 2) : nil
   }
 
-  /// The one of this process. The commands that the agent runs do not hear of it, so that they cannot speak for the
-  /// agent.
+  /// Returns this process's service manager, and removes its variables so that the agent's commands cannot
+  /// send notifications.
   ///
   /// Call it before other threads start: it changes the environment.
   static func ofThisProcess() -> ServiceManager {
@@ -48,14 +48,14 @@ struct ServiceManager: Sendable {
     return ServiceManager()
   }
 
-  /// Sends what the agent says of itself, in one datagram. A manager that is gone is no fault of the agent's.
+  /// Sends the states in one datagram. Errors are ignored: the manager may have exited.
   func tell(_ states: State...) {
     guard let socket else { return }
     let descriptor = UnixSocket.make(forDatagrams: true)
     guard descriptor >= 0 else { return }
     defer { close(descriptor) }
     let text = states.map(text).joined(separator: "\n")
-    // A sign of life that finds the queue full is not waited for: the next one comes soon.
+    // A heartbeat is dropped when the queue is full, since the next one follows soon.
     let flags = [[.alive], [.starting]].contains(states) ? Int32(MSG_DONTWAIT) : 0
     Self.send(Array(text.utf8), to: socket, descriptor, flags)
   }
@@ -66,7 +66,7 @@ struct ServiceManager: Sendable {
     case .reloading: "RELOADING=1\nMONOTONIC_USEC=\(MonotonicClock.now().nanoseconds / 1_000)"
     case .leaving: "STOPPING=1"
     case .alive: "WATCHDOG=1"
-    // Long enough for the sign of life after the next one. Chosen here.
+    // Long enough for the heartbeat after the next one. Chosen here.
     case .starting: "WATCHDOG=1\nEXTEND_TIMEOUT_USEC=\(Int64((pulse ?? .zero) * 3 / .microseconds(1)))"
     case .status(let text): "STATUS=\(text.split(whereSeparator: \.isNewline).joined(separator: " "))"
     }
@@ -79,7 +79,7 @@ struct ServiceManager: Sendable {
     var address = sockaddr_un()
     address.sun_family = sa_family_t(AF_UNIX)
     withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name) }
-    // All bytes of a name without a file count, so the length must be right.
+    // All bytes of an abstract name count, so the length must be exact.
     let length = MemoryLayout<sockaddr_un>.offset(of: \.sun_path).map { $0 + name.count } ?? 0
     withUnsafePointer(to: &address) { pointer in
       pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in

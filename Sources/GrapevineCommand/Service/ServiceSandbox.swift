@@ -13,7 +13,7 @@ struct ServiceSandbox {
     "ExecStart", "ProtectSystem", "ProtectHome", "PrivateTmp", "ReadWritePaths", "StateDirectory",
     "RuntimeDirectory", "WorkingDirectory", "User", "Group", "SupplementaryGroups",
   ]
-  /// Time for systemd to answer. Chosen here: far more than it needs.
+  /// The timeout for systemd's answer. Chosen here: far more than it needs.
   private static let patience: Nanoseconds = 3_000_000_000
 
   private let values: [Substring: Substring]
@@ -24,7 +24,7 @@ struct ServiceSandbox {
     values = Dictionary(lines.filter { $0.count == 2 }.map { ($0[0], $0[1]) }) { first, _ in first }
   }
 
-  /// The limits of the service that runs with one of these files of settings; nil when there is none.
+  /// Returns the limits of the service that runs with one of these files of settings; nil when there is none.
   static func ofService(with settings: [String]) -> ServiceSandbox? {
     guard !settings.isEmpty else { return nil }
     let names = properties.map { "--property=\($0)" }.joined(separator: " ")
@@ -75,7 +75,7 @@ struct ServiceSandbox {
     words(of: "StateDirectory").map { "/var/lib/\($0)" } + words(of: "RuntimeDirectory").map { "/run/\($0)" }
   }
 
-  /// Why the service cannot use a file or a directory, and the way out; nil when its unit lets it.
+  /// Returns why the service cannot use a file or a directory, with a remedy; nil when its unit allows it.
   func fault(of path: String, isWritten: Bool) -> String? {
     let real = Self.resolved(path)
     func isBelow(_ places: [String]) -> Bool {
@@ -103,7 +103,7 @@ struct ServiceSandbox {
     }
   }
 
-  /// Directories that stay open all the same. A path may have a sign before it.
+  /// Directories that stay writable nevertheless. A path may have a prefix, - or +.
   private var writable: [String] {
     words(of: "ReadWritePaths").map { String($0.drop { "-+".contains($0) }) } + created
   }

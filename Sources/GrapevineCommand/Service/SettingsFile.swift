@@ -16,7 +16,7 @@ enum SettingsFile {
     let arguments: [String]
   }
 
-  /// Bytes of a file at most. Chosen here.
+  /// The maximum size of a file, in bytes. Chosen here.
   private static let limit = 1 << 20
 
   /// Options that have no meaning in a file, and those with a shell command, in which # may stand anywhere.
@@ -25,7 +25,7 @@ enum SettingsFile {
   /// Marks that people put around a value.
   private static let quotes: [(Character, Character)] = [("\"", "\""), ("'", "'"), ("“", "”"), ("„", "“")]
 
-  /// The lines of all files that a command line names.
+  /// Returns the lines of all files that a command line names.
   ///
   /// - Throws: `UsageError` when a file cannot be read or understood, with its name and the number of the line.
   static func lines(namedIn list: [String]) throws(UsageError) -> [Line] {
@@ -42,7 +42,7 @@ enum SettingsFile {
 
   private static func read(_ path: String) throws(UsageError) -> [Line] {
     var lines: [Line] = []
-    /// Where each option stands that may be given once.
+    /// The line of each option that may appear only once.
     var places: [String: Int] = [:]
     for (index, bytes) in try content(of: path).split(separator: 0x0a, omittingEmptySubsequences: false)
       .enumerated()
@@ -62,7 +62,7 @@ enum SettingsFile {
     return lines
   }
 
-  /// The part of a line that a file has once: an option or the key of a tag; nil for the rest.
+  /// Returns the part of a line that must be unique in a file: an option or a tag's key; nil for other lines.
   private static func single(_ arguments: [String]) -> String? {
     if let key = key(ofTag: arguments) { return "--tag \(key)" }
     if case .list? = kind(of: arguments[0]) { return nil }
@@ -74,7 +74,8 @@ enum SettingsFile {
     return arguments[1].split(separator: "=", omittingEmptySubsequences: false).first
   }
 
-  /// The lines and the command line as one, without the tags that a later file or the command line gives another value.
+  /// Joins the lines and the command line, and removes the tags that a later file or the command line
+  /// overrides.
   static func joined(_ lines: [Line], _ list: [String]) throws(UsageError) -> [String] {
     let tags = try AgentCommand.table.parse(list)?.list("--tag") ?? []
     var later = Set(tags.compactMap { key(ofTag: ["--tag", $0]) })
@@ -103,7 +104,7 @@ enum SettingsFile {
     }
   }
 
-  /// The arguments that a line stands for; nil for one that is empty or a comment.
+  /// Returns the arguments for a line; nil for an empty line or a comment.
   private static func option(in bytes: ArraySlice<UInt8>) throws(UsageError) -> [String]? {
     let table = AgentCommand.table
     if let byte = firstStrangeByte(bytes) {
@@ -117,12 +118,12 @@ enum SettingsFile {
     }
     let word = line.prefix { !$0.isWhitespace && $0 != "=" }
     let name = word.hasPrefix("-") ? String(word) : "--" + word
-    guard !refused.contains(name) else { throw table.failure("\(quoted(name)) cannot stand in a file") }
+    guard !refused.contains(name) else { throw table.failure("\(quoted(name)) is not allowed in a file") }
     let arguments = [name] + (try value(trimmed(line.dropFirst(word.count)), of: name).map { [$0] } ?? [])
     let isFlag = if case .flag? = kind(of: name) { true } else { false }
     guard !isFlag || arguments.count == 1 else {
       throw table.failure(
-        "\(name) takes no value; leave \(quoted(arguments[1])) away, or the whole line to switch it off")
+        "\(name) takes no value; remove \(quoted(arguments[1])), or the whole line to switch it off")
     }
     _ = try table.parse(arguments)
     return arguments
@@ -137,7 +138,8 @@ enum SettingsFile {
     AgentCommand.table.options.first { $0.name == name }?.value
   }
 
-  /// The value without a sign before it or quotes around it, or around what follows KEY=; nil when there is none.
+  /// Returns the value without a leading equals sign, and without quotes around it or around what follows
+  /// KEY=; nil when there is none.
   private static func value(_ text: Substring, of name: String) throws(UsageError) -> String? {
     let text = text.first == "=" ? trimmed(text.dropFirst()) : text
     guard !text.isEmpty else { return nil }
@@ -157,7 +159,7 @@ enum SettingsFile {
     return String(text)
   }
 
-  /// The text between quotes; nil for one that is not in quotes as a whole.
+  /// Returns the text between quotes; nil unless the whole text is quoted.
   private static func unquoted(_ text: Substring) -> String? {
     guard text.count > 1, let first = text.first, let last = text.last else { return nil }
     let inner = text.dropFirst().dropLast()
@@ -177,7 +179,7 @@ enum SettingsFile {
     return text
   }
 
-  /// An error about all options together with the line that has it by itself, if one has.
+  /// Adds a location to an error about all options, if a single line causes the same error.
   static func located(_ error: UsageError, in lines: [Line]) -> UsageError {
     for line in lines.reversed() {
       do throws(UsageError) {
@@ -191,7 +193,7 @@ enum SettingsFile {
 }
 
 extension UsageError {
-  /// The same error with the place where it is.
+  /// Returns the error with its location.
   fileprivate func at(_ place: String) -> UsageError {
     UsageError(command: command, message: "\(place): \(message)")
   }

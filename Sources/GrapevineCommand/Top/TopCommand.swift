@@ -14,7 +14,7 @@ enum TopCommand {
       .agent,
       Option(
         name: "--interval", placeholder: "TIME", value: .time(0.2...3_600, default: 1),
-        help: "Time between two looks"),
+        help: "Time between updates"),
     ],
     notes: """
       Failed and suspected members come first. Arrow keys choose a member, and Enter shows all about it. ? lists the other

@@ -72,7 +72,7 @@ struct TopDetails {
     let option = Self.isPlain(agent) ? " --agent \(agent)" : ""
     steps.append(
       (
-        "Look at its machine and start its agent again. To take it off the list for good:",
+        "Look at its machine and start its agent again. To remove it from the list for good:",
         "grapevine forget \(word(for: member))\(option)"
       ))
     return steps
@@ -122,7 +122,7 @@ enum TopHelp {
     ("Esc", "back; shows all members again"),
     ("/", "show only members with these words in name, address, status or tags"),
     ("s", "sort: trouble first, by name, latest change, slowest first"),
-    ("r", "turn the order around"),
+    ("r", "reverse the order"),
     ("q  Ctrl-C", "end"),
   ]
   private static let words = [

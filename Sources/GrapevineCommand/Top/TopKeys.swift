@@ -25,8 +25,8 @@ struct TopKeys {
     return keys
   }
 
-  /// Ends an incomplete sequence after a pause. Other keys begin with the byte of the escape key, so only a pause tells them
-  /// apart.
+  /// Ends an incomplete sequence after a pause. Other keys begin with the byte of the escape key, so only a
+  /// pause distinguishes them.
   mutating func settle() -> [TopKey] {
     defer { pending = [] }
     return pending == [Self.escape] ? [.escape] : []
@@ -46,7 +46,7 @@ struct TopKeys {
     }
   }
 
-  /// Decodes a character of several bytes. The first byte gives the length (RFC 3629, section 3).
+  /// Decodes a character of several bytes. The first byte encodes the length (RFC 3629, section 3).
   private func character(_ first: UInt8) -> (key: TopKey?, length: Int)? {
     let length = (~first).leadingZeroBitCount
     guard (2...4).contains(length) else { return (nil, 1) }

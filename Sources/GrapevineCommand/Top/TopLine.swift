@@ -6,7 +6,7 @@ import GrapevineConsole
 enum TopStyle {
   case plain, title, faint, good, warning, failed
 
-  /// The style of a member in this status.
+  /// Chooses the style of a member in this status.
   init(status: String) {
     switch status {
     case "alive": self = .good
@@ -67,7 +67,7 @@ struct TopLine: Equatable {
     return String(line.reversed().drop { $0 == " " }.reversed())
   }
 
-  /// The line for a terminal of this width.
+  /// Returns the line for a terminal of this width.
   ///
   /// Terminals disagree about the width of some characters, so the cursor is moved to each column (CHA, ECMA-48, 8.3.9)
   /// after the old line is erased (EL, 8.3.41).

@@ -18,7 +18,7 @@ struct TopLook {
   /// The time of the snapshot on the machine's monotonic clock.
   var at: UInt64 { state["at"]?.count ?? 0 }
 
-  /// The lines above the members.
+  /// Returns the lines above the members.
   func head(width: Int) -> [TopLine] {
     let known = Set(members.compactMap(\.id))
     let unknown = reported.unknown(isKnown: known.contains)
@@ -41,7 +41,8 @@ struct TopLook {
     return ", not ready" + (InfoText.progress(state).map { ": \($0)" } ?? "")
   }
 
-  /// The agent and its state. The address is left out if it would push the state off the screen.
+  /// Returns the line with the agent and its state. The address is omitted if it would push the state off the
+  /// screen.
   private func who(width: Int) -> TopLine {
     let name = Terminal.printable(state["name"]?.text ?? state["address"]?.text ?? "-")
     let since = MemberRecord.age(since: state["since"]?.count ?? 0, at: at)
@@ -61,7 +62,7 @@ struct TopLook {
     ])
   }
 
-  /// The number of members by status, neighbours and tuples.
+  /// Returns the line with the number of members by status, neighbours and tuples.
   private func counts(unknown: Int) -> TopLine {
     var line = TopLine()
     for status in MemberRecord.statuses {

@@ -43,7 +43,7 @@ enum TopOrder {
     }
   }
 
-  /// Failed members come first, then suspected ones; those that left come last.
+  /// Ranks failed members first, then suspected ones, and those that left last.
   private static func trouble(_ member: MemberRecord) -> UInt64 {
     switch member.status {
     case "alive": 2
@@ -58,7 +58,7 @@ extension MemberRecord {
   /// Its name, or its address if it has none.
   var label: String { name ?? address }
 
-  /// Sorts by name. Members without a name come last, sorted by address.
+  /// Sorts by name. Members without a name are sorted last, by address.
   static func isBefore(_ left: MemberRecord, _ right: MemberRecord) -> Bool {
     guard (left.name == nil) == (right.name == nil) else { return right.name == nil }
     return NaturalOrder.isBefore(left.label, right.label)

@@ -109,7 +109,8 @@ extension TopScreen {
 
 // Lines.
 extension TopScreen {
-  /// Returns as many lines as the terminal has. `silence`, the first of them, says that the agent does not answer.
+  /// Returns as many lines as the terminal has. `silence`, the first of them, reports that the agent does not
+  /// answer.
   mutating func lines(
     _ look: TopLook, _ news: [TopNews], silence: String? = nil, width: Int, height: Int
   ) -> [TopLine] {
@@ -162,7 +163,7 @@ extension TopScreen {
     return shown + [TopLine](repeating: TopLine(), count: max(0, room - shown.count))
   }
 
-  /// The last line: the filter that is being typed, or the position and the keys.
+  /// Returns the last line: the filter that is being typed, or the position and the keys.
   private func keys(of look: TopLook) -> TopLine {
     guard !isTyping else {
       return TopLine([.init(text: "Filter: \(filter)"), .init(text: "▏", style: .title)])

@@ -17,7 +17,8 @@ struct TopNews: Equatable {
 final class TopSource {
   /// Events that are kept. Chosen here: more than a terminal shows.
   private static let linesKept = 200
-  /// Time without a response until the screen says so. Chosen here: far more than a running agent needs.
+  /// The response timeout, after which the screen shows a warning. Chosen here: far more than a running agent
+  /// needs.
   private static let patience: Nanoseconds = 5_000_000_000
   /// Time between attempts to reconnect. Chosen here.
   private static let retry: Nanoseconds = 500_000_000
@@ -35,7 +36,7 @@ final class TopSource {
   private var wantsAccounts = false
   /// The connections that stream messages and events.
   private var streams: [ControlConnection] = []
-  /// The last counters, with the times that the agent gives them: as many as rates need.
+  /// The latest counters with the agent's timestamps: as many as rates need.
   private var counted: [(at: UInt64, counters: JSONValue)] = []
 
   /// The latest snapshot; nil before the first response.

@@ -8,7 +8,7 @@ struct TopTable {
   private enum Column: CaseIterable {
     case name, address, status, since, roundTrip
 
-    /// Columns to leave out where there is no room, the first one first. Name and status always stay.
+    /// Columns to omit when there is no room, in this order. Name and status always stay.
     static let expendable: [Column] = [.address, .roundTrip, .since]
 
     var title: String {
@@ -33,7 +33,7 @@ struct TopTable {
   }
 
   private static let gap = 2
-  /// Least width of the names before columns are left out. Chosen here.
+  /// Least width of the names before columns are omitted. Chosen here.
   private static let leastName = 16
   /// The columns with their positions and widths.
   private let places: [(column: Column, start: Int, width: Int)]
@@ -48,7 +48,7 @@ struct TopTable {
     }
     var columns = Column.allCases
     func total() -> Int { columns.reduce(-Self.gap) { $0 + Self.gap + (widths[$1] ?? 0) } }
-    // Long names are shortened before columns are left out.
+    // Long names are shortened before columns are omitted.
     let name = widths[.name] ?? 0
     widths[.name] = min(name, max(Self.leastName, width / 3))
     for column in Column.expendable where total() > width { columns.removeAll { $0 == column } }

@@ -155,7 +155,8 @@ struct ControlEndToEndTests {
     let path = directory.file("x.sock")
     let socket = try ControlSocket(path: path)
     for (answer, reason) in [
-      ("hello\n", "what answers is no agent"), ("{\"error\":\"no\\u001b\"}\n", "the agent says: no\\x1b"),
+      ("hello\n", "the process at the socket is not an agent"),
+      ("{\"error\":\"no\\u001b\"}\n", "the agent says: no\\x1b"),
       ("", "has gone away"), (String(repeating: "x", count: 200_000), "a line without end"),
     ] {
       let command = try RunningProgram(["members", "--agent", path])

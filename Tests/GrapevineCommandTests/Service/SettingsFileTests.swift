@@ -79,11 +79,11 @@ struct SettingsFileTests {
       ("name", "settings:1: --name needs a value; write --name NAME"),
       (
         "json yes",
-        "settings:1: --json takes no value; leave \"yes\" away, or the whole line to switch it off"
+        "settings:1: --json takes no value; remove \"yes\", or the whole line to switch it off"
       ),
       ("bind 127.0.0.1:1 # here", "give a comment a line of its own, or put the value in quotes"),
-      ("config other", "settings:1: \"--config\" cannot stand in a file"),
-      ("check", "settings:1: \"--check\" cannot stand in a file"),
+      ("config other", "settings:1: \"--config\" is not allowed in a file"),
+      ("check", "settings:1: \"--check\" is not allowed in a file"),
       ("name \"web-1", "settings:1: --name is \"web-1, with a quote mark that has no partner; put all"),
       ("tag role=web\"one", "settings:1: --tag is role=web\"one, with a quote mark"),
       ("tag role='web", "settings:1: --tag is role='web, with a quote mark"),

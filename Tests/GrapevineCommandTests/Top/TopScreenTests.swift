@@ -154,7 +154,7 @@ struct TopScreenTests {
     }
     let story = TopFailures.story(accounts) { "node-\($0)" } ?? ""
     #expect(story.hasPrefix("node-b got no answer from it at "), "\(story)")
-    #expect(story.hasSuffix("2.0 s later, 2 members took it for failed."), "\(story)")
+    #expect(story.hasSuffix("2.0 s later, 2 members had declared it failed."), "\(story)")
     #expect(TopFailures.story([]) { $0 } == nil)
   }
 
