@@ -1,4 +1,4 @@
-// The values that a command line gave, checked against the command's table.
+// The values of a command line, checked against the command's table.
 
 /// The options of one call. Missing ones have their defaults.
 ///
@@ -21,7 +21,7 @@ package struct Arguments {
   /// Whether the option was given.
   package func has(_ name: String) -> Bool { values[name] != nil }
 
-  /// The last value given for a whole number.
+  /// Returns the last value of an integer option.
   package func integer(_ name: String) -> Int {
     guard case .integer(_, let standard) = option(name).value else {
       preconditionFailure("\(name) is no integer")
@@ -29,7 +29,7 @@ package struct Arguments {
     return values[name]?.last.flatMap { Int($0) } ?? standard
   }
 
-  /// The last value given for a number.
+  /// Returns the last value of a real-number option.
   package func real(_ name: String) -> Double {
     guard case .real(_, let standard) = option(name).value else {
       preconditionFailure("\(name) is no number")
@@ -37,13 +37,13 @@ package struct Arguments {
     return values[name]?.last.flatMap { Double($0) } ?? standard
   }
 
-  /// The last time given; nil for one without end.
+  /// Returns the last value of a time option; nil for `forever`.
   package func time(_ name: String) -> Duration? {
     // To the nanosecond: as a Double, 0.7 is not seven tenths.
     values[name]?.last == Option.forever ? nil : .nanoseconds(Int64((seconds(name) * 1e9).rounded()))
   }
 
-  /// The seconds of the last time given that has an end.
+  /// Returns the last value of a time option in seconds; the default if that value is not a finite time.
   package func seconds(_ name: String) -> Double {
     guard case .time(_, let standard, _) = option(name).value else {
       preconditionFailure("\(name) is no time")
@@ -51,13 +51,13 @@ package struct Arguments {
     return values[name]?.last.flatMap(TimeText.seconds) ?? standard
   }
 
-  /// The last rate given, in bytes a second; nil without one.
+  /// Returns the last value of a rate option, in bytes a second; nil without one.
   package func rate(_ name: String) -> Int? {
     guard case .rate = option(name).value else { preconditionFailure("\(name) is no rate") }
     return values[name]?.last.flatMap(ByteText.rate)
   }
 
-  /// The last text or word given.
+  /// Returns the last value of a text or choice option.
   package func text(_ name: String) -> String {
     switch option(name).value {
     case .text(let standard), .choice(_, let standard): values[name]?.last ?? standard
@@ -65,7 +65,7 @@ package struct Arguments {
     }
   }
 
-  /// Every value given.
+  /// Returns all values of an option.
   package func list(_ name: String) -> [String] { values[name] ?? [] }
 
   private func option(_ name: String) -> Option {

@@ -8,7 +8,7 @@ package struct CommandLineTable: Sendable {
   package var options: [Option]
   /// The operands, which have no option's name: each once, in this order.
   package var operands: [Operand] = []
-  /// Paragraphs behind the options.
+  /// Paragraphs after the options.
   package var notes = ""
   /// One line for each exit code.
   package var exitCodes: [(code: Int32, meaning: String)]
@@ -46,7 +46,7 @@ package struct CommandLineTable: Sendable {
       } + [("--help", "Print this help")]
   }
 
-  /// The help of the command in lines of at most `width` characters, as far as words allow.
+  /// Returns the help of the command in lines of at most `width` characters, as far as words allow.
   package func help(width: Int) -> String {
     var text = Paragraphs.wrapped(summary, width: width) + "\n\nUsage: \(usage)\n\nOptions:\n"
     text += Self.list(rows, width: width)
@@ -57,7 +57,7 @@ package struct CommandLineTable: Sendable {
     return text
   }
 
-  /// Names in one column, their meanings in the next; on narrow screens, meanings stand below the names.
+  /// Formats names and meanings in two columns; on narrow screens, meanings are below the names.
   package static func list(_ rows: [(name: String, help: String)], width: Int) -> String {
     let column = (rows.map(\.name.count).max() ?? 0) + 4
     let isNarrow = width - column < 30
@@ -69,7 +69,7 @@ package struct CommandLineTable: Sendable {
     }.joined()
   }
 
-  /// Reads a command line; nil when it asks for help.
+  /// Parses a command line; returns nil when it asks for help.
   ///
   /// - Throws: `UsageError` naming the first option that cannot be understood.
   package func parse(_ arguments: [String]) throws(UsageError) -> Arguments? {
@@ -106,7 +106,7 @@ package struct CommandLineTable: Sendable {
       guard let value = attached ?? rest.popFirst() else {
         throw failure("\(option.name) needs a value; write \(option.name) \(option.placeholder)")
       }
-      // A value that was left out, as by an empty variable of a shell, would take the next option away.
+      // A missing value, as from an empty shell variable, would consume the next option.
       guard attached != nil || !options.contains(where: { $0.name == split(value).name }) else {
         throw failure("\(option.name) needs a value, before \(quoted(value))")
       }
@@ -134,10 +134,10 @@ package struct CommandLineTable: Sendable {
     parsed.operands.append(operand)
   }
 
-  /// An error of this command.
+  /// Returns a usage error of this command.
   package func failure(_ message: String) -> UsageError { UsageError(command: name, message: message) }
 
-  /// Names that an error lists at most. Chosen here: they fit into a line or two.
+  /// The most names that an error lists. Chosen here: they fit into a line or two.
   private static let namesAtOnce = 12
 
   private func unknown(_ argument: String) -> UsageError {
@@ -147,12 +147,12 @@ package struct CommandLineTable: Sendable {
       return failure("\(kind) \(quoted(argument)); did you mean \(meant)?")
     }
     guard names.count <= Self.namesAtOnce else {
-      return failure("\(kind) \(quoted(argument)); 'grapevine \(name) --help' lists what there is")
+      return failure("\(kind) \(quoted(argument)); 'grapevine \(name) --help' lists all options")
     }
     return failure("\(kind) \(quoted(argument)); allowed are \(names.joined(separator: ", "))")
   }
 
-  /// `--name=value` as its two parts.
+  /// Splits `--name=value` into its two parts.
   private func split(_ argument: String) -> (name: String, value: String?) {
     guard argument.hasPrefix("--"), let sign = argument.firstIndex(of: "=") else { return (argument, nil) }
     return (String(argument[..<sign]), String(argument[argument.index(after: sign)...]))

@@ -28,7 +28,7 @@ package struct Option: Sendable {
   package var value: Value
   /// Its purpose.
   package var help: String
-  /// The default in words, for the help, where the value alone would not tell.
+  /// The default in words, for the help, where the value alone would be unclear.
   package var defaultText: String?
   /// The value of the option when none follows it; nil when one must.
   package var alone: String?
@@ -48,7 +48,7 @@ package struct Option: Sendable {
     self.takesBytes = takesBytes
   }
 
-  /// The default as the help shows it; nil when there is nothing to say.
+  /// The default as the help shows it; nil when there is none to show.
   package var shownDefault: String? {
     if let defaultText { return defaultText }
     switch value {
@@ -115,7 +115,7 @@ package struct Operand: Sendable {
     self.takesBytes = takesBytes
   }
 
-  /// How it is written behind the command.
+  /// Its form in the usage line.
   package var usage: String {
     let name = isRepeated ? name + "..." : name
     return isRequired ? name : "[\(name)]"
@@ -134,7 +134,7 @@ package struct UsageError: Error, Equatable {
     self.message = message
   }
 
-  /// The message with its way out, for standard error.
+  /// The message with a pointer to the help, for standard error.
   package var text: String {
     let program = command.map { "grapevine \($0)" } ?? "grapevine"
     let way = message.contains("'\(program) --help'") ? "" : "See '\(program) --help'.\n"

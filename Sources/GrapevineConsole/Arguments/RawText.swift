@@ -20,7 +20,7 @@ package enum RawText {
     }
   }
 
-  /// The text that stands for the bytes: the same text for UTF-8.
+  /// Returns the text that stands for the bytes; valid UTF-8 is unchanged.
   package static func text(_ bytes: [UInt8]) -> String {
     if let text = String(validating: bytes, as: UTF8.self), !isRaw(text) { return text }
     var (text, place, rest, parser) = (
@@ -43,7 +43,7 @@ package enum RawText {
     return String(text)
   }
 
-  /// The bytes that a text stands for.
+  /// Returns the bytes that a text stands for.
   package static func bytes(of text: String) -> [UInt8] {
     guard isRaw(text) else { return Array(text.utf8) }
     return text.unicodeScalars.flatMap { scalar in
@@ -51,7 +51,7 @@ package enum RawText {
     }
   }
 
-  /// Calls `body` with the bytes and a zero behind them.
+  /// Calls `body` with the bytes and a terminating zero.
   package static func withCString<Result>(_ text: String, _ body: (UnsafePointer<CChar>) -> Result) -> Result
   {
     (bytes(of: text).map(CChar.init(bitPattern:)) + [0]).withUnsafeBufferPointer { buffer in

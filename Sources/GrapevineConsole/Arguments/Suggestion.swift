@@ -2,7 +2,7 @@
 
 /// Finds the word that was meant.
 package enum Suggestion {
-  /// The word of `words` that is nearest to `text`; nil when none is so near that it was meant.
+  /// Returns the word of `words` that is nearest to `text`; nil when none is near enough.
   ///
   /// A third of the letters may be wrong, and one in a short word. A word that begins with `text` counts as near.
   package static func word(for text: String, among words: [String]) -> String? {
@@ -15,8 +15,9 @@ package enum Suggestion {
     return longer.count == 1 ? longer[0] : nil
   }
 
-  /// The letters to add, leave away, exchange, or swap with the next one. Source: Damerau, "A technique for computer
-  /// detection and correction of spelling errors", CACM 7(3), 1964, with the recurrence of Wagner and Fischer.
+  /// Returns the edit distance: the letters to insert, remove, replace, or swap with the next one. Source:
+  /// Damerau, "A technique for computer detection and correction of spelling errors", CACM 7(3), 1964, with
+  /// the recurrence of Wagner and Fischer.
   package static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
     var rows = [Array(0...right.count)]
     for (i, letter) in left.enumerated() {

@@ -21,10 +21,10 @@ package struct AgentSearch {
     (self.places, self.usual) = (places, usual)
   }
 
-  /// The socket of an agent: named by path, port or `unix:DIRECTORY/NUMBER`; with an empty name the usual one, or the
-  /// only one that runs here.
+  /// Returns the socket of an agent that is named by path, port or `unix:DIRECTORY/NUMBER`. An empty name
+  /// selects `usual`, or else the only agent that runs here.
   ///
-  /// - Throws: `ControlFailure` when there is none or more than one; its text tells people the way out.
+  /// - Throws: `ControlFailure` when there is none or more than one; its text includes a remedy.
   package func path(of agent: String) throws(ControlFailure) -> String {
     guard agent.isEmpty else { return path(named: agent) }
     guard let usual else { return try onlySocket() }
@@ -82,14 +82,14 @@ package struct AgentSearch {
     }
     guard let port = UInt16(agent) else { return agent }
     let paths = places.map { $0.path(port: port) }
-    // One that a dead agent left says more than one that never was.
+    // A dead agent's socket makes a more helpful error than a missing one.
     return paths.first { access($0, F_OK) == 0 && !UnixSocket.isDead($0) } ?? paths.first {
       access($0, F_OK) == 0
     }
       ?? paths.first ?? agent
   }
 
-  /// The one agent that runs here.
+  /// Returns the socket of the only agent that runs here.
   private func onlySocket() throws(ControlFailure) -> String {
     var living: [String] = []
     var failures: [ControlFailure] = []
@@ -118,12 +118,12 @@ package struct AgentSearch {
 }
 
 extension ControlPlace {
-  /// The sockets of agents that still run.
+  /// Returns the sockets of running agents.
   func livingSockets() throws(ControlFailure) -> [String] { try sockets().filter { !UnixSocket.isDead($0) } }
 
-  /// The one agent that runs in this place.
+  /// Returns the socket of the only agent that runs in this directory.
   ///
-  /// - Throws: `ControlFailure` when there is none or more than one; its text tells people the way out.
+  /// - Throws: `ControlFailure` when there is none or more than one; its text includes a remedy.
   package func onlySocket() throws(ControlFailure) -> String {
     try AgentSearch(places: [self], usual: nil).path(of: "")
   }

@@ -7,14 +7,14 @@ import GrapevineTransport
 /// A connection to an agent's control socket.
 package final class ControlConnection {
   package let path: String
-  /// For those who wait for several connections at once.
+  /// The socket, for callers that poll several connections.
   package let descriptor: Int32
   private var incoming: [UInt8] = []
   private var start = 0
   /// How much of `incoming` is known to have no end of a line.
   private var searched = 0
   private let lineLimit: Int
-  /// Whether the bytes that come belong to a line that was too long.
+  /// Whether incoming bytes belong to a line that was too long.
   private var isSkipping = false
   /// Whether a watch ended because the reader of its output is gone.
   package private(set) var isUnread = false
@@ -23,7 +23,7 @@ package final class ControlConnection {
   private var scratch = [UInt8](repeating: 0, count: 64 << 10)
   /// The longest line about members. Chosen here: far beyond a member with the most and longest tags.
   package static let lineLimit = 64 << 10
-  /// Milliseconds for an agent to take the connection, and again some of a request.
+  /// The timeout for connecting and for each write of a request, in milliseconds.
   private let patience: Int32
 
   /// Connects to the agent and sends a request.
@@ -31,7 +31,7 @@ package final class ControlConnection {
   /// - Parameters:
   ///   - value: The bytes that follow the line, if it announces any.
   ///   - lineLimit: The longest line of an answer.
-  ///   - patience: Milliseconds for an agent to take the connection, and again for each part of the request. Chosen
+  ///   - patience: The timeout for connecting and for each write of the request, in milliseconds. Chosen
   ///     here: a running agent needs far less.
   ///   - trusted: The users that the agent may run as: this one, root, which can act as this one anyway, and for root the
   ///     one of the service.
@@ -46,7 +46,7 @@ package final class ControlConnection {
     self.patience = patience
     descriptor = UnixSocket.make()
     guard descriptor >= 0 else { throw ControlFailure("no socket can be made", error: -descriptor) }
-    // Before connecting, which waits for ever where the queue of a stopped agent is full.
+    // Before connecting, which would block forever on the full backlog of a stopped agent.
     UnixSocket.makeNonBlocking(descriptor)
     let error = Self.connect(descriptor, to: path, within: patience)
     switch -error {
@@ -63,7 +63,7 @@ package final class ControlConnection {
     try send(Array("\(request)\n".utf8) + value)
   }
 
-  /// Connects, and tries again for a while as long as too many others wait to be heard (EAGAIN, connect(2)).
+  /// Connects, and retries until the timeout while the listener's backlog is full (EAGAIN, connect(2)).
   private static func connect(_ descriptor: Int32, to path: String, within patience: Int32) -> Int32 {
     let end = MonotonicClock.now() + Nanoseconds(patience) * 1_000_000
     while true {
@@ -81,7 +81,7 @@ package final class ControlConnection {
   private static func check(
     _ listener: uid_t?, among trusted: [uid_t], at path: String
   ) throws(ControlFailure) {
-    guard let listener else { throw ControlFailure("the system does not say who listens at \(path)") }
+    guard let listener else { throw ControlFailure("the system does not report who listens at \(path)") }
     guard !trusted.contains(listener) else { return }
     throw ControlFailure(
       "another user (\(listener)) listens at \(path), and was asked nothing: if the agent is that user's, run this as "
@@ -114,10 +114,11 @@ package final class ControlConnection {
     ControlFailure("the agent at \(path) does not answer: it may be stopped or overloaded")
   }
 
-  /// The next line of the answer, without its end; nil when the agent has ended the connection, or `isUnread`.
+  /// Returns the next line of the response without its newline; nil when the agent has closed the connection,
+  /// or `isUnread`.
   ///
-  /// - Parameter milliseconds: How long to wait; nil without limit.
-  /// - Throws: `ControlFailure` when no line comes in time, or the line is no answer.
+  /// - Parameter milliseconds: The timeout; nil for none.
+  /// - Throws: `ControlFailure` on timeout, or when the line is too long.
   package func next(within milliseconds: Int32?) throws(ControlFailure) -> [UInt8]? {
     while true {
       if let stop = incoming[searched...].firstIndex(of: UInt8(ascii: "\n")) {
@@ -127,15 +128,15 @@ package final class ControlConnection {
       incoming.removeFirst(start)
       (start, searched) = (0, incoming.count)
       guard incoming.count <= lineLimit else {
-        throw ControlFailure("what answers at \(path) is no agent: it sent a line without end")
+        throw ControlFailure("the process at \(path) is not an agent: it sent a line without end")
       }
       guard try read(milliseconds) else { return nil }
     }
   }
 
-  /// Takes the lines that are there, without waiting. Lines beyond the limit are left out.
+  /// Passes the lines that were received to `take`, without waiting. Lines beyond the limit are dropped.
   ///
-  /// - Returns: False when the agent has ended the connection.
+  /// - Returns: False when the agent has closed the connection.
   package func takeReady(_ take: (ArraySlice<UInt8>) -> Void) -> Bool {
     let count = readOnce()
     guard count > 0 else { return count < 0 && (errno == EINTR || errno == EAGAIN) }
@@ -166,7 +167,7 @@ package final class ControlConnection {
     return count > 0 || (count < 0 && (errno == EINTR || errno == EAGAIN))
   }
 
-  /// Adds to `incoming` what is there; what it returns is that of read(2).
+  /// Appends the available bytes to `incoming`; returns the result of read(2).
   private func readOnce() -> Int {
     let count = scratch.withUnsafeMutableBytes { bytes in
       #if canImport(Glibc)

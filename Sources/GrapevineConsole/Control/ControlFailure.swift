@@ -2,10 +2,10 @@
 
 import GrapevinePlatform
 
-/// A problem with a control socket, in a text that tells people the way out.
+/// A problem with a control socket, described with a remedy.
 package struct ControlFailure: Error, Equatable, CustomStringConvertible {
   package let description: String
-  /// A name by which programs can tell failures apart; nil when all are handled alike.
+  /// A name by which programs can distinguish failures; nil when all are handled alike.
   package let reason: String?
 
   /// The reason of a failure that ends when the machine has its network.
@@ -16,7 +16,7 @@ package struct ControlFailure: Error, Equatable, CustomStringConvertible {
     self.reason = reason
   }
 
-  /// The words of an agent that gives no answer.
+  /// Wraps an error that an agent returned.
   package init(saidByAgent error: String, reason: String? = nil) {
     // It lists the requests that it knows, which helps programs alone.
     let text =
@@ -26,7 +26,7 @@ package struct ControlFailure: Error, Equatable, CustomStringConvertible {
     self.init(text, reason: reason)
   }
 
-  /// A system call that failed.
+  /// Describes a system call that failed.
   package init(_ what: String, error: Int32, reason: String? = nil) {
     self.init("\(what): \(String(cString: strerror(error)))", reason: reason)
   }

@@ -4,16 +4,16 @@ import GrapevineCore
 
 /// Words in a line that any client can write.
 package enum ControlLine {
-  /// The longest line, in bytes without its end. Chosen here: the most that tags can take, each byte as `%XX`,
-  /// and room for the request's name. A tuple's key of 255 such bytes fits as well, with all options.
+  /// The longest line, in bytes without its end. Chosen here: the longest tags, each byte as `%XX`, and room
+  /// for the request's name. A tuple's key of 255 such bytes fits as well, with all options.
   package static let lineLimit = 1_024
 
   /// The error for a line that has no words.
   package static let malformed =
     "a request is UTF-8 without control characters, and % stands before two hexadecimal digits"
 
-  /// The words of a line: separated by spaces, `%XX` in them stands for a byte, and `%` alone for a word without
-  /// any; nil when it is no such line.
+  /// Splits a line into words; returns nil if it is malformed. Spaces separate words, `%XX` stands for a
+  /// byte, and `%` alone for an empty word.
   package static func words(of line: some Sequence<UInt8>) -> [[UInt8]]? {
     var words: [[UInt8]] = []
     for part in Array(line).split(separator: UInt8(ascii: " ")) {
@@ -35,13 +35,13 @@ package enum ControlLine {
     return words
   }
 
-  /// The line of a request: its name and its words.
+  /// Returns the line of a request: its name and its arguments.
   package static func line(_ words: [String]) -> String { words.map { escaped($0) }.joined(separator: " ") }
 
-  /// The word as it stands in a line.
+  /// Escapes a word for a line.
   package static func escaped(_ word: String) -> String { escaped(Array(word.utf8)) }
 
-  /// The word of these bytes as it stands in a line. Every line is UTF-8; other bytes are escaped.
+  /// Escapes bytes for a line. Every line is UTF-8, so other bytes are escaped too.
   package static func escaped(_ word: [UInt8]) -> String {
     guard !word.isEmpty else { return "%" }
     let isText = String(validating: word, as: UTF8.self) != nil

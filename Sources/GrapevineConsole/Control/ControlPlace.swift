@@ -45,7 +45,7 @@ package struct ControlPlace: Equatable, Sendable {
     return places.enumerated().filter { !places[..<$0.offset].contains($0.element) }.map(\.element)
   }
 
-  /// A variable of the environment; nil for an empty one.
+  /// Returns an environment variable; nil if it is unset or empty.
   package static func variable(_ name: String) -> String? {
     getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
   }
@@ -53,7 +53,7 @@ package struct ControlPlace: Equatable, Sendable {
   package init(directory: String) { self.directory = directory }
 
   package init(runtimeDirectory: String?, user: uid_t) {
-    // The specification has relative paths ignored.
+    // The specification requires that relative paths are ignored.
     if var base = runtimeDirectory, base.hasPrefix("/") {
       while base.hasSuffix("/") { base.removeLast() }
       directory = base + "/grapevine"
@@ -62,10 +62,10 @@ package struct ControlPlace: Equatable, Sendable {
     }
   }
 
-  /// The socket of the agent that is bound to the UDP port.
+  /// Returns the socket of the agent that is bound to the UDP port.
   package func path(port: UInt16) -> String { "\(directory)/\(port).sock" }
 
-  /// The place of agents on Unix sockets, from the address that such an agent is bound to; nil for other addresses.
+  /// Returns the directory of agents on Unix sockets, from the bind address of one; nil for other addresses.
   ///
   /// The transport reports problems with the directory. A socket in it is for its user alone in any case.
   package static func among(_ address: String) -> ControlPlace? {
@@ -75,10 +75,10 @@ package struct ControlPlace: Equatable, Sendable {
     return ControlPlace(directory: directory)
   }
 
-  /// The socket of the agent that has the number among Unix sockets.
+  /// Returns the socket of the agent that has the number among Unix sockets.
   package func path(number: UInt16) -> String { "\(directory)/\(number).ctl" }
 
-  /// Makes the directory if it is not there and checks it.
+  /// Creates the directory if it is missing, and checks it.
   package func prepare() throws(ControlFailure) {
     if mkdir(directory, 0o700) != 0, errno != EEXIST {
       throw ControlFailure("the directory \(directory) cannot be made", error: errno)
@@ -105,7 +105,8 @@ package struct ControlPlace: Equatable, Sendable {
     }
   }
 
-  /// The sockets in the directory, dead ones too, in order of their ports; none when there is no directory.
+  /// Returns the sockets in the directory, including dead ones, sorted by port; none when there is no
+  /// directory.
   package func sockets() throws(ControlFailure) -> [String] {
     guard let names = fileNames(in: directory) else {
       guard errno != ENOENT else { return [] }

@@ -3,9 +3,10 @@
 import GrapevinePlatform
 import GrapevineTransport
 
-/// Calls on Unix sockets, of streams unless said; those that can fail return minus the error number.
+/// Calls on Unix sockets, by default stream sockets. Those that can fail return the negated error number.
 package enum UnixSocket {
-  /// The longest path of a socket, in bytes: `sun_path` less the zero behind it; 107 on Linux, 103 on Darwin.
+  /// The longest path of a socket, in bytes: `sun_path` less the terminating zero; 107 on Linux, 103 on
+  /// Darwin.
   package static let pathLimit = UnixPath.limit
 
   /// Refuses texts that cannot be the path of a socket.
@@ -25,7 +26,7 @@ package enum UnixSocket {
     return poll(&state, 1, 0) > 0 && state.revents & Int16(POLLHUP) != 0
   }
 
-  /// A new socket that no child inherits.
+  /// Returns a new socket that no child inherits.
   package static func make(forDatagrams: Bool = false) -> Int32 {
     #if canImport(Glibc)
       let kind = Int32((forDatagrams ? SOCK_DGRAM : SOCK_STREAM).rawValue)
@@ -59,7 +60,7 @@ package enum UnixSocket {
     }
   }
 
-  /// The next connection, which never blocks and which no child inherits.
+  /// Accepts a connection, which is non-blocking and not inherited by children.
   package static func accept(_ descriptor: Int32) -> Int32 {
     let client = OpenDescriptor.connection(at: descriptor)
     if client >= 0 { makeNonBlocking(client) }

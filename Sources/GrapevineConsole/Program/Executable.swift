@@ -4,7 +4,7 @@ import GrapevinePlatform
 
 /// This program's own file.
 package enum Executable {
-  /// Its path; nil when the system does not tell.
+  /// Its path; nil when the system does not provide it.
   package static var path: String? {
     var buffer = [UInt8](repeating: 0, count: 4_096)
     #if os(Linux)

@@ -4,9 +4,9 @@
 package enum ExitCode {
   package static let success: Int32 = 0
   package static let failure: Int32 = 1
-  /// Not all of it: some messages did not arrive, or some members did not answer.
+  /// Partial success: some messages did not arrive, or some members did not answer.
   package static let broken: Int32 = 2
-  /// Nothing is there that was asked for.
+  /// The requested item does not exist.
   package static let nothing: Int32 = 3
   /// A condition does not hold; nothing was done.
   package static let condition: Int32 = 4

@@ -6,7 +6,8 @@ import GrapevineTransport
 
 /// Finds the addresses of interfaces.
 package enum InterfaceAddress {
-  /// An address to bind to, such as `eth0:7946`, with the interface's address in place of its name; others as they are.
+  /// Replaces the interface's name in a bind address, such as `eth0:7946`, by its address. Returns other
+  /// texts unchanged.
   package static func replaced(in text: String) -> String {
     guard let colon = text.lastIndex(of: ":"), let address = address(of: String(text[..<colon])) else {
       return text
@@ -14,36 +15,37 @@ package enum InterfaceAddress {
     return bracketed(address) + text[colon...]
   }
 
-  /// The interface that is named in an address to bind to; nil when none is.
+  /// Returns the interface that a bind address names; nil when it names none.
   package static func interface(in text: String) -> String? {
     guard let colon = text.lastIndex(of: ":") else { return nil }
     let name = String(text[..<colon])
     return address(of: name) == nil ? nil : name
   }
 
-  /// The interface that has the address of an endpoint; nil for one of this machine alone, or of all addresses.
+  /// Returns the interface that has an endpoint's address; nil for a loopback or wildcard address.
   package static func interface(with endpoint: Endpoint) -> String? {
     let interface = all.first { (try? Endpoint("\(bracketed($0.text)):\(endpoint.port)")) == endpoint }
     return interface.flatMap { $0.interface.hasPrefix("lo") ? nil : $0.interface }
   }
 
-  /// The addresses of an interface, or of all, with a port.
+  /// Returns the addresses of an interface, or of all, with a port.
   package static func endpoints(of interface: String? = nil, port: UInt16) -> [Endpoint] {
     all.filter { interface == nil || $0.interface == interface }
       .compactMap { try? Endpoint("\(bracketed($0.text)):\(port)") }
   }
 
-  /// Why an address cannot be bound; a name in it may have been meant as an interface.
+  /// Returns why an address cannot be bound. An unresolved name may have been meant as an interface.
   package static func text(of error: any Error) -> String {
     guard case TransportError.address(.unresolved(_, let host, let reason)) = error else { return "\(error)" }
     guard if_nametoindex(host) == 0 else { return "--bind: the interface \(quoted(host)) has no address" }
     return "--bind: no interface and no host is called \(quoted(host)) (\(reason))"
   }
 
-  /// The contacts without those that lead to the agent itself, so that all machines can have the same settings.
+  /// Returns the contacts without those that lead to the agent itself, so that all machines can have the same
+  /// settings.
   ///
-  /// An agent with none left returns to the members that it remembers, or founds a cluster. A name is looked up, which
-  /// may take seconds; it stays if it has no address or another one too.
+  /// An agent with no contact left rejoins the members that it remembers, or founds a cluster. Resolving a
+  /// name may block for seconds. A name is kept if it has no address, or also another machine's.
   package static func others(among contacts: [String], than own: Endpoint) -> [String] {
     let isEverywhere = own.ipv4 == 0 || own.high | own.low == 0
     let places = isEverywhere ? endpoints(port: own.port) : [own]
@@ -65,7 +67,7 @@ package enum InterfaceAddress {
     best(of: all.filter { $0.interface == interface }.map(\.text))
   }
 
-  /// The first IPv4 address, or else the first IPv6 address that is not of the link alone.
+  /// Returns the first IPv4 address, or else the first IPv6 address that is not link-local.
   private static func best(of addresses: [String]) -> String? {
     addresses.first { !$0.contains(":") } ?? addresses.first { !$0.contains("%") }
   }
@@ -93,7 +95,7 @@ package enum InterfaceAddress {
 
   private static func text(of address: UnsafeMutablePointer<sockaddr>, _ family: Int32) -> String? {
     let length = family == AF_INET ? MemoryLayout<sockaddr_in>.size : MemoryLayout<sockaddr_in6>.size
-    // RFC 4291 takes 45 characters, and a zone has a name of up to 15.
+    // An address of RFC 4291 has up to 45 characters, and a zone's name up to 15.
     var text = [CChar](repeating: 0, count: 64)
     guard getnameinfo(address, socklen_t(length), &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST) == 0
     else {

@@ -8,7 +8,7 @@ package enum JobControl {
   /// reading fails with EIO and writing works (tcsetpgrp(3), termios(3)).
   package static let stops = [SIGTTIN, SIGTTOU]
 
-  /// Milliseconds between two looks while the user types for another job. Chosen here.
+  /// The polling interval while the user types for another job, in milliseconds. Chosen here.
   private static let pause: Int32 = 200
 
   /// Waits until this process may read a terminal, as after `fg`; false when it never will, or it is no terminal.

@@ -1,6 +1,6 @@
 // Which release the commands are of.
 
-/// The release that all commands are of. Packages, manual pages and libpittacus take their version from here.
+/// The release of all commands. Packages, manual pages and libpittacus read their version from here.
 ///
 /// The newest section of CHANGELOG.md has the same one. `make release` tags a commit with it.
 package enum Release {

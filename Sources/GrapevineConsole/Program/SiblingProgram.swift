@@ -17,9 +17,9 @@ package struct SiblingProgram {
     self.remedy = remedy
   }
 
-  /// Its path, for those who start it beside themselves.
+  /// Returns the program's path, for callers that start it as a child.
   ///
-  /// - Throws: `ControlFailure` when it is not there, with what to do.
+  /// - Throws: `ControlFailure` with a remedy when the program is missing.
   package func path() throws(ControlFailure) -> String {
     guard let own = Executable.path, let slash = own.lastIndex(of: "/") else {
       throw ControlFailure("the directory of this program cannot be found")
@@ -29,7 +29,7 @@ package struct SiblingProgram {
     return String(program)
   }
 
-  /// Becomes that program; returns, with an exit code, only when it cannot be started, which it says.
+  /// Executes the program in place of this one. If that fails, prints why and returns an exit code.
   package func run(_ arguments: [String]) -> Int32 {
     guard let own = Executable.path, let slash = own.lastIndex(of: "/") else {
       Standard.error(
@@ -41,7 +41,7 @@ package struct SiblingProgram {
       RawText.withCString($0) { strdup($0) }
     }
     list.append(nil)
-    // Only a missing program comes back from this.
+    // `execv` returns only on failure.
     for number in Signals.ofWriting { signal(number, SIG_DFL) }
     execv(String(program), list)
     let reason = errno

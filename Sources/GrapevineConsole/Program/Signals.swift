@@ -1,8 +1,9 @@
-// The signals that ask a program to end, without handlers: blocked in every thread, then waited for or asked after.
+// The signals that ask a program to exit. They have no handlers: every thread blocks them, and one waits or
+// polls for them.
 
 import GrapevinePlatform
 
-/// SIGINT, SIGTERM, and SIGHUP unless the program was told to ignore that, as by `nohup`.
+/// SIGINT, SIGTERM, and SIGHUP unless the program was started with that ignored, as by `nohup`.
 package enum Signals {
   /// Blocks them in this thread and in those it starts from now on; call it before starting any.
   ///
@@ -29,10 +30,10 @@ package enum Signals {
     return number
   }
 
-  /// Waits for the next of them for a limited time; nil when none came. Without a limit where the system has none.
+  /// Waits for the next of them; returns nil on timeout. Systems without sigtimedwait(2) have no timeout.
   package static func wait(limit: Duration) -> Int32? { wait(for: requests, limit) }
 
-  /// While the program ends, waits for a second signal; nil when none comes in time.
+  /// Waits for a second signal while the program exits; returns nil on timeout.
   ///
   /// SIGHUP does not count: a terminal that closes may send it twice, itself and by the shell.
   package static func waitForSecond(limit: Duration) -> Int32? {
@@ -43,8 +44,9 @@ package enum Signals {
     return nil
   }
 
-  /// Time in which a signal may come again without being meant as a second one. Chosen here: `timeout` sends each twice at
-  /// once, to the program and to its process group (coreutils, timeout.c), and a key is pressed twice less fast.
+  /// The time within which a repeated signal counts as the same one. Chosen here: `timeout` sends each twice
+  /// at once, to the program and to its process group (coreutils, timeout.c), and pressing a key twice is
+  /// slower.
   private static var echo: Duration { .milliseconds(80) }
 
   private static func wait(for numbers: [Int32], _ limit: Duration) -> Int32? {
@@ -63,7 +65,7 @@ package enum Signals {
     #endif
   }
 
-  /// The one that has arrived and was not waited for; nil when none has.
+  /// Returns the pending signal; nil when there is none.
   package static func pending() -> Int32? {
     var set = sigset_t()
     guard sigpending(&set) == 0 else { return nil }
@@ -86,7 +88,7 @@ package enum Signals {
     return unsafeBitCast(handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
   }
 
-  /// The set of these signals.
+  /// Returns a set of these signals.
   package static func set(_ numbers: [Int32]) -> sigset_t {
     var set = sigset_t()
     sigemptyset(&set)

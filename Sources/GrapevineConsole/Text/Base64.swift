@@ -6,7 +6,7 @@
 package enum Base64 {
   private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
 
-  /// The text of the bytes, in ASCII.
+  /// Encodes bytes as ASCII text.
   package static func encode(_ bytes: [UInt8]) -> [UInt8] {
     var text: [UInt8] = []
     text.reserveCapacity((bytes.count + 2) / 3 * 4)
@@ -24,7 +24,7 @@ package enum Base64 {
     return text
   }
 
-  /// The bytes of a text; nil unless it is exactly the text that `encode` makes of them.
+  /// Decodes a text; returns nil unless it is exactly what `encode` produces.
   @inlinable
   package static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
     guard text.count % 4 == 0 else { return nil }

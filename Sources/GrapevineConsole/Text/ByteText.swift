@@ -8,13 +8,14 @@ package enum ByteText {
     ("GiB", 1 << 30),
   ]
 
-  /// The bytes a second, with or without `/s`; nil when the text is no such rate. A small b stands for bits in rates.
+  /// Parses bytes a second, with or without `/s`; returns nil for other texts, including those with a small
+  /// b, which means bits.
   package static func rate(_ text: String) -> Int? {
     let amount = text.hasSuffix("/s") ? String(text.dropLast(2)) : text
     return amount.hasSuffix("b") ? nil : bytes(amount)
   }
 
-  /// The bytes; nil when the text is no such number.
+  /// Parses a number of bytes; returns nil for other texts.
   package static func bytes(_ text: String) -> Int? {
     let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
     let unit = text.dropFirst(digits.count).lowercased()
@@ -25,7 +26,7 @@ package enum ByteText {
     return bytes < 1e15 ? Int(bytes) : nil
   }
 
-  /// The number with the greatest unit of which it is a whole number, a decimal one if there is one.
+  /// Formats a number with the greatest unit that divides it, preferring decimal units.
   package static func text(_ bytes: Int) -> String {
     for unit in units[1...3].reversed() + units[4...].reversed() where bytes > 0 && bytes % unit.bytes == 0 {
       return "\(bytes / unit.bytes)\(unit.name)"

@@ -1,8 +1,8 @@
-// Comma-separated values as RFC 4180 has them.
+// Comma-separated values as in RFC 4180.
 
 /// Lines of fields with commas between them.
 package enum CSV {
-  /// A line with its end; fields with a comma, a quote or a line break stand in quotes.
+  /// Returns a line with its line break. Fields with a comma, a quote or a line break are quoted.
   package static func line(_ fields: [String]) -> String { fields.map(field).joined(separator: ",") + "\r\n" }
 
   private static func field(_ text: String) -> String {

@@ -1,13 +1,13 @@
-// Lines that a full disk does not take.
+// Lines that are dropped because the disk is full.
 //
-// Logs are often files. A program that runs until it is ended has more to do than to print, so it goes on without the
-// lines, counts them, and reports once when that begins and once when it ends.
+// Logs are often files. A daemon has more to do than to print, so it continues without the lines and counts
+// them. It reports once when dropping begins and once when it ends.
 
 import GrapevineCore
 import GrapevinePlatform
 import Synchronization
 
-/// The lines that the file of a standard descriptor has not taken.
+/// The lines that could not be written to the file of a standard descriptor.
 struct DroppedLines {
   /// A change that is worth a report.
   struct News {
@@ -31,7 +31,7 @@ struct DroppedLines {
   /// Whether the file ends within a line.
   var isCut = false
 
-  /// Notes an attempt to write lines, of which so many are missing.
+  /// Records an attempt to write lines, of which `missing` were dropped. Returns a change to report.
   mutating func note(missing: Int, _ error: Int32) -> News? {
     guard error != 0 else {
       defer { count = nil }
@@ -47,12 +47,12 @@ extension Standard {
   private static let total = Atomic<Int>(0)
   private static let newline = UInt8(ascii: "\n")
 
-  /// Lines of standard output and standard error that the disk did not take.
+  /// Lines of standard output and standard error that were dropped because of disk errors.
   package static var droppedCount: Int { total.load(ordering: .relaxed) }
 
-  /// Writes lines, and drops those that the disk does not take.
+  /// Writes lines, and drops them on disk errors.
   ///
-  /// - Returns: The error that is not the disk's, such as that the reader is gone; else 0.
+  /// - Returns: Any other error, such as a closed pipe; else 0.
   static func writeLines(
     _ lines: [UInt8], to descriptor: Int32, report: (DroppedLines.News) -> Void
   ) -> Int32 {
@@ -71,7 +71,8 @@ extension Standard {
     return 0
   }
 
-  /// Whether an error is that of a disk, such as ENOSPC, EDQUOT, EFBIG or EIO of write(2), and may pass.
+  /// Whether an error is a disk error that may be temporary, such as ENOSPC, EDQUOT, EFBIG or EIO of
+  /// write(2).
   private static func isOfDisk(_ error: Int32, _ descriptor: Int32) -> Bool {
     var status = stat()
     // EIO also stands for a terminal that was closed.

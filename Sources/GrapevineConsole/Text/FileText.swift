@@ -8,7 +8,7 @@ package struct FileFailure: Error, Equatable {
 
   package init(reason: String) { self.reason = reason }
 
-  /// A system call that failed.
+  /// Describes a system call that failed.
   package init(code: Int32) {
     reason =
       switch code {
@@ -49,7 +49,7 @@ package func readAll(_ descriptor: Int32, limit: Int) throws(FileFailure) -> [UI
   return bytes
 }
 
-/// The names in a directory, in no order; nil, with `errno` set, when it cannot be read.
+/// Returns the names in a directory, in no order; nil, with `errno` set, when it cannot be read.
 package func fileNames(in directory: String) -> [String]? {
   guard let listing = opendir(directory) else { return nil }
   defer { closedir(listing) }
@@ -64,7 +64,7 @@ package func fileNames(in directory: String) -> [String]? {
   return names
 }
 
-/// The path of a file that is named in another file: relative to that file, unless the name begins at the root.
+/// Returns the path of a file that another file names: relative to that file, unless the name is absolute.
 package func path(of name: String, besides other: String) -> String {
   guard !name.hasPrefix("/"), let slash = other.lastIndex(of: "/") else { return name }
   return other[...slash] + name

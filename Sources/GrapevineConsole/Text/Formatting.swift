@@ -4,7 +4,7 @@ import GrapevineCore
 
 /// Numbers with a fixed count of decimals.
 package enum Fixed {
-  /// The number with `decimals` digits behind the point; a dash for infinity and for no number.
+  /// Formats a number with `decimals` decimals; a dash for infinity and NaN.
   package static func text(_ number: Double, decimals: Int) -> String {
     guard number.isFinite, abs(number) < 1e15 else { return "-" }
     let scale = (0..<decimals).reduce(1) { scale, _ in scale * 10 }
@@ -15,19 +15,19 @@ package enum Fixed {
     return "\(sign)\(scaled / scale)." + String(repeating: "0", count: decimals - digits.count) + digits
   }
 
-  /// The number as short as it can be: whole numbers without a point.
+  /// Formats a number as briefly as possible: whole numbers have no point.
   package static func short(_ number: Double) -> String {
     number == number.rounded() && abs(number) < 1e15 ? "\(Int(number))" : "\(number)"
   }
 }
 
-/// The text with spaces behind it up to `width` cells of a terminal.
+/// Pads a text with trailing spaces to `width` cells of a terminal.
 package func padded(_ text: String, _ width: Int) -> String {
   text + String(repeating: " ", count: max(0, width - text.cells))
 }
 
-/// The text in quotes, at most 80 characters of it, with question marks for control characters, and `\xNN` for bytes of
-/// an argument that are not UTF-8.
+/// Returns at most 80 characters of a text in quotes. Control characters become question marks, and an
+/// argument's bytes that are not UTF-8 become `\xNN`.
 package func quoted(_ text: String) -> String {
   var shown = "\""
   for scalar in text.unicodeScalars.prefix(80) {
@@ -42,17 +42,17 @@ package func quoted(_ text: String) -> String {
 
 /// Text for terminals.
 package enum Terminal {
-  /// The text with everything shown as `\xNN` that a terminal may take for a command.
+  /// Escapes as `\xNN` everything that a terminal may interpret as a command.
   package static func printable(_ text: String) -> String { text.printable }
 }
 
-/// Rows of a name and a value, aligned.
+/// Formats rows of a name and a value, aligned.
 package func table(_ rows: [(name: String, value: String)]) -> String {
   let width = (rows.map(\.name.cells).max() ?? 0) + 2
   return rows.map { "  " + padded($0.name, width) + $0.value + "\n" }.joined()
 }
 
-/// The median: the middle number, or the mean of the two in the middle; nil of none.
+/// Returns the median: the middle number, or the mean of the two in the middle; nil for an empty list.
 package func median(_ numbers: [Double]) -> Double? {
   let sorted = numbers.sorted()
   guard !sorted.isEmpty else { return nil }

@@ -10,7 +10,8 @@ package struct JSONWriter {
 
   package init() {}
 
-  /// Forgets the bytes and keeps the memory, unless a large message took much of it. Chosen here: more than 1 MiB.
+  /// Removes the bytes and keeps the capacity, unless a large message has grown it. Chosen here: to more than
+  /// 1 MiB.
   package mutating func removeAll() { bytes.removeAll(keepingCapacity: bytes.capacity <= 1 << 20) }
 
   /// Appends a line that is not JSON.
@@ -26,7 +27,7 @@ package struct JSONWriter {
     needsComma = false
   }
 
-  /// A field that is an object itself.
+  /// Writes a field that is an object.
   package mutating func field(_ name: String, _ body: (inout JSONWriter) -> Void) {
     key(name)
     braces(body)
@@ -38,7 +39,7 @@ package struct JSONWriter {
     quote(value)
   }
 
-  /// A field that is an object of texts, in the order of their names. Names and texts may hold any characters.
+  /// Writes a field that is an object of texts, sorted by name. Names and texts may hold any characters.
   package mutating func field(_ name: String, _ texts: [String: String]) {
     field(name) { object in
       for (key, value) in texts.sorted(by: { $0.key < $1.key }) {
@@ -51,7 +52,7 @@ package struct JSONWriter {
     }
   }
 
-  /// A field that is a list of texts.
+  /// Writes a field that is a list of texts.
   package mutating func field(_ name: String, list texts: [String]) {
     key(name)
     bytes.append(UInt8(ascii: "["))
@@ -62,7 +63,7 @@ package struct JSONWriter {
     bytes.append(UInt8(ascii: "]"))
   }
 
-  /// A field whose value is written as JSON already.
+  /// Writes a field whose value is JSON already.
   package mutating func field(_ name: String, json: String) {
     key(name)
     bytes += json.utf8
@@ -79,7 +80,7 @@ package struct JSONWriter {
     bytes += digits.utf8
   }
 
-  /// A number, rounded to six decimals; null when it is not one.
+  /// Writes a number, rounded to six decimals; null when it is missing or not finite.
   package mutating func field(_ name: String, _ value: Double?) {
     key(name)
     guard let value, value.isFinite else {
@@ -90,7 +91,7 @@ package struct JSONWriter {
     bytes += Fixed.short(rounded).utf8
   }
 
-  /// A number with all of its digits; null when it is not one.
+  /// Writes a number with all its digits; null when it is missing or not finite.
   package mutating func field(_ name: String, exact value: Double?) {
     key(name)
     bytes += (value.flatMap { $0.isFinite ? Fixed.short($0) : nil } ?? "null").utf8
@@ -101,7 +102,7 @@ package struct JSONWriter {
     bytes += (value ? "true" : "false").utf8
   }
 
-  /// A field of bytes: as text, and when they are not UTF-8 also in hexadecimal as the field `bytes`.
+  /// Writes bytes as text. Bytes that are not UTF-8 are also written in hexadecimal, as the field `bytes`.
   package mutating func field(_ name: String, payload: UnsafeRawBufferPointer) {
     key(name)
     if payload.allSatisfy({ $0 >= 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") })

@@ -31,8 +31,8 @@ package struct LineReader {
   ///
   /// - Parameters:
   ///   - limit: The longest line in bytes.
-  ///   - isText: Whether lines are text of any editor, and come as UTF-8 without byte-order mark and carriage return. If
-  ///     not, they are the bytes between line feeds.
+  ///   - isText: Whether lines are text of any editor, and are returned as UTF-8 without byte-order mark and
+  ///     carriage return. If not, they are the bytes between line feeds.
   ///   - bufferBytes: The size of one read. Chosen here: 16 KiB, a few hundred short lines.
   package init(descriptor: Int32, limit: Int, isText: Bool = false, bufferBytes: Int = 16 << 10) {
     self.descriptor = descriptor
@@ -61,7 +61,7 @@ package struct LineReader {
     }
   }
 
-  /// The line at which the input ends. Old editors put a Ctrl-Z there, which is no text.
+  /// Returns the last line of the input. Old editors append a Ctrl-Z, which is removed.
   private func lastLine(_ line: [UInt8], _ length: Int, _ last: UInt8?) -> Line {
     guard isText, last == 0x1a else { return finished(line, length, last) }
     return length == 1 ? .end : finished(line.dropLast(), length - 1, line.dropLast().last)
@@ -73,12 +73,12 @@ package struct LineReader {
     let hasReturn = isText && last == UInt8(ascii: "\r")
     let length = hasReturn ? length - 1 : length
     guard length <= limit else { return .tooLong(length) }
-    // Files that were put one behind the other have marks inside.
+    // Concatenated files have byte-order marks inside.
     let mark = isText && line.starts(with: Self.byteOrderMark) ? Self.byteOrderMark.count : 0
     return .text(Array(line[mark..<length]))
   }
 
-  /// Takes in more; returns false at the end.
+  /// Refills the buffer; returns false at the end.
   private mutating func fill() -> Bool {
     repeat {
       position = 0
@@ -107,7 +107,7 @@ package struct LineReader {
     buffer = text + [UInt8](repeating: 0, count: max(0, bufferBytes - text.count))
   }
 
-  /// Reads once, behind the present bytes; returns false at the end.
+  /// Reads once and appends to the buffer; returns false at the end.
   private mutating func read() -> Bool {
     let start = filled
     while !hasEnded {

@@ -1,8 +1,8 @@
 // The order of names that hold numbers.
 
-/// Compares names as people count: node-2 comes before node-10.
+/// Compares names as people count: node-2 sorts before node-10.
 package enum NaturalOrder {
-  /// Whether `left` comes before `right`. Digits in a row are compared as a number, the rest byte by byte.
+  /// Whether `left` sorts before `right`. Digits in a row are compared as a number, the rest byte by byte.
   package static func isBefore(_ left: String, _ right: String) -> Bool {
     var (one, other) = (Array(left.utf8)[...], Array(right.utf8)[...])
     while let first = one.first, let second = other.first {

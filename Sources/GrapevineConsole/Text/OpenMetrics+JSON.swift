@@ -16,7 +16,7 @@ extension OpenMetrics {
     for (path, value) in Self.numbers(of: counters) { addCounter(path, value) }
   }
 
-  /// Round trips that were looked at so far.
+  /// Adds the histogram of the round trips sampled so far.
   package mutating func addRoundTrips(_ trips: RoundTrips) {
     var samples: [(suffix: String, value: String)] = trips.cumulative.map {
       ("_bucket{le=\"\($0.bound)\"}", "\($0.count)")
@@ -28,7 +28,8 @@ extension OpenMetrics {
       samples)
   }
 
-  /// All numbers of an object and of those in it but the times, by the names that lead to them, in their order.
+  /// Returns all numbers of an object and its nested objects, except times, with their paths and sorted by
+  /// name.
   package static func numbers(of value: JSONValue) -> [(path: [String], value: UInt64)] {
     guard case .object(let fields) = value else { return [] }
     return fields.sorted { $0.key < $1.key }.flatMap { name, field -> [(path: [String], value: UInt64)] in
@@ -39,7 +40,7 @@ extension OpenMetrics {
   }
 }
 
-/// How long round trips took, as a histogram.
+/// A histogram of round-trip times.
 package struct RoundTrips {
   /// Upper bounds in seconds. Chosen here: from processes of one machine to the other side of the earth.
   private static let bounds = [
@@ -56,7 +57,7 @@ package struct RoundTrips {
 
   package init() {}
 
-  /// How many took no longer than each bound.
+  /// The number of round trips at or below each bound.
   package var cumulative: [(bound: Double, count: UInt64)] {
     var sum: UInt64 = 0
     return zip(Self.bounds, counts).map { bound, count in
@@ -65,8 +66,8 @@ package struct RoundTrips {
     }
   }
 
-  /// Adds the round trip of a neighbour, unless it is the one that was added before: however often somebody looks, each
-  /// counts once.
+  /// Adds a neighbour's round trip unless it is unchanged, so that each counts once however often it is
+  /// polled.
   package mutating func add(nanoseconds: UInt64, of neighbour: String) {
     guard latest[neighbour] != nanoseconds else { return }
     if latest.count >= Self.neighbourLimit { latest = [:] }

@@ -3,9 +3,10 @@
 import GrapevinePlatform
 
 extension Terminal {
-  /// The columns for help: `COLUMNS`, or the width of the terminal behind standard output; else 100.
+  /// The columns for help: `COLUMNS`, or the width of the terminal of standard output; else 100.
   ///
-  /// `COLUMNS` counts first, as POSIX has it (Base Definitions, 8.3). Chosen here: no less than 40, no more than 100.
+  /// `COLUMNS` has priority, as in POSIX (Base Definitions, 8.3). Chosen here: no less than 40, no more than
+  /// 100.
   package static var width: Int {
     var size = winsize()
     let isKnown = ioctl(1, UInt(TIOCGWINSZ), &size) == 0 && size.ws_col > 0
@@ -19,12 +20,12 @@ package enum Paragraphs {
   /// A line of a text: the part before its words, and the words.
   private struct Item {
     var indent: Int
-    /// A term and the spaces behind it; empty in running text.
+    /// A term and the spaces after it; empty in running text.
     var head = ""
     var words: [Substring]
   }
 
-  /// The text at another width.
+  /// Wraps a text to another width.
   ///
   /// Lines that follow each other are one paragraph. A line that has a gap of two spaces, or is indented, is an item of a
   /// list: its text stays in its column, with deeper lines that follow it. Indented lines without a gap stay apart.
@@ -65,7 +66,7 @@ package enum Paragraphs {
     return String(repeating: " ", count: item.indent) + item.head + lines.joined(separator: "\n" + margin)
   }
 
-  /// Words in lines; one that is longer has a line of its own.
+  /// Wraps words into lines. A word that is too long has a line of its own.
   package static func lines(of words: [Substring], width: Int) -> [String] {
     var lines = [""]
     for word in words {

@@ -8,13 +8,13 @@ package enum Standard {
   /// The state of standard output.
   private struct Output {
     var wasClosed = false
-    /// Whether a reader has taken some of it.
+    /// Whether any bytes were written.
     var hasReader = false
     /// Why it could not be written; 0 when it could.
     var error: Int32 = 0
     var isTold = false
 
-    /// Whether something is missing; a reader that goes away with some of the output has enough.
+    /// Whether output is lost. A reader that closes the pipe after receiving some output is no loss.
     var isLost: Bool { error != 0 && !(error == EPIPE && hasReader) }
   }
 
@@ -23,7 +23,7 @@ package enum Standard {
   /// Writes bytes; returns false when that cannot be done, as when the reader is gone.
   package static func write(_ bytes: [UInt8], to descriptor: Int32) -> Bool {
     let error = put(bytes, to: descriptor).error
-    // For callers that say why.
+    // For callers that report the reason.
     errno = error
     return error == 0
   }
@@ -63,7 +63,7 @@ package enum Standard {
   /// Whether a command that is about to do more for its output can stop instead.
   package static var isOutputLost: Bool { state.withLock { $0.isLost } }
 
-  /// The exit code of a command that would end with `code`: a failure when output is lost, which is told once.
+  /// Returns `code`, or a failure in place of success when output is lost. The loss is reported once.
   package static func exitCode(_ code: Int32) -> Int32 {
     let (isLost, reason, isTold) = state.withLock { output in
       defer { output.isTold = output.isTold || output.isLost }
@@ -76,10 +76,11 @@ package enum Standard {
     return code == ExitCode.success ? ExitCode.failure : code
   }
 
-  /// Writes the output of a program that runs until it is ended. Lines that the disk does not take are dropped.
+  /// Writes the output of a daemon. Lines are dropped on disk errors.
   ///
   /// - Parameter warn: Called for the first dropped line, and when lines are written again.
-  /// - Returns: The exit code to end with when there is no output any more: success when its reader is gone.
+  /// - Returns: Nil while output is possible; otherwise the exit code, which is success when the reader has
+  ///   closed the pipe.
   package static func tell(
     _ bytes: [UInt8], warn: (String) -> Void = { error("grapevine: \($0)\n") }
   ) -> Int32? {
@@ -89,7 +90,7 @@ package enum Standard {
     }
     guard failure != 0 else { return nil }
     guard failure != EIO || !wasTerminal else {
-      // The terminal was closed, and the program was not to end with it: SIGHUP says so where it is.
+      // The terminal was closed. Whether the program exits with it is decided by SIGHUP, not here.
       openNull()
       return nil
     }
@@ -100,8 +101,8 @@ package enum Standard {
     return isReaderGone ? ExitCode.success : exitCode(ExitCode.success)
   }
 
-  /// Takes the places of standard descriptors that are closed, so that no socket gets their numbers. Reading and writing
-  /// there goes on to fail.
+  /// Opens placeholders for closed standard descriptors, so that no socket receives their numbers. Reading
+  /// and writing them still fails.
   ///
   /// Source: `stdopen` of gnulib.
   package static func takeClosedPlaces() {
@@ -111,9 +112,9 @@ package enum Standard {
     }
   }
 
-  /// Lets a program that runs until it is ended do so without standard output, where that was closed.
+  /// Redirects a closed standard output to /dev/null, so that a daemon can run without it.
   package static func allowClosedOutput() {
-    // Looked at while it is there.
+    // Evaluated while the terminal still exists.
     _ = wasTerminal
     if state.withLock({ $0.wasClosed }) { openNull() }
   }
@@ -139,11 +140,12 @@ package enum Standard {
     }
   }
 
-  /// Writes what ended a program to standard error. The journal gets it as an error, priority 3 of syslog(3), and takes
-  /// the number off (sd-daemon(3)).
+  /// Writes a fatal error to standard error. The journal receives it with priority 3 of syslog(3), and
+  /// removes that prefix (sd-daemon(3)).
   package static func fault(_ text: String) { error((hasJournal ? "<3>" : "") + text) }
 
-  /// Whether standard error goes to the journal: JOURNAL_STREAM has its device and its inode (systemd.exec(5)).
+  /// Whether standard error is connected to the journal: JOURNAL_STREAM has its device and its inode
+  /// (systemd.exec(5)).
   package static var hasJournal: Bool {
     var status = stat()
     return fstat(2, &status) == 0

@@ -13,7 +13,7 @@ package struct TextColumns {
     self.widths = widths
   }
 
-  /// The rows below the header; cells that a row lacks are empty.
+  /// Formats the header and the rows. Missing cells are empty.
   package func text(_ rows: [[String]]) -> String {
     let cells = ([header] + rows).map { row in
       widths.indices.map { column in
@@ -36,7 +36,7 @@ package struct TextColumns {
     return text
   }
 
-  /// The text in lines of at most `width` cells, broken at spaces where there are any; control characters become
+  /// Wraps a text into lines of at most `width` cells, at spaces if possible. Control characters become
   /// spaces.
   package static func wrapped(_ text: String, _ width: Int) -> [String] {
     var clean = ""

@@ -11,7 +11,7 @@ package enum TimeText {
   /// The longest time in seconds that is read: some 31,000 years.
   private static let limit = 1e12
 
-  /// The seconds; nil when the text is no such time.
+  /// Parses a time in seconds; returns nil for other texts.
   package static func seconds(_ text: String) -> Double? {
     let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
     let unit = text.dropFirst(digits.count)
@@ -21,14 +21,14 @@ package enum TimeText {
     return Double(digits).flatMap { $0 * factor <= limit ? $0 * factor : nil }
   }
 
-  /// The whole milliseconds, at least one; nil when the text is no such time.
+  /// Parses a time in whole milliseconds; returns nil for other texts, and for less than one.
   package static func milliseconds(_ text: String) -> UInt64? {
     guard let seconds = seconds(text) else { return nil }
     let milliseconds = (seconds * 1_000).rounded()
     return milliseconds >= 1 ? UInt64(milliseconds) : nil
   }
 
-  /// The time with the greatest unit of which it is a whole number.
+  /// Formats a time with the greatest unit that divides it.
   package static func text(_ seconds: Double) -> String {
     guard seconds > 0 else { return "0s" }
     for unit in units.reversed() where unit.name != "min" {

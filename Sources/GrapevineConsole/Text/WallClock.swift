@@ -4,10 +4,10 @@ import GrapevinePlatform
 import GrapevineTransport
 
 extension WallClock {
-  /// The local time of day: hours, minutes and seconds.
+  /// Returns the local time of day: hours, minutes and seconds.
   package static func text() -> String { text(WallClock.milliseconds()) }
 
-  /// The local time of day of a time in milliseconds since 1970.
+  /// Returns the local time of day for milliseconds since 1970.
   package static func text(_ milliseconds: UInt64) -> String {
     var (seconds, parts) = (time_t(clamping: milliseconds / 1_000), tm())
     localtime_r(&seconds, &parts)

@@ -7,16 +7,16 @@ import GrapevineTransport
 package struct ListeningPlace {
   /// Two for localhost where that has an IPv4 and an IPv6 address, else one.
   package let descriptors: [Int32]
-  /// The port that they have got.
+  /// The bound port.
   package let port: UInt16
   private let address: PageAddress
 
-  /// The reason of a failure because somebody else has the port.
+  /// The reason of a failure when another process has the port.
   package static let inUse = "inUse"
 
   /// Listens at an address.
   ///
-  /// - Throws: `ControlFailure` when it cannot be had, or its name is one that others than this machine reach and there is
+  /// - Throws: `ControlFailure` when the address cannot be bound, or other machines can reach it and there is
   ///   no token.
   package init(_ address: PageAddress) throws(ControlFailure) {
     self.address = address
@@ -49,7 +49,7 @@ package struct ListeningPlace {
   /// The names of the machine, besides its addresses.
   package var names: Set<String> { [address.host.lowercased(), OwnName.host.lowercased()] }
 
-  /// Listens at the first of the host's addresses that can be had, or at all that localhost has.
+  /// Listens at the host's first address that can be bound, or at all addresses of localhost.
   private static func open(_ place: PageAddress) throws(ControlFailure) -> [Int32] {
     let (host, text) = (place.host, place.text)
     let name = host.hasPrefix("[") && host.hasSuffix("]") ? String(host.dropFirst().dropLast()) : host
@@ -58,7 +58,7 @@ package struct ListeningPlace {
     var (descriptors, reason): ([Int32], Int32) = ([], EADDRNOTAVAIL)
     var next = list
     while let address = next?.pointee, descriptors.isEmpty || name.lowercased() == "localhost" {
-      // The second socket takes the port that the first one has got.
+      // The second socket uses the port of the first.
       let descriptor = listen(at: address, port: descriptors.first.map { bound($0).port })
       if descriptor >= 0 { descriptors.append(descriptor) } else { reason = -descriptor }
       next = address.ai_next
@@ -72,7 +72,7 @@ package struct ListeningPlace {
       reason: reason == EADDRNOTAVAIL ? ControlFailure.networkMissing : nil)
   }
 
-  /// Looks a host up; the caller frees the list.
+  /// Resolves a host; the caller frees the list.
   private static func addresses(
     of name: String, _ place: PageAddress
   ) throws(ControlFailure) -> UnsafeMutablePointer<addrinfo>? {
@@ -94,7 +94,7 @@ package struct ListeningPlace {
     return list
   }
 
-  /// Listens at an address, with another port if one is given; minus the error number when that fails.
+  /// Listens at an address, on `port` if that is set. Returns the socket, or the negated error number.
   private static func listen(at address: addrinfo, port: UInt16?) -> Int32 {
     // The port is at the same place in both families (ip(7), ipv6(7)).
     if let port {
@@ -116,11 +116,11 @@ package struct ListeningPlace {
     return descriptor
   }
 
-  /// The port of a socket, and whether only this machine reaches it.
+  /// Returns the port of a socket, and whether it is bound to loopback.
   private static func bound(_ descriptor: Int32) -> (port: UInt16, isLocal: Bool) {
     var storage = sockaddr_storage()
     var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-    // RFC 4291 takes 45 characters, and a zone has a name of up to 15.
+    // An address of RFC 4291 has up to 45 characters, and a zone's name up to 15.
     var (host, port) = ([CChar](repeating: 0, count: 64), [CChar](repeating: 0, count: 8))
     let isKnown = withUnsafeMutablePointer(to: &storage) { pointer in
       pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in
@@ -140,5 +140,6 @@ package struct ListeningPlace {
   }
 }
 
-/// The system's `listen`, which the type has a method of the name of. The backlog is chosen here: a burst of scrapers.
+/// Calls the system's `listen`, which a method of the type shadows. The backlog is chosen here: a burst of
+/// scrapers.
 private func startListening(_ descriptor: Int32) -> Int32 { listen(descriptor, 256) }

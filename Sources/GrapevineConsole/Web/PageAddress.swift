@@ -1,4 +1,4 @@
-// The value of `--http`, as the agent, the demo and `grapevine web` take it.
+// The value of `--http`, as the agent, the demo and `grapevine web` accept it.
 
 import GrapevineCore
 import GrapevineTransport
@@ -60,14 +60,14 @@ package struct PageAddress: Sendable {
     throw ControlFailure("--http is \(text), which others than this machine reach: \(remedy)")
   }
 
-  /// The page's address for browsers, at the port that it has got. For all addresses of the machine it is the first one
-  /// that other machines may reach.
+  /// Returns the page's URL at the bound port. For a wildcard address it has the first address that other
+  /// machines may reach.
   package func url(port: UInt16) -> String {
     let isEverywhere = numeric.map { $0.ipv4 == 0 || $0.high | $0.low == 0 } ?? false
     return "http://\(isEverywhere ? InterfaceAddress.outward ?? "127.0.0.1" : host):\(port)/"
   }
 
-  /// Where the page is, for people.
+  /// Returns a sentence with the page's URL.
   package static func words(_ url: String, hasToken: Bool) -> String {
     "the web page is at \(url)" + (hasToken ? "?token=SECRET, with the secret of --http-token" : "")
   }

@@ -8,7 +8,7 @@ package enum PageToken {
   /// Bytes of the file that are read. Chosen here: far beyond one line.
   private static let limit = 4_096
 
-  /// The secret in a file that others can neither read nor exchange: its only line.
+  /// Returns the secret, which is the only line of a file that others can neither read nor replace.
   package static func read(_ path: String) throws(ControlFailure) -> String {
     let text = String(decoding: try content(of: path), as: UTF8.self).split(whereSeparator: \.isNewline)
     let shortest = CommandLineTable.shortestToken

@@ -88,7 +88,7 @@ struct SettingsFileTests {
       ("tag role=web\"one", "settings:1: --tag is role=web\"one, with a quote mark"),
       ("tag role='web", "settings:1: --tag is role='web, with a quote mark"),
       ("tag role=a\ntag role=b", "settings:2: --tag role is in line 1 already; keep one of them"),
-      ("zzz", "settings:1: unknown option \"--zzz\"; 'grapevine agent --help' lists what there is"),
+      ("zzz", "settings:1: unknown option \"--zzz\"; 'grapevine agent --help' lists all options"),
       ("name a\u{0}b", "settings:1: the line has the control character 0x0; write it again"),
     ])
   func faults(text: String, expected: String) {
