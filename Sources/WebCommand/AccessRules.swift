@@ -9,7 +9,7 @@
 import GrapevineConsole
 import GrapevinePlatform
 
-/// The headers of a request that say whether it may be answered.
+/// The headers of a request that decide whether it is allowed.
 struct Credentials {
   var host: String?
   var origin: String?
@@ -26,7 +26,7 @@ struct AccessRules {
   /// The decision about a request.
   enum Verdict: Equatable {
     case allowed
-    /// The browser is to keep the token in a cookie, and to ask again without it in the address.
+    /// Redirect the browser to the address without the token, and store the token in a cookie.
     case keepsToken
     case refused(status: UInt32, reason: String)
   }
@@ -39,10 +39,11 @@ struct AccessRules {
   /// The name of the cookie. Browsers send the cookies of all ports of a host (RFC 6265, 8.5).
   var cookieName: String { "grapevine-\(port)" }
 
-  /// Judges a request.
+  /// Returns whether a request is allowed.
   ///
   /// - Parameters:
-  ///   - isProbe: Whether it only asks if the agent is well. Any client may: load balancers send other names, or none.
+  ///   - isProbe: Whether it is a health check. Any client may send one: load balancers send other host
+  ///     names, or none.
   ///   - isSafe: Whether its method only reads (RFC 9110, 9.2.1).
   func verdict(on request: Credentials, isProbe: Bool = false, isSafe: Bool = true) -> Verdict {
     guard !isProbe else { return .allowed }
@@ -60,7 +61,7 @@ struct AccessRules {
   }
 
   private func secretVerdict(on request: Credentials) -> Verdict {
-    // The scheme's letters may be small or large (RFC 9110, 11.1).
+    // The scheme is case-insensitive (RFC 9110, 11.1).
     if let sent = request.authorization, sent.prefix(7).lowercased() == "bearer ", isToken(sent.dropFirst(7))
     {
       return .allowed
@@ -76,7 +77,7 @@ struct AccessRules {
   /// Whether a host is this machine for certain: an address cannot be made to mean another machine.
   private func isOwn(host: String?) -> Bool {
     guard var name = host?.lowercased(), !name.isEmpty else { return false }
-    // Behind the last colon is the port, unless that colon is a part of an address (RFC 3986, 3.2.2).
+    // The port follows the last colon, unless that colon is part of an address (RFC 3986, 3.2.2).
     if !name.hasSuffix("]"), let colon = name.lastIndex(of: ":") {
       guard name[colon...].dropFirst().allSatisfy({ ("0"..."9").contains($0) }) else { return false }
       name = String(name[..<colon])
@@ -92,8 +93,8 @@ struct AccessRules {
     return inet_pton(family, text, &address) == 1
   }
 
-  /// Whether the page at `origin` came from this server (RFC 6454, 6.1). Behind a proxy that changes Host, only the browser
-  /// knows that.
+  /// Whether the page at `origin` was loaded from this server (RFC 6454, 6.1). Behind a proxy that changes
+  /// Host, only the browser knows that.
   private func isSame(_ origin: String, _ request: Credentials) -> Bool {
     if request.site == "same-origin" { return true }
     guard let host = request.host?.lowercased() else { return false }
@@ -107,7 +108,7 @@ struct AccessRules {
     }
   }
 
-  /// Compares without telling by the time how much is right.
+  /// Compares in constant time, so that timing does not reveal a correct prefix.
   private func isToken(_ text: some StringProtocol) -> Bool {
     guard let token, text.utf8.count == token.utf8.count else { return false }
     return zip(text.utf8, token.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0

@@ -1,14 +1,15 @@
-// The news of the agent, for pages and monitoring: a client of its control socket and nothing more.
+// The agent's state and events, for pages and monitoring. This is an ordinary client of its control socket.
 //
-// However many ask here, the agent is asked by one, and not more often than `AgentTopic` says or metrics are fresh.
+// All HTTP clients share one set of requests to the agent. These are sent at the intervals of `AgentTopic`,
+// or when metrics are stale.
 
 import GrapevineConsole
 import GrapevineCore
 import GrapevineTransport
 
-/// Asks the agent, and passes on what it says.
+/// Sends requests to the agent, and forwards its responses.
 final class AgentFeed {
-  /// A request on its way.
+  /// A request in flight.
   private struct Call {
     let topic: AgentTopic
     let connection: ControlConnection
@@ -16,7 +17,7 @@ final class AgentFeed {
     var lines: [ArraySlice<UInt8>] = []
     /// Whether what follows is new.
     var hasBegun = false
-    /// When it is given up, unless it lasts.
+    /// Its timeout; never for a stream.
     let deadline: Instant
   }
 
@@ -30,7 +31,7 @@ final class AgentFeed {
 
   /// A request that waits for the present state.
   private struct Waiter {
-    /// The oldest answers that are new enough.
+    /// The time of the oldest response that is fresh enough.
     let since: Instant
     let deadline: Instant
     let go: (_ isFresh: Bool) -> Void
@@ -38,9 +39,9 @@ final class AgentFeed {
 
   /// For how long a state is fresh. Chosen here: more than one scraper may ask at once.
   private static let freshness: Nanoseconds = 500_000_000
-  /// Time for the agent to answer. Chosen here: less than Prometheus waits, which is 10 s.
+  /// The timeout for the agent's response. Chosen here: less than the 10 s that Prometheus waits.
   static let patience: Nanoseconds = 5_000_000_000
-  /// Milliseconds for the agent to take a connection, in which nobody else is served. Chosen here.
+  /// The timeout for connecting to the agent, in milliseconds. No client is served meanwhile. Chosen here.
   private static let connectionPatience: Int32 = 20
   /// Time after which the list is read again when it lacks the agent, or others that the agent counts. Chosen here.
   private static let correction: Nanoseconds = 1_000_000_000
@@ -55,7 +56,7 @@ final class AgentFeed {
   private var answered: [AgentTopic: Instant] = [:]
   private var waiting: [Waiter] = []
   private var wasWatched = false
-  /// Until when a page may open its stream that has asked for its files.
+  /// The deadline by which a page that has requested its files is expected to open its stream.
   private var expectsUntil = Instant()
   private(set) var state = JSONValue.null
   private var counters = JSONValue.null
@@ -77,7 +78,7 @@ final class AgentFeed {
     answered[topic].map { $0 > since } ?? false
   }
 
-  /// Calls `go` once state and counters are fresh, or the agent has not answered in time.
+  /// Calls `go` once state and counters are fresh, or on timeout.
   func whenFresh(within time: Nanoseconds = AgentFeed.patience, _ go: @escaping (_ isFresh: Bool) -> Void) {
     let now = MonotonicClock.now()
     let since = Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, Self.freshness))
@@ -104,7 +105,7 @@ final class AgentFeed {
     due[.links] = due[.links] ?? now
   }
 
-  /// The metrics of the latest state.
+  /// Returns the metrics of the latest state.
   func metrics(_ format: OpenMetrics.Format) -> PreparedAnswer {
     if let answer = metrics[format] { return answer }
     var writer = OpenMetrics()
@@ -118,22 +119,22 @@ final class AgentFeed {
   }
 }
 
-// Asking.
+// Sending requests.
 extension AgentFeed {
-  /// Time for a page to get its files. Chosen here: far beyond what a bad network needs.
+  /// Time for a page to load its files. Chosen here: far beyond what a bad network needs.
   private static let opening: Nanoseconds = 5_000_000_000
 
-  /// Asks already what a page begins with, since somebody opens one.
+  /// Starts requesting a page's initial data, since a browser is loading one.
   func expectPage() { expectsUntil = MonotonicClock.now() + Self.opening }
 
-  /// Asks what is due, and gives up what has taken too long.
+  /// Sends the requests that are due, and drops those that have timed out.
   ///
-  /// - Returns: When it is to be called again, unless something comes before.
+  /// - Returns: The deadline of the next call.
   func turn() -> Instant {
     let now = MonotonicClock.now()
     let isWatched = hub.isWatched || now < expectsUntil
     var next = Instant.never
-    // A page that was just opened does not wait for what was planned without one.
+    // A newly opened page does not wait for the schedule that applied without one.
     if isWatched, !wasWatched { due = [:] }
     wasWatched = isWatched
     calls.removeAll { call in
@@ -154,10 +155,10 @@ extension AgentFeed {
     return min(next, look, giveUp(now))
   }
 
-  /// Time until an agent that could not be asked is tried again while somebody waits. Chosen here.
+  /// The retry interval after a failed connection, while a client waits. Chosen here.
   private static let retry: Nanoseconds = 200_000_000
 
-  /// Returns whether the agent has taken the question.
+  /// Sends a request; returns whether the agent accepted the connection.
   private func ask(_ topic: AgentTopic, _ now: Instant) -> Bool {
     let connection = connect(topic.line, lineLimit: 1 << 20)
     if connection == nil || !topic.isLasting { pulse.ask(now) }
@@ -172,7 +173,7 @@ extension AgentFeed {
     try? ControlConnection(path: path, request: line, lineLimit: lineLimit, patience: Self.connectionPatience)
   }
 
-  /// Tells those who have waited too long; returns when the next one has.
+  /// Notifies the waiters that have timed out; returns the next deadline.
   private func giveUp(_ now: Instant) -> Instant {
     let (late, lateLists) = (waiting.filter { $0.deadline <= now }, lists.filter { $0.deadline <= now })
     waiting.removeAll { $0.deadline <= now }
@@ -182,12 +183,12 @@ extension AgentFeed {
     return min(waiting.map(\.deadline).min() ?? .never, lists.map(\.deadline).min() ?? .never)
   }
 
-  /// Asks for the first tuples whose keys begin like this; `take` gets their lines, or nil when there is no answer.
+  /// Requests the first tuples with a key prefix. `take` receives their lines, or nil without a response.
   func listTuples(prefix: String, take: @escaping ([UInt8]?) -> Void) {
     list("tuple-list \(ControlLine.escaped(prefix)) brief", take: take)
   }
 
-  /// Asks for one tuple with its whole value.
+  /// Requests one tuple with its whole value.
   func readTuple(key: [UInt8], take: @escaping ([UInt8]?) -> Void) {
     list("tuple-get \(ControlLine.escaped(key))", take: take)
   }
@@ -199,13 +200,13 @@ extension AgentFeed {
     lists.append(List(connection: connection, deadline: MonotonicClock.now() + Self.patience, take: take))
   }
 
-  /// The connections on which something may come.
+  /// The connections to poll.
   var descriptors: [Int32] { calls.map(\.connection.descriptor) + lists.map(\.connection.descriptor) }
 }
 
-// Hearing.
+// Receiving responses.
 extension AgentFeed {
-  /// Takes what has come on a connection.
+  /// Handles the data that was received on a connection.
   func read(_ descriptor: Int32) {
     if let index = calls.firstIndex(where: { $0.connection.descriptor == descriptor }) {
       var call = calls[index]
@@ -261,12 +262,13 @@ extension AgentFeed {
     for one in ready { one.go(true) }
   }
 
-  /// Before it has joined, the agent is not among its own members, and no change tells when it is: asked again soon.
+  /// Schedules another request for the list while it lacks the agent. The agent is not listed before it has
+  /// joined, and no event reports when it is.
   private func lookForOwn(_ now: Instant) {
     if !view.hasOwn { due[.members] = now + Self.correction }
   }
 
-  /// Passes on what is new.
+  /// Forwards a line of a stream to all pages.
   private func tell(_ line: ArraySlice<UInt8>, _ topic: AgentTopic) {
     switch topic {
     case .changes:
@@ -303,7 +305,7 @@ extension AgentFeed {
     hub.tell("counters", line)
   }
 
-  /// Puts the links of all members into one object, and tells it if it says something else than the last one.
+  /// Merges the links of all members into one object, and sends it if it has changed.
   private func takeLinks(_ line: ArraySlice<UInt8>, members: [ArraySlice<UInt8>]) {
     let end = (try? JSONReader.read(line)) ?? .null
     let (start, middle) = (Array(#","links":"#.utf8), Array(#","failures":"#.utf8))

@@ -2,7 +2,7 @@
 
 import GrapevineCore
 
-/// A request that is made again and again, or stays open.
+/// A request that is repeated, or stays open.
 enum AgentTopic: CaseIterable {
   case changes, messages, tuples, log
   case state, counters, links, members
@@ -21,7 +21,7 @@ enum AgentTopic: CaseIterable {
     }
   }
 
-  /// Whether the answer goes on until somebody ends the connection.
+  /// Whether the response is a stream that lasts until the connection is closed.
   var isLasting: Bool {
     switch self {
     case .changes, .messages, .tuples, .log: true
@@ -29,16 +29,17 @@ enum AgentTopic: CaseIterable {
     }
   }
 
-  /// Time from one request to the next; nil when nobody needs it. Chosen here: what the page's charts show.
+  /// Returns the interval between requests; nil when none is needed. Chosen here: the resolution of the
+  /// page's charts.
   ///
-  /// Without a page the agent is asked for what the next one begins with, which costs the cluster nothing.
+  /// Without a page, only the next page's initial data is requested, which costs the cluster nothing.
   func pause(isWatched: Bool) -> Nanoseconds? {
     switch self {
     // Messages too: a page that is opened later begins with the last ones.
     case .changes, .messages: 1_000_000_000
-    // Round trips, and who was forgotten, which no change tells.
+    // For round trips and forgotten members, which no event reports.
     case .members: isWatched ? 30_000_000_000 : nil
-    // Together, so that a page at rest wakes once for both.
+    // Together, so that an idle page wakes once for both.
     case .counters: isWatched ? 2_000_000_000 : 10_000_000_000
     case .state where isWatched: 2_000_000_000
     case .tuples, .log, .links: isWatched ? 1_000_000_000 : nil

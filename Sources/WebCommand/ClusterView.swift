@@ -31,7 +31,7 @@ struct ClusterView {
   /// The links between members.
   var links: [UInt8]?
 
-  /// All of it as events.
+  /// Returns the whole state as events.
   ///
   /// - Parameter path: The agent's control socket, for commands that the page suggests.
   func events(of path: String = "", isPlayground: Bool) -> [UInt8] {
@@ -89,7 +89,7 @@ extension ClusterView {
   /// Begins with a new list of all members.
   mutating func beginList() { listed = [:] }
 
-  /// Takes a member of the list.
+  /// Adds a member to the new list.
   mutating func list(_ line: ArraySlice<UInt8>) {
     if let id = Self.id(in: line) { listed[id] = Array(line) }
   }
@@ -101,9 +101,9 @@ extension ClusterView {
     line.firstRange(of: Array(#","self":true"#.utf8)) != nil
   }
 
-  /// Takes the list, now that it is whole.
+  /// Replaces the members with the completed list.
   ///
-  /// - Returns: What has changed, as lines; members that are not in it any more were forgotten.
+  /// - Returns: The changes, as lines. Members that the list lacks are reported as forgotten.
   mutating func endList() -> [[UInt8]] {
     let gone = members.filter { listed[$0.key] == nil }.values.map(Self.forgotten)
     let changed = listed.filter { members[$0.key] != $0.value }.values
@@ -116,10 +116,10 @@ extension ClusterView {
       + line.dropFirst()
   }
 
-  /// Takes a list beside the changes, for what these do not tell: round trips, members that were forgotten, and the agent
-  /// itself once it knows its address.
+  /// Updates the members from a list, for what events do not report: round trips, forgotten members, and the
+  /// agent itself once it knows its address.
   ///
-  /// Where the list says something else of a member, a change tells it, or has told it already.
+  /// Other differences are ignored, since an event reports them or has done so.
   ///
   /// - Returns: What is new, as lines.
   mutating func renew(_ lines: [ArraySlice<UInt8>]) -> [[UInt8]] {
@@ -145,13 +145,13 @@ extension ClusterView {
     ["alive", "suspect"].contains((try? JSONReader.read(line[...]))?["status"]?.text)
   }
 
-  /// The fields up to the last one that changes tell.
+  /// Returns a line's fields up to the last one that events report.
   private static func core(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     guard let since = line.firstRange(of: Array(#","since":"#.utf8))?.upperBound else { return line }
     return line[..<(line[since...].firstIndex { !(0x30...0x39).contains($0) } ?? line.endIndex)]
   }
 
-  /// Takes what became of a member.
+  /// Handles a change of a member.
   mutating func change(_ line: ArraySlice<UInt8>) {
     guard let id = Self.id(in: line) else { return }
     members[id] = Self.record(in: line)
@@ -160,7 +160,7 @@ extension ClusterView {
 
   private static func id(in line: ArraySlice<UInt8>) -> String? { (try? JSONReader.read(line))?["id"]?.text }
 
-  /// The member in the line of a change: the fields from its id to the time of the change.
+  /// Returns the member in the line of a change: the fields from its id to the time of the change.
   ///
   /// Names and tags cannot look like a field: quotes in them are escaped.
   private static func record(in line: ArraySlice<UInt8>) -> [UInt8] {

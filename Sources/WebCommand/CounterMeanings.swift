@@ -20,7 +20,7 @@ enum CounterMeanings {
     }
   }()
 
-  /// The comment above each public variable, on one line and without marks.
+  /// Returns the comment above each public variable, on one line and without marks.
   static func comments(in source: String) -> [String: String] {
     var (all, comment): ([String: String], [Substring]) = ([:], [])
     for line in source.split(separator: "\n").map({ $0.drop { $0 == " " } }) {

@@ -1,23 +1,25 @@
-// The buttons of a demo: what a page asks for goes to the demo, which started this program, as a line, and its answer comes
-// back as one. Between answers the demo tells of processes and messages, for all pages.
+// The buttons of a demo. A page's request is sent as a line to the demo, which started this program, and the
+// response is a line too. Between responses the demo sends events about processes and messages, for all
+// pages.
 
 import GrapevineConsole
 
-/// Hands requests to the demo, in their order.
+/// Forwards requests to the demo, in order.
 final class DemoLine {
-  /// Requests that wait at once. Chosen here.
+  /// The most pending requests. Chosen here.
   private static let limit = 64
 
   private var waiting: [([UInt8]) -> Void] = []
   private var incoming: [UInt8] = []
-  /// The last event of each kind that says how things are: the processes, and how the other side of a cut sees them.
+  /// The latest event of each kind that describes a state: the processes, and how the other side of a
+  /// partition sees them.
   private var present: [String: [UInt8]] = ["processes": [], "side": []]
-  /// Takes what the demo tells unasked: the kind of event, and its line.
+  /// Receives the demo's events: the kind of event, and its line.
   private let news: (String, [UInt8]) -> Void
 
   init(news: @escaping (String, [UInt8]) -> Void) { self.news = news }
 
-  /// Has the demo do something; `take` gets its answer, a JSON object.
+  /// Sends a request to the demo. `take` receives the response, a JSON object.
   func ask(_ request: [UInt8], take: @escaping ([UInt8]) -> Void) {
     guard case .object? = try? JSONReader.read(request[...]), waiting.count < Self.limit else {
       return take(Array(#"{"error":"The request is no JSON object, or too many wait."}"#.utf8))
@@ -33,7 +35,7 @@ final class DemoLine {
     present.filter { !$0.value.isEmpty }.flatMap { EventHub.event($0.key, $0.value) }
   }
 
-  /// Takes what the demo says: a line for each request, in their order, and events.
+  /// Handles the demo's output: one line for each request, in order, and events.
   func hear(_ bytes: ArraySlice<UInt8>) {
     incoming += bytes
     while let stop = incoming.firstIndex(of: 0x0a) {

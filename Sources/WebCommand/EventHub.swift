@@ -1,7 +1,7 @@
 // The streams of events to browsers, each at its own pace.
 //
-// All of them share one bounded list of events. A browser that falls so far behind that the list has moved on begins again
-// with the present state, so a slow one costs a place in the list and nothing else.
+// All streams share one bounded list of events. A browser that falls behind the oldest event restarts with
+// the present state, so a slow one costs only an index into the list.
 
 import CGrapevineMicroHTTPD
 import GrapevineCore
@@ -10,24 +10,25 @@ import GrapevineTransport
 
 /// The events for all pages that are open.
 final class EventHub {
-  /// Pages at once. Chosen here.
+  /// The most open pages. Chosen here.
   private static let readerLimit = 256
   /// Bytes of events that are kept. Chosen here: minutes of a small cluster, seconds of one in turmoil.
   private static let byteLimit = 4 << 20
-  /// For how long the present state may be told to newcomers, with the events behind it. Chosen here.
+  /// How long a snapshot of the state is cached for new pages, which then receive the later events. Chosen
+  /// here.
   private static let stateAge: Nanoseconds = 1_000_000_000
-  /// Time after which a page that takes nothing does not count as looked at. Chosen here.
+  /// The timeout after which a page that reads nothing no longer counts as watched. Chosen here.
   private static let patience: Nanoseconds = 5_000_000_000
-  /// Bytes on the way to a browser, so that one that reads nothing is found out soon. Chosen here.
+  /// The size of the send buffer, so that a browser that reads nothing is detected soon. Chosen here.
   private static let socketBytes: Int32 = 64 << 10
 
   /// A page that is open.
   fileprivate final class Reader {
     let connection: OpaquePointer
     unowned let hub: EventHub
-    /// The number of the event that comes next; -1 for one that begins.
+    /// The number of the next event to send; -1 for a new reader.
     var next = -1
-    /// The bytes on their way.
+    /// The bytes that remain to be sent.
     var rest: ArraySlice<UInt8> = []
     var isWaiting = false
     var readAt = MonotonicClock.now()
@@ -56,7 +57,7 @@ final class EventHub {
     return readers.values.contains { $0.isWaiting || now.since($0.readAt) < Self.patience }
   }
 
-  /// Tells all pages of something; the data is a JSON object in a line.
+  /// Sends an event to all pages. The data is a JSON object on one line.
   func tell(_ event: String, _ data: some Collection<UInt8>) {
     guard !readers.isEmpty else {
       latestState = nil
@@ -76,12 +77,12 @@ final class EventHub {
     }
   }
 
-  /// An event as browsers read it (HTML Standard, 9.2.5).
+  /// Formats a server-sent event (HTML Standard, 9.2.5).
   static func event(_ name: String, _ data: some Collection<UInt8>) -> [UInt8] {
     Array("event: \(name)\ndata: ".utf8) + data + Array("\n\n".utf8)
   }
 
-  /// The answer to a page that wants to be told.
+  /// Returns the response that streams events to a page.
   func response(on connection: OpaquePointer) -> OpaquePointer? {
     var size = Self.socketBytes
     setsockopt(
@@ -103,7 +104,7 @@ final class EventHub {
       })
   }
 
-  /// Fills the buffer with what the reader has not got yet; without any the connection waits for `tell`.
+  /// Fills the buffer with the reader's pending events. Without any, suspends the connection until `tell`.
   private func read(_ reader: Reader, _ buffer: UnsafeMutableRawBufferPointer) -> Int {
     reader.readAt = MonotonicClock.now()
     var filled = 0

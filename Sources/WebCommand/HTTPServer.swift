@@ -1,7 +1,7 @@
 // The server for browsers and monitoring: GNU libmicrohttpd, run by this program's only thread.
 //
-// Source: microhttpd.h of 0.9.75, "external" polling with epoll: MHD_DAEMON_INFO_EPOLL_FD, MHD_get_timeout and MHD_run. A
-// request whose answer is not there yet is suspended, which costs nothing but its place.
+// Source: microhttpd.h of 0.9.75, "external" polling with epoll: MHD_DAEMON_INFO_EPOLL_FD, MHD_get_timeout
+// and MHD_run. A request whose response is not ready is suspended, which costs only its connection slot.
 
 import CGrapevineMicroHTTPD
 import GrapevineConsole
@@ -13,11 +13,11 @@ enum Answer {
   case content(
     status: UInt32 = 200, type: String = "text/plain; charset=utf-8", [UInt8],
     headers: [(String, String)] = [])
-  /// Bytes that stay where they are.
+  /// Static bytes, which are not copied.
   case file(type: String, UnsafeRawBufferPointer)
-  /// One that many requests get.
+  /// A response that many requests share.
   case prepared(PreparedAnswer)
-  /// Events until the browser goes.
+  /// A stream of events, until the browser disconnects.
   case events
 
   static func text(_ status: UInt32, _ text: String, headers: [(String, String)] = []) -> Answer {
@@ -31,7 +31,7 @@ enum Answer {
   }
 }
 
-/// An answer with its headers, made once for all requests that come until there is news (microhttpd.h,
+/// A response with its headers, cached for all requests until its content changes (microhttpd.h,
 /// MHD_queue_response: a response may be queued any number of times).
 final class PreparedAnswer {
   fileprivate let response: OpaquePointer?
@@ -51,7 +51,7 @@ final class Request {
   fileprivate let connection: OpaquePointer
   fileprivate(set) var body: [UInt8] = []
   fileprivate var isTooLong = false
-  /// Whether the library has told of all of it.
+  /// Whether the whole request was received.
   fileprivate var isWhole = false
   /// The answer to a request that had to wait.
   fileprivate var answer: Answer?
@@ -61,31 +61,33 @@ final class Request {
     (self.method, self.path, self.connection) = (method, path, connection)
   }
 
-  /// A header; nil when there is none.
+  /// Returns a header; nil when there is none.
   func header(_ name: String) -> String? { gv_http_header(connection, name).map { String(cString: $0) } }
 
-  /// A value in the address, behind the question mark.
+  /// Returns a query parameter.
   func query(_ name: String) -> String? { gv_http_query(connection, name).map { String(cString: $0) } }
 }
 
-/// Takes requests and sends answers.
+/// Receives requests and sends responses.
 final class HTTPServer {
-  /// Connections at once. Chosen here: many scrapers and as many pages as `EventHub` has room for.
+  /// The most open connections. Chosen here: many scrapers and as many pages as `EventHub` has room for.
   private static let connectionLimit: UInt32 = 1_000
-  /// Of these, connections from one address, so that others find a place. Chosen here.
+  /// The most connections from one address, so that others can still connect. Chosen here.
   private static let addressLimit: UInt32 = 800
-  /// Seconds in which a connection must begin with a request. Chosen here: idle ones are to make room soon.
+  /// The timeout for a connection's first request, in seconds. Chosen here: idle connections must free their
+  /// slots soon.
   private static let idlePatience: UInt32 = 4
-  /// Seconds in which a connection must take or send something. Chosen here: far beyond what a bad network needs.
+  /// The idle timeout of a connection after that, in seconds. Chosen here: far beyond what a bad network
+  /// needs.
   private static let patience: UInt32 = 15
   /// Bytes of a request's body. Chosen here: far beyond what the page sends.
   private static let bodyLimit = 64 << 10
 
   let hub: EventHub
-  /// Finds the answer to a request; nil when that comes later, with `resume`.
+  /// Returns the response to a request; nil when `resume` provides it later.
   private let answer: (Request) -> Answer?
   private var server: OpaquePointer?
-  /// Listeners besides the one that the library looks after.
+  /// The listeners other than the one that the library handles.
   private let others: ArraySlice<Int32>
   /// Readable when there is something to do.
   private(set) var descriptors: [Int32] = []
@@ -113,7 +115,7 @@ final class HTTPServer {
     }
   }
 
-  /// Milliseconds until `run` is due, whatever the descriptor says; nil without limit.
+  /// Milliseconds until `run` is due even if no descriptor is ready; nil for no timeout.
   var wait: Int32? {
     guard !hub.hasResumed else { return 0 }
     var milliseconds: UInt64 = 0
@@ -121,7 +123,7 @@ final class HTTPServer {
     return Int32(clamping: milliseconds)
   }
 
-  /// Does what can be done now.
+  /// Handles all connections that are ready, without blocking.
   func run() {
     hub.hasResumed = false
     for listener in others { takeConnections(at: listener) }
@@ -145,7 +147,7 @@ final class HTTPServer {
     }
   }
 
-  /// Goes on with a request that had to wait.
+  /// Resumes a suspended request with its response.
   func resume(_ request: Request, _ answer: Answer) {
     request.answer = answer
     guard request.isWaiting else { return }
@@ -154,7 +156,7 @@ final class HTTPServer {
     MHD_resume_connection(request.connection)
   }
 
-  /// Called once with the head of a request, once for each part of its body, and once behind it.
+  /// Handles a request: called once with its head, once for each part of its body, and once at its end.
   private func take(
     _ connection: OpaquePointer, _ path: UnsafePointer<CChar>, _ method: UnsafePointer<CChar>,
     _ bytes: UnsafePointer<CChar>?, _ count: UnsafeMutablePointer<Int>,
@@ -168,7 +170,7 @@ final class HTTPServer {
     }
     let request = Unmanaged<Request>.fromOpaque(object).takeUnretainedValue()
     if count.pointee > 0, let bytes {
-      // Too long a body is read to its end and thrown away: only behind it do clients look for the answer.
+      // An oversized body is read to its end and discarded, since clients read the response only afterwards.
       if request.body.count + count.pointee > Self.bodyLimit { request.isTooLong = true }
       if !request.isTooLong { request.body += UnsafeRawBufferPointer(start: bytes, count: count.pointee) }
       count.pointee = 0
@@ -217,7 +219,7 @@ extension HTTPServer {
       return answer.response.map { MHD_queue_response(request.connection, 200, $0) } ?? gv_http_no
     case .events:
       response = hub.response(on: request.connection)
-      // nginx would hold events back until its buffer is full (ngx_http_proxy_module, proxy_buffering).
+      // nginx would delay events until its buffer is full (ngx_http_proxy_module, proxy_buffering).
       more = [("X-Accel-Buffering", "no")]
     }
     guard let response else { return gv_http_no }

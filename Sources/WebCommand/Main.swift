@@ -8,7 +8,7 @@ import GrapevinePlatform
 enum Main {
   static func main() {
     Standard.takeClosedPlaces()
-    // Such as of a browser that has gone away.
+    // For example when a browser has disconnected.
     Signals.ignoreThoseOfWriting()
     // A program inherits the signals that its starter had blocked (execve(2)).
     var none = Signals.set([])

@@ -1,4 +1,5 @@
-// The modules of the page in one file. A browser takes longer to ask for each by itself than to run them all.
+// The modules of the page in one file. A browser needs longer to request them one by one than to run them
+// all.
 //
 // The modules import names from each other in lines of their own, and in no circle. Comments and indentation stay here: no
 // text of the page has lines that look like either.
@@ -13,7 +14,7 @@ struct PageScript {
 
   private init(_ source: @escaping (Substring) -> String?) { self.source = source }
 
-  /// The module of this name behind all that it imports.
+  /// Returns a module preceded by everything that it imports.
   static func joined(from name: Substring, _ source: @escaping (Substring) -> String?) -> String {
     var script = PageScript(source)
     script.add(name)
@@ -28,7 +29,7 @@ struct PageScript {
         add(other)
         lines.append("const {\(names)} = $\(other);")
       } else if line.hasPrefix("export ") {
-        // Behind "const", "class" or "function" stands the name.
+        // The name follows "const", "class" or "function".
         let declaration = line.dropFirst("export ".count)
         exported += declaration.split { !$0.isLetter && !$0.isNumber && $0 != "_" }.dropFirst().prefix(1)
         lines.append(declaration)
@@ -40,13 +41,13 @@ struct PageScript {
     text += "return {\(exported.joined(separator: ", "))};\n})();\n"
   }
 
-  /// The lines without comments that fill them, and without their indentation.
+  /// Returns the lines without whole-line comments and without indentation.
   private static func code(of module: String) -> [Substring] {
     let lines = module.split(separator: "\n").map { $0.drop { $0 == " " } }
     return lines.filter { line in !["//", "/**", "*"].contains(where: line.hasPrefix) }
   }
 
-  /// The names and the module in a line `import { NAMES } from "./MODULE.js";`.
+  /// Returns the names and the module in a line `import { NAMES } from "./MODULE.js";`.
   private static func imports(_ line: Substring) -> (names: Substring, module: Substring)? {
     guard line.hasPrefix("import {"), let end = line.firstIndex(of: "}") else { return nil }
     let parts = line[end...].split(separator: "\"")

@@ -18,7 +18,7 @@ enum ServeCommand {
     do throws(ControlFailure) {
       let token: String? = if let file { try PageToken.read(file) } else { nil }
       let place = try listen(at: address, isOfAgent: arguments.has("--exit-at-end"))
-      // The agent comes first where both want the same processor.
+      // The agent has priority when both compete for a processor.
       _ = nice(priority)
       let program = try WebProgram(
         agent: try AgentSearch().path(of: arguments.text("--agent")), place,
@@ -32,7 +32,8 @@ enum ServeCommand {
     }
   }
 
-  /// Timeout for the server of an agent's previous run to release the port. Chosen here: ten times what a busy machine took.
+  /// Timeout for the server of an agent's previous run to release the port. Chosen here: ten times what a
+  /// busy machine needed.
   private static let portTimeout: Nanoseconds = 3_000_000_000
 
   /// Opens the port. An agent's server waits for it: the server of the previous run exits only after its agent.

@@ -1,4 +1,4 @@
-// One thread between the agent's control socket and browsers: it waits for both, and does what can be done at once.
+// One thread between the agent's control socket and browsers. It polls both, and handles whatever is ready.
 
 import CGrapevineWebPage
 import GrapevineConsole
@@ -35,13 +35,13 @@ final class WebProgram {
     server = try HTTPServer(place.descriptors, hub) { [unowned self] in answer($0) }
   }
 
-  /// Serves until standard input ends, if that matters, or a signal comes.
+  /// Serves until standard input ends, if that matters, or a signal is received.
   func run() -> Int32 {
     guard let server else { return ExitCode.failure }
     let input: Int32 = readsInput || playground != nil ? 0 : -1
     while true {
       server.run()
-      // Behind the server: requests may want something of the agent.
+      // After the server, since its requests may schedule requests to the agent.
       let deadline = feed.turn()
       var list = ([input] + server.descriptors + feed.descriptors).map {
         pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
@@ -61,7 +61,7 @@ final class WebProgram {
     return min(wait, limit ?? .max)
   }
 
-  /// Takes lines from the program that started this one; false when that has ended.
+  /// Reads lines from the parent process; returns false when that has closed the pipe.
   private func readInput() -> Bool {
     var bytes = [UInt8](repeating: 0, count: 4_096)
     let count = read(0, &bytes, bytes.count)
@@ -73,7 +73,7 @@ final class WebProgram {
 
 // Requests.
 extension WebProgram {
-  /// Finds the answer to a request; nil when it comes later.
+  /// Returns the response to a request; nil when it is sent later.
   private func answer(_ request: Request) -> Answer? {
     let isSafe = ["GET", "HEAD"].contains(request.method)
     let isProbe = Self.probes.contains(request.path)
@@ -129,7 +129,7 @@ extension WebProgram {
     }
   }
 
-  /// How many members are in each state, for pages that nobody sees.
+  /// Returns how many members are in each state, for hidden pages.
   private static func status(_ feed: AgentFeed) -> Answer {
     .json { object in
       object.field("counts") { counts in
@@ -159,7 +159,7 @@ extension WebProgram {
 
   /// Bytes of the longest key (wire.md).
   private static let prefixLimit = 255
-  /// Time for the agent to answer a probe. Chosen here: less than Kubernetes waits, which is 1 s.
+  /// The timeout for the agent to answer a probe. Chosen here: less than the 1 s that Kubernetes waits.
   private static let probeTime: Nanoseconds = 900_000_000
   private static var silence: Answer { .text(503, "the agent does not answer") }
 
@@ -188,8 +188,8 @@ extension WebProgram {
   }
 
   private func act(_ request: Request, _ playground: DemoLine) -> Answer? {
-    // A page of somebody else can send neither this header nor, without being asked for leave, a method such as PUT
-    // (Fetch Standard, 3.2.1 and 4.8: what is not safelisted has a preflight, which is not answered here).
+    // A foreign page can send neither this header nor a method such as PUT without permission (Fetch
+    // Standard, 3.2.1 and 4.8: what is not safelisted has a preflight, which is not answered here).
     guard request.method == "POST", request.header("X-Grapevine") == "demo" else {
       return .json(403) { $0.field("error", "Only the page of the playground does this.") }
     }
