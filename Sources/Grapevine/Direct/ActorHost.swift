@@ -22,7 +22,8 @@ package protocol ActorHost: AnyObject, Sendable {
 extension GossipNode {
   /// Returns the node's host, which `make` creates at the first call; nil when the node has left.
   ///
-  /// - Parameter make: Gets the node's configuration, and a function that schedules a step from any thread.
+  /// - Parameter make: Receives the node's configuration, and a function that schedules a step from any
+  ///   thread.
   /// - Throws: `DirectError.disabled`.
   package func actorHost(
     _ make: @Sendable (GrapevineCore.Configuration, @escaping @Sendable () -> Void) -> any ActorHost

@@ -1,4 +1,5 @@
-// Direct messages on the node's thread: incoming ones go to readers, and senders learn the outcome of theirs.
+// Direct messages on the node's thread: readers receive incoming ones, and senders are notified of the
+// outcome of theirs.
 
 import GrapevineCore
 import GrapevineTransport
@@ -19,7 +20,7 @@ final class DirectInbox {
     case awaited(CheckedContinuation<DirectFailure?, Never>)
   }
 
-  /// The callback for the progress of a long message, and the bytes that it was last told.
+  /// The progress callback of a long message, and the byte count that it last received.
   private struct Progress {
     let report: @Sendable (Int) -> Void
     var bytes = 0
@@ -32,7 +33,7 @@ final class DirectInbox {
   /// The node's actor system, if it has one.
   var host: (any ActorHost)?
   var node = WeakNode(node: nil)
-  /// Told of all messages and questions; see `GossipNode.overhear`.
+  /// Called for all messages and questions; see `GossipNode.overhear`.
   var overhear: (@Sendable (Overheard) -> Void)?
   private var asks: [UInt64: Ask] = [:]
   private var counts: [UInt64: (until: Instant, continuation: AsyncStream<Int>.Continuation)] = [:]
@@ -44,7 +45,7 @@ final class DirectInbox {
   /// Messages and questions that a typed sequence could not decode.
   var undecodable: UInt64 { messages.undecodableCount &+ questions.undecodableCount }
 
-  /// When the next question of this node's ends, the next counting of receipts, or the next call of an actor.
+  /// The next deadline of a question, a count of receipts, or a call of an actor.
   var nextDeadline: Instant {
     let actors = host?.nextDeadline ?? .never
     guard isCalling else { return actors }
@@ -54,7 +55,7 @@ final class DirectInbox {
   /// Whether this node has asked something, or counts receipts.
   private var isCalling: Bool { !asks.isEmpty || !counts.isEmpty }
 
-  /// Lets the actor system send, and reports the progress of long messages.
+  /// Runs a step of the actor system, and reports the progress of long messages.
   func step(_ node: inout Node) {
     host?.step(&node, now: MonotonicClock.now())
     guard !progress.isEmpty else { return }
@@ -65,7 +66,7 @@ final class DirectInbox {
     }
   }
 
-  /// Passes changes of members on to the actor system.
+  /// Notifies the actor system of changes of members.
   func note(_ event: Event) {
     switch event {
     case .member, .lifecycle: host?.membersDidChange()
@@ -73,13 +74,13 @@ final class DirectInbox {
     }
   }
 
-  /// Gives readers what arrived, as far as they have room.
+  /// Delivers received messages to readers, as far as they have room.
   func handOut(_ effects: inout Effects, now: Instant) {
     if effects.direct.count > 0 || !effects.outcomes.isEmpty || isCalling { settle(&effects, now: now) }
   }
 
   private func settle(_ effects: inout Effects, now: Instant) {
-    // A full mailbox does not hold up the others.
+    // A full mailbox does not block the others.
     var kept: [Int] = []
     for index in 0..<effects.direct.count where !handOut(index, of: effects.direct) { kept.append(index) }
     effects.removeDirect(except: kept)
@@ -92,7 +93,7 @@ final class DirectInbox {
     }
   }
 
-  /// Hands out one record, and returns whether its reader had room.
+  /// Delivers one record, and returns whether its reader had room.
   private func handOut(_ index: Int, of buffer: borrowing DirectBuffer) -> Bool {
     let record = buffer.record(index)
     if record.isForActors {
@@ -133,7 +134,7 @@ final class DirectInbox {
     }
   }
 
-  /// Takes one answer from each member.
+  /// Accepts one answer from each member.
   private func take(_ answer: MemberAnswer, to call: UInt64) {
     guard asks[call]?.answered.insert(answer.run).inserted == true, let ask = asks[call] else { return }
     ask.continuation.yield(answer)
@@ -187,7 +188,7 @@ final class DirectInbox {
     }
   }
 
-  /// The answers to a question.
+  /// Returns the stream of answers to a question.
   func answers(
     to question: AskedQuestion, until: Instant, onEnd: @escaping @Sendable () -> Void
   ) -> MemberAnswers {
@@ -201,7 +202,7 @@ final class DirectInbox {
     return MemberAnswers(expected: question.expected, stream: stream)
   }
 
-  /// How many members have a message, whenever that changes.
+  /// Returns a stream of updates of how many members have received a message.
   func counts(of call: UInt64, until: Instant, onEnd: @escaping @Sendable () -> Void) -> AsyncStream<Int> {
     let (stream, continuation) = AsyncStream.makeStream(of: Int.self, bufferingPolicy: .bufferingNewest(1))
     guard !isFinished else {
@@ -213,13 +214,13 @@ final class DirectInbox {
     return stream
   }
 
-  /// Forgets a question, or a count of receipts.
+  /// Removes a question, or a count of receipts.
   func forget(_ call: UInt64) {
     asks[call] = nil
     counts.removeValue(forKey: call)?.continuation.finish()
   }
 
-  /// The node has left: nothing comes any more, and all waiting tasks go on.
+  /// Finishes all streams and resumes all waiting tasks, since the node has left.
   func finish() {
     isFinished = true
     host.take()?.finish()

@@ -98,7 +98,7 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     for element in Array(AnyIterator(mailbox.take)) { push(element, in: state) }
   }
 
-  /// Ends all queues; readers still get the elements in them.
+  /// Ends all queues; readers still receive the elements in them.
   func finish() {
     state.withLock { state in
       state.isFinished = true

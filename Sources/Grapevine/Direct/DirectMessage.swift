@@ -2,7 +2,7 @@
 
 import GrapevineCore
 
-/// Something that a member said to this one: bytes, text or a typed value.
+/// Content that a member sent to this one: bytes, text or a typed value.
 public protocol DirectContent {
   /// Its bytes.
   var payload: [UInt8] { get }
@@ -14,7 +14,7 @@ extension DirectContent {
   /// The payload as text; bytes that are not UTF-8 become U+FFFD.
   public var text: String { String(decoding: payload, as: UTF8.self) }
 
-  /// The value, if it is a typed message of this type; nil when it is anything else.
+  /// Returns the value if this is a typed message of this type; otherwise nil.
   ///
   /// - Throws: `CodingFailure` when the tag is this type's and the body does not fit it.
   public func decode<Value: GossipMessage>(_ type: Value.Type) throws(CodingFailure) -> Value? {
@@ -25,7 +25,7 @@ extension DirectContent {
 
 /// A message to this member alone.
 public struct DirectMessage: DirectContent, Sendable {
-  /// The sender; `GossipNode.send` takes it.
+  /// The sender; `GossipNode.send` accepts it.
   public let sender: StableID
   /// The sender's run.
   public let run: MemberID
@@ -50,9 +50,9 @@ public struct MemberQuestion: DirectContent, Sendable {
 
   /// Answers with bytes, text or a value, once; returns when the asker has confirmed it.
   ///
-  /// - Throws: `DirectError`: with `notOpen` it was answered, or its time is over, with `notConnected` the node has
-  ///   left. `DirectFailure` when the answer did not arrive, as far as is known. `CodingFailure` when a value cannot be
-  ///   encoded. `CancellationError`.
+  /// - Throws: `DirectError`: `notOpen` when the question was already answered or has timed out,
+  ///   `notConnected` when the node has left. `DirectFailure` when the answer did not arrive, as far as is
+  ///   known. `CodingFailure` when a value cannot be encoded. `CancellationError`.
   public nonisolated(nonsending) func answer(_ content: some MessageContent) async throws {
     guard let node = node.node else { throw DirectError.notConnected }
     let message = try content.encodedMessage()
@@ -77,10 +77,10 @@ public struct MemberAnswer: DirectContent, Sendable {
   public let isTagged: Bool
 }
 
-/// The answers to a question, as they come.
+/// The answers to a question, in order of arrival.
 ///
-/// Ends when all members that were asked have answered, when the time is over, or when the node leaves. For one reader;
-/// the question ends when it stops reading.
+/// Ends when all members that were asked have answered, on timeout, or when the node leaves. It supports one
+/// reader, and the question ends when that stops reading.
 public struct MemberAnswers: AsyncSequence, Sendable {
   /// The element.
   public typealias Element = MemberAnswer
@@ -93,10 +93,11 @@ public struct MemberAnswers: AsyncSequence, Sendable {
   public func makeAsyncIterator() -> AsyncStream<MemberAnswer>.Iterator { stream.makeAsyncIterator() }
 }
 
-/// Messages or questions to this member, in order of arrival. Each goes to one reader.
+/// Messages or questions to this member, in order of arrival. Each is delivered to one reader.
 ///
-/// While 1,024 of them or 64 MiB wait for readers, the node confirms no more, and senders wait. Before the first reader comes,
-/// the oldest make room for new ones instead; `GossipNode.Statistics.unread` counts those that are lost.
+/// While 1,024 of them or 64 MiB are queued for readers, the node acknowledges no more, and senders wait.
+/// Before the first reader exists, the oldest are dropped instead; `GossipNode.Statistics.unread` counts
+/// them.
 public struct DirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   let mailbox: Mailbox<Element>
 
@@ -117,7 +118,7 @@ public struct DirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   }
 }
 
-/// Counts as a reader as long as it lives.
+/// Registers a reader for its lifetime.
 private final class DirectReading<Element: Sendable>: Sendable {
   let mailbox: Mailbox<Element>
 

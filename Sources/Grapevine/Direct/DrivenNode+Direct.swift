@@ -4,11 +4,11 @@ import GrapevineCore
 import GrapevineTransport
 
 extension DrivenNode {
-  /// Sends bytes to one member, straight to its address; they leave with the next `send()`. Those of a
-  /// message that is longer than a datagram leave with later calls, as the member requests them.
+  /// Queues bytes for one member; the next `send()` sends them straight to its address. A message that is
+  /// longer than a datagram is sent by later calls, as the member requests it.
   ///
   /// - Returns: The message's number; `onOutcome` reports its outcome with it.
-  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before trying again.
+  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
   public func send(_ payload: [UInt8], to member: StableID, isTagged: Bool = false) throws(DirectError)
     -> UInt64
   {
@@ -19,9 +19,9 @@ extension DrivenNode {
     }
   }
 
-  /// Asks members something; `onDirect` gets their answers.
+  /// Sends a question to members; `onDirect` receives their answers.
   ///
-  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before trying again.
+  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
   public func ask(
     _ payload: [UInt8], of audience: Audience = .all, within time: Duration, isTagged: Bool = false
   ) throws(DirectError) -> AskedQuestion {
@@ -38,8 +38,8 @@ extension DrivenNode {
   ///   - question: `DirectBuffer.Record.call` of the question.
   ///   - payload: The answer.
   ///   - isTagged: Whether it begins with the tag of a typed message.
-  /// - Returns: A number; `onOutcome` says with it whether the answer arrived.
-  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before trying again.
+  /// - Returns: A number with which `onOutcome` reports whether the answer arrived.
+  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
   @discardableResult
   public func answer(_ question: UInt64, with payload: [UInt8], isTagged: Bool = false) throws(DirectError)
     -> UInt64
@@ -57,7 +57,7 @@ extension DrivenNode {
   ///   - sequence: The number that `broadcast` returned.
   ///   - time: How long to count.
   /// - Returns: The number that these outcomes carry.
-  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before trying again.
+  /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
   public func requestReceipts(for sequence: UInt64, within time: Duration) throws(DirectError) -> UInt64 {
     try command { node, now throws(DirectError) in
       try node.requestReceipts(for: sequence, lifetime: time, now: now)

@@ -11,13 +11,14 @@ extension GossipNode {
 
   /// Sends bytes, text or a value to one member, straight to its address; returns when that has confirmed it.
   ///
-  /// It is sent again until then and delivered there once. Waits while too much is unconfirmed.
+  /// The message is resent until then, and delivered once. Waits while too much is unacknowledged.
   ///
   /// - Parameters:
   ///   - content: Up to `largeLimit` bytes.
-  ///   - member: `Member.id`, or the `sender` of something that it said.
-  /// - Throws: `DirectError` or `CodingFailure`, and nothing was sent. `DirectFailure` when the member did not confirm
-  ///   it; it may have got it. `CancellationError`; a long message is withdrawn, but the member may have it.
+  ///   - member: `Member.id`, or the `sender` of a message from it.
+  /// - Throws: `DirectError` or `CodingFailure`, and nothing was sent. `DirectFailure` when the member did
+  ///   not confirm it; it may have received it. `CancellationError`; a long message is withdrawn, but the
+  ///   member may have it.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to member: StableID) async throws {
     let message = try content.encodedMessage()
     try await acquainted(with: [member]) { try await say { try $0.send(message, to: member) } }
@@ -27,9 +28,10 @@ extension GossipNode {
   ///
   /// - Parameters:
   ///   - content: Up to `largeLimit` bytes.
-  ///   - member: `Member.id`, or the `sender` of something that it said.
-  ///   - onProgress: Gets the growing number of bytes that the member has, and their total. It runs on the node's thread
-  ///     and must not block. After the confirmation it runs once more, in the caller's task, with both numbers equal.
+  ///   - member: `Member.id`, or the `sender` of a message from it.
+  ///   - onProgress: Called with the growing number of bytes that the member has received, and their total.
+  ///     It runs on the node's thread and must not block. After the confirmation it runs once more, in the
+  ///     caller's task, with both numbers equal.
   /// - Throws: As `send` without progress.
   public nonisolated(nonsending) func send(
     _ content: some MessageContent, to member: StableID,
@@ -45,7 +47,8 @@ extension GossipNode {
 
   /// Sends bytes, text or a value to the member that sent a broadcast: `try await node.send("thanks", to: message.sender)`.
   ///
-  /// - Throws: as the other `send`, with `DirectError.unknownMember` when the sender has gone since, or begun another run.
+  /// - Throws: as the other `send`, with `DirectError.unknownMember` when the sender has since left, failed
+  ///   or restarted.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to sender: MemberID) async throws {
     let member = try await acquainted(with: []) {
       guard let member = await members.member(sender) else { throw DirectError.unknownMember }
@@ -54,13 +57,14 @@ extension GossipNode {
     try await send(content, to: member.id)
   }
 
-  /// The time in which news of a member comes that has said something already. Chosen here: several times what it takes.
+  /// The timeout for a member's announcement to arrive after its first message. Chosen here: several times
+  /// the usual delay.
   private static var acquaintanceTime: Nanoseconds { 1_000_000_000 }
 
-  /// Tries something again while a member is unknown that may be about to become known.
+  /// Retries `body` while a member is unknown, since its announcement may be about to arrive.
   ///
-  /// - Parameter members: The members that are meant. One that is known is gone, or this node itself: there is nothing to
-  ///   wait for.
+  /// - Parameter members: The receivers. If one is known, it is no longer living or is this node, so there is
+  ///   nothing to wait for.
   nonisolated(nonsending) func acquainted<Done>(
     with members: [StableID], _ body: nonisolated(nonsending) () async throws -> Done
   ) async throws -> Done {
@@ -81,7 +85,7 @@ extension GossipNode {
     members.contains { client.driver.node.formerMember($0) != nil }
   }
 
-  /// Has something said, and waits until it is confirmed.
+  /// Sends a direct message, and waits until it is acknowledged.
   nonisolated(nonsending) func say(
     _ attempt: @Sendable (NodeClient) throws -> Attempt<UInt64>
   ) async throws {
@@ -95,7 +99,7 @@ extension GossipNode {
     if let failure { throw failure }
   }
 
-  /// Tries until there is room.
+  /// Retries until there is room.
   nonisolated(nonsending) func taken<Done: Sendable>(
     _ attempt: @Sendable (NodeClient) throws -> Attempt<Done>
   ) async throws -> Done {
@@ -130,7 +134,7 @@ extension GossipNode {
     DirectSequence(mailbox: client.directInbox.questions.general)
   }
 
-  /// Asks members a question, and returns their answers as they come.
+  /// Asks members a question, and returns their answers as they arrive.
   ///
   /// ```swift
   /// for await answer in try await node.ask("load?", of: .tagged(key: "role", value: "web")) {
@@ -142,7 +146,7 @@ extension GossipNode {
   ///   - content: Bytes, text or a value, of up to `largeLimit` bytes.
   ///   - audience: The members to ask. Named members are asked directly. Other questions are broadcast; their answers
   ///     are spread over up to a quarter of `time`.
-  ///   - time: How long to take answers, from a millisecond to a day.
+  ///   - time: How long to accept answers, from a millisecond to a day.
   /// - Throws: `DirectError` or `CodingFailure`, and no member was asked; `CancellationError`.
   public nonisolated(nonsending) func ask(
     _ content: some MessageContent, of audience: Audience = .all, within time: Duration = .seconds(5)
@@ -166,11 +170,12 @@ extension GossipNode {
 
 // Receipts.
 extension GossipNode {
-  /// Broadcasts bytes, text or a value to all members, and says how many of them have it, whenever that changes.
+  /// Broadcasts bytes, text or a value to all members, and returns a stream of how many have received it.
   ///
-  /// Members count that are connected and have all of it, whether or not their applications have read it; this node does
-  /// not. Each counts once as soon as nothing changes any more. The numbers are added up along the tree, so that few
-  /// datagrams tell them. Ends when the time is over or the node leaves; a slow reader sees the newest number only.
+  /// A member counts when it is connected and has the whole message, whether or not its application has read
+  /// it. This node does not count. Once the count is stable, each member counts once. Counts are summed along
+  /// the tree, so that few datagrams carry them. The stream ends on timeout or when the node leaves; a slow
+  /// reader sees only the newest count.
   ///
   /// - Throws: as `broadcast`.
   public nonisolated(nonsending) func broadcastCounting(
@@ -181,7 +186,7 @@ extension GossipNode {
 }
 
 extension CountedBroadcast {
-  /// As `GossipNode.broadcastCounting`, with the message's number.
+  /// Broadcasts as `GossipNode.broadcastCounting` does, and also returns the message's number.
   package static nonisolated(nonsending) func send(
     _ content: some MessageContent, by node: GossipNode, within time: Duration
   ) async throws -> CountedBroadcast {

@@ -4,7 +4,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension NodeClient {
-  /// Tries something for which there may be no room.
+  /// Runs an operation that may find no room.
   func attempt<Done: Sendable>(
     _ body: (inout Node, Instant) throws(DirectError) -> Done
   ) throws(DirectError) -> Attempt<Done> {
@@ -52,7 +52,7 @@ extension NodeClient {
     }
   }
 
-  /// Asks all agents something about themselves.
+  /// Sends an inquiry to all agents.
   func inquire(
     _ payload: [UInt8], lifetime: Duration, onEnd: @escaping @Sendable (UInt64) -> Void
   ) throws(DirectError) -> Attempt<MemberAnswers> {

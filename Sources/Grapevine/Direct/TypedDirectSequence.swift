@@ -56,10 +56,11 @@ public struct TypedQuestion<Value: GossipMessage>: Sendable {
   }
 }
 
-/// The direct messages or questions of one type, in order of arrival. Each goes to one reader.
+/// The direct messages or questions of one type, in order of arrival. Each is delivered to one reader.
 ///
-/// While an iterator exists, they go to it and not to `GossipNode.directMessages` or `GossipNode.questions`. Values that
-/// cannot be decoded are skipped; `GossipNode.Statistics.undecodable` counts them.
+/// While an iterator exists, it receives them instead of `GossipNode.directMessages` or
+/// `GossipNode.questions`. Values that cannot be decoded are skipped; `GossipNode.Statistics.undecodable`
+/// counts them.
 public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   private let makeReader: @Sendable () -> any TypedReading<Element>
 

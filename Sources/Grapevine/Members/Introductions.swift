@@ -1,19 +1,20 @@
-// Senders of messages that came before the news about them.
+// Senders whose messages arrived before their announcement as members.
 
 import GrapevineCore
 import GrapevineTransport
 
-/// The time that is left for the news about a member to follow its first message.
+/// The deadlines by which a member's announcement must follow its first message.
 struct Introductions {
-  /// Chosen here: news wait 5 ms for others to share their datagram, and then take a few round trips.
+  /// Chosen here: announcements wait 5 ms for others to share their datagram, and then need a few round
+  /// trips.
   private static var patience: Nanoseconds { 250_000_000 }
-  /// Runs that are remembered at most; then all are forgotten. Chosen here.
+  /// The most runs that are remembered; a full table is cleared. Chosen here.
   private static var limit: Int { 1_024 }
 
   private var ends: [MemberID: Instant] = [:]
 
-  /// Whether news about a run may still come. Each run has its time once: senders from before this node came are gone
-  /// for good.
+  /// Whether a run's announcement may still arrive. Each run is waited for once: senders that left before
+  /// this node joined are never announced.
   mutating func isExpected(_ run: MemberID, now: Instant) -> Bool {
     if let end = ends[run] { return now < end }
     if ends.count >= Self.limit { ends = [:] }
@@ -23,7 +24,8 @@ struct Introductions {
 }
 
 extension GossipNode {
-  /// The member of a run; waits a moment for a newcomer, whose first message may overtake the news about it.
+  /// Returns the member of a run. Waits briefly for a new member, whose first message may overtake its
+  /// announcement.
   func introduced(_ run: MemberID) async -> Member? {
     while true {
       if let member = client.driver.node.member(ofRun: run) { return member }

@@ -7,10 +7,10 @@ extension Member {
   /// Its name, or its address as text when it has none.
   public var label: String { name ?? endpoint.text }
 
-  /// Whether it is taken to be there: it answers, or is only suspected not to.
+  /// Whether the member is alive, or only suspected of having failed.
   public var isLiving: Bool { status == .alive || status == .suspect }
 
-  /// The members by label, and those of equal labels by id.
+  /// Sorts members by label, and those with equal labels by id.
   static func sorted(_ members: [Member]) -> [Member] {
     // Each label is made once: the text of an address costs more than comparing it.
     let labelled: [(label: String, member: Member)] = members.map { ($0.label, $0) }

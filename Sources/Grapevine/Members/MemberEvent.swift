@@ -2,7 +2,7 @@
 
 import GrapevineCore
 
-/// Something that became of a member.
+/// A change of a member.
 public struct MemberEvent: Sendable, Equatable {
   /// The change, such as `joined` or `failed`.
   public var change: MemberChange
@@ -32,7 +32,7 @@ extension MemberWatch: AsyncSequence {
   public enum Element: Sendable, Equatable {
     /// A member that was known when the watch began.
     case present(Member)
-    /// All present members have come.
+    /// All present members have been returned.
     case upToDate
     /// A later change.
     case changed(MemberEvent)

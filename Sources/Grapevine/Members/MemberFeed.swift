@@ -3,9 +3,9 @@
 import GrapevineTransport
 import Synchronization
 
-/// The readers of member events: the node's thread tells, any thread subscribes.
+/// The readers of member events. The node's thread sends; any thread subscribes.
 final class MemberFeed: Sendable {
-  /// Events that wait for one reader at most. Chosen here, as for `GossipNode.events()`.
+  /// The most events that are buffered for one reader. Chosen here, as for `GossipNode.events()`.
   private static var limit: Int { 1_024 }
 
   private let readers = ReaderRegistry<AsyncStream<MemberEvent>.Continuation>()
@@ -17,14 +17,14 @@ final class MemberFeed: Sendable {
   /// Whether there is a reader.
   var isRead: Bool { !readers.isEmpty }
 
-  /// Tells every reader.
+  /// Sends an event to every reader.
   func tell(_ event: MemberEvent) {
     for reader in readers.all {
       if case .dropped = reader.yield(event) { lost.wrappingAdd(1, ordering: .relaxed) }
     }
   }
 
-  /// The events from now on; none when the feed has ended.
+  /// Returns a stream of all later events; an empty one when the feed has ended.
   func subscribe() -> AsyncStream<MemberEvent> {
     let (stream, continuation) = AsyncStream.makeStream(
       of: MemberEvent.self, bufferingPolicy: .bufferingNewest(Self.limit))

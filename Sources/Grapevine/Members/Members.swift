@@ -15,8 +15,9 @@ extension Actor where Self == GossipNode {
 
 /// The members that a node knows: lists, look-ups and a sequence of changes.
 ///
-/// Nodes learn of each other by gossip, so two of them may disagree for a moment. With `Configuration.membership` nil
-/// there are no members. This value keeps its node alive; the sequences it gives out do not, and end with the node.
+/// Nodes learn of each other by gossip, so two of them may disagree for a moment. With
+/// `Configuration.membership` nil there are no members. This value keeps its node alive; the sequences it
+/// returns do not, and end with the node.
 ///
 /// ## Topics
 ///
@@ -40,14 +41,14 @@ public struct Members: Sendable {
 
   init(node: GossipNode) { self.node = node }
 
-  /// Every member that is known, this node and those that are gone but remembered included, by name or address
-  /// text.
+  /// All known members, sorted by name or address text. This includes this node, and remembered members that
+  /// have failed or left.
   public var all: [Member] {
     get async { Member.sorted(await node.knownMembers) }
   }
 
-  /// The members that are there, this node included, which have the tag `tag`; when `value` is given, with that
-  /// value. By name or address text.
+  /// Returns the living members that have the tag `tag`, with the value `value` unless that is nil. This node
+  /// is included. They are sorted by name or address text.
   public func with(tag: String, _ value: String? = nil) async -> [Member] {
     Member.sorted(
       await node.knownMembers.filter { member in
@@ -56,24 +57,24 @@ public struct Members: Sendable {
       })
   }
 
-  /// The member of the given id; nil when it is not known.
+  /// Returns the member with an id; nil when it is not known.
   public func member(_ id: StableID) async -> Member? { await node.knownMember(id) }
 
-  /// The member that sent something, by the `sender` of a broadcast; nil when it has gone since, or begun another run.
+  /// Returns the member for the `sender` of a broadcast; nil when it has since left, failed or restarted.
   ///
-  /// Waits up to 250 ms for a newcomer, whose first message may come before the news about it.
+  /// Waits up to 250 ms for a new member, whose first message may arrive before its announcement.
   public func member(_ sender: MemberID) async -> Member? { await node.introduced(sender) }
 
-  /// The member of the given name or at the given address, written as `host:port` with a numeric host; of several
-  /// at one address the one that lives. Nil when none is known.
+  /// Returns the member with a name, or at an address written as `host:port` with a numeric host; nil when
+  /// none is known. Of several at one address, it returns the living one.
   public func member(named text: String) async -> Member? { await node.knownMember(named: text) }
 
-  /// The name of the member that sent a broadcast, or its address when it has none; the digits of `sender` when the member
-  /// is not known.
+  /// Returns the name of the member that sent a broadcast, or its address when it has none; the digits of
+  /// `sender` when the member is not known.
   public func label(of sender: MemberID) async -> String { await member(sender)?.label ?? sender.description }
 
-  /// The name of the member that said something to this one, or its address when it has none; the digits of `sender` when
-  /// the member is not known.
+  /// Returns the name of the member that sent a direct message, or its address when it has none; the digits
+  /// of `sender` when the member is not known.
   public func label(of sender: StableID) async -> String { await member(sender)?.label ?? sender.description }
 
   /// The number of members in each status.
@@ -81,7 +82,8 @@ public struct Members: Sendable {
     get async { await node.memberCounts }
   }
 
-  /// Lifeguard's local health multiplier, which is how much this node doubts itself: 0, well, to 8.
+  /// Lifeguard's local health multiplier, which measures how much this node doubts itself: from 0 (healthy)
+  /// to 8.
   public var localHealth: Int {
     get async { await node.localHealth }
   }
@@ -93,11 +95,11 @@ public struct Members: Sendable {
 
   /// Changes of members from the moment this property is read, in order; ends when the node leaves.
   ///
-  /// Each read makes a sequence of its own, for one reader. One that falls 1,024 behind loses the oldest, which
-  /// `GossipNode.Statistics.eventsLost` counts. `watch()` gives the present members with it.
+  /// Each read returns a new sequence, for one reader. A reader that falls 1,024 events behind loses the
+  /// oldest, which `GossipNode.Statistics.eventsLost` counts. `watch()` also returns the present members.
   public var events: AsyncStream<MemberEvent> { node.client.members.subscribe() }
 
-  /// The members now and all later changes, without a gap or a repetition.
+  /// Returns the present members and all later changes, without a gap or a repetition.
   public func watch() async -> MemberWatch { await node.watchMembers() }
 
   /// The round trips that this node has measured: to its neighbours, and to members that answered a probe of its own.
@@ -105,17 +107,17 @@ public struct Members: Sendable {
     get async { await node.roundTrips.mapValues { .nanoseconds(Int64(clamping: $0)) } }
   }
 
-  /// Has all members forget one that has failed or left, such as a machine that was given away. It is listed again when
-  /// it lives. Members of commit 1868684 go on listing it for as long as they remember it.
+  /// Removes a member that has failed or left from all members' lists, for example a retired machine. It is
+  /// listed again if it is alive. Members of commit 1868684 keep listing it for as long as they remember it.
   ///
   /// - Throws: `ForgetError`; nothing changed. `CancellationError`.
   public func forget(_ id: StableID) async throws {
     try await node.taken { try $0.forget(id) }
   }
 
-  /// Says something else of this node from now on: replaces all tags.
+  /// Replaces all tags of this node.
   ///
-  /// - Throws: `MemberDataError` when they take more than `Member.tagLimit` bytes; then nothing changed.
+  /// - Throws: `MemberDataError` when they exceed `Member.tagLimit` bytes; then nothing changed.
   public func setTags(_ tags: [String: String]) async throws(MemberDataError) { try await node.setTags(tags) }
 }
 

@@ -2,7 +2,7 @@
 
 import GrapevineCore
 
-/// The expected round trip between two members, which need not have spoken with each other.
+/// The expected round trip between two members, which need not have exchanged a datagram.
 public struct RoundTripEstimate: Sendable, Equatable {
   /// The expected time.
   public var time: Duration
@@ -17,11 +17,11 @@ public struct RoundTripEstimate: Sendable, Equatable {
 }
 
 extension Members {
-  /// The expected round trip from this node to a member. Nothing is sent for it. Nil while one of the two has no
-  /// coordinate: it is new, or its version or its configuration has none.
+  /// Returns the expected round trip from this node to a member, without sending anything. Returns nil while
+  /// either has no coordinate: it is new, or its version or configuration has none.
   public func roundTrip(to member: StableID) async -> RoundTripEstimate? { await node.estimate(to: member) }
 
-  /// The expected round trip between two members; of a member with itself 0.
+  /// Returns the expected round trip between two members; 0 from a member to itself.
   public func roundTrip(from one: StableID, to other: StableID) async -> RoundTripEstimate? {
     await node.estimate(from: one, to: other)
   }
@@ -39,12 +39,12 @@ extension GossipNode {
 }
 
 extension DrivenNode {
-  /// The expected round trip from this node to a member, as `Members.roundTrip(to:)`.
+  /// Returns the expected round trip from this node to a member, as `Members.roundTrip(to:)`.
   public func roundTrip(to member: StableID) -> RoundTripEstimate? {
     RoundTripEstimate(driver.node.roundTrip(to: member))
   }
 
-  /// The expected round trip between two members, as `Members.roundTrip(from:to:)`.
+  /// Returns the expected round trip between two members, as `Members.roundTrip(from:to:)`.
   public func roundTrip(from one: StableID, to other: StableID) -> RoundTripEstimate? {
     RoundTripEstimate(driver.node.roundTrip(from: one, to: other))
   }

@@ -1,12 +1,14 @@
-// A sequence in which every reader gets every message.
+// A sequence in which every reader receives every message.
 
 extension GossipNode {
   /// Every message that other members broadcast, from the moment this property is read. Ends when the node leaves.
   ///
-  /// Each read makes a sequence of its own, for one loop. It takes nothing away from other loops that run, and also has the
-  /// messages that go to readers of a type or a topic. The first one begins with the messages that wait for a reader.
+  /// Each read returns a new sequence, for one loop. It removes nothing from other running loops, and also
+  /// includes the messages for readers of a type or a topic. The first one begins with the messages that are
+  /// queued for a reader.
   ///
-  /// It counts as a reader: what it has taken does not wait for loops that start later. Start all before the node joins.
+  /// It counts as a reader: messages that it has received are not kept for loops that start later. Start all
+  /// loops before the node joins.
   ///
   /// ```swift
   /// let audit = node.allMessages
@@ -19,7 +21,7 @@ extension GossipNode {
 
   /// Copies of all messages that a node delivers, in the order of delivery.
   ///
-  /// A reader that falls 4,096 messages behind holds up the node, as a reader of ``GossipNode/messages`` does.
+  /// A reader that falls 4,096 messages behind blocks the node, as a reader of ``GossipNode/messages`` does.
   public struct AllMessages: AsyncSequence, Sendable {
     /// A message with its own bytes.
     public typealias Element = TopicMessages.Element

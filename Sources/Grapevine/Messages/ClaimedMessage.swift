@@ -14,7 +14,7 @@ struct ClaimedMessage: Sendable {
 
   var id: MessageID { MessageID(origin: sender, sequence: sequence) }
 
-  /// Copies the message at an index of a batch, unless `isWanted` says no.
+  /// Copies the message at an index of a batch, unless `isWanted` returns false.
   ///
   /// Claims look at the tag, of up to 255 bytes, so the rest of a long message is copied only when it is wanted.
   init?(_ index: Int, of batch: DeliveryBatch, if isWanted: (ClaimedMessage) -> Bool) {

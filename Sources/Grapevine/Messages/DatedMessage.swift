@@ -3,10 +3,10 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A broadcast message that says when it was sent.
+/// A broadcast message that carries the time when it was sent.
 ///
-/// Members tell each other how long they held a message, so no two clocks have to agree. Members of a version that does
-/// not tell count as having held it for no time.
+/// Members report to each other how long they held a message, so no two clocks have to agree. Versions that
+/// do not report it count as having held it for no time.
 public protocol DatedMessage {
   /// When it was sent, in coarse units.
   var sentTime: CoarseTime { get }
@@ -25,7 +25,7 @@ extension DatedMessage {
   /// Whether it was sent before this member first joined the cluster. With a data directory that is the first run.
   public var isHistory: Bool { traits.contains(.history) }
 
-  /// Whether the application may have taken it already: an earlier run with the same data directory was killed, and had
-  /// not noted the messages of its last second.
+  /// Whether the application may have received it already. That happens when an earlier run with the same
+  /// data directory was killed before it recorded the messages of its last second.
   public var mayBeRepeated: Bool { traits.contains(.repeated) }
 }

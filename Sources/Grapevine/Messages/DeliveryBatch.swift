@@ -3,10 +3,10 @@
 import GrapevineCore
 import Synchronization
 
-/// How far the readers of a batch are. One reader at a time moves it, any thread may look.
+/// The readers' progress in a batch. One reader at a time updates it; any thread may read it.
 @usableFromInline
 struct ReadingProgress: ~Copyable {
-  /// The index of the first message that was not taken yet.
+  /// The index of the first unread message.
   @usableFromInline let next = Atomic<Int>(0)
   /// The index of the first message that was not handled yet: its reader has not asked for the one after it.
   @usableFromInline let handled = Atomic<Int>(0)
@@ -21,7 +21,7 @@ final class DeliveryBatch: @unchecked Sendable {
   @exclusivity(unchecked) var buffer: DeliveryBuffer
   /// Whether the buffer holds fewer messages than usual, for slow readers.
   @exclusivity(unchecked) var isSmall = false
-  /// Indices of messages that went to a reader of their tag or topic, ascending.
+  /// Indices of messages that a reader of their tag or topic has claimed, ascending.
   @exclusivity(unchecked) var claimed: [Int] = []
   /// Whether a reader of `allMessages` has copies of the messages.
   @exclusivity(unchecked) var isCopied = false
@@ -36,24 +36,24 @@ final class DeliveryBatch: @unchecked Sendable {
 
   deinit { progress.deallocate() }
 
-  /// The bytes of a large message.
+  /// Returns the bytes of a large message.
   @usableFromInline
   func largePayload(_ record: DeliveryBuffer.Record) -> UnsafeRawBufferPointer {
     buffer.larges[Int(record.offset)].bytes
   }
 
-  /// Messages that were not taken yet, claimed ones included.
+  /// The number of unread messages, including claimed ones.
   var unreadCount: Int { max(0, buffer.count - progress.pointee.next.load(ordering: .relaxed)) }
 
-  /// Calls `body` with each message that was not taken yet and that no reader of a tag or topic has claimed.
+  /// Calls `body` with each unread message that no reader of a tag or topic has claimed.
   ///
-  /// - Parameter atWork: Whether also with those that a reader has taken and not handled yet.
+  /// - Parameter atWork: Whether to include messages that a reader has received and not handled yet.
   func forEachUnread(atWork: Bool = false, _ body: (DeliveryBuffer.Record) -> Void) {
     let next = progress.pointee.next.load(ordering: .relaxed)
     forEachUnclaimed(from: atWork ? progress.pointee.handled.load(ordering: .relaxed) : next, body)
   }
 
-  /// Takes back the messages that no reader has taken, and calls `body` with each.
+  /// Withdraws the unread messages, and calls `body` with each.
   func withdraw(_ body: (DeliveryBuffer.Record) -> Void) {
     forEachUnclaimed(from: progress.pointee.next.exchange(buffer.count, ordering: .relaxed), body)
   }

@@ -4,7 +4,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// Broadcasts bytes, text or a value to all other members, or to those that are subscribed to a topic; waits while
+  /// Broadcasts bytes, text or a value to all other members, or to the subscribers of a topic. Waits while
   /// neighbours do not keep up.
   ///
   /// ```swift
@@ -14,15 +14,17 @@ extension GossipNode {
   /// try await node.broadcast(Commit(key: "a", value: [1]), topic: "commits", order: .causal)
   /// ```
   ///
-  /// A message that is longer than a datagram travels as fragments, at the reliable level, and is delivered whole;
-  /// `transfer(_:topic:order:)` can also watch and cancel it. Returns when the node has taken the message, not when
-  /// others have it: call `leave` before the program ends, or its last messages are lost.
+  /// A message that is longer than a datagram travels as fragments, at the reliable level, and is delivered
+  /// whole; `transfer(_:topic:order:)` can also watch and cancel it. Returns when the node has queued the
+  /// message, not when others have received it. Call `leave` before the program ends, or its last messages
+  /// are lost.
   ///
   /// - Parameters:
   ///   - content: At most `largeLimit` bytes.
   ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
-  ///   - order: How it stands to the other ordered messages; other than `.unordered` for the reliable level only.
-  ///   - level: The promise: `.reliable` messages are repaired when they are lost.
+  ///   - order: Its order relative to other ordered messages. Only the reliable level supports orders other
+  ///     than `.unordered`.
+  ///   - level: The delivery guarantee: `.reliable` messages are repaired when they are lost.
   /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.unordered`, `.notConnected`, `CodingFailure` when a value
   ///   cannot be encoded, or `CancellationError`; then it was not sent.
   @inlinable
@@ -39,9 +41,9 @@ extension GossipNode {
     try await stageWaiting(message, topic: Array(topic.utf8), order: order, level: level)
   }
 
-  /// Broadcasts bytes, up to `payloadLimit`, if the node can take them now.
+  /// Broadcasts up to `payloadLimit` bytes if the node can queue them without waiting.
   ///
-  /// - Throws: `BroadcastError`; with `wouldBlock`, try again later.
+  /// - Throws: `BroadcastError`; with `wouldBlock`, retry later.
   public nonisolated func tryBroadcast(_ payload: [UInt8], level: DeliveryLevel = .reliable)
     throws(BroadcastError)
   {

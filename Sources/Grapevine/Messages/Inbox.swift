@@ -1,4 +1,4 @@
-// All that delivered messages pass through on their way to the application.
+// The queues of delivered messages on their way to the application.
 
 import GrapevineCore
 import Synchronization
@@ -12,17 +12,19 @@ final class Inbox: Sendable {
     /// Batches that were handed over and not read to their end.
     var open: [DeliveryBatch] = []
     var claims: [(claim: Claim, mailbox: ClaimedMailbox)] = []
-    /// Unread messages of readers that ended; the next reader of the same tag or topic gets them.
+    /// Unread messages of readers that ended; the next reader of the same tag or topic receives them.
     var left: [(claim: Claim, mailbox: ClaimedMailbox)] = []
     var onRoom: (@Sendable () -> Void)?
     var isFinished = false
   }
 
-  /// Batches that wait to be read at most. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy reader.
+  /// The most batches that are queued for readers. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy
+  /// reader.
   private static var batchLimit: Int { 8 }
-  /// Messages that wait for the reader of a tag or topic at most. Chosen here.
+  /// The most messages that are queued for the reader of a tag or topic. Chosen here.
   private static var claimedLimit: Int { 4_096 }
-  /// Bytes of these, unless they are of one. Chosen here: as much as waits for readers of all messages.
+  /// The most bytes of these; a single message may be larger. Chosen here: as much as is queued for readers
+  /// of all messages.
   private static var claimedBytes: Int { 64 << 20 }
   /// Claims that ended and keep their unread messages. Chosen here: more kinds than a program restarts at once.
   private static var leftLimit: Int { 16 }
@@ -56,13 +58,13 @@ final class Inbox: Sendable {
     return state.withLock { state in state.claims.contains { $0.mailbox.isFull } }
   }
 
-  /// Whether readers have taken all messages; the last of them may still be at work.
+  /// Whether readers have received all messages; they may still be handling the last one.
   var isEmpty: Bool {
     (mailbox.isEmpty || !mailbox.wasRead && !mailbox.waiting.contains(where: isAwaited))
       && state.withLock { state in state.claims.allSatisfy { $0.mailbox.isEmpty } }
   }
 
-  /// Messages that wait to be read.
+  /// The number of queued messages.
   var waitingCount: Int {
     state.withLock { state in
       state.open.reduce(0) { $0 + (isAwaited($1) ? $1.unreadCount : 0) }
@@ -84,12 +86,12 @@ final class Inbox: Sendable {
 
 // Batches.
 extension Inbox {
-  /// An empty batch: one that was used before, when there is one.
+  /// Returns an empty batch, reusing a spare one if possible.
   func emptyBatch() -> DeliveryBatch {
     state.withLock { $0.spare.popLast() } ?? DeliveryBatch()
   }
 
-  /// Takes back a batch of which no message is held any more.
+  /// Returns a batch to the pool, once none of its messages is referenced.
   func recycle(_ batch: DeliveryBatch) {
     guard !batch.isSmall else { return }
     batch.removeAll()
@@ -103,8 +105,8 @@ extension Inbox {
 
   /// Hands a batch to the readers, and keeps no message longer than they do.
   ///
-  /// - Parameter missed: Takes the messages for which a mailbox has no room; nil lets mailboxes grow beyond their
-  ///   limits.
+  /// - Parameter missed: Records the messages for which a mailbox has no room. With nil, mailboxes grow
+  ///   beyond their limits.
   func deliver(_ batch: consuming DeliveryBatch, missed: inout MissedMessages?) {
     var carried: DeliveryBatch? = consume batch
     let displaced = state.withLock { state -> DeliveryBatch? in
@@ -128,9 +130,9 @@ extension Inbox {
   /// Whether a batch's unread messages count as unread. They do not in a program that reads `allMessages` alone.
   private func isAwaited(_ batch: DeliveryBatch) -> Bool { !batch.isCopied || mailbox.wasRead }
 
-  /// The reliable messages that were handed over and not taken by a reader.
+  /// Returns the reliable messages that are queued and that no reader has received.
   ///
-  /// - Parameter atWork: Whether also those that readers have taken and not handled yet.
+  /// - Parameter atWork: Whether to include messages that readers have received and not handled yet.
   func unread(atWork: Bool) -> [MessageID] {
     state.withLock { state in
       var names: [MessageID] = []
@@ -147,7 +149,7 @@ extension Inbox {
 
 // Unread messages for the next run of a member.
 extension Inbox {
-  /// Takes back the messages that no reader has taken. Readers cannot get them any more.
+  /// Withdraws the unread messages, so that readers cannot receive them any more.
   ///
   /// - Returns: The reliable ones.
   func withdraw() -> [MessageID] {
@@ -192,8 +194,8 @@ extension Inbox {
     }
   }
 
-  /// Begins a claim. Its reader first gets the messages that the last reader of the same left, then those that wait
-  /// while nobody reads all messages.
+  /// Begins a claim. Its reader first receives what the previous reader of the same claim left unread, then
+  /// the matching messages that are queued while nobody reads `messages`.
   func subscribe(_ claim: Claim) -> Mailbox<ClaimedMessage> {
     let (mailbox, onRoom) = state.withLock { state in
       let left = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
@@ -233,7 +235,7 @@ extension Inbox {
 }
 
 extension DeliveryBatch {
-  /// Copies the messages that a claim covers and no reader has taken to its mailbox.
+  /// Copies the unread messages that a claim covers to its mailbox.
   fileprivate func move(to mailbox: Mailbox<ClaimedMessage>, _ claim: Claim) {
     guard !claim.isForAll else { return copy(to: mailbox) }
     let taken = Set(claimed)
@@ -246,7 +248,7 @@ extension DeliveryBatch {
     claimed.sort()
   }
 
-  /// Copies the messages that wait for a reader to a mailbox of `allMessages`, unless another one has had them.
+  /// Copies the unread messages to a mailbox of `allMessages`, unless another one has received them.
   private func copy(to mailbox: Mailbox<ClaimedMessage>) {
     guard !isCopied else { return }
     isCopied = true

@@ -1,14 +1,15 @@
 // From the node's thread to the application's tasks.
 //
-// The node's thread appends whole batches; a task takes one when it has used up the one before, and is woken
-// only when it waits. The queue is bounded. A full one makes the node stop receiving, which makes its
-// neighbours wait: nothing is dropped in silence. Only before the first reader comes do the oldest elements make
-// room, so that a node without one still serves the cluster.
+// The node's thread appends whole batches. A task removes one when it has read the previous one, and is woken
+// only when it waits. The queue is bounded: when it is full, the node stops receiving and its neighbours
+// wait, so nothing is dropped silently. The oldest elements are dropped only before the first reader exists,
+// so that a node without one still serves the cluster.
 
 import GrapevineTransport
 import Synchronization
 
-/// A bounded queue between one producer and any number of consumers, each element going to one of them.
+/// A bounded queue between one producer and any number of consumers. Each element is delivered to one
+/// consumer.
 final class Mailbox<Element: Sendable>: Sendable {
   private struct State: ~Copyable, WaitedFor {
     var queue = FrontQueue<Element>()
@@ -18,7 +19,7 @@ final class Mailbox<Element: Sendable>: Sendable {
     var wasRead = false
     /// The weight of all elements in the queue.
     var weight = 0
-    /// Told when a full queue has room again.
+    /// Called when a full queue has room again.
     var onRoom: (@Sendable () -> Void)?
   }
 
@@ -30,7 +31,7 @@ final class Mailbox<Element: Sendable>: Sendable {
   /// Creates a mailbox.
   ///
   /// - Parameters:
-  ///   - limit: Elements that wait at most.
+  ///   - limit: The most elements that are queued.
   ///   - weightLimit: The most they weigh together; a single element may weigh more.
   ///   - weigh: The weight of an element.
   init(
@@ -57,7 +58,7 @@ final class Mailbox<Element: Sendable>: Sendable {
 
   /// Appends an element, and keeps no reference to it: its reader may be its only holder at once.
   ///
-  /// - Returns: The oldest element when it had to make room, because there is no reader.
+  /// - Returns: The oldest element if it was dropped to make room, because there is no reader.
   func push(_ element: consuming Element) -> Element? {
     var continuation: UnsafeContinuation<Element?, Never>?
     var displaced: Element?
@@ -89,7 +90,7 @@ final class Mailbox<Element: Sendable>: Sendable {
     }
   }
 
-  /// Gives back an unused element. It is the next to be taken.
+  /// Returns an unused element to the front of the queue.
   func putBack(_ element: Element) {
     let continuation = state.withLock { state -> UnsafeContinuation<Element?, Never>? in
       if let waiter = state.waiters.takeFirst() { return waiter }
@@ -100,7 +101,7 @@ final class Mailbox<Element: Sendable>: Sendable {
     continuation?.resume(returning: element)
   }
 
-  /// Ends the queue. Readers still get the elements that are in it, then nil.
+  /// Ends the queue. Readers still receive the elements that are in it, then nil.
   func finish() {
     let waiting = state.withLock { state in
       state.isFinished = true
@@ -110,13 +111,13 @@ final class Mailbox<Element: Sendable>: Sendable {
     for waiter in waiting { waiter.resume(returning: nil) }
   }
 
-  /// Whether nothing waits.
+  /// Whether the queue is empty.
   var isEmpty: Bool { state.withLock { $0.queue.count == 0 } }
 
-  /// The waiting elements, oldest first.
+  /// The queued elements, oldest first.
   var waiting: [Element] { state.withLock { $0.queue.waiting } }
 
-  /// Calls `body` with each element that waits, unless there is a reader, which may take one at any time.
+  /// Calls `body` with each queued element, unless there is a reader, which may remove one at any time.
   func withUnreadElements(_ body: (Element) -> Void) {
     state.withLock { state in
       guard state.readers == 0 else { return }
@@ -153,7 +154,7 @@ final class Mailbox<Element: Sendable>: Sendable {
     return element
   }
 
-  /// Takes the oldest element without waiting.
+  /// Removes and returns the oldest element without waiting.
   func take() -> Element? {
     let (element, onRoom) = state.withLock { state -> (Element?, (@Sendable () -> Void)?) in
       let wasFull = isFull(state)
@@ -163,12 +164,13 @@ final class Mailbox<Element: Sendable>: Sendable {
     return element
   }
 
-  /// Takes the oldest element, or waits for one; nil at the end. A cancelled task gets nil and takes nothing.
+  /// Removes and returns the oldest element, waiting for one if necessary. Returns nil at the end. A
+  /// cancelled task receives nil and removes nothing.
   nonisolated(nonsending) func next() async -> Element? {
     if !Task.isCancelled, let element = take() { return element }
     var onRoom: (@Sendable () -> Void)?
     let element = await state.wait(cancelled: nil) { state in
-      // One may have come since.
+      // One may have arrived since.
       if isFull(state) { onRoom = state.onRoom }
       if let element = pop(&state) { return .some(element) }
       return state.isFinished ? .some(nil) : nil

@@ -1,4 +1,4 @@
-// Notices about messages that the application may miss, or get twice.
+// Notices about messages that the application may miss, or receive twice.
 
 import GrapevineCore
 
@@ -8,13 +8,13 @@ extension Notice.Kind {
     "this node cannot subscribe to the topic \(notice.label)"
   }
 
-  /// The application takes no messages, and misses those that come from now on.
+  /// The application has stopped reading messages, and misses those that arrive from now on.
   public static let notReading = Notice.Kind("notReading") { _ in
-    "the application takes no messages: the node goes on without it, and gap events will say what it misses"
+    "the application reads no messages: the node continues without it, and gap events will report what it misses"
   }
 
-  /// The file of messages taken is damaged. `name` is its new name.
+  /// The file that records handled messages is damaged. `name` is its new name.
   public static let messagesDamaged = Notice.Kind("messagesDamaged") { notice in
-    "the data directory's file of messages is damaged and called \(notice.label) now: messages of the last run may come again"
+    "the data directory's file of messages is damaged and called \(notice.label) now: messages of the last run may be delivered again"
   }
 }

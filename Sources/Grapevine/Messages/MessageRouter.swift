@@ -18,14 +18,14 @@ import GrapevineCore
 /// try await router.run(node.messages)
 /// ```
 ///
-/// The next message is taken when the handler of the one before has returned.
+/// The next message is read when the previous one's handler has returned.
 public struct MessageRouter: Sendable {
   private typealias Handler = @Sendable ([UInt8], Message) async throws -> Void
 
   private var handlers: [String: Handler] = [:]
   private var fallback: @Sendable (Message) async throws -> Void = { _ in }
 
-  /// Creates a router that passes over every message.
+  /// Creates a router that ignores every message.
   public init() {}
 
   /// Sets the handler for typed messages of one kind, in place of an earlier one.
@@ -34,7 +34,7 @@ public struct MessageRouter: Sendable {
   ///   - type: The kind.
   ///   - tag: The tag that they travel under, where it is not the type's own: for example the tag of an earlier
   ///     version.
-  ///   - handler: Takes the decoded value, and the message it came in.
+  ///   - handler: Receives the decoded value, and the message that carried it.
   public mutating func on<Value: GossipMessage>(
     _ type: Value.Type, tag: String? = nil,
     _ handler: @escaping @Sendable (Value, Message) async throws -> Void
@@ -65,7 +65,7 @@ public struct MessageRouter: Sendable {
 
   /// Calls the handlers of messages until there are no more, or one throws.
   ///
-  /// Messages that cannot be decoded are passed over.
+  /// Messages that cannot be decoded are skipped.
   public func run(_ messages: Messages) async throws {
     for await message in messages {
       do {

@@ -1,4 +1,4 @@
-// Messages as people read them: `print(message)` shows what was said.
+// Messages as people read them: `print(message)` shows its content.
 
 extension Payload: CustomStringConvertible {
   /// The payload as text.

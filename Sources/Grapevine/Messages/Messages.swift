@@ -4,9 +4,10 @@ import GrapevineCore
 
 /// The messages that a node delivers, in the order of delivery.
 ///
-/// Each message goes to one iterator; with several, they share the messages. In `GossipNode.allMessages`, every reader
-/// gets every message. The sequence ends when the node has left or is gone. A consumer that falls behind makes the node, and then its neighbours, wait. Before
-/// the first iterator exists, nothing waits, and only the latest few thousand messages are kept.
+/// Each message is delivered to one iterator; several iterators share the messages. In
+/// `GossipNode.allMessages`, every reader receives every message. The sequence ends when the node has left or
+/// is freed. A consumer that falls behind makes the node, and then its neighbours, wait. Before the first
+/// iterator exists, nothing waits, and only the latest few thousand messages are kept.
 public struct Messages: AsyncSequence, Sendable {
   /// The element.
   public typealias Element = Message
@@ -16,7 +17,7 @@ public struct Messages: AsyncSequence, Sendable {
   /// Creates an iterator, which from now on has a claim on the messages.
   public func makeAsyncIterator() -> Iterator { Iterator(inbox) }
 
-  /// Takes messages batch by batch and hands them out without suspending in between.
+  /// Receives messages in batches, and returns those of one batch without suspending.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let place: ReadingPlace
 
@@ -37,25 +38,25 @@ public struct Messages: AsyncSequence, Sendable {
       return await place.nextOfNextBatch()
     }
 
-    /// Whether a message counts as handled only after `confirm`, and not already when the next one is asked for. A
-    /// process that is killed gets its unhandled messages again.
+    /// Whether a message counts as handled only after `confirm`, and not already when the next one is asked
+    /// for. A process that is killed receives its unhandled messages again.
     package var isConfirmed: Bool {
       get { place.isConfirmed }
       nonmutating set { place.isConfirmed = newValue }
     }
 
-    /// Whether `confirm` is due, since the next messages are others' or still to come.
+    /// Whether `confirm` is due, since the next messages belong to other readers or have not arrived.
     package var isAtEndOfRun: Bool { place.isAtEndOfRun }
 
-    /// Says that all messages that were taken are handled.
+    /// Marks all messages that were returned as handled.
     package func confirm() { place.confirm() }
   }
 }
 
 /// The typed messages of one tag that a node delivers, decoded.
 ///
-/// While an iterator exists, messages of the tag go to it and not to `GossipNode.messages`. Messages that cannot be
-/// decoded are skipped; `GossipNode.Statistics.undecodable` counts them.
+/// While an iterator exists, it receives the messages of the tag instead of `GossipNode.messages`. Messages
+/// that cannot be decoded are skipped; `GossipNode.Statistics.undecodable` counts them.
 public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   /// A decoded message and its sender.
   public struct Element: DatedMessage, Sendable {

@@ -2,7 +2,7 @@
 
 import GrapevineCore
 
-/// Messages that readers had no room for, as the gaps that the application is told of.
+/// Messages that readers had no room for, as the gaps that are reported to the application.
 struct MissedMessages {
   private struct Gap {
     var origin: MemberID
@@ -17,8 +17,8 @@ struct MissedMessages {
   /// How many there are, best-effort ones included.
   private(set) var count: UInt64 = 0
 
-  /// Separate gaps at most; a further one widens the newest gap of its origin. Chosen here: as many as a reader of
-  /// events holds.
+  /// The most separate gaps; a further one widens the newest gap of its origin. Chosen here: as many as a
+  /// reader of events buffers.
   private static var gapLimit: Int { 1_024 }
 
   /// Adds a message. Those of the best-effort level may be missed, and are only counted.
@@ -36,7 +36,7 @@ struct MissedMessages {
     }
   }
 
-  /// The events that tell of the gaps, in the order in which these began.
+  /// The events that report the gaps, in the order in which these began.
   var events: [Event] {
     gaps.map { .gap(origin: $0.origin, first: $0.first, last: $0.last, missing: $0.missing) }
   }

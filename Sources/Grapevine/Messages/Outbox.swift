@@ -17,8 +17,8 @@ final class Outbox: Sendable {
     var isPlain: Bool { order == .unordered && topic.isEmpty }
   }
 
-  /// Bytes staged at most. Chosen here: a few thousand small messages, as many as leave in one turn of the
-  /// loop.
+  /// The most bytes that are staged. Chosen here: a few thousand small messages, as many as are sent in one
+  /// turn of the loop.
   private static var stageBytes: Int { 256 << 10 }
 
   let stage: Stage

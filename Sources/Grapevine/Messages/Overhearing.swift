@@ -4,7 +4,7 @@ import GrapevineCore
 
 /// Something that a node delivered.
 package enum Overheard: Sendable {
-  /// To all members, or to those that hear its topic.
+  /// A broadcast to all members, or to the subscribers of its topic.
   case message(Message)
   /// To this member alone.
   case direct(DirectMessage)
@@ -17,7 +17,7 @@ package enum Overheard: Sendable {
 extension GossipNode {
   /// Calls `body` with everything that is delivered from now on, also with messages that readers miss.
   ///
-  /// It is called on the node's thread, which it must not hold up. Nil ends it.
+  /// `body` runs on the node's thread and must not block. Nil removes the callback.
   package func overhear(_ body: (@Sendable (Overheard) -> Void)?) {
     client.overhear = body
     client.directInbox.overhear = body
@@ -25,7 +25,7 @@ extension GossipNode {
 }
 
 extension GossipNode {
-  /// The member that sent a message.
+  /// Returns the member of a run.
   package func member(ofRun run: MemberID) -> Member? { client.driver.node.members.first { $0.run == run } }
 }
 

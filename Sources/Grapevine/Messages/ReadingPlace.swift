@@ -1,10 +1,10 @@
-// Where a reader is in the messages.
+// A reader's position in the messages.
 
 import GrapevineCore
 import Synchronization
 
-/// The place of one iterator. It counts as a reader of the mailbox, and gives unread messages back when it is freed
-/// or its task is cancelled.
+/// The position of one iterator. It counts as a reader of the mailbox, and requeues unread messages when it
+/// is freed or its task is cancelled.
 ///
 /// One task at a time uses an iterator. Runtime exclusivity checks are off: they would cost as much as the rest of
 /// reading a message.
@@ -18,7 +18,7 @@ final class ReadingPlace: @unchecked Sendable {
   /// The end of the run of messages that no reader of a tag or topic has claimed.
   @exclusivity(unchecked) @usableFromInline var end = 0
   @exclusivity(unchecked) private var claims = 0
-  /// Whether messages only count as handled when `confirm` says so, and not when the next one is asked for.
+  /// Whether messages count as handled only after `confirm`, and not when the next one is requested.
   @exclusivity(unchecked) @usableFromInline var isConfirmed = false
 
   init(_ inbox: Inbox) {
@@ -35,13 +35,13 @@ final class ReadingPlace: @unchecked Sendable {
   func nextOfBatch() -> Message? {
     guard let progress, progress.pointee.next.load(ordering: .relaxed) < end else { return nil }
     let index = progress.pointee.next.wrappingAdd(1, ordering: .relaxed).oldValue
-    // Else they were all taken back at this moment.
+    // Otherwise they were all withdrawn just now.
     guard index < end, let batch, let records, let payloads else { return nil }
     if !isConfirmed { progress.pointee.handled.store(index, ordering: .relaxed) }
     return Message(records[index], payloads: payloads, in: batch)
   }
 
-  /// Replaces a used batch with the next. In a cancelled task, gives the unread messages back.
+  /// Replaces a used batch with the next. In a cancelled task, requeues the unread messages.
   @usableFromInline
   nonisolated(nonsending) func nextOfNextBatch() async -> Message? {
     while !Task.isCancelled {
@@ -58,7 +58,7 @@ final class ReadingPlace: @unchecked Sendable {
     return nil
   }
 
-  /// Lets go of a batch that is used up. It is used again when no message of it is held any more.
+  /// Releases a batch that was read to its end. It is reused if none of its messages is referenced any more.
   private func recycle() {
     (records, payloads, progress, end, claims) = (nil, nil, nil, 0, 0)
     if let batch { inbox.didRead(batch) }
@@ -73,10 +73,10 @@ final class ReadingPlace: @unchecked Sendable {
     inbox.mailbox.putBack(left)
   }
 
-  /// Whether the next message is in another batch, or behind one that another reader has claimed.
+  /// Whether the next message is in another batch, or after one that another reader has claimed.
   var isAtEndOfRun: Bool { progress.map { $0.pointee.next.load(ordering: .relaxed) >= end } ?? true }
 
-  /// Says that all messages that were taken are handled.
+  /// Marks all messages that were returned as handled.
   func confirm() {
     guard let progress else { return }
     progress.pointee.handled.store(progress.pointee.next.load(ordering: .relaxed), ordering: .relaxed)

@@ -3,9 +3,9 @@
 import GrapevineCore
 import GrapevineTransport
 
-// Hearing.
+// Subscriptions.
 extension GossipNode {
-  /// Subscribes to a topic. Its messages come with `messages`, or to a reader of this topic alone.
+  /// Subscribes to a topic. Its messages are delivered by `messages`, or to a reader of this topic alone.
   ///
   /// - Parameter topic: 1 to 255 bytes of UTF-8, the same on every member.
   /// - Throws: `TopicError`; nothing changed.
@@ -20,20 +20,20 @@ extension GossipNode {
     Array(topic.utf8).withUnsafeBufferPointer { client.driver.node.unsubscribe(UnsafeRawBufferPointer($0)) }
   }
 
-  /// The messages of one topic, typed ones as bytes with their tag. While an iterator exists, they go to it and not to
-  /// `messages`.
+  /// Returns the messages of one topic, typed ones as bytes with their tag. While an iterator exists, it
+  /// receives them instead of `messages`.
   public nonisolated func messages(topic: String) -> TopicMessages {
     TopicMessages(inbox: client.inbox, topic: topic)
   }
 
-  /// The typed messages of one kind in one topic.
+  /// Returns the typed messages of one kind in one topic.
   public nonisolated func messages<Value: GossipMessage>(
     of _: Value.Type, topic: String
   ) -> TypedMessages<Value> {
     TypedMessages(inbox: client.inbox, topic: topic)
   }
 
-  /// A topic to send in and to hear, with the order in which this node sends in it.
+  /// Returns a topic for sending and receiving, with the order of this node's messages in it.
   public nonisolated func topic(_ name: String, order: MessageOrder = .unordered) -> Topic {
     Topic(node: self, name: name, order: order)
   }
@@ -58,16 +58,16 @@ public struct Topic: Sendable {
     try await node.broadcast(content, topic: name, order: order)
   }
 
-  /// Hears it from now on.
+  /// Subscribes to the topic.
   public func subscribe() async throws { try await node.subscribe(name) }
 
-  /// Hears it no longer.
+  /// Ends the subscription.
   public func unsubscribe() async { await node.unsubscribe(name) }
 
   /// Its messages; see `GossipNode.messages(topic:)`.
   public var messages: TopicMessages { node.messages(topic: name) }
 
-  /// Its typed messages of one kind.
+  /// Returns its typed messages of one kind.
   public func messages<Value: GossipMessage>(of type: Value.Type) -> TypedMessages<Value> {
     node.messages(of: type, topic: name)
   }
@@ -182,7 +182,7 @@ public struct TopicMessages: AsyncSequence, Sendable {
 
 // For programs that own their loop.
 extension DrivenNode {
-  /// Hears a topic from now on.
+  /// Subscribes to a topic.
   ///
   /// - Throws: `TopicError`; nothing changed.
   public func subscribe(_ topic: String) throws(TopicError) {
@@ -191,7 +191,7 @@ extension DrivenNode {
     }
   }
 
-  /// Hears a topic no longer.
+  /// Ends a subscription.
   public func unsubscribe(_ topic: String) {
     Array(topic.utf8).withUnsafeBufferPointer { driver.node.unsubscribe(UnsafeRawBufferPointer($0)) }
   }

@@ -1,11 +1,11 @@
-// Messages that pass by all others.
+// Messages that overtake all others.
 
 import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// Broadcasts bytes, text or a value that passes by all that waits: messages, tuples and large messages, here and at
-  /// members on the way.
+  /// Broadcasts bytes, text or a value that overtakes all queued messages, tuples and large messages, here
+  /// and at members on the way.
   ///
   /// ```swift
   /// try await node.broadcast(urgent: "stop", topic: "orders")
@@ -14,7 +14,7 @@ extension GossipNode {
   /// It is a reliable message without an order, and may be delivered before messages that were sent before it.
   ///
   /// - Parameters:
-  ///   - content: At most `payloadLimit` bytes; with a topic, less that and 14.
+  ///   - content: At most `payloadLimit` bytes; with a topic, that limit minus the topic's length and 14.
   ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
   /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.notConnected`, `CodingFailure` when a value cannot be encoded,
   ///   or `CancellationError`; then it was not sent.
@@ -35,7 +35,7 @@ extension GossipNode {
 }
 
 extension NodeClient {
-  /// Broadcasts an urgent message, if there is room for it; otherwise the next room is for it.
+  /// Broadcasts an urgent message if there is room; otherwise reserves the next room for it.
   fileprivate func broadcastUrgent(_ message: EncodedMessage, topic: [UInt8]) throws(BroadcastError)
     -> Attempt<Void>
   {
@@ -55,10 +55,11 @@ extension NodeClient {
 }
 
 extension DrivenNode {
-  /// Takes a message that passes by all that waits, here and at members on the way; it leaves with the next `send`.
+  /// Queues a message that overtakes all queued ones, here and at members on the way. The next `send` sends
+  /// it.
   ///
   /// - Returns: Its sequence number.
-  /// - Throws: `BroadcastError`; with `wouldBlock`, receive and send before trying again.
+  /// - Throws: `BroadcastError`; with `wouldBlock`, receive and send before retrying.
   @discardableResult
   public func broadcast(urgent payload: UnsafeRawBufferPointer, topic: String = "") throws(BroadcastError)
     -> UInt64

@@ -4,14 +4,15 @@ import GrapevineCore
 import GrapevineTransport
 
 extension Endpoint {
-  /// The endpoint when it names one place to send to; nil for that of a socket bound to all addresses.
+  /// The endpoint if others can send to it; nil for that of a socket bound to all addresses.
   var ifConcrete: Endpoint? { isUsable ? self : nil }
 
   /// Reads the address that a node bound to `bound` is to be reached at; port 0 stands for the bound port.
   ///
-  /// A host name is looked up, which may block. Of its addresses the first of the bound one's family is taken, or
-  /// just the first; one of this machine only when there is no other and the text says so itself. Debian gives a machine's
-  /// own name the address 127.0.1.1 (hosts(5), Debian Reference §5.1.1), which would lead every other member to itself.
+  /// Resolving a host name may block. The result is its first address of the bound family, or else its first
+  /// address. A loopback address is used only when the node is bound to loopback or the text asks for one.
+  /// Debian maps a machine's own name to 127.0.1.1 (hosts(5), Debian Reference §5.1.1), which would lead
+  /// every other member to itself.
   ///
   /// - Throws: `AddressError` when others cannot send there.
   static func advertised(_ text: String, bound: Endpoint) throws(AddressError) -> Endpoint {

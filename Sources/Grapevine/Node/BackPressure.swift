@@ -1,4 +1,4 @@
-// Tasks that wait until the node can take more: writers of tuples, senders of large and of direct messages.
+// Tasks that wait until the node can accept more: writers of tuples, senders of large and of direct messages.
 //
 // An epoch ends each time the node has made progress. A refused writer remembers its epoch, so it does not wait for
 // progress that was made in the meantime.
@@ -6,7 +6,7 @@
 import GrapevineTransport
 import Synchronization
 
-/// Tasks that wait until the node has got on with its work.
+/// Tasks that wait until the node has made progress.
 final class BackPressure: Sendable {
   private struct State: ~Copyable, WaitedFor {
     var epoch: UInt64 = 0
@@ -16,18 +16,18 @@ final class BackPressure: Sendable {
 
   private let state = Mutex(State())
 
-  /// How often the node has got on so far.
+  /// How often the node has made progress.
   var epoch: UInt64 { state.withLock { $0.epoch } }
 
-  /// Waits for the end of the given epoch or of the node, or until the task is cancelled.
+  /// Waits for the end of an epoch or of the node, or until the task is cancelled.
   nonisolated(nonsending) func wait(_ epoch: UInt64) async {
     await state.wait(cancelled: ()) { $0.epoch == epoch && !$0.isFinished ? nil : () }
   }
 
-  /// Ends the epoch; all waiting tasks go on.
+  /// Ends the epoch and resumes all waiting tasks.
   func open() { take(finishing: false) }
 
-  /// Lets all tasks go on, and later ones not wait.
+  /// Resumes all waiting tasks; later ones do not wait.
   func finish() { take(finishing: true) }
 
   private func take(finishing: Bool) {
@@ -43,6 +43,6 @@ final class BackPressure: Sendable {
 /// The result of a call that may have to wait for room.
 enum Attempt<Done: Sendable>: Sendable {
   case done(Done)
-  /// Nothing was done: to be tried again after the given epoch of `BackPressure`.
+  /// Nothing was done: retry after this epoch of `BackPressure`.
   case mustWait(since: UInt64)
 }

@@ -8,8 +8,8 @@ import GrapevineTransport
 /// The loop of a caller: wait until `fileDescriptor` is readable or the time that `tick` returned has
 /// passed; then `receive`, `tick`, `send`. Not for use by two threads at once. Nothing happens between calls.
 ///
-/// Freeing it closes the socket without a word to the neighbours; call `leave` and go on until `lifecycle` is
-/// `disconnected` to part properly.
+/// Freeing it closes the socket without notifying neighbours. To leave gracefully, call `leave` and continue
+/// the loop until `lifecycle` is `disconnected`.
 ///
 /// ## Topics
 ///
@@ -23,12 +23,12 @@ public final class DrivenNode {
   private var isReporting = false
   /// Called by `receive` for every delivered message; its bytes are valid during the call.
   public var onMessage: ((MemberID, UInt64, DeliveryLevel, UnsafeRawBufferPointer) -> Void)?
-  /// Called by `receive` and `tick` for every delivered message that has a topic, which comes first; while nil,
-  /// `onMessage` is.
+  /// Called by `receive` and `tick` for every delivered message that has a topic, which is the first
+  /// argument. While this is nil, `onMessage` is called instead.
   public var onTopicMessage: ((String, MemberID, UInt64, UnsafeRawBufferPointer) -> Void)?
   /// Called by `receive` and `tick` for every event.
   public var onEvent: ((Event) -> Void)?
-  /// Called by `receive` and `tick`, after `onEvent`, for everything that becomes of a member.
+  /// Called by `receive` and `tick`, after `onEvent`, for every change of a member.
   public var onMember: ((MemberEvent) -> Void)?
   /// Called for every change of a tuple, by `receive`, `tick`, `publish` and `removeTuple`. When a callback writes a
   /// tuple, the next of these calls reports it.
@@ -36,12 +36,12 @@ public final class DrivenNode {
     didSet { driver.wantChanges(onTupleChange != nil) }
   }
 
-  /// Called by `receive` and `tick` for every message, question and answer that a member says to this one; the bytes
-  /// are valid during the call.
+  /// Called by `receive` and `tick` for every message, question and answer that a member sends to this one;
+  /// the bytes are valid during the call.
   public var onDirect: ((DirectBuffer.Record, UnsafeRawBufferPointer) -> Void)?
   /// Called by `receive` and `tick` with the outcomes of this node's direct messages and questions.
   public var onOutcome: ((DirectOutcome) -> Void)?
-  /// Called by `receive`, `tick` and `broadcast` for everything that becomes of a large message.
+  /// Called by `receive`, `tick` and `broadcast` for every update of a large message.
   public var onTransfer: ((TransferUpdate) -> Void)?
   /// Called by `receive` and `tick` with notices for people, such as a clock that is wrong.
   public var onNotice: ((Notice) -> Void)?
@@ -49,7 +49,7 @@ public final class DrivenNode {
   /// Creates a node bound to a UDP address; it is not a member yet.
   ///
   /// - Parameters:
-  ///   - bind: `host:port` or a multiaddress; port 0 takes a free port.
+  ///   - bind: `host:port` or a multiaddress; port 0 picks a free port.
   ///   - advertise: The address others reach this node at, where it differs from the bound one; port 0 stands for
   ///     the bound port.
   ///   - configuration: The limits and times of the protocol.
@@ -96,7 +96,7 @@ public final class DrivenNode {
   public var localEndpoint: Endpoint { driver.transport.localEndpoint }
   /// The descriptor to wait on for reading.
   public var fileDescriptor: Int32 { driver.transport.fileDescriptor }
-  /// Where the node is in its life.
+  /// The node's lifecycle state.
   public var lifecycle: Lifecycle { driver.node.lifecycle }
 
   /// Whether the node is a member and has the tuples that its cluster had when it joined.
@@ -119,31 +119,32 @@ public final class DrivenNode {
 
   /// How reading the members of an earlier run from the data directory ended.
   public var snapshotRecovery: SnapshotRecovery { driver.keeper?.recovery ?? .none }
-  /// Times that the members could not be written to the data directory; each is tried again.
+  /// Times that the members could not be written to the data directory; each is retried.
   public var snapshotFailures: UInt64 { driver.keeper?.writer.record.failures ?? 0 }
-  /// Why that failed the last time; nil when it did not.
+  /// The reason of the latest such failure; nil when the last write did not fail.
   public var snapshotFailure: String? { driver.keeper?.writer.record.lastFailure }
 
-  /// Every member that is known, this node and those that are gone but remembered included, by name or address
-  /// text.
+  /// All known members, sorted by name or address text. This includes this node, and remembered members that
+  /// have failed or left.
   public var members: [Member] { Member.sorted(driver.node.members) }
   /// The number of members in each status; cheaper than `members`.
   public var memberCounts: MemberCounts { driver.node.memberCounts }
   /// This node as a member; nil while it does not know its own address.
   public var ownMember: Member? { driver.ownMember }
-  /// Lifeguard's local health multiplier, which is how much this node doubts itself: 0, well, to 8.
+  /// Lifeguard's local health multiplier, which measures how much this node doubts itself: from 0 (healthy)
+  /// to 8.
   public var localHealth: Int { driver.node.localHealth }
 
-  /// The member of the given id; nil when it is not known.
+  /// Returns the member with an id; nil when it is not known.
   public func member(_ id: StableID) -> Member? { driver.node.member(id) }
 
-  /// The member of the given name or at the given address, written as `host:port` with a numeric host; of several
-  /// at one address the one that lives. Nil when none is known.
+  /// Returns the member with a name, or at an address written as `host:port` with a numeric host; nil when
+  /// none is known. Of several at one address, it returns the living one.
   public func member(named text: String) -> Member? { driver.member(named: text) }
 
-  /// Says something else of this node from now on: replaces all tags.
+  /// Replaces all tags of this node.
   ///
-  /// - Throws: `MemberDataError` when they take more than `Member.tagLimit` bytes; then nothing changed.
+  /// - Throws: `MemberDataError` when they exceed `Member.tagLimit` bytes; then nothing changed.
   public func setTags(_ tags: [String: String]) throws(MemberDataError) {
     try driver.setTags(tags)
     report()
@@ -157,22 +158,23 @@ public final class DrivenNode {
   }
 
   /// Leaves after handing over what neighbours lack; `lifecycle` becomes `disconnected` within
-  /// `leaveTimeout`. With a data directory, the call that makes it so waits until the members are on the disk.
+  /// `leaveTimeout`. With a data directory, the call that reports this waits until the members are on the
+  /// disk.
   public func leave() {
     driver.leave()
     report()
   }
 
-  /// Ends the node without a word to others; `leave` first, and wait until it is disconnected, to part properly.
-  /// Nothing is sent or delivered any more.
+  /// Ends the node without notifying others. Nothing is sent or delivered afterwards. To leave gracefully,
+  /// call `leave` first and wait until the node is disconnected.
   public func destroy() {
     driver.destroy()
     report()
   }
 
-  /// Takes one batch of datagrams and delivers their messages. Does nothing when called from a callback.
+  /// Receives one batch of datagrams and delivers their messages. Does nothing when called from a callback.
   ///
-  /// - Returns: The number of datagrams taken; 0 when none waited.
+  /// - Returns: The number of datagrams received; 0 when none was available.
   @discardableResult
   public func receive() -> Int {
     guard !isReporting else { return 0 }
@@ -181,16 +183,17 @@ public final class DrivenNode {
     return count
   }
 
-  /// Takes a message to broadcast, to all members or in a topic; it leaves with the next `send`. One for which a datagram
-  /// has no room leaves as fragments with this and later calls of `send`, always at the reliable level.
+  /// Queues a message for all members or for a topic; the next `send` sends it. A message that exceeds a
+  /// datagram is sent as fragments by that and later calls of `send`, always at the reliable level.
   ///
   /// - Parameters:
   ///   - payload: Up to `largeLimit` bytes.
   ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
-  ///   - order: How it stands to the other ordered messages; other than `.unordered` for the reliable level only.
-  ///   - level: The promise: `.reliable` messages are repaired when they are lost.
+  ///   - order: Its order relative to other ordered messages. Only the reliable level supports orders other
+  ///     than `.unordered`.
+  ///   - level: The delivery guarantee: `.reliable` messages are repaired when they are lost.
   /// - Returns: Its sequence number.
-  /// - Throws: `BroadcastError`; with `wouldBlock`, receive and send before trying again.
+  /// - Throws: `BroadcastError`; with `wouldBlock`, receive and send before retrying.
   @discardableResult
   public func broadcast(
     _ payload: UnsafeRawBufferPointer, topic: String = "", order: MessageOrder = .unordered,
@@ -216,7 +219,8 @@ public final class DrivenNode {
       .sequence
   }
 
-  /// Cancels a large message: one of this node everywhere where it is not complete yet, one of another member here.
+  /// Cancels a large message. This node's own is cancelled wherever it is incomplete; another member's only
+  /// here.
   ///
   /// - Returns: False when it is complete, or not known.
   @discardableResult
@@ -227,7 +231,7 @@ public final class DrivenNode {
 
   /// Sends all datagrams that are due.
   ///
-  /// - Returns: False when the socket takes no more for now: wait until it is writable and send again.
+  /// - Returns: False when the socket's buffer is full: wait until it is writable and send again.
   @discardableResult
   public func send() -> Bool { driver.send(now: MonotonicClock.now()) }
 
@@ -243,7 +247,7 @@ public final class DrivenNode {
     return .nanoseconds(Int64(clamping: deadline.since(MonotonicClock.now())))
   }
 
-  /// Reports to the callbacks. A call from within a callback reports nothing itself: the outer one goes on.
+  /// Reports to the callbacks. A call from within a callback reports nothing itself: the outer one continues.
   private func report() {
     guard !isReporting else { return }
     isReporting = true
@@ -308,10 +312,10 @@ public final class DrivenNode {
 
 // Tuples.
 extension DrivenNode {
-  /// Writes a tuple: it counts here at once, and leaves with the next `send`; see `Tuples.publish`.
+  /// Writes a tuple. It applies locally at once, and the next `send` sends it; see `Tuples.publish`.
   ///
   /// - Returns: The version written.
-  /// - Throws: `TupleError`, and nothing changed; with `wouldBlock`, receive and send before trying again.
+  /// - Throws: `TupleError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
   @discardableResult
   public func publish(
     _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime = .permanent,
@@ -324,8 +328,8 @@ extension DrivenNode {
 
   /// Removes a tuple.
   ///
-  /// - Returns: Which write the removal is; nil when this node knows no such tuple, and nothing was removed.
-  /// - Throws: `TupleError`, and nothing changed; with `wouldBlock`, receive and send before trying again.
+  /// - Returns: The version of the removal; nil when this node knows no such tuple, and nothing was removed.
+  /// - Throws: `TupleError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
   @discardableResult
   public func removeTuple(
     _ key: TupleKey, if condition: TupleCondition? = nil
@@ -335,10 +339,10 @@ extension DrivenNode {
     return version
   }
 
-  /// The tuple of a key, as far as this node knows; nil when there is none.
+  /// Returns the tuple of a key, as far as this node knows; nil when there is none.
   public func tuple(_ key: TupleKey) -> Tuple? { driver.tuple(at: key) }
 
-  /// The tuples with keys that begin with `prefix`, in order of their keys; all of them by default.
+  /// Returns the tuples with keys that begin with `prefix`, in order of their keys; all of them by default.
   public func tuples(prefix: TupleKey = "") -> [Tuple] { driver.node.tuples(prefix: prefix.bytes) }
 
   /// The number of tuples that this node knows.

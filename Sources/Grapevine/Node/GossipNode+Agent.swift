@@ -12,7 +12,7 @@ package struct CountedBroadcast: Sendable {
 }
 
 extension GossipNode.Configuration {
-  /// The transport with the faults that were asked for; the transport itself when none was.
+  /// Wraps a transport to inject the configured faults; returns it unchanged when there are none.
   func withFaults(_ transport: any DatagramTransport) -> any DatagramTransport {
     guard injectedLoss > 0 || cut != nil else { return transport }
     let faulty = LossyTransport(transport, loss: injectedLoss)
@@ -25,8 +25,8 @@ extension GossipNode {
   /// This node as it is shown to people while its own address is not known: at the address that it is bound to. Nil
   /// once it is a member, and before it has joined.
   ///
-  /// Somebody else has to say at which address a node is that is bound to all of them. So the first member of a cluster
-  /// may not be among its own members for long.
+  /// A node that is bound to all addresses learns its own from another member. So the first member of a
+  /// cluster may be missing from its own list for a long time.
   package var lonelyMember: Member? {
     guard lifecycle == .connected, client.driver.ownMember == nil else { return nil }
     let name = client.driver.name
@@ -50,7 +50,8 @@ extension GossipNode {
     client.usesStreamsAlone ? .streams : client.socket == nil ? .both : .datagrams
   }
 
-  /// Binds the node to another address of this machine, and has it tell the members unless it advertises another one.
+  /// Binds the node to another address of this machine, and announces it unless the node advertises a
+  /// different one.
   ///
   /// - Returns: False when the node's transport cannot move: only UDP alone can.
   /// - Throws: `TransportError` when the address cannot be used; nothing changed.
@@ -64,7 +65,7 @@ extension GossipNode {
     return true
   }
 
-  /// The system's error when it has refused every datagram so far; nil when one has left.
+  /// The system's error when it has refused every datagram so far; nil once one was sent.
   package var sendingError: Int32? {
     let counters = client.driver.transport.counters
     return counters.datagramsSent == 0 && counters.lastSendError != 0 ? counters.lastSendError : nil
@@ -73,16 +74,16 @@ extension GossipNode {
   /// The links to neighbours, as they are shown to people.
   package var links: [NodeLink] { client.driver.node.linkStates }
 
-  /// Work that the node has taken on and not finished.
+  /// Work that the node has accepted and not finished.
   package var backlog: Backlog { client.driver.node.backlog }
 
-  /// The run of the member that passes messages on between this node's region and others; nil without regions.
+  /// The run of the member that forwards messages between this node's region and others; nil without regions.
   package var gateway: MemberID? { client.driver.node.gateway }
 
-  /// The limits of what the node sends.
+  /// The node's rate limits.
   package var sendingLimits: SendingRules { client.driver.node.sendingRules }
 
-  /// Takes other limits of what the node sends.
+  /// Updates the node's rate limits.
   package func setSendingLimits(_ rules: SendingRules) throws(ConfigurationError) {
     try client.driver.node.setLimits(rules)
   }
@@ -99,12 +100,12 @@ extension GossipNode {
     for contact in contacts { client.driver.node.meet(contact, now: now) }
   }
 
-  /// The questions of other agents; `Configuration.answersInquiries` has them come.
+  /// The questions of other agents, which are received when `Configuration.answersInquiries` is set.
   package nonisolated var inquiries: DirectSequence<MemberQuestion> {
     DirectSequence(mailbox: client.directInbox.inquiries.general)
   }
 
-  /// Asks all agents something about themselves. Applications do not hear it.
+  /// Sends an inquiry to all agents. Applications do not receive it.
   package nonisolated(nonsending) func inquire(
     _ payload: [UInt8], within time: Duration
   ) async throws -> MemberAnswers {

@@ -6,7 +6,7 @@ import GrapevineTransport
 extension GossipNode {
   /// How a node is set up.
   public struct Configuration: Sendable {
-    /// The address to bind to, `host:port` or a multiaddress; port 0 takes a free port. For Unix sockets
+    /// The address to bind to, `host:port` or a multiaddress; port 0 picks a free port. For Unix sockets
     /// `unix:DIRECTORY`, or `unix:DIRECTORY/NUMBER` for a number of one's own choice.
     ///
     /// Default: a free port on every IPv4 address, chosen here.
@@ -34,10 +34,11 @@ extension GossipNode {
     public var receiveBufferBytes = 4 << 20
     /// The share of arriving datagrams to drop, for tests; 0 to 1. Default: 0, chosen here.
     public var injectedLoss = 0.0
-    /// From which endpoints nothing arrives, for demonstrations. Default: none, so that nothing looks at it; chosen here.
+    /// The endpoints whose datagrams are dropped, for demonstrations. Default: none, so that nothing is
+    /// checked; chosen here.
     package var cut: NetworkCut?
-    /// Whether trains of datagrams to one peer leave in one piece where the kernel can. Default: yes,
-    /// measured by `grapevine bench`.
+    /// Whether a batch of datagrams to one peer is sent in one piece (UDP_SEGMENT) where the kernel supports
+    /// it. Default: yes, measured by `grapevine bench`.
     public var segmentOffload = true
 
     /// The transport for datagrams. When `bind` names a Unix socket, `.udp` means Unix sockets.
@@ -78,7 +79,7 @@ extension GossipNode {
     public enum Transport: Sendable, Equatable {
       /// UDP alone.
       case udp
-      /// TCP alone, for networks that let no UDP through.
+      /// TCP alone, for networks that block UDP.
       case tcp
       /// UDP, and TCP at the same port to and from those that UDP does not reach.
       case udpOrTCP

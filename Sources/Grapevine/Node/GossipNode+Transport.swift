@@ -26,7 +26,7 @@ extension GossipNode.Configuration {
 }
 
 extension GossipNode {
-  /// The endpoint of a written contact; nil when it has a name, which is to be looked up.
+  /// Returns the endpoint of a contact; nil when it has a host name, which must be resolved.
   ///
   /// - Throws: `AddressError`, also when a node with this one's transport cannot reach it.
   nonisolated func contact(at text: String) throws(AddressError) -> Endpoint? {
@@ -44,6 +44,6 @@ extension GossipNode {
     return Endpoint(unix: address.number)
   }
 
-  /// Gives the node's number among Unix sockets back, as `leave` does at its end; for programs that end without.
+  /// Releases the node's number among Unix sockets, as `leave` does; for programs that exit without leaving.
   package nonisolated func releaseSeat() { seat?.release() }
 }

@@ -1,4 +1,4 @@
-// The node as an application meets it.
+// The node's public interface.
 
 import GrapevineCore
 import GrapevineTransport
@@ -6,13 +6,13 @@ import GrapevineTransport
 /// A member of a gossip cluster.
 ///
 /// The node runs on a thread of its own, which is also the executor of this actor. It ends with `leave`,
-/// which first sends neighbours the messages they lack, or when the last reference goes. Both free its thread and its
-/// descriptors. In a server, ``run()`` joins, serves and leaves.
+/// which first sends neighbours the messages they lack, or when the last reference is released. Both free its
+/// thread and its descriptors. In a server, ``run()`` joins, serves and leaves.
 ///
 /// | sequence | with two loops over it |
 /// |---|---|
-/// | ``messages``, ``directMessages``, ``questions`` | each element goes to one loop, as in a work queue |
-/// | ``allMessages-swift.property``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each loop gets every element |
+/// | ``messages``, ``directMessages``, ``questions`` | each element is delivered to one loop, as in a work queue |
+/// | ``allMessages-swift.property``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each loop receives every element |
 ///
 /// ## Topics
 ///
@@ -114,7 +114,7 @@ public actor GossipNode {
     public var transport: TransportCounters
     /// Messages dropped because the application has never read any.
     public var unread: UInt64
-    /// Messages that the application missed because it had stopped reading; `events()` tells which.
+    /// Messages that the application missed because it had stopped reading; `events()` reports which.
     public var missed: UInt64 = 0
     /// Typed messages with a value that could not be decoded.
     public var undecodable: UInt64
@@ -122,7 +122,7 @@ public actor GossipNode {
     public var eventsLost: UInt64
     /// Times the members were written to the data directory.
     public var snapshotsWritten: UInt64
-    /// Times the members could not be written; each is tried again.
+    /// Times the members could not be written; each is retried.
     public var snapshotFailures: UInt64
     /// Why it failed the last time; nil when it did not.
     public var snapshotFailure: String?
@@ -172,9 +172,9 @@ public actor GossipNode {
   nonisolated let client: NodeClient
   nonisolated let outbox: Outbox
   nonisolated let tupleWriter: TupleWriter?
-  /// The node's place among Unix sockets; nil for a node of a network.
+  /// The node's slot among Unix sockets; nil for a node of a network.
   nonisolated let seat: UnixSeat?
-  /// Senders that the node waits to hear of.
+  /// Senders whose announcements the node waits for.
   var introductions = Introductions()
 
   /// The node's thread as executor: tasks that prefer it run there, without a change of thread for each
@@ -210,7 +210,7 @@ public actor GossipNode {
     watchFiles(of: transport)
   }
 
-  /// Creates a node on an in-memory network, with a layer around its datagrams and a signer if they are given.
+  /// Creates a node on an in-memory network, optionally with a layer around its datagrams and a signer.
   ///
   /// - Throws: `TransportError` when the network has no free port, `ConfigurationError` when a limit is
   ///   invalid, `SnapshotError` when the data directory cannot be used, `TupleStoreError` when the store of tuples
@@ -269,7 +269,7 @@ public actor GossipNode {
     loop.attach(client)
   }
 
-  /// Has people told of a disk that fails, and the node's thread woken to try again.
+  /// Reports disk errors, and wakes the event loop to retry.
   private nonisolated func watchDisk(_ keeper: SnapshotKeeper?) {
     let watch = DiskWatch { [notices = client.notices] in notices.tell($0) }
     keeper?.place.watch = watch
@@ -289,7 +289,7 @@ public actor GossipNode {
 
 // Membership.
 extension GossipNode {
-  /// Where the node is in its life.
+  /// The node's lifecycle state.
   public var lifecycle: Lifecycle { client.driver.node.lifecycle }
 
   /// Whether the node is a member and has the tuples that its cluster had when it joined.
@@ -297,7 +297,7 @@ extension GossipNode {
   /// It stays true until the node leaves. Without tuples, every member is ready.
   public var isReady: Bool { client.driver.node.isReady }
 
-  /// How many tuples have come; nil while the node is ready or no member.
+  /// How many tuples have been received; nil while the node is ready or not a member.
   public var tupleProgress: TupleProgress? { client.driver.node.tupleProgress }
 
   /// Waits until the node is ready: it is a member and has the tuples of its cluster. Call it after `join`.
@@ -328,16 +328,17 @@ extension GossipNode {
   ///
   /// Without an address, it uses ``Configuration/contacts``; without those, it founds a cluster.
   ///
-  /// With no address and members in the data directory, joins through those of them that answer; when none does
-  /// within `joinTimeout`, founds the cluster anew, and goes on looking for them.
+  /// With no address and members in the data directory, it joins through those of them that answer. If none
+  /// does within `joinTimeout`, it founds the cluster anew and keeps looking for them.
   ///
-  /// Names are looked up again until `joinTimeout` is over, so that one may get its address late, and from time to time
-  /// afterwards, so that one may move.
+  /// Names are resolved repeatedly until `joinTimeout` expires, since a name may receive its address late.
+  /// They are also resolved periodically afterwards, since an address may change.
   ///
-  /// - Parameter addresses: `host:port`; multiaddresses; `srv:NAME`, whose SRV records name members; or `lan`, members
-  ///   with the same cluster name on the local network, where the node founds a cluster when `lan` stands alone and
-  ///   no member answers. For a node on Unix sockets `unix:DIRECTORY/NUMBER` or, in its own directory, `unix:NUMBER`.
-  ///   One that this node's transport cannot reach is passed over as long as there is another.
+  /// - Parameter addresses: `host:port`; multiaddresses; `srv:NAME`, whose SRV records name members; or
+  ///   `lan`, members with the same cluster name on the local network, where the node founds a cluster when
+  ///   `lan` is the only contact and no member answers. For a node on Unix sockets `unix:DIRECTORY/NUMBER`
+  ///   or, in its own directory, `unix:NUMBER`. One that this node's transport cannot reach is skipped as
+  ///   long as there is another.
   /// - Throws: `AddressError` when no contact has an address, `JoinError` when none answers within `joinTimeout` or
   ///   another member has the node's name, or `TransportError` when the local network cannot be asked.
   public nonisolated func join(_ addresses: [String] = []) async throws {
@@ -378,7 +379,7 @@ extension GossipNode {
     guard !outcome.isConnected else { return }
     if let holder = outcome.nameHolder { throw nameTaken(by: holder) }
     try Task.checkCancellation()
-    // Told to leave while it joined.
+    // `leave` was called while it joined.
     guard !client.hasLeft else { throw JoinError.hasLeft }
     if let failure = search?.failure { throw failure }
     throw JoinError(unanswered: search?.labels ?? contacts.map(\.text), refusals: client.refusals)
@@ -434,8 +435,8 @@ extension GossipNode {
       tupleStore: client.driver.tupleKeeper?.record)
   }
 
-  /// Events from now on: the lifecycle (which is `initialized` until the first of them), neighbours, members, gaps.
-  /// Ends when the node has left, with `.lifecycle(.destroyed)`.
+  /// Returns all later events: the lifecycle (which is `initialized` until the first of them), neighbours,
+  /// members, gaps. Ends when the node has left, with `.lifecycle(.destroyed)`.
   ///
   /// A reader that falls 1,024 behind loses the oldest, which `Statistics.eventsLost` counts.
   public func events() -> AsyncStream<Event> {
@@ -454,14 +455,14 @@ extension GossipNode {
 
 // Messages.
 extension GossipNode {
-  /// The messages that other members broadcast. Several loops share them: each message goes to one. Ends when the node
-  /// leaves.
+  /// The messages that other members broadcast. Several loops share them: each message is delivered to one.
+  /// Ends when the node leaves.
   ///
   /// Use ``allMessages-swift.property`` for a loop that must see every message. A message counts as handled when its reader asks for
   /// the next one.
   public nonisolated var messages: Messages { Messages(inbox: client.inbox) }
 
-  /// The typed messages of one kind that other members broadcast.
+  /// Returns the typed messages of one kind that other members broadcast.
   public nonisolated func messages<Value: GossipMessage>(of _: Value.Type) -> TypedMessages<Value> {
     TypedMessages(inbox: client.inbox)
   }

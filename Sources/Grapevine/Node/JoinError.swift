@@ -1,15 +1,15 @@
-// Errors of joining, with texts that tell people the way out.
+// Errors of joining, with texts that include a remedy.
 
 import GrapevineCore
 import Synchronization
 
 /// Why a node could not join.
 public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// None of these contacts let the node join in time. ``causes`` has the reasons of those that refused it.
+  /// None of these contacts admitted the node in time. ``causes`` has the reasons of those that refused it.
   case noContactAnswered([String])
   /// Another living member, at the address `by`, has the node's name.
   case nameTaken(name: String, by: String)
-  /// The node is already a member or has been told to join.
+  /// The node is already a member, or is joining.
   case alreadyJoined
   /// The node has left; its sequences have ended.
   case hasLeft
@@ -25,7 +25,7 @@ public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
     self = .noContactAnswered(causes.isEmpty ? contacts : JoinCauses.attach(causes, to: contacts))
   }
 
-  /// The cause, and the way out.
+  /// The cause, and the remedy.
   public var description: String {
     switch self {
     case .noContactAnswered where !causes.isEmpty:

@@ -3,8 +3,8 @@
 import GrapevineCore
 
 extension NodeClient {
-  /// Writes taken between two steps at most, so that a task on the node's thread which does nothing but write
-  /// leaves it time for the network. Chosen here: some hundred microseconds.
+  /// The most writes between two steps, so that a task that only writes on the node's thread leaves time for
+  /// the network. Chosen here: some hundred microseconds.
   static var writesPerStep: Int { 512 }
 
   /// Writes a tuple, if there is room for it.
@@ -22,7 +22,7 @@ extension NodeClient {
     }
   }
 
-  /// Removes a tuple, if there is room for that; the result is nil when there is none.
+  /// Removes a tuple, if there is room for the removal. The result is nil when there is no such tuple.
   func removeTuple(
     _ key: TupleKey, if condition: TupleCondition?
   ) throws(TupleError) -> Attempt<TakenTuple?> {
@@ -38,7 +38,7 @@ extension NodeClient {
     }
   }
 
-  /// Takes a version from outside of the cluster, if there is room for it.
+  /// Merges a version from outside of the cluster, if there is room for it.
   func merge(_ stored: StoredTuple) throws(TupleError) -> Attempt<Bool> {
     guard beginWrite() else { return .mustWait(since: room.epoch) }
     do throws(TupleError) {
@@ -57,7 +57,7 @@ extension NodeClient {
     return writesSinceStep < Self.writesPerStep
   }
 
-  /// Tells readers about changes of tuples.
+  /// Notifies readers of changes of tuples.
   func tellChanges() {
     guard driver.effects.changes.count > 0 else { return }
     let queues = tuples.queues
@@ -66,9 +66,9 @@ extension NodeClient {
     }
   }
 
-  /// The tuples now and all later changes.
+  /// Returns the present tuples and all later changes.
   func watchTuples(_ scope: TupleScope, renewals: Bool) -> TupleWatch {
-    // Earlier changes are part of the tuples already; reported now, they do not come again.
+    // The present tuples include earlier changes. Reporting those now keeps them out of the new watch.
     tellChanges()
     var present: [Tuple]
     if case .key(let key) = scope {
@@ -83,7 +83,7 @@ extension NodeClient {
   }
 }
 
-/// A write that the node has taken.
+/// A write that the node has accepted.
 struct TakenTuple: Sendable {
   var version: TupleVersion
   /// The ticket to wait for at the store; 0 without one.

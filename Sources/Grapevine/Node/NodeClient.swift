@@ -10,22 +10,23 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let inbox = Inbox()
   let outbox: Outbox
   let driver: NodeDriver
-  /// Messages that were taken out of the outbox. Unchecked, since only one piece of code reads them, once at a time.
+  /// Messages that were removed from the outbox. Exclusivity is unchecked, since one function reads them and
+  /// is not reentered.
   @exclusivity(unchecked) private var staged: StageBuffer
   private var isBlocked = false
-  /// Whether an urgent message found no room, so that staged ones leave it the next.
+  /// Whether an urgent message found no room, so that staged messages leave the next room to it.
   var keepsRoomForUrgent = false
-  /// When the last step said that the next one is due.
+  /// The deadline that the last step returned.
   private var lastDeadline = Instant.never
   private var wasFull = false
   private var patience: ReaderPatience
-  /// Messages that readers missed and were not told of yet, and the number of those they were told of.
+  /// Missed messages that are not yet reported to readers, and the number of those that were.
   private var missed: MissedMessages?
   private var missedBefore: UInt64 = 0
   private var isLeaveWanted = false
-  /// Whether the application has told the node to leave.
+  /// Whether the application has called `leave`.
   private(set) var hasLeft = false
-  /// When staged messages are not waited for any longer.
+  /// The deadline for sending staged messages before leaving.
   private var leaveLatest = Instant.never
   /// Events that readers lost by falling behind.
   private(set) var eventsLost: UInt64 = 0
@@ -36,7 +37,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let tuples = TupleFeed()
   /// Direct messages and their readers.
   let directInbox = DirectInbox()
-  /// The readers of news about large messages.
+  /// The readers of updates about large messages.
   let transfers = TransferFeed()
   /// The readers of notices.
   let notices: NoticeFeed
@@ -51,7 +52,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Whether the client steps right now, so that nothing else may touch the driver.
   private(set) var isStepping = false
   private var joinWaiters: [CheckedContinuation<JoinOutcome, Never>] = []
-  /// Until when those that joined wait for the list of members; `never` when they do not.
+  /// The deadline of the wait for the member list after joining; `never` when nobody waits.
   private var joinLatest = Instant.never
   private var readinessWaiters: [CheckedContinuation<Void, Never>] = []
   private var leaveWaiters: [CheckedContinuation<Void, Never>] = []
@@ -59,20 +60,21 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   var socket: UDPTransport?
   /// Whether the node sends no datagrams, but streams alone.
   var usesStreamsAlone = false
-  /// The search that looks contacts up again and again; nil when all are addresses.
+  /// The search that resolves contacts periodically; nil when all are addresses.
   var search: ContactSearch?
-  /// The member that was found to have this node's name, since the node was last told to join.
+  /// The member that was found to have this node's name since the last call of `join`.
   private(set) var nameHolder: Endpoint?
   private var nextReader = 0
   /// Whether the driver's buffer for deliveries holds fewer messages than usual, because readers are slow.
   private var hasSmallBuffer = false
-  /// Told of all that is delivered; see `GossipNode.overhear`.
+  /// Called for every delivery; see `GossipNode.overhear`.
   var overhear: (@Sendable (Overheard) -> Void)?
 
-  /// Batches of datagrams taken before the answers are sent. Chosen here: keeps a busy loop answering.
+  /// The most batches of datagrams received before responses are sent. Chosen here: keeps a busy loop
+  /// responsive.
   private static var batchesPerStep: Int { 4 }
-  /// The longest wait for the list of members after the first link. Chosen here: the neighbour has been asked several
-  /// times by then.
+  /// The timeout for the list of members after the first link. Chosen here: the neighbour has been asked
+  /// several times by then.
   private static var listTime: Nanoseconds { 2_000_000_000 }
 
   init(
@@ -83,7 +85,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     driver = try NodeDriver(
       configuration: configuration, transport: transport, advertised: advertised, keeper: keeper,
       tupleKeeper: tupleKeeper, signer: signer)
-    // The node's own: a layer around the transport takes its share of each datagram.
+    // Uses the node's configuration, since a layer around the transport occupies part of each datagram.
     let core = driver.node.configuration
     outbox = Outbox(
       payloadLimit: core.payloadLimit, orderedLimit: core.orderedPayloadLimit(topicLength: 0))
@@ -149,7 +151,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if let search { wait.deadline = min(wait.deadline, search.deadline) }
     wait.wantsReadable = !mustHold
     wait.deadline = min(wait.deadline, patience.deadline(now: MonotonicClock.now()))
-    // The descriptor says nothing of datagrams that are here already.
+    // The descriptor does not signal datagrams that were already received.
     if driver.hasArrived, !mustHold { wait.deadline = MonotonicClock.now() }
     lastDeadline = wait.deadline
     return wait
@@ -167,9 +169,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     return holds
   }
 
-  /// Gives staged messages to the core, until it takes no more.
+  /// Passes staged messages to the core until it accepts no more.
   ///
-  /// - Returns: Whether it has taken all.
+  /// - Returns: Whether it has accepted all.
   @discardableResult
   func takeStaged() -> Bool {
     guard !isBlocked else { return false }
@@ -206,21 +208,21 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       : inbox.emptyBatch()
     driver.exchangeDeliveries(&batch.buffer)
     swap(&batch.isSmall, &hasSmallBuffer)
-    // Neighbours send again the messages for which there was no room.
+    // Neighbours resend the messages for which there was no room.
     if isSlow { driver.resumeDelivery() }
     if let overhear { batch.tell(overhear) }
     if patience.isOver, missed == nil { missed = MissedMessages() }
     inbox.deliver(consume batch, missed: &missed)
   }
 
-  /// Tells readers which messages they missed, before they get the ones after these.
+  /// Notifies readers of the messages that they missed, before they receive later ones.
   private func tellMissed() {
     guard let gaps = missed.take() else { return }
     missedBefore &+= gaps.count
     for event in gaps.events { tell(event) }
   }
 
-  /// Reports news to their readers.
+  /// Sends updates, notices and events to their readers.
   private func report() {
     tellTransfers()
     tellNotices()
@@ -322,20 +324,20 @@ extension NodeClient {
   /// The node's name; nil when its address stands for it.
   var name: String? { driver.name }
 
-  /// The members now, and all that becomes of them from then on.
+  /// Returns the present members and all their later changes.
   func watchMembers() -> MemberWatch {
-    // Earlier changes are part of the members already; reported now, they do not come again.
+    // The present members include earlier changes. Reporting those now keeps them out of the new watch.
     report()
     return MemberWatch(present: Member.sorted(driver.node.members), events: members.subscribe())
   }
 
-  /// Says something else of this node.
+  /// Replaces this node's tags.
   func setTags(_ tags: [String: String]) throws(MemberDataError) {
     try driver.setTags(tags)
     report()
   }
 
-  /// Has all members forget one that is gone.
+  /// Removes a member that has failed or left from all members' lists.
   func forget(_ id: StableID) throws(ForgetError) -> Attempt<Void> {
     do throws(ForgetError) {
       try driver.node.forget(id, now: MonotonicClock.now(), into: &driver.effects)
@@ -346,7 +348,8 @@ extension NodeClient {
     return .done(())
   }
 
-  /// Starts joining through contacts, or through those that a search finds; the continuation learns how it ended.
+  /// Starts joining through contacts, or through those that a search finds; the continuation receives the
+  /// outcome.
   func join(
     _ contacts: [Endpoint], through search: ContactSearch?,
     _ continuation: CheckedContinuation<JoinOutcome, Never>
@@ -370,7 +373,7 @@ extension NodeClient {
     report()
   }
 
-  /// Leaves after everything staged was sent; the continuation learns when.
+  /// Leaves after all staged messages were sent, and then resumes the continuation.
   func leave(_ continuation: CheckedContinuation<Void, Never>) {
     hasLeft = true
     if driver.node.lifecycle == .leaving || isLeaveWanted {
@@ -389,7 +392,7 @@ extension NodeClient {
     leaveLatest = MonotonicClock.now() + driver.node.configuration.leaveTimeout.asNanoseconds
   }
 
-  /// Leaves once everything staged was taken, or has waited too long.
+  /// Leaves once the core has accepted all staged messages, or on timeout.
   private func leaveWhenSent() {
     guard staged.isRead && !isBlocked || MonotonicClock.now() >= leaveLatest else { return }
     leaveNow()
@@ -402,7 +405,7 @@ extension NodeClient {
     report()
   }
 
-  /// Waits while readers go on taking messages, so that these count as taken; up to `leaveTimeout`.
+  /// Waits while readers keep reading messages, so that these are recorded as handled; up to `leaveTimeout`.
   func waitForReaders() async {
     let end = MonotonicClock.now() + driver.node.configuration.leaveTimeout.asNanoseconds
     var (left, pauses) = (inbox.unread(atWork: false).count, 0)
@@ -414,7 +417,8 @@ extension NodeClient {
     }
   }
 
-  /// Pauses of 10 ms in which nothing is taken, after which a reader has stopped. Chosen here: above a busy machine's.
+  /// Pauses of 10 ms without a read, after which a reader counts as stopped. Chosen here: longer than a busy
+  /// machine stalls.
   private static var pausesOfReaders: Int { 25 }
 
   /// Adds a reader of events. After the end of the node, it only receives the last one.
@@ -439,7 +443,8 @@ extension NodeClient {
     eventReaders.removeAll { $0.id == id }
   }
 
-  /// Ends the mailboxes, from any thread: the node is going away. Events end when the loop has let go of this.
+  /// Ends the mailboxes from any thread, since the node is being freed. Events end when the loop releases
+  /// this client.
   func finish() {
     inbox.finish()
     outbox.stage.setOpen(false)

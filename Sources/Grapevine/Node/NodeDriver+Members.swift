@@ -17,7 +17,7 @@ extension NodeDriver {
     return node.members.first { $0.run == node.identity }
   }
 
-  /// The member of the given name, or at the given address; of several the one that lives.
+  /// Returns the member with a name or at an address; of several, the living one.
   func member(named text: String) -> Member? {
     if let member = node.member(StableID(name: text)), member.name == text { return member }
     guard let endpoint = try? Endpoint(text) else { return nil }
@@ -25,7 +25,8 @@ extension NodeDriver {
     return found.first { $0.isLiving } ?? found.first
   }
 
-  /// The change of a member that an event stands for, with all that is known of the member; nil for other events.
+  /// Returns the change of a member that an event stands for, with all that is known of the member; nil for
+  /// other events.
   ///
   /// To be called when the event is reported. The event wins over newer knowledge of the node, so that the sequence
   /// of events is consistent.

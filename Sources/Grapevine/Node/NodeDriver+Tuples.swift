@@ -4,7 +4,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension NodeDriver {
-  /// Gives the node the tuples of its store.
+  /// Loads the tuples of the store into the node.
   func recallTuples() {
     let now = MonotonicClock.now()
     node.setTimeOfDay(milliseconds: WallClock.milliseconds(), now: now)
@@ -15,10 +15,10 @@ extension NodeDriver {
   /// Sets whether the application wants changes of tuples; the store may want them as well.
   func wantChanges(_ isWanted: Bool) { effects.wantChanges(isWanted || tupleKeeper != nil) }
 
-  /// Hands new tuples to the store; to be called after each step, when the changes were taken.
+  /// Passes new tuples to the store. Call it after each step, once the changes were handled.
   func keepTuples() { tupleKeeper?.advance(now: MonotonicClock.now(), history: node.tupleHistory) }
 
-  /// The tuple of a key.
+  /// Returns the tuple of a key.
   func tuple(at key: TupleKey) -> Tuple? {
     key.bytes.withUnsafeBytes { node.tuple(at: $0) }
   }
@@ -37,7 +37,7 @@ extension NodeDriver {
     }
   }
 
-  /// Removes a tuple; nil when there is none.
+  /// Removes a tuple; returns nil when there is none.
   ///
   /// When the outbox is full, it is sent first.
   func removeTuple(_ key: TupleKey, if condition: TupleCondition?) throws(TupleError) -> TupleVersion? {
@@ -46,7 +46,7 @@ extension NodeDriver {
     }
   }
 
-  /// Takes a version from outside of the cluster.
+  /// Merges a version from outside of the cluster.
   ///
   /// When the outbox is full, it is sent first.
   func merge(_ stored: StoredTuple) throws(TupleError) -> Bool {
@@ -58,7 +58,7 @@ extension NodeDriver {
     }
   }
 
-  /// Does a write, and once more after sending when there was no room.
+  /// Performs a write. If there is no room, sends and retries once.
   private func withBytes<Version>(
     of key: TupleKey, _ write: (UnsafeRawBufferPointer, Instant) throws(TupleError) -> Version
   ) throws(TupleError) -> Version {
@@ -72,8 +72,8 @@ extension NodeDriver {
     }
   }
 
-  /// Carries out the changes since the last call: notes them for the store, and tells each to `tell`, which gets a
-  /// way to make it out of the buffers and its key there.
+  /// Handles the changes since the last call: records them for the store, and passes each to `tell`. That
+  /// receives the key in the buffer, and a function that creates the change.
   func takeChanges(_ tell: (_ key: UnsafeRawBufferPointer, _ make: () -> TupleChange) -> Void) {
     let count = effects.changes.count
     guard count > 0 else { return }
@@ -100,7 +100,7 @@ extension NodeDriver {
 }
 
 extension Tuple {
-  /// The tuple as a store keeps it.
+  /// Returns the tuple as a store keeps it.
   fileprivate func stored(_ change: ChangeBuffer.Record) -> Tuple {
     var tuple = self
     (tuple.version, tuple.expiresAt) = (change.storedVersion, change.storedExpiresAt)

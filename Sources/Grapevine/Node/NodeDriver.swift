@@ -8,16 +8,16 @@ import GrapevineTransport
 
 /// Steps a core over a transport.
 ///
-/// One thread at a time uses it, and nothing it calls comes back to it, so runtime exclusivity checks, a
-/// tenth of the way of a lone message, would find nothing.
+/// One thread at a time uses it, and nothing reenters it. So runtime exclusivity checks would find nothing,
+/// and they cost a tenth of a lone message's path.
 final class NodeDriver {
   @exclusivity(unchecked) private(set) var transport: any DatagramTransport
   @exclusivity(unchecked) private var trains: (any TrainTransport)?
   @exclusivity(unchecked) var node: Node
   @exclusivity(unchecked) var effects: Effects
-  /// Datagrams at the head of `effects` that have left already.
+  /// Datagrams at the head of `effects` that were already sent.
   private var sentCount = 0
-  /// The datagrams that the transport took last, and how many of these the core has.
+  /// The number of datagrams in the transport's last batch, and how many of them the core has received.
   private var arrived = (count: 0, taken: 0)
   /// Where others reach the node, when that is known.
   private(set) var advertised: Endpoint?
@@ -27,12 +27,13 @@ final class NodeDriver {
   let tupleKeeper: TupleKeeper?
   /// Signs and checks the members' statements, in a cluster that uses signatures.
   let signer: (any FactAuthority)?
-  /// Says which of the messages that were handed over wait for readers.
+  /// Returns the messages that are queued for readers.
   var unreadHandedOver: () -> [MessageID] = { [] }
-  /// Takes these back, so that readers do not get them any more.
+  /// Withdraws these messages, so that readers do not receive them any more.
   var withdrawHandedOver: () -> [MessageID] = { [] }
 
-  /// Creates a node that others reach at `advertised`, or else where the transport is bound when that is one place.
+  /// Creates a node that others reach at `advertised`, or else where the transport is bound if that is a
+  /// single address.
   init(
     configuration: Configuration, transport: any DatagramTransport, advertised: Endpoint? = nil,
     keeper: SnapshotKeeper? = nil, tupleKeeper: TupleKeeper? = nil, signer: (any FactAuthority)? = nil
@@ -59,19 +60,19 @@ final class NodeDriver {
     recallTuples()
   }
 
-  /// Datagrams that the core takes in one batch. Chosen here: as many as most transports do. There is room for the messages
-  /// of some batches before they are handed over.
+  /// The most datagrams that the core receives in one batch. Chosen here: as many as most transports do.
+  /// There is room for the messages of some batches before they are handed over.
   private static var batch: Int { 64 }
 
-  /// Whether datagrams have left the socket that the core has not taken.
+  /// Whether datagrams were read from the socket that the core has not received.
   var hasArrived: Bool { isInBatch || trains?.hasMore == true }
 
   /// Whether some of the last batch are left.
   private var isInBatch: Bool { arrived.taken < arrived.count }
 
-  /// Takes one batch of datagrams from the transport.
+  /// Receives one batch of datagrams from the transport.
   ///
-  /// - Returns: The number of datagrams taken; 0 when none waited.
+  /// - Returns: The number of datagrams received; 0 when none was available.
   func receive() -> Int {
     let transport = transport
     if !isInBatch { arrived = (transport.receive(), 0) }
@@ -88,14 +89,15 @@ final class NodeDriver {
         settleFacts(now: now)
       }
     }
-    // Answers to strangers cannot be written again later, so a full buffer is sent before the next batch comes.
+    // Answers to strangers cannot be written again later, so a full buffer is sent before the next batch is
+    // received.
     if !effects.datagrams.hasRoom { _ = send(now: now) }
     return end - first
   }
 
   /// Does the work that is due and sends all datagrams.
   ///
-  /// - Returns: False when the transport takes no more for now.
+  /// - Returns: False when the transport cannot send more for now.
   func advance() -> Bool {
     let now = MonotonicClock.now()
     node.setTimeOfDay(milliseconds: WallClock.milliseconds(), now: now)
@@ -108,7 +110,7 @@ final class NodeDriver {
     return send(now: now)
   }
 
-  /// Reliable messages that were delivered and that the application has not taken.
+  /// Reliable messages that were delivered and that the application has not read.
   var unread: [MessageID] { unreadHandedOver() + undelivered }
 
   private var undelivered: [MessageID] {
@@ -119,7 +121,7 @@ final class NodeDriver {
     return names
   }
 
-  /// Has the signer sign this node's statements, and check those of others.
+  /// Signs this node's pending statements, and verifies those of others.
   private func settleFacts(now: Instant) {
     guard let signer else { return }
     node.settleFacts(with: signer, now: now, into: &effects)
@@ -127,7 +129,7 @@ final class NodeDriver {
 
   /// Sends all there is to send.
   ///
-  /// - Returns: False when the transport takes no more for now.
+  /// - Returns: False when the transport cannot send more for now.
   func send(now: Instant) -> Bool {
     settleFacts(now: now)
     while true {
@@ -141,8 +143,9 @@ final class NodeDriver {
     }
   }
 
-  /// Joins through whichever of `contacts` answers first. With none, a node with a data directory returns to the members
-  /// that it remembers, and another one founds a cluster. Contacts that are followed may come later.
+  /// Joins through whichever of `contacts` answers first. With none, a node with a data directory returns to
+  /// the members that it remembers, and another one founds a cluster. Contacts that are followed may be added
+  /// later.
   func join(_ contacts: [Endpoint], areFollowed: Bool = false) {
     let now = MonotonicClock.now()
     if node.lifecycle == .initialized || node.lifecycle == .disconnected { keeper?.rejoin() }
@@ -166,7 +169,7 @@ final class NodeDriver {
     settleFacts(now: MonotonicClock.now())
   }
 
-  /// Tells all members that the node is elsewhere.
+  /// Announces the node's new address to all members.
   func advertise(_ endpoint: Endpoint) {
     advertised = endpoint
     node.advertise(endpoint, now: MonotonicClock.now())
@@ -213,7 +216,7 @@ final class NodeDriver {
       min(keeper?.deadline ?? .never, keeper?.taken.deadline ?? .never))
   }
 
-  /// Takes the events that happened since the last call.
+  /// Removes and returns the events since the last call.
   func takeEvents() -> [Event] {
     guard !effects.events.isEmpty else { return [] }
     let events = effects.events
@@ -222,10 +225,10 @@ final class NodeDriver {
     return events
   }
 
-  /// The members to write when the node has left; nil when nothing changed.
+  /// Returns the members to write after the node has left; nil when nothing changed.
   func lastSnapshot() -> StoredSnapshot? { keeper?.last(node.memberSnapshot) }
 
-  /// The messages taken, to write when the node has left.
+  /// Returns the record of handled messages, to write after the node has left.
   func lastMessages() -> StoredMessages? {
     keeper?.taken.last(node, unread: withdrawHandedOver() + undelivered)
   }

@@ -5,7 +5,7 @@ import GrapevineTransport
 import Synchronization
 
 extension Notice.Kind {
-  /// The disk refuses this node's writes, which are tried again. `name` says why.
+  /// The disk refuses this node's writes, which are retried. `name` has the reason.
   public static let diskFailing = Notice.Kind("diskFailing") { notice in
     "nothing is kept on this node's disk, and a restart would lose it: \(notice.label)"
   }
@@ -16,16 +16,17 @@ extension Notice.Kind {
   }
 }
 
-/// Tells people when the first of a node's writers fails, and when the last of them writes again; from any thread.
+/// Reports when the first of a node's writers fails, and when the last of them recovers. Any thread may call
+/// it.
 final class DiskWatch: Sendable {
   fileprivate struct State {
     var failing: Set<ObjectIdentifier> = []
     var isTold = false
-    /// When people may be told next.
+    /// The earliest time of the next report.
     var tellFrom = Instant()
   }
 
-  /// The least time from one failure that is told to the next. Chosen here: a disk that is nearly full fails at every
+  /// The least time between two reported failures. Chosen here: a disk that is nearly full fails at every
   /// other write.
   static let pause: Nanoseconds = 60_000_000_000
 
@@ -34,7 +35,7 @@ final class DiskWatch: Sendable {
 
   init(tell: @escaping @Sendable (Notice) -> Void) { self.tell = tell }
 
-  /// Notes how an attempt of a writer ended: why it failed, or nil.
+  /// Records the outcome of a writer's attempt: why it failed, or nil.
   func note(_ writer: ObjectIdentifier, _ fault: String?, now: Instant = MonotonicClock.now()) {
     let notice = state.withLock { state in
       guard let fault else { return state.succeed(writer) }

@@ -7,7 +7,7 @@ extension Event: CustomStringConvertible {
   /// One sentence, such as `member failed: 10.0.0.4:7946`.
   public var description: String { text { _ in nil } }
 
-  /// The sentence with the names of members.
+  /// Returns the sentence with the names of members.
   ///
   /// - Parameter name: Returns a member's name; nil when it has none, or it is not known yet.
   package func text(name: (MemberID) -> String?) -> String {
@@ -29,9 +29,9 @@ extension Event: CustomStringConvertible {
       "gap: \(missing) messages of \(who(origin)) from \(first) to \(last) are lost"
     case .orderGap(let origin, let sequence, let missing, let missingSequence)
     where origin == missing && sequence == missingSequence:
-      "order: what comes after large message \(sequence) of \(who(origin)) goes on without it"
+      "order: messages after large message \(sequence) of \(who(origin)) are delivered without it"
     case .orderGap(let origin, let sequence, let missing, let missingSequence):
-      "order: message \(sequence) of \(who(origin)) goes on without message \(missingSequence) of "
+      "order: message \(sequence) of \(who(origin)) is delivered without message \(missingSequence) of "
         + "\(who(missing))"
     case .member(let change, _, let run, let endpoint):
       "member \(change): \(who(run, endpoint))"

@@ -4,7 +4,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension Notice.Kind {
-  /// The process may open no more files, so this node's connections take turns.
+  /// The process may open no more files, so this node closes idle connections to open others.
   public static let filesUsedUp = Notice.Kind("filesUsedUp") { _ in
     "this process may open no more files, so connections to members take turns: allow more (ulimit -n, or LimitNOFILE= "
       + "of a service)"
@@ -12,7 +12,7 @@ extension Notice.Kind {
 }
 
 extension GossipNode {
-  /// Has people told when connections lack files.
+  /// Reports a notice when connections run out of file descriptors.
   func watchFiles(of transport: any DatagramTransport) {
     let streams = transport as? StreamTransport ?? (transport as? FallbackTransport)?.streams
     streams?.didRunOutOfFiles = { [notices = client.notices] in notices.tell(Notice(.filesUsedUp)) }

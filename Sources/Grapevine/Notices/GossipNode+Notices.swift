@@ -4,14 +4,14 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// Notices for people, such as a clock that is wrong; each comes once. Ends when the node has left.
+  /// Notices for people, such as a clock that is wrong; each is sent once. Ends when the node has left.
   ///
-  /// Each call is a reader of its own. The first one also gets the earlier notices.
+  /// Each read returns a new sequence. The first one also receives the earlier notices.
   public nonisolated var notices: AsyncStream<Notice> { client.notices.subscribe() }
 }
 
 extension NodeClient {
-  /// Hands notices to their readers.
+  /// Sends notices to their readers.
   func tellNotices() {
     for notice in driver.takeNotices() {
       if notice.isRefusal { refusals = refusals.filter { $0.name != notice.name }.suffix(15) + [notice] }
@@ -21,14 +21,14 @@ extension NodeClient {
 }
 
 extension Notice {
-  /// Whether it is the reason for which a contact does not let this node join.
+  /// Whether it is a contact's reason for refusing this node.
   package var isRefusal: Bool {
     [.otherCluster, .keysNeeded, .otherKeys, .keysUnknown, .otherVersion].contains(kind)
   }
 }
 
 extension NodeDriver {
-  /// Takes the notices since the last call, with members named as people know them.
+  /// Removes and returns the notices since the last call, with the labels of their members.
   func takeNotices() -> [Notice] {
     guard !effects.notices.isEmpty else { return [] }
     var notices = effects.notices

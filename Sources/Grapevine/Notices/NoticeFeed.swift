@@ -4,13 +4,13 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// The readers of notices: the node's thread tells, any thread subscribes.
+/// The readers of notices. The node's thread sends; any thread subscribes.
 final class NoticeFeed: Sendable {
-  /// Notices that wait for one reader at most. Chosen here: they are rare.
+  /// The most notices that are buffered for one reader. Chosen here: they are rare.
   private static var limit: Int { 64 }
 
   private let readers = ReaderRegistry<AsyncStream<Notice>.Continuation>()
-  /// Notices from before the first reader: nothing says them again.
+  /// Notices from before the first reader. They are kept, since they are not repeated.
   private let unread = Mutex<[Notice]>([])
   private let log: NodeLog?
 
@@ -25,7 +25,7 @@ final class NoticeFeed: Sendable {
     }
   }
 
-  /// The notices from now on, after the unread ones; none when the feed has ended.
+  /// Returns a stream of the unread notices and all later ones; it ends when the feed has ended.
   func subscribe() -> AsyncStream<Notice> {
     let (stream, continuation) = AsyncStream.makeStream(
       of: Notice.self, bufferingPolicy: .bufferingNewest(Self.limit))

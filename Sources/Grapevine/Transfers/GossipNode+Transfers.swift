@@ -1,4 +1,4 @@
-// Messages longer than a datagram, as applications meet them.
+// The public interface for messages that are longer than a datagram.
 
 import GrapevineCore
 
@@ -31,7 +31,7 @@ public struct OutgoingTransfer: Sendable {
   @discardableResult
   public func cancel() async -> Bool { await node.cancelTransfer(id) }
 
-  /// Waits until every neighbour has all of it, or it is cancelled or given up.
+  /// Waits until every neighbour has all of it, or it is cancelled or fails.
   ///
   /// - Returns: Whether every neighbour has it. Read either this or `updates`.
   public func handedOver() async -> Bool {
@@ -43,10 +43,10 @@ public struct OutgoingTransfer: Sendable {
 }
 
 extension GossipNode {
-  /// News of all large messages from now on, sent and received: progress in steps of about one per cent, completion,
-  /// cancellation, failure. Ends when the node has left.
+  /// Updates of all large messages from now on, sent and received: progress in steps of about one per cent,
+  /// completion, cancellation, failure. Ends when the node has left.
   ///
-  /// Each call is a reader of its own; one that falls 1,024 behind loses the oldest.
+  /// Each read returns a new sequence. A reader that falls 1,024 updates behind loses the oldest.
   public nonisolated var transfers: AsyncStream<TransferUpdate> { client.transfers.subscribe() }
 
   /// Broadcasts bytes of any length up to `largeLimit` as fragments, and returns a handle to watch and to cancel it.
@@ -56,7 +56,7 @@ extension GossipNode {
   /// - Parameters:
   ///   - payload: One byte at least; copied once.
   ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
-  ///   - order: Its place among the ordered messages; later ones are delivered after it.
+  ///   - order: Its position among the ordered messages; later ones are delivered after it.
   /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.empty`, `.notConnected`, or `CancellationError`; then it
   ///   was not sent.
   public nonisolated(nonsending) func transfer(
@@ -79,7 +79,8 @@ extension GossipNode {
     return OutgoingTransfer(id: id, updates: updates, node: self)
   }
 
-  /// Cancels a large message: one of this node everywhere where it is not complete yet, one of another member here.
+  /// Cancels a large message. This node's own is cancelled wherever it is incomplete; another member's only
+  /// here.
   ///
   /// - Returns: False when it is complete, or not known.
   @discardableResult
@@ -111,7 +112,7 @@ extension GossipNode {
 }
 
 extension NodeClient {
-  /// Begins a large message, if there is room for it; one with an order behind all that are staged.
+  /// Begins a large message if there is room. An ordered one waits until all staged messages are accepted.
   func startTransfer(_ content: LargeContent, _ handling: LargeHandling) throws(BroadcastError) -> Attempt<
     TransferID
   > {
@@ -128,7 +129,7 @@ extension NodeClient {
     return driver.cancelTransfer(id)
   }
 
-  /// Tells readers about large messages.
+  /// Sends updates about large messages to their readers.
   func tellTransfers() {
     for update in driver.takeTransferUpdates() {
       log?.add(update.logEntry)

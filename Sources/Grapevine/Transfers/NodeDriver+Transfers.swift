@@ -1,4 +1,4 @@
-// Large messages, given to the core on the thread that steps it.
+// Large messages, passed to the core on the thread that steps it.
 
 import GrapevineCore
 import GrapevineTransport
@@ -26,7 +26,7 @@ extension NodeDriver {
     node.cancelTransfer(id, now: MonotonicClock.now(), into: &effects)
   }
 
-  /// Takes the news of large messages since the last call.
+  /// Removes and returns the updates about large messages since the last call.
   func takeTransferUpdates() -> [TransferUpdate] {
     guard !effects.transfers.isEmpty else { return [] }
     let updates = effects.transfers

@@ -1,12 +1,13 @@
-// News of large messages, from the node's thread to their readers.
+// Updates about large messages, from the node's thread to their readers.
 
 import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// The readers of updates on large messages: the node's thread tells, any thread subscribes.
+/// The readers of updates about large messages. The node's thread sends; any thread subscribes.
 final class TransferFeed: Sendable {
-  /// Updates that wait for one reader at most. Chosen here, as for `GossipNode.events()`: ten messages' worth.
+  /// The most updates that are buffered for one reader. Chosen here, as for `GossipNode.events()`: ten
+  /// messages' worth.
   private static var limit: Int { 1_024 }
 
   private let readers = ReaderRegistry<AsyncStream<TransferUpdate>.Continuation>()
@@ -15,14 +16,14 @@ final class TransferFeed: Sendable {
   /// Updates that readers lost by falling behind.
   var lostCount: UInt64 { lost.load(ordering: .relaxed) }
 
-  /// Tells every reader.
+  /// Sends an update to every reader.
   func tell(_ update: TransferUpdate) {
     for reader in readers.all {
       if case .dropped = reader.yield(update) { lost.wrappingAdd(1, ordering: .relaxed) }
     }
   }
 
-  /// The updates from now on; none when the feed has ended.
+  /// Returns a stream of all later updates; an empty one when the feed has ended.
   func subscribe() -> AsyncStream<TransferUpdate> {
     let (stream, continuation) = AsyncStream.makeStream(
       of: TransferUpdate.self, bufferingPolicy: .bufferingNewest(Self.limit))

@@ -9,7 +9,7 @@ extension Tuple {
   /// The value as text; nil when it is not UTF-8.
   public var text: String? { String(validating: value, as: UTF8.self) }
 
-  /// The value as a `Codable` type that was published with `encoding:`.
+  /// Decodes the value as a `Codable` type that was published with `encoding:`.
   ///
   /// - Throws: `CodingFailure` when it is none.
   public func decoded<Value: Decodable>(as type: Value.Type) throws(CodingFailure) -> Value {
@@ -41,7 +41,7 @@ public struct TupleChange: Sendable, Equatable {
 public enum TupleNews: Sendable, Equatable {
   /// A tuple that was there when the watch began, or a later state of it; before `upToDate`.
   case present(Tuple)
-  /// All tuples that were there when the watch began have been told; comes once.
+  /// All tuples that existed when the watch began have been returned. This is sent once.
   case upToDate
   /// Something changed since; after `upToDate`.
   case changed(TupleChange)
@@ -73,9 +73,9 @@ extension Tuple: CustomStringConvertible {
 public enum TupleScope: Sendable, Hashable {
   /// All.
   case everything
-  /// Tuples with keys that begin with the given bytes.
+  /// Tuples with keys that begin with these bytes.
   case prefix(TupleKey)
-  /// The one of the given key.
+  /// The tuple with this key.
   case key(TupleKey)
 
   /// The bytes that a key must begin with.
@@ -98,7 +98,7 @@ public enum TupleScope: Sendable, Hashable {
 
 /// When a write of a tuple returns.
 public enum TupleAcknowledgement: Sendable, Hashable {
-  /// When the node has it: the tuple counts here, and is on its way to others.
+  /// When the node has accepted it: the tuple applies locally, and is being sent to others.
   case taken
   /// When it is also on this node's disk. Without a store the same as `taken`.
   case stored

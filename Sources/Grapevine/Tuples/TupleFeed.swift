@@ -5,7 +5,7 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The readers of changes: the node's thread tells, any thread subscribes.
+/// The readers of changes. The node's thread sends; any thread subscribes.
 final class TupleFeed: Sendable {
   private let readers = ReaderRegistry<TupleQueue>()
 
@@ -15,14 +15,14 @@ final class TupleFeed: Sendable {
   /// The queues of all present readers.
   var queues: [TupleQueue] { readers.all }
 
-  /// Tells a change to every reader that watches its key.
+  /// Sends a change to every reader that watches its key.
   func tell(_ change: TupleChange) {
     for queue in queues where change.tuple.key.withUnsafeBytes(queue.scope.contains) { queue.put(change)?() }
   }
 
-  /// A new reader's subscription; one that ends at once when the feed has ended.
+  /// Returns a new reader's subscription, which ends at once when the feed has ended.
   ///
-  /// - Parameter present: The tuples that are there, to be told first; nil when only changes are.
+  /// - Parameter present: The present tuples, which are returned first; nil for changes only.
   func subscribe(to scope: TupleScope, renewals: Bool, present: [Tuple]?) -> Subscription<TupleQueue> {
     let queue = TupleQueue(scope, renewals: renewals, present: present)
     let id = readers.add(queue)

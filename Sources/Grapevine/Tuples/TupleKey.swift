@@ -9,7 +9,7 @@ public struct TupleKey: Hashable, Comparable, Sendable, ExpressibleByStringInter
   /// The bytes.
   public var bytes: [UInt8]
 
-  /// Creates a key of the given bytes. One that is too long is refused when it is used.
+  /// Creates a key from bytes. One that is too long is refused when it is used.
   public init(_ bytes: [UInt8]) { self.bytes = bytes }
 
   /// Creates a key of the UTF-8 bytes of `text`.
@@ -39,7 +39,7 @@ public struct TupleKey: Hashable, Comparable, Sendable, ExpressibleByStringInter
   /// Whether the key begins with the bytes of `prefix`.
   public func hasPrefix(_ prefix: TupleKey) -> Bool { bytes.starts(with: prefix.bytes) }
 
-  /// By bytes, the shorter first when one begins with the other.
+  /// Compares by bytes; a key sorts before the keys that it is a prefix of.
   public static func < (left: TupleKey, right: TupleKey) -> Bool {
     left.bytes.lexicographicallyPrecedes(right.bytes)
   }

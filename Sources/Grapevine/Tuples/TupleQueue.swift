@@ -1,11 +1,11 @@
-// Changes that wait for one reader of tuples: one entry for each key, with the newest state in the place of the
-// oldest.
+// The queued changes for one reader of tuples: one entry for each key, with the newest state at the position
+// of the oldest.
 
 import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// The entries that wait for one reader. The node's thread puts in, the reader takes out.
+/// The queued entries for one reader. The node's thread appends, and the reader removes.
 final class TupleQueue: Sendable {
   fileprivate struct State: ~Copyable, WaitedFor {
     /// Entries in order; nil where a tuple vanished before the reader had learned of it.
@@ -25,7 +25,7 @@ final class TupleQueue: Sendable {
   /// - Parameters:
   ///   - scope: The keys to watch.
   ///   - renewals: Whether the reader wants renewals.
-  ///   - present: The present tuples, to be told first; nil for changes alone.
+  ///   - present: The present tuples, which are returned first; nil for changes alone.
   init(_ scope: TupleScope, renewals: Bool, present: [Tuple]?) {
     self.scope = scope
     self.renewals = renewals
@@ -38,10 +38,10 @@ final class TupleQueue: Sendable {
     }
   }
 
-  /// The number of entries that wait.
+  /// The number of queued entries.
   var count: Int { state.withLock { $0.entries.waiting.count } }
 
-  /// Adds a change: to the waiting entry of its key, or else behind all others.
+  /// Adds a change: updates the queued entry of its key, or else appends one.
   ///
   /// - Returns: A function that resumes a waiting reader, to be called outside of all locks; nil when none waits.
   func put(_ change: TupleChange) -> (@Sendable () -> Void)? {
@@ -49,7 +49,7 @@ final class TupleQueue: Sendable {
       guard !state.isFinished else { return nil }
       if state.merge(change) { return nil }
       guard change.kind != .renewed || renewals else { return nil }
-      // Readers wait only while the queue is empty, so nothing comes before this change.
+      // Readers wait only while the queue is empty, so nothing precedes this change.
       if let waiter = state.waiters.takeFirst() { return waiter }
       state.append(.changed(change), of: change.tuple.key)
       return nil
@@ -58,7 +58,7 @@ final class TupleQueue: Sendable {
     return { waiter.resume(returning: .changed(change)) }
   }
 
-  /// Ends the queue. Readers still get the waiting entries, then nil.
+  /// Ends the queue. Readers still receive the queued entries, then nil.
   func finish() {
     let waiting = state.withLock { state in
       state.isFinished = true
@@ -67,7 +67,8 @@ final class TupleQueue: Sendable {
     for waiter in waiting { waiter.resume(returning: nil) }
   }
 
-  /// Takes the first entry, or waits for one; nil at the end. A cancelled task gets nil and takes nothing.
+  /// Removes and returns the first entry, waiting for one if necessary. Returns nil at the end. A cancelled
+  /// task receives nil and removes nothing.
   nonisolated(nonsending) func next() async -> TupleNews? {
     let news = await state.wait(cancelled: nil) { state in
       if let news = state.popFirst() { return .some(news) }
@@ -79,7 +80,7 @@ final class TupleQueue: Sendable {
     return nil
   }
 
-  /// Gives back an entry that was taken and not used. Later changes of its key stay entries of their own.
+  /// Returns an unused entry to the front of the queue. Later changes of its key remain separate entries.
   private func putBack(_ news: TupleNews) {
     let waiter = state.withLock { state in
       let waiter = state.waiters.takeFirst()
@@ -95,7 +96,7 @@ extension TupleQueue.State {
     places[key] = entries.append(news)
   }
 
-  /// Puts a change into the entry of its key.
+  /// Updates the queued entry of a change's key.
   ///
   /// - Returns: False when no entry of that key waits.
   fileprivate mutating func merge(_ change: TupleChange) -> Bool {

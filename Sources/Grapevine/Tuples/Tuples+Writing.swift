@@ -3,14 +3,15 @@
 import GrapevineCore
 
 extension Tuples {
-  /// Writes a tuple: bytes at a key. It counts here when this returns, and travels to all members.
+  /// Writes a tuple: bytes at a key. It applies locally when this returns, and is sent to all members.
   ///
-  /// A node that is not a member may write too; its tuples travel when it has joined. This waits while neighbours do
-  /// not keep up.
+  /// A node that is not a member may write too; its tuples are sent when it has joined. This waits while
+  /// neighbours do not keep up.
   ///
-  /// A condition is checked against the tuples that this node knows. Another member may write the same key at the
-  /// same time: both writes succeed, and the greater version counts in the end. So a condition saves useless writes,
-  /// and is safe among the tasks of one node, but it is neither a lock nor an election. Those need consensus.
+  /// A condition is checked against the tuples that this node knows. Another member may write the same key at
+  /// the same time: both writes succeed, and the greater version wins in the end. So a condition saves
+  /// useless writes, and is safe among the tasks of one node, but it is neither a lock nor an election. Those
+  /// need consensus.
   ///
   /// - Parameters:
   ///   - key: Up to 255 bytes.
@@ -19,9 +20,9 @@ extension Tuples {
   ///   - condition: A condition for the write; nil for none.
   ///   - acknowledged: When to return.
   /// - Returns: The version written.
-  /// - Throws: `TupleError`, and nothing was written. `TupleStoreError`, and the tuple counts in the cluster but is
-  ///   not yet on this node's disk; the node tries again. `CancellationError`: nothing was written when this waited
-  ///   for room, and the tuple counts when this waited for the disk.
+  /// - Throws: `TupleError`: nothing was written. `TupleStoreError`: the tuple applies in the cluster but is
+  ///   not yet on this node's disk; the node retries. `CancellationError`: nothing was written if this was
+  ///   waiting for room, and the tuple applies if this was waiting for the disk.
   @discardableResult
   public nonisolated(nonsending) func publish(
     _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime = .permanent,
@@ -64,7 +65,7 @@ extension Tuples {
       key, try BinaryCoding.encode(value), lifetime: lifetime, if: condition, acknowledged: acknowledged)
   }
 
-  /// Writes bytes that expire after the given time, 1 ms to 10 years, unless written again; see `publish`.
+  /// Writes bytes that expire after `time`, 1 ms to 10 years, unless written again; see `publish`.
   @discardableResult
   public nonisolated(nonsending) func publish(
     _ key: TupleKey, _ value: [UInt8], expiresAfter time: Duration, if condition: TupleCondition? = nil,
@@ -74,7 +75,7 @@ extension Tuples {
       key, value, lifetime: .expires(after: time), if: condition, acknowledged: acknowledged)
   }
 
-  /// Writes text that expires after the given time, 1 ms to 10 years, unless written again; see `publish`.
+  /// Writes text that expires after `time`, 1 ms to 10 years, unless written again; see `publish`.
   @discardableResult
   public nonisolated(nonsending) func publish(
     _ key: TupleKey, _ text: String, expiresAfter time: Duration, if condition: TupleCondition? = nil,
@@ -84,9 +85,9 @@ extension Tuples {
       key, Array(text.utf8), lifetime: .expires(after: time), if: condition, acknowledged: acknowledged)
   }
 
-  /// Writes several tuples of one lifetime in order, for less than one by one.
+  /// Writes several tuples of one lifetime in order, which is cheaper than writing them one by one.
   ///
-  /// - Returns: Which writes they are, in the same order.
+  /// - Returns: Their versions, in the same order.
   /// - Throws: As `publish`; at the first error it stops, and the tuples before that one were written.
   @discardableResult
   public nonisolated(nonsending) func publish(
@@ -106,9 +107,9 @@ extension Tuples {
     return versions
   }
 
-  /// Removes a tuple; that travels to all members as a write does.
+  /// Removes a tuple. The removal is sent to all members like a write.
   ///
-  /// - Returns: Which write the removal is; nil when this node knows no such tuple, and nothing was removed.
+  /// - Returns: The version of the removal; nil when this node knows no such tuple, and nothing was removed.
   /// - Throws: As `publish`.
   @discardableResult
   public nonisolated(nonsending) func remove(
@@ -125,12 +126,13 @@ extension Tuples {
     }
   }
 
-  /// Takes a version from outside of the cluster as it is, unless a later one is here; it travels to all members.
+  /// Merges a version from outside of the cluster unchanged, unless this node has a later one. It is sent to
+  /// all members.
   ///
   /// For bridges: clusters that merge each other's tuples end with the same map, including removals and lifetimes.
   /// Several bridges, and repeated merges, do no harm.
   ///
-  /// - Returns: Whether it was news.
+  /// - Returns: Whether the version was new to this node.
   /// - Throws: As `publish`; `TupleError.lifetimeOutOfRange` for one that ends before it was written.
   @discardableResult
   public nonisolated(nonsending) func merge(_ stored: StoredTuple) async throws -> Bool {
@@ -168,7 +170,8 @@ extension GossipNode {
     try client.publish(key, value, lifetime: lifetime, if: condition)
   }
 
-  /// Writes tuples until there is no room; then the epoch of `BackPressure` to wait for comes with those written.
+  /// Writes tuples until there is no room. Returns those written, and then the epoch of `BackPressure` to
+  /// wait for.
   func publishTuples(
     _ tuples: [(key: TupleKey, value: [UInt8])], from start: Int, lifetime: TupleLifetime
   ) throws(TupleError) -> (taken: [TakenTuple], epoch: UInt64?) {
@@ -192,12 +195,12 @@ extension GossipNode {
     try client.merge(stored)
   }
 
-  /// Waits until the store has the write of the given ticket.
+  /// Waits until the store has the write with this ticket.
   nonisolated(nonsending) func stored(_ ticket: UInt64) async throws {
     try await tupleWriter?.written(ticket)
   }
 
-  /// Waits until the given epoch of `BackPressure` is over.
+  /// Waits until an epoch of `BackPressure` is over.
   nonisolated(nonsending) func waitForRoom(_ epoch: UInt64) async throws {
     await client.room.wait(epoch)
     try Task.checkCancellation()

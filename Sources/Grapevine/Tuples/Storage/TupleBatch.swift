@@ -15,7 +15,7 @@ struct TupleBatch: Sendable {
   var count: Int { fates.count }
   var isEmpty: Bool { fates.isEmpty }
 
-  /// Notes the change of a key, in place of an earlier one.
+  /// Records the change of a key, replacing an earlier one.
   mutating func note(_ fate: Fate, of key: [UInt8]) { fates[key] = fate }
 
   /// Adds newer changes. They replace earlier ones of the same keys.

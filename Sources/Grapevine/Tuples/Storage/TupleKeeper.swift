@@ -14,14 +14,14 @@ final class TupleKeeper {
   private var batch = TupleBatch()
   /// The number of the batch that gathers.
   private var number: UInt64 = 1
-  /// The history last given to the store.
+  /// The history that was last submitted to the store.
   private var history: TupleHistory
   /// The latest version in the store that its `sharedAt` does not cover; 0 for none.
   private var uncovered = TupleClock(bits: 0)
   private var isEnded = false
 
-  /// Milliseconds by which others have come to know more until that is written even when nothing else is. Chosen
-  /// here: memories of removed tuples are kept that much longer after a crash than they would have to be.
+  /// Milliseconds by which `sharedAt` must advance before the history is written without any record. Chosen
+  /// here: after a crash, tombstones are kept that much longer than necessary.
   static let shareInterval: UInt64 = 30_000
 
   init(_ writer: TupleWriter, loaded: LoadedTuples) {
@@ -40,7 +40,7 @@ final class TupleKeeper {
     return TupleKeeper(writer, loaded: try await writer.start())
   }
 
-  /// Gives the node the stored tuples, before it joins.
+  /// Loads the stored tuples into the node, before it joins.
   func recall(into node: inout Node, effects: inout Effects, now: Instant) {
     let isWhole = loaded.damage == nil && findings.damaged == 0
     let (refused, over) = node.recall(
@@ -54,10 +54,10 @@ final class TupleKeeper {
     loaded = LoadedTuples()
   }
 
-  /// Notes a change.
+  /// Records a change.
   ///
   /// - Parameters:
-  ///   - isStored: Whether the version is new, or the memory of the removal.
+  ///   - isStored: Whether the version or the tombstone is new.
   ///   - tuple: Makes the tuple, when it is needed.
   func note(
     _ kind: TupleChangeKind, isStored: Bool, isTombstone: Bool, tuple: () -> Tuple,
@@ -76,7 +76,7 @@ final class TupleKeeper {
   /// The ticket to wait for until all changes so far are on the disk; 0 before the first one.
   var ticket: UInt64 { batch.isEmpty ? number - 1 : number }
 
-  /// Hands over the collected changes; to be called after each step.
+  /// Submits the collected changes. Call it after each step.
   func advance(now: Instant, history present: TupleHistory) {
     if writer.deadline <= now { writer.retry() }
     let mustShare = mustShare(present)
@@ -93,19 +93,19 @@ final class TupleKeeper {
       || stored < uncovered && uncovered <= sharedAt
   }
 
-  /// Whether members may come back that the next run would not expect by the history in the store.
+  /// Whether members may return that the next run would not expect from the stored history.
   private func isMoreInDoubt(_ present: TupleHistory) -> Bool {
     present.doubt > 0 && history.doubt == 0
       || present.doubt > history.doubt && present.doubt - history.doubt > Self.shareInterval
   }
 
-  /// Has the store written to, though there is nothing new, in case it was deleted.
+  /// Schedules a write without changes, in case the store was deleted.
   func checkStore() { writer.submit(TupleBatch(), number: number - 1, history: history, mustShare: true) }
 
   /// When `advance` must be called at the latest.
   var deadline: Instant { writer.deadline }
 
-  /// Hands over the last changes; later ones are not noted.
+  /// Submits the last changes; later ones are ignored.
   func part(history present: TupleHistory) {
     guard !isEnded else { return }
     hand(over: present, mustShare: present != history)
@@ -121,7 +121,7 @@ final class TupleKeeper {
 
   private func hand(over present: TupleHistory, mustShare: Bool) {
     guard !isEnded else { return }
-    // Earlier than before once a clock that was ahead has been set right.
+    // Earlier than before once a clock that was ahead has been corrected.
     history = present
     guard !batch.isEmpty || mustShare else { return }
     let full = batch

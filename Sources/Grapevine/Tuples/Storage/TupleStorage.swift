@@ -2,10 +2,10 @@
 
 import GrapevineCore
 
-/// A place that keeps the tuples of one node over a restart.
+/// A store that keeps the tuples of one node over a restart.
 ///
-/// A node calls it on one thread of its own, one call at a time: first `load`, then any number of times `save`, last
-/// `close`. Calls may take as long as a disk takes.
+/// A node calls it on one thread of its own, one call at a time: first `load`, then any number of times
+/// `save`, last `close`. Calls may block on the disk.
 ///
 /// ## Topics
 ///
@@ -33,21 +33,23 @@ public protocol TupleStorage: AnyObject, Sendable {
   /// - Parameters:
   ///   - tuples: Records to keep in place of earlier ones of the same keys; each key once.
   ///   - keys: Keys of records to delete; none of them among `tuples`.
-  ///   - sharedAt: A time that `load` must give back, from the last batch written.
-  /// - Throws: `TupleStoreError` when it was not written; the node tries again later, together with newer changes.
+  ///   - sharedAt: A time that `load` must return, from the last batch written.
+  /// - Throws: `TupleStoreError` when it was not written; the node retries later, together with newer
+  ///   changes.
   func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], sharedAt: TupleClock
   ) throws(TupleStoreError)
 
-  /// As `save(_:forgetting:sharedAt:)`, with all that `load` must return as `LoadedTuples.history`.
+  /// Writes a batch as `save(_:forgetting:sharedAt:)` does, with all that `load` must return as
+  /// `LoadedTuples.history`.
   ///
-  /// By default a store keeps `sharedAt` alone. Then removals are remembered for longer after a restart, and a member
-  /// that was away for long may bring back tuples if all others were restarted meanwhile.
+  /// By default a store keeps `sharedAt` alone. Then removals are remembered for longer after a restart, and
+  /// a member that was away for long may restore removed tuples if all others were restarted meanwhile.
   func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
   ) throws(TupleStoreError)
 
-  /// Closes the place. Called once, also when `load` threw.
+  /// Closes the store. Called once, even when `load` threw.
   func close()
 }
 
@@ -89,14 +91,14 @@ public struct LoadedTuples: Sendable, Equatable {
 
 /// Findings of a store when it was opened.
 public struct TupleStoreFindings: Sendable, Equatable {
-  /// Records that did not match their checksums and were left out. Other members have them.
+  /// Records that did not match their checksums and were skipped. Other members have them.
   public var damaged = 0
   /// The keys of some of them, as far as they can be read.
   public var damagedKeys: [[UInt8]] = []
   /// The version of the store's format, when it was an earlier one and was brought to the present one.
   public var upgradedFrom: Int?
 
-  /// Creates findings; by themselves of nothing.
+  /// Creates empty findings.
   public init() {}
 }
 
@@ -121,8 +123,8 @@ public enum TupleRecovery: Sendable, Equatable {
   /// They were read.
   ///
   /// - Parameters:
-  ///   - tuples: Records that were taken, memories of removed tuples among them.
-  ///   - refused: Records that were not taken: expired, too old, or beyond the node's limits.
+  ///   - tuples: Records that were accepted, including tombstones.
+  ///   - refused: Records that were refused: expired, too old, or beyond the node's limits.
   case loaded(tuples: Int, refused: Int)
   /// The store was damaged, for this reason. It is now called `setAside`, in the same directory, and the node began
   /// with the tuples that could be read; the other members have the rest.

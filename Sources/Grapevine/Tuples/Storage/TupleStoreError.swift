@@ -1,4 +1,4 @@
-// Errors of a store of tuples, with texts that tell people the way out.
+// Errors of a store of tuples, with texts that include a remedy.
 
 /// Why tuples cannot be kept on the disk.
 public struct TupleStoreError: Error, Equatable, Sendable, CustomStringConvertible {
@@ -24,7 +24,7 @@ public struct TupleStoreError: Error, Equatable, Sendable, CustomStringConvertib
 
   /// The kind of reason.
   public var reason: Reason
-  /// One sentence with the cause and the way out.
+  /// One sentence with the cause and the remedy.
   public var description: String
 
   /// Creates an error.
@@ -40,14 +40,14 @@ public struct TupleStoreStatistics: Sendable, Equatable {
   public var written: UInt64 = 0
   /// Batches written.
   public var batches: UInt64 = 0
-  /// Attempts to write a batch that failed; each is tried again.
+  /// Attempts to write a batch that failed; each is retried.
   public var failures: UInt64 = 0
   /// Why the last attempt failed; nil when it did not.
   public var lastFailure: String?
   /// Changes that are not on the disk yet: one for each key of each batch.
   public var pending = 0
 
-  /// Creates counts; by themselves of nothing.
+  /// Creates counters, which are 0 by default.
   public init(written: UInt64 = 0, batches: UInt64 = 0, failures: UInt64 = 0) {
     self.written = written
     self.batches = batches

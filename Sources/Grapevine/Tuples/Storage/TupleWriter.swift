@@ -1,8 +1,8 @@
 // From the node's thread to the store of tuples.
 //
-// The store has one thread for as long as the node runs. While it writes a batch, changes gather; they are the next
-// batch, so a slow disk makes batches longer and not the node slower (group commit). Tasks wait for a batch by its
-// number. A failed batch is merged with newer changes, and tried again after a while.
+// The store has one thread for as long as the node runs. While it writes a batch, changes gather; they are
+// the next batch, so a slow disk makes batches longer and not the node slower (group commit). Tasks wait for
+// a batch by its number. A failed batch is merged with newer changes, and retried after a delay.
 
 import GrapevineCore
 import GrapevineTransport
@@ -23,7 +23,7 @@ final class TupleWriter: Sendable {
     var history = TupleHistory()
     /// Whether `history` is to be written even without a record.
     var mustShare = false
-    /// When to try again after a failure.
+    /// When to retry after a failure.
     var retryAt = Instant()
     var delay: Nanoseconds = 0
     var isClosing = false
@@ -42,8 +42,8 @@ final class TupleWriter: Sendable {
     var history: TupleHistory
   }
 
-  /// Time until the second attempt; twice as long each time, up to `delayLimit`. Chosen here: a full disk is not
-  /// emptied faster, and a publisher that waits for the disk learns of the failure in time.
+  /// The first retry delay, which doubles up to `delayLimit`. Chosen here: a full disk is not emptied faster,
+  /// and a publisher that waits for the disk learns of the failure in time.
   static let delayFirst: Nanoseconds = 100_000_000
   static let delayLimit: Nanoseconds = 5_000_000_000
   /// Attempts to write the last batch when the node leaves. Chosen here.
@@ -59,7 +59,7 @@ final class TupleWriter: Sendable {
     self.storage = storage
   }
 
-  /// Starts the thread and has it load the store.
+  /// Starts the thread, which loads the store.
   ///
   /// - Throws: `TupleStoreError` when that failed; then the store is closed.
   func start() async throws(TupleStoreError) -> LoadedTuples {
@@ -95,7 +95,7 @@ final class TupleWriter: Sendable {
   /// When `retry` is to be called; `never` when nothing failed.
   var deadline: Instant { Instant(nanoseconds: retryTime.load(ordering: .relaxed)) }
 
-  /// Hands over a batch; from any thread, and never waits for the disk.
+  /// Queues a batch. Any thread may call it; it never waits for the disk.
   ///
   /// - Parameter mustShare: Whether `history` is to be written even when the batch is empty.
   func submit(_ batch: TupleBatch, number: UInt64, history: TupleHistory, mustShare: Bool) {
@@ -115,13 +115,13 @@ final class TupleWriter: Sendable {
     state.withLock { $0.onTurn = onTurn }
   }
 
-  /// Tries a failed batch again.
+  /// Retries a failed batch.
   func retry() {
     retryTime.store(Instant.never.nanoseconds, ordering: .relaxed)
     signal.raise()
   }
 
-  /// Waits until the batch of the given number is on the disk.
+  /// Waits until the batch with this number is on the disk.
   ///
   /// - Throws: `TupleStoreError` when an attempt to write it failed; `CancellationError`.
   nonisolated(nonsending) func written(_ number: UInt64) async throws {
@@ -135,13 +135,13 @@ final class TupleWriter: Sendable {
     guard state.withLock({ $0.written >= number }) else { throw CancellationError() }
   }
 
-  /// Has the last batch written and the store closed; from any thread.
+  /// Schedules writing the last batch and closing the store. Any thread may call it.
   func end() {
     state.withLock { $0.isClosing = true }
     signal.raise()
   }
 
-  /// As `end`; returns when that is done.
+  /// Calls `end`, and returns when the store is closed.
   func finish() async {
     end()
     await withUnsafeContinuation { continuation in
@@ -171,7 +171,7 @@ extension TupleWriter {
     }
   }
 
-  /// The next attempt; nil when there is nothing to write, or the pause after a failure is not over.
+  /// Returns the next attempt; nil when there is nothing to write, or the retry delay has not expired.
   private func takeAttempt() -> Attempt? {
     state.withLock { state in
       guard !state.pending.isEmpty || state.mustShare || state.written < state.submitted else { return nil }
@@ -249,11 +249,11 @@ extension TupleWriter {
 }
 
 extension TupleStoreError {
-  /// The error as the writer of a tuple is told of it.
+  /// The error as the writer of a tuple receives it.
   fileprivate var ofTuple: TupleStoreError {
     TupleStoreError(
       reason,
-      "the tuple counts in the cluster, but is not on this node's disk"
-        + (reason == .closed ? ": " : " yet, which is tried again: ") + description)
+      "the tuple applies in the cluster, but is not on this node's disk"
+        + (reason == .closed ? ": " : " yet; the write is retried: ") + description)
   }
 }
