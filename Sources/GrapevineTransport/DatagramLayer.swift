@@ -1,9 +1,10 @@
 // Layers between a node and the transport of its datagrams.
 //
-// A node only needs to know how many bytes a layer adds, so that the wire's limit holds. So a layer that needs a C
-// library, such as `ClusterKeys` of GrapevineSecurity, can be given to a node that links none.
+// A node only needs to know how many bytes a layer adds, so that the wire's limit holds. So a layer that
+// needs a C library, such as `ClusterKeys` of GrapevineSecurity, can be passed to a node that links none.
 
-/// Something that is done to every datagram on its way out, and undone on its way in: sealing, for one.
+/// A transformation of every datagram that is sent, which is undone when it is received: sealing, for
+/// example.
 public protocol DatagramLayer: Sendable {
   /// The greatest number of bytes by which a datagram grows.
   var overhead: Int { get }
@@ -37,7 +38,7 @@ public struct LayerCounters: Equatable, Sendable {
   public var refusedUnknownKey: UInt64 = 0
   /// Datagrams dropped: changed or forged.
   public var refusedForged: UInt64 = 0
-  /// Datagrams dropped: there before.
+  /// Datagrams dropped: received before.
   public var refusedReplayed: UInt64 = 0
   /// Datagrams dropped: so late that they may be repetitions.
   public var refusedTooOld: UInt64 = 0

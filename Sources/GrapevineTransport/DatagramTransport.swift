@@ -1,7 +1,7 @@
 // The interface between a driver and any carrier of datagrams.
 //
-// A driver must not know whether it talks to a socket or to a queue in the same process. It asks for datagrams that
-// have arrived, hands over those that must leave, and watches one descriptor in between. Both directions move
+// A driver must not know whether it talks to a socket or to a queue in the same process. It receives the
+// datagrams that have arrived, sends its own, and watches one descriptor in between. Both directions move
 // batches, because an event loop that wakes up usually finds more than one datagram.
 
 import GrapevineCore
@@ -27,10 +27,10 @@ public protocol DatagramTransport: AnyObject {
   /// Where peers reach this transport; the port is the real one, also when port 0 was asked for.
   var localEndpoint: Endpoint { get }
 
-  /// A descriptor that is readable while datagrams wait. The transport owns it.
+  /// A descriptor that is readable while datagrams are queued. The transport owns it.
   var fileDescriptor: Int32 { get }
 
-  /// The datagrams of 1,200 bytes that may wait to be received before more are lost; 16 to 8,192.
+  /// The number of 1,200-byte datagrams that can be queued for receiving before more are lost; 16 to 8,192.
   var receiveWindow: Int { get }
 
   /// Counters since the transport was made; for UDP, reading them costs a system call.
@@ -41,12 +41,12 @@ public protocol DatagramTransport: AnyObject {
   /// Default: 0. A node keeps its datagrams that much shorter.
   var overhead: Int { get }
 
-  /// Takes up to 64 datagrams that have arrived, and forgets those of the call before.
+  /// Receives up to 64 datagrams, and discards those of the previous call.
   ///
-  /// - Returns: The number of datagrams now at hand; 0 when none waits.
+  /// - Returns: The number of datagrams received; 0 when none is available.
   func receive() -> Int
 
-  /// The bytes of a datagram that `receive` took, valid until its next call; empty when it was truncated.
+  /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
   ///
   /// - Parameter index: Less than the count that `receive` returned.
   func datagram(_ index: Int) -> UnsafeRawBufferPointer
@@ -57,18 +57,18 @@ public protocol DatagramTransport: AnyObject {
   /// - Parameter index: Less than the count that `receive` returned.
   func isTruncated(_ index: Int) -> Bool
 
-  /// The datagram's source address. A peer may have forged it.
+  /// Returns the datagram's source address. A peer may have forged it.
   ///
   /// - Parameter index: Less than the count that `receive` returned.
   func source(_ index: Int) -> Endpoint
 
   /// Sends the datagrams of `buffer` from the one at `first` to the last, in order.
   ///
-  /// When a destination fails, its datagram is dropped and counted in `sendFailures`, so that it never holds up those
-  /// behind it.
+  /// When a destination fails, its datagram is dropped and counted in `sendFailures`, so that it never blocks
+  /// later ones.
   ///
-  /// - Returns: The number of datagrams done with: all of them, or fewer when the system's buffer is full. Then send
-  ///   the rest once the descriptor is writable.
+  /// - Returns: The number of datagrams sent or dropped: all of them, or fewer when the system's buffer is
+  ///   full. Then send the rest once the descriptor is writable.
   func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int
 }
 
@@ -77,12 +77,12 @@ extension DatagramTransport {
   public var overhead: Int { 0 }
 }
 
-/// A transport that can take trains of equal datagrams in one piece.
+/// A transport that can receive a train of equal datagrams (`UDP_GRO`) in one piece.
 package protocol TrainTransport: DatagramTransport {
-  /// Has it do so from now on, where the system can. Call it before the first `receive`.
+  /// Enables receiving trains where the system supports it. Call it before the first `receive`.
   func takeTrains()
 
-  /// Whether the next `receive` has datagrams that have left the socket already.
+  /// Whether the next `receive` returns datagrams that were already read from the socket.
   var hasMore: Bool { get }
 }
 
@@ -115,7 +115,8 @@ public struct TransportCounters: Equatable, Sendable {
   public var systemCallsReceive = 0
   /// Errors while receiving, such as a peer's "port unreachable"; none of them stops the transport.
   public var receiveErrors = 0
-  /// Datagrams lost because the receive queue was full; 0 where the system does not tell (before Linux 4.12).
+  /// Datagrams lost because the receive queue was full; 0 where the system does not report it (before Linux
+  /// 4.12).
   public var receiveDrops = 0
   /// Datagrams received that were longer than 2,048 bytes.
   public var truncated = 0
@@ -144,7 +145,7 @@ enum TransportLimits {
   /// than 8,192 is more than a node should have in flight.
   static let receiveWindow = 16...8_192
 
-  /// The receive window of a queue of `datagrams` datagrams.
+  /// Returns the receive window of a queue of `datagrams` datagrams.
   static func clampedWindow(_ datagrams: Int) -> Int {
     min(max(datagrams, receiveWindow.lowerBound), receiveWindow.upperBound)
   }

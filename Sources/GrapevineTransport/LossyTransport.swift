@@ -9,7 +9,7 @@ public final class LossyTransport: DatagramTransport {
   private var generator: Generator
   private var kept: [Int] = []
 
-  /// From which endpoints nothing arrives; nil when that never happens.
+  /// The endpoints whose datagrams are dropped; nil when no partition is simulated.
   package var cut: NetworkCut?
 
   /// Datagrams dropped so far.
@@ -58,13 +58,13 @@ public final class LossyTransport: DatagramTransport {
     }
   }
 
-  /// The bytes of a datagram that was kept.
+  /// Returns the bytes of a datagram that was kept.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer { inner.datagram(kept[index]) }
 
   /// Whether a datagram that was kept is truncated.
   public func isTruncated(_ index: Int) -> Bool { inner.isTruncated(kept[index]) }
 
-  /// Where a datagram that was kept came from.
+  /// Returns the source of a datagram that was kept.
   public func source(_ index: Int) -> Endpoint { inner.source(kept[index]) }
 
   /// Sends without loss.

@@ -1,10 +1,10 @@
-// Cutting a network on purpose.
+// Partitioning a network on purpose.
 
 import GrapevineCore
 import Synchronization
 
-/// The endpoints from which a node hears nothing, changed while it runs: to see how a cluster of real processes finds
-/// itself again.
+/// The endpoints from which a node receives nothing. They can change while it runs, to show how a cluster of
+/// real processes recovers from a partition.
 package final class NetworkCut: Sendable {
   private let list = Mutex<Set<Endpoint>>([])
 

@@ -10,9 +10,9 @@ public enum AddressError: Error, Equatable, Sendable, CustomStringConvertible {
   case portInvalid(text: String, port: String)
   /// The host is not a numeric address, and `Endpoint.init` looks up no names.
   case hostInvalid(text: String, host: String)
-  /// The part behind `%` names no interface of this machine, or stands behind an address that needs none.
+  /// The part after `%` names no interface of this machine, or follows an address that needs none.
   case interfaceInvalid(text: String, interface: String)
-  /// The multiaddress has a part that is not understood or not at its place.
+  /// The multiaddress has a part that is not understood or is misplaced.
   case multiaddressInvalid(text: String, part: String)
   /// The name service found no address for the host, for this `reason`.
   case unresolved(text: String, host: String, reason: String)
@@ -20,14 +20,14 @@ public enum AddressError: Error, Equatable, Sendable, CustomStringConvertible {
   case unreachable(text: String)
   /// The name means this machine only, so it is of no use to others.
   case loopback(text: String)
-  /// The text begins as a place among Unix sockets and goes on as none, or as none of this use.
+  /// The text begins with `unix:` but is no Unix address, or not of the form that is needed here.
   case unixInvalid(text: String)
   /// The address is among Unix sockets and the node is not, or the other way round.
   case otherKind(text: String)
   /// The address is among the Unix sockets of another directory than that of the node.
   case otherDirectory(text: String, directory: String)
 
-  /// One sentence with the cause and the way out.
+  /// One sentence with the cause and the remedy.
   public var description: String {
     switch self {
     case .malformed(let text):
@@ -43,7 +43,7 @@ public enum AddressError: Error, Equatable, Sendable, CustomStringConvertible {
       "host \(quoted(host)) in \(quoted(text)) is not a numeric address: write one, or resolve the name first"
     case .interfaceInvalid(let text, let interface):
       "interface \(quoted(interface)) in \(quoted(text)) does not fit: "
-        + "name one that `ip link` lists, behind an address of fe80::/10 only"
+        + "name one that `ip link` lists, after an address of fe80::/10 only"
     case .multiaddressInvalid(let text, let part):
       "part \(quoted(part)) of \(quoted(text)) is not understood: write /ip4/127.0.0.1/udp/7946, "
         + "/ip6/::1/udp/7946, /dns/localhost/udp/7946 or /ip/127.0.0.1/port/7946"
@@ -53,9 +53,9 @@ public enum AddressError: Error, Equatable, Sendable, CustomStringConvertible {
       "\(quoted(text)) is not where others can send to: write the address of one machine and its port"
     case .loopback(let text):
       "\(quoted(text)) means an address that only this machine reaches, as its line in /etc/hosts says: write the "
-        + "address at which others reach it, or leave it out, and neighbours say where they see this node"
+        + "address at which others reach it, or omit it, and neighbours report where they see this node"
     case .unixInvalid(let text):
-      "\(quoted(text)) is not a place among Unix sockets: write unix:DIRECTORY or unix:DIRECTORY/NUMBER to bind and "
+      "\(quoted(text)) is not the address of a Unix socket: write unix:DIRECTORY or unix:DIRECTORY/NUMBER to bind and "
         + "to join, such as unix:/run/user/1000/cluster/1, and unix:NUMBER for a member"
     case .otherKind(let text):
       "\(quoted(text)) is of the wrong kind: nodes on Unix sockets reach unix:DIRECTORY/NUMBER, those of a network "
@@ -66,7 +66,7 @@ public enum AddressError: Error, Equatable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// The text in quotes: at most 80 characters of it, with question marks for control characters.
+  /// Returns the text in quotes: at most 80 characters of it, with question marks for control characters.
   private func quoted(_ text: String) -> String {
     var shown = "\""
     for scalar in text.unicodeScalars.prefix(80) {

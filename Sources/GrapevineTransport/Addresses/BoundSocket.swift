@@ -1,4 +1,4 @@
-// Opening a socket at an address, and saying clearly why it cannot be opened.
+// Opening a socket at an address, with clear errors.
 
 import GrapevineCore
 import GrapevinePlatform
@@ -8,7 +8,8 @@ struct BoundSocket: ~Copyable {
   let descriptor: Int32
   let family: Int32
 
-  /// Opens a socket of datagrams, or of streams, and binds it; to an address that others have too, if it is shared.
+  /// Opens a datagram or stream socket and binds it. With `isShared`, other sockets may have the same
+  /// address.
   init(
     bind endpoint: Endpoint, isStream: Bool = false, isShared: Bool = false
   ) throws(TransportError) {
@@ -22,11 +23,12 @@ struct BoundSocket: ~Copyable {
     guard endpoint.unixNumber == nil else { throw .address(.otherKind(text: endpoint.text)) }
     guard SystemCalls.prepare(descriptor) else { throw .system(call: "fcntl", error: errno) }
     if family == AF_INET6 {
-      // Some systems bind `::` to IPv6 alone unless told; a system that cannot do both still does IPv6.
+      // Some systems bind `::` to IPv6 alone by default; a system that cannot do both still does IPv6.
       var off: Int32 = 0
       setsockopt(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, &off, socklen_t(MemoryLayout<Int32>.size))
     }
-    // Connections of an earlier run that linger must not keep the next one from its port: both runs have to say so.
+    // Lingering connections of an earlier run must not block the port for the next one. Both runs must set
+    // this option.
     if isStream, endpoint.port != 0 { SystemCalls.turnOn(descriptor, SOL_SOCKET, SO_REUSEADDR) }
     if isShared {
       SystemCalls.turnOn(descriptor, SOL_SOCKET, SO_REUSEADDR)
@@ -40,7 +42,7 @@ struct BoundSocket: ~Copyable {
     if isStream, endpoint.port == 0 { SystemCalls.turnOn(descriptor, SOL_SOCKET, SO_REUSEADDR) }
   }
 
-  /// Opens a Unix socket of streams, bound to a path if one is given.
+  /// Opens a Unix stream socket, bound to `path` unless that is nil.
   ///
   /// - Throws: `TransportError.system`, with `EADDRINUSE` when there is something at the path.
   init(unix path: String?) throws(TransportError) {
@@ -57,7 +59,7 @@ struct BoundSocket: ~Copyable {
     close(descriptor)
   }
 
-  /// Hands the descriptor to the caller, which must close it.
+  /// Returns the descriptor, which the caller must close.
   consuming func release() -> Int32 {
     let descriptor = descriptor
     discard self
@@ -72,7 +74,7 @@ struct BoundSocket: ~Copyable {
     }
   }
 
-  /// The system's call, which the function above hides; 0 or the error number.
+  /// Calls the system's `bind`, which the function above hides. Returns 0 or the error number.
   private static func bind(
     _ descriptor: Int32, _ address: UnsafePointer<sockaddr>, _ length: socklen_t
   ) -> Int32 {
@@ -96,7 +98,7 @@ struct BoundSocket: ~Copyable {
     }
   }
 
-  /// The first endpoint that can be bound; else the last, so that binding it gives the error.
+  /// Returns the first endpoint that can be bound; else the last, so that binding it reports the error.
   static func firstBindable(of endpoints: [Endpoint]) -> Endpoint {
     for endpoint in endpoints.dropLast() {
       if (try? BoundSocket(bind: endpoint)) != nil { return endpoint }
@@ -104,7 +106,7 @@ struct BoundSocket: ~Copyable {
     return endpoints.last ?? Endpoint(high: 0, low: 0, port: 0)
   }
 
-  /// Where the socket is bound.
+  /// Returns the address that the socket is bound to.
   func boundEndpoint() throws(TransportError) -> Endpoint {
     let descriptor = descriptor
     let endpoint = Self.withSocketAddress { address in

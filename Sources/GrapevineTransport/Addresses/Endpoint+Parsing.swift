@@ -58,7 +58,8 @@ struct AddressParts {
     guard let colon = text.lastIndex(of: ":") else { throw .portMissing(text: text) }
     var host = text[..<colon]
     let isBracketed = host.hasPrefix("[") && host.hasSuffix("]")
-    // A colon in the host without brackets: an IPv6 address, of which the last group would be taken for a port.
+    // A colon in the host without brackets: an IPv6 address, of which the last group would be mistaken for a
+    // port.
     guard isBracketed || !host.contains(where: { ":[]".contains($0) }) else { throw .portMissing(text: text) }
     let port = try number(text[text.index(after: colon)...], in: text)
     guard isBracketed else { return (String(host), nil, port) }
@@ -72,7 +73,7 @@ struct AddressParts {
     _ text: String
   ) throws(AddressError) -> (String, String?, UInt16, Family, Bool) {
     var parts = text.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
-    // A slash at the end says nothing more.
+    // A trailing slash is ignored.
     if parts.last == "" { parts = parts.dropLast() }
     func take() throws(AddressError) -> Substring {
       guard let part = parts.popFirst(), !part.isEmpty else { throw .malformed(text: text) }
@@ -105,7 +106,7 @@ struct AddressParts {
     return (host, interface, port, family, mayBeName)
   }
 
-  /// A port: one to five digits, at most 65535; no sign, no space.
+  /// Parses a port: one to five digits, at most 65535; no sign, no space.
   private static func number(_ digits: Substring, in text: String) throws(AddressError) -> UInt16 {
     guard !digits.isEmpty else { throw .portMissing(text: text) }
     guard digits.utf8.count <= 5, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
@@ -114,7 +115,7 @@ struct AddressParts {
     return port
   }
 
-  /// The endpoint, or nil when the host is not numeric.
+  /// Returns the endpoint, or nil when the host is not numeric.
   func numericEndpoint() throws(AddressError) -> Endpoint? {
     var four = in_addr()
     if family != .ipv6, interface == nil, inet_pton(AF_INET, host, &four) == 1 {

@@ -20,7 +20,7 @@ extension Endpoint {
   /// Whether a text stands for the SRV records of a name.
   package static func isService(_ text: String) throws(AddressError) -> Bool { try ServiceName(text) != nil }
 
-  /// Reads an address as `resolve` does, but looks nothing up: nil where there is a name.
+  /// Parses an address as `resolve` does, but without a lookup. Returns nil for a host name.
   package static func ifNumeric(_ text: String) throws(AddressError) -> Endpoint? {
     guard try ServiceName(text) == nil else { return nil }
     if let endpoint = try UnixAddress.endpoint(text) { return endpoint }
@@ -29,7 +29,7 @@ extension Endpoint {
 }
 
 extension AddressParts {
-  /// The endpoints taken from one name. Chosen here: more than any cluster's entry name needs.
+  /// The most endpoints that are used of one name. Chosen here: more than any cluster's entry name needs.
   static let endpointLimit = 16
 
   /// Asks the name service.

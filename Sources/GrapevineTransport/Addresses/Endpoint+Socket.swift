@@ -4,10 +4,10 @@ import GrapevineCore
 import GrapevinePlatform
 
 extension Endpoint {
-  /// Whether the address is of fe80::/10, so that only together with an interface it names one place.
+  /// Whether the address is link-local (fe80::/10), and so needs an interface.
   var isLinkLocal: Bool { high >> 54 == 0xfe80 >> 6 }
 
-  /// Takes an IPv6 address in network order.
+  /// Creates an endpoint from an IPv6 address in network order.
   init(_ address: in6_addr, scope: UInt32 = 0, port: UInt16) {
     let (high, low) = withUnsafeBytes(of: address) { bytes in
       (bytes.loadUnaligned(as: UInt64.self), bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
@@ -16,8 +16,8 @@ extension Endpoint {
     if isLinkLocal { self.scope = scope }
   }
 
-  /// Reads a socket address of the system, which holds as many bytes as its family says; nil for families
-  /// other than IPv4 and IPv6.
+  /// Reads a socket address of the system, whose family determines its length. Returns nil for families other
+  /// than IPv4 and IPv6.
   init?(socketAddress address: UnsafeRawPointer) {
     switch Int32(address.loadUnaligned(as: sockaddr.self).sa_family) {
     case AF_INET:
@@ -31,10 +31,10 @@ extension Endpoint {
     }
   }
 
-  /// Writes the address for a socket of the given family; there must be room for a `sockaddr_in6`.
+  /// Writes the address for a socket of `family`; there must be room for a `sockaddr_in6`.
   ///
-  /// A socket of IPv6 takes IPv4 addresses in mapped form. A socket of IPv4 given an IPv6 address gets just
-  /// that, and refuses it when it sends.
+  /// An IPv6 socket receives IPv4 addresses in mapped form. For an IPv4 socket an IPv6 address is written
+  /// unchanged, and sending to it fails.
   ///
   /// - Returns: The bytes written.
   func write(to address: UnsafeMutableRawPointer, family: Int32) -> socklen_t {

@@ -48,7 +48,7 @@ extension Endpoint: CustomStringConvertible {
     return text
   }
 
-  /// The 16-bit group at `index`, 0 to 7, the leftmost first.
+  /// Returns the 16-bit group at `index`, 0 to 7, the leftmost first.
   private func group(_ index: Int) -> UInt64 {
     (index < 4 ? high : low) >> UInt64(48 - 16 * (index & 3)) & 0xffff
   }

@@ -1,7 +1,7 @@
 // Opening descriptors that no child inherits, not even a child that another thread starts at the same moment.
 //
-// A flag that a second call sets comes too late for such a child: open(2), O_CLOEXEC. So Linux sets it with the call
-// that makes the descriptor. Elsewhere the second call has to do.
+// A flag that a second call sets is too late for such a child: open(2), O_CLOEXEC. So Linux sets it with the
+// call that makes the descriptor. Elsewhere the second call has to do.
 
 import GrapevinePlatform
 #if os(Linux)
@@ -10,7 +10,7 @@ import GrapevinePlatform
 
 /// Calls that open descriptors; each returns minus the error number when it fails.
 package enum OpenDescriptor {
-  /// A socket.
+  /// Returns a new socket.
   package static func socket(_ family: Int32, _ type: Int32) -> Int32 {
     #if os(Linux)
       gv_socket(family, type)
@@ -19,7 +19,7 @@ package enum OpenDescriptor {
     #endif
   }
 
-  /// The next connection that waits at a listener; where it comes from is written to `address`.
+  /// Accepts the next connection of a listener, and writes the peer's address to `address`.
   package static func connection(
     at listener: Int32, _ address: UnsafeMutablePointer<sockaddr>? = nil,
     _ length: UnsafeMutablePointer<socklen_t>? = nil
@@ -31,7 +31,8 @@ package enum OpenDescriptor {
     #endif
   }
 
-  /// Puts the file of a descriptor in the place of another one, which is closed; 0 or minus the error number.
+  /// Replaces the file of the descriptor `place`, which is closed, with that of another. Returns 0 or minus
+  /// the error number.
   static func replace(_ place: Int32, with descriptor: Int32) -> Int32 {
     #if os(Linux)
       gv_replace(descriptor, place)
@@ -40,7 +41,7 @@ package enum OpenDescriptor {
     #endif
   }
 
-  /// Both ends of a pipe.
+  /// Opens a pipe, and writes its two descriptors to `ends`.
   package static func pipe(_ ends: inout [Int32]) -> Int32 {
     precondition(ends.count == 2, "a pipe has two ends")
     #if os(Linux)

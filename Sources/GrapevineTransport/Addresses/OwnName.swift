@@ -1,14 +1,14 @@
 // Names of this machine that lead to itself alone.
 //
-// Debian gives a machine's own name the address 127.0.1.1 in /etc/hosts (Debian Reference, 5.1.1: "The hostname
-// resolution"). Who binds to that name means the addresses that others reach.
+// Debian maps a machine's own name to 127.0.1.1 in /etc/hosts (Debian Reference, 5.1.1: "The hostname
+// resolution"). A user who binds to that name means the addresses that others reach.
 
 import GrapevineCore
 import GrapevinePlatform
 
 /// The names of this machine.
 package enum OwnName {
-  /// The address that Debian gives to the machine's own name.
+  /// The address that Debian assigns to the machine's own name.
   private static let debian: UInt32 = 0x7f00_0101
 
   /// The machine's name; empty without one.
@@ -35,8 +35,8 @@ package enum OwnName {
 }
 
 extension Endpoint {
-  /// The endpoints that a written address can be bound to: those of `resolve`, or all addresses of this machine for its own
-  /// name.
+  /// Returns the endpoints that a written address can be bound to: those of `resolve`, or all addresses of
+  /// this machine for its own name.
   static func toBind(_ text: String) throws(AddressError) -> [Endpoint] {
     let found = try resolve(text)
     guard isOwnName(text, found), let first = found.first else { return found }

@@ -1,15 +1,15 @@
-// The answers of a machine to a datagram and to a connection. They tell people why no member answers there.
+// A machine's responses to a datagram and to a connection, which explain why no member answers there.
 
 import GrapevineCore
 import GrapevinePlatform
 
-/// The answers that came from one port.
+/// The responses received from one port.
 package struct PortProbe: Sendable {
   /// An answer of a port.
   package enum Answer: Equatable, Sendable {
-    /// Nothing came back: a datagram may have been taken, or something drops all.
+    /// No response: a datagram may have been received, or a firewall drops everything.
     case silence
-    /// A connection was taken.
+    /// A connection was accepted.
     case taken
     /// An error of the system: `ECONNREFUSED` when nobody listens there.
     case error(Int32)
@@ -25,15 +25,15 @@ package struct PortProbe: Sendable {
   /// The answer where nobody listens.
   package static let refused = Answer.error(ECONNREFUSED)
 
-  /// How often answers are looked for, and the pause between two looks. Chosen here: half a second is longer than
-  /// round trips to anywhere.
+  /// The number of polls for responses, and their interval. Chosen here: half a second is longer than round
+  /// trips to anywhere.
   private static let looks = 10
   private static let pause = Duration.milliseconds(50)
-  /// Looks between two datagrams. Chosen here: one may get lost.
+  /// Polls between two datagrams. Chosen here: one may be lost.
   private static let datagramPause = 5
 
-  /// Asks several ports at once, from an address of this machine, and waits for at most half a second. An empty datagram says
-  /// nothing to those that listen.
+  /// Probes several ports at once from an address of this machine, with a timeout of half a second. It sends
+  /// empty datagrams, which mean nothing to a listener.
   package static func ask(_ endpoints: [Endpoint], from local: Endpoint) async -> [PortProbe] {
     var probes = endpoints.map { PortProbe(endpoint: $0) }
     let datagrams = endpoints.map { StreamSockets.open(from: local, to: $0, isStream: false) }

@@ -1,7 +1,7 @@
 // Members named by SRV records: `srv:_grapevine._udp.example.org`.
 //
-// RFC 2782: each record names a host and a port. Hosts of a lower priority come first; among those of one priority chance
-// decides, in proportion to their weights.
+// RFC 2782: each record names a host and a port. Hosts with a lower priority are tried first. Those with
+// equal priority are ordered at random, in proportion to their weights.
 
 import GrapevineCore
 
@@ -16,9 +16,10 @@ struct ServiceRecord: Equatable {
   var port: UInt16
   var host: String
 
-  /// The endpoints of the host.
+  /// Resolves the host.
   ///
-  /// Its name is a whole domain name (RFC 2782, "Target"). With a search domain behind it, it could lead to another host.
+  /// Its name is a whole domain name (RFC 2782, "Target"). With a search domain appended, it could lead to
+  /// another host.
   func endpoints() throws(AddressError) -> [Endpoint] {
     #if os(Linux)
       let options = gv_skip_search_domains()
@@ -27,12 +28,12 @@ struct ServiceRecord: Equatable {
     return try Endpoint.resolve("\(host):\(port)")
   }
 
-  /// The records in the order in which a client is to try them (RFC 2782, "Usage rules").
+  /// Returns the records in the order in which a client is to try them (RFC 2782, "Usage rules").
   static func ordered(
     _ records: [ServiceRecord], using generator: inout some RandomNumberGenerator
   ) -> [ServiceRecord] {
     var ordered: [ServiceRecord] = []
-    // Those of weight 0 stand first, so that chance hardly ever takes them.
+    // Records of weight 0 are sorted first, so that they are hardly ever selected.
     var left = records.sorted { ($0.priority, $0.weight) < ($1.priority, $1.weight) }
     while let first = left.first {
       let group = left.prefix { $0.priority == first.priority }
@@ -72,7 +73,8 @@ struct ServiceName {
     }
   }
 
-  /// The endpoints of the hosts in the order of their records, 16 at most; hosts without an address are passed over.
+  /// Returns the endpoints of the hosts in the order of their records, 16 at most. Hosts without an address
+  /// are skipped.
   ///
   /// - Parameter server: The port of a name server on 127.0.0.1 to ask instead of the machine's, for tests.
   func lookUp(server: UInt16 = 0) throws(AddressError) -> [Endpoint] {
@@ -93,7 +95,7 @@ struct ServiceName {
     return Array(endpoints.prefix(AddressParts.endpointLimit))
   }
 
-  /// The records of the name.
+  /// Returns the records of the name.
   func records(server: UInt16 = 0) throws(AddressError) -> [ServiceRecord] {
     #if os(Linux)
       var records: [ServiceRecord] = []

@@ -1,5 +1,5 @@
-// Places among the nodes of one host that meet in a directory: how they are written, and how an endpoint stands
-// for them.
+// Addresses of the nodes of one host that meet in a directory: how they are written, and how an endpoint
+// stands for them.
 //
 // A node there is a number in the directory. To the protocol it must be an endpoint like any other, 16 bytes and a
 // port, also on the wire and in files; so one address is set apart to mean "in the directory of this cluster", and
@@ -13,7 +13,7 @@ extension Endpoint {
   private static let unixHigh: UInt64 = 0x0100 << 48
   private static let unixLow: UInt64 = 0x6776_756e_6978
 
-  /// The node with a number in the directory of Unix sockets that its cluster shares.
+  /// Creates the endpoint of the node with a number in the directory of Unix sockets that its cluster shares.
   public init(unix number: UInt16) {
     self.init(high: Self.unixHigh, low: Self.unixLow, port: number)
   }
@@ -22,7 +22,7 @@ extension Endpoint {
   public var unixNumber: UInt16? { high == Self.unixHigh && low == Self.unixLow ? port : nil }
 }
 
-/// A written place among Unix sockets: `unix:DIRECTORY/NUMBER`, `unix:DIRECTORY`, or `unix:NUMBER` for one in the
+/// The address of a Unix socket: `unix:DIRECTORY/NUMBER`, `unix:DIRECTORY`, or `unix:NUMBER` for one in the
 /// directory that is meant anyway.
 public struct UnixAddress: Equatable, Sendable {
   /// The directory, without a slash at its end; nil when only a number was written.
@@ -32,16 +32,17 @@ public struct UnixAddress: Equatable, Sendable {
 
   private static let prefix = "unix:"
 
-  /// Creates a place in a directory.
+  /// Creates an address in a directory.
   public init(directory: String, number: UInt16 = 0) {
     self.directory = directory
     self.number = number
   }
 
-  /// Whether a text begins as a place among Unix sockets, so that it is nothing else.
+  /// Whether a text begins with `unix:`, and so is no other kind of address.
   public static func isWritten(_ text: String) -> Bool { text.hasPrefix(prefix) }
 
-  /// Reads a place. A last part of digits alone is a number; a directory of such a name has a slash at its end.
+  /// Parses an address. A last part of digits alone is a number; a directory of such a name has a slash at
+  /// its end.
   public init(_ text: String) throws(AddressError) {
     let rest = text.dropFirst(Self.prefix.count)
     guard Self.isWritten(text), !rest.isEmpty, !rest.unicodeScalars.contains(where: { $0.value < 0x20 })
@@ -67,14 +68,14 @@ public struct UnixAddress: Equatable, Sendable {
     return String(path)
   }
 
-  /// The place as it is read.
+  /// The address in the form that is parsed.
   public var text: String {
     guard let directory else { return "\(Self.prefix)\(number)" }
     let base = directory == "/" ? "" : directory
     return number == 0 ? "\(Self.prefix)\(base)/" : "\(Self.prefix)\(base)/\(number)"
   }
 
-  /// The endpoint of a text that is a number alone; nil when it is no place among Unix sockets.
+  /// Returns the endpoint of a text that has only a number; nil when it is no Unix address.
   ///
   /// - Throws: `AddressError.unixInvalid` also where there is a directory, which an endpoint cannot keep.
   static func endpoint(_ text: String) throws(AddressError) -> Endpoint? {

@@ -27,7 +27,7 @@ package enum OpenFiles {
     return Int(clamping: limits.rlim_cur)
   }
 
-  /// Takes as many as the system allows this process, up to a limit.
+  /// Raises the limit as far as the system allows this process, up to `most`.
   ///
   /// The usual one of 1,024 is that small for programs that use `select`, which this one does not (systemd's NEWS of 240).
   ///
@@ -40,14 +40,14 @@ package enum OpenFiles {
     if setrlimit(resource, &limits) == 0 { inherited.store(former, ordering: .relaxed) }
   }
 
-  /// Whether a new descriptor is one of the last that the process may open: the system gives out the lowest first
-  /// (open(2)). Connections leave these to the disk and to libdispatch, which ends the process when it cannot look at its
-  /// threads in /proc (workqueue.c).
+  /// Whether a new descriptor is one of the last that the process may open: the system assigns the lowest
+  /// first (open(2)). Connections leave these to the disk and to libdispatch, which ends the process when it
+  /// cannot look at its threads in /proc (workqueue.c).
   package static func isOneOfLast(_ descriptor: Int32, leaving count: Int) -> Bool {
     Int(descriptor) >= limit - count
   }
 
-  /// Moves an open file to the lowest free descriptor; nil when that fails, and the file is closed.
+  /// Moves an open file to the lowest free descriptor; returns nil when that fails, and the file is closed.
   static func lower(_ descriptor: Int32) -> Int32? {
     let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
     close(descriptor)

@@ -1,18 +1,20 @@
-// Files of secrets: who may read them, also where platforms hand them to a program behind links and on mounts of their own.
+// Files of secrets: who may read them, also where platforms hand them to a program through links and on
+// mounts of their own.
 //
-// Sources: Kubernetes, "Secrets": each key is a link to ..data/KEY on a read-only mount, with mode 0644 unless
-// defaultMode says otherwise. Docker, "Manage sensitive data with Docker secrets": /run/secrets/NAME with mode 0444,
-// mounted read-only. systemd.exec(5), LoadCredential=: files in the directory CREDENTIALS_DIRECTORY, which is a
-// read-only mount. Docker Compose mounts a file of the host read-only with the host's owner, and copies secrets of
-// `environment:` into the container (pkg/compose/create.go, secrets.go). Podman mounts secrets read-only in read-only
-// containers alone (libpod/container_internal_common.go). Copies and mounts that can be written are files of root with mode
+// Sources: Kubernetes, "Secrets": each key is a link to ..data/KEY on a read-only mount, with mode 0644
+// unless defaultMode overrides it. Docker, "Manage sensitive data with Docker secrets": /run/secrets/NAME
+// with mode 0444, mounted read-only. systemd.exec(5), LoadCredential=: files in the directory
+// CREDENTIALS_DIRECTORY, which is a read-only mount. Docker Compose mounts a file of the host read-only with
+// the host's owner, and copies secrets of `environment:` into the container (pkg/compose/create.go,
+// secrets.go). Podman mounts secrets read-only in read-only containers alone
+// (libpod/container_internal_common.go). Copies and mounts that can be written are files of root with mode
 // 0444 in /run/secrets.
 
 import GrapevinePlatform
 
 /// Where a file of secrets is, and whether others can read or exchange it.
 package enum SecretPlace {
-  /// Links behind each other at most. Chosen here: Kubernetes has one.
+  /// The longest chain of links. Chosen here: Kubernetes has one.
   private static let linkLimit = 4
 
   /// Opens a file to read, through links that nobody else can exchange.
@@ -28,9 +30,9 @@ package enum SecretPlace {
     return -ELOOP
   }
 
-  /// Looks at a file that was opened.
+  /// Checks the owner and mode of an open file.
   ///
-  /// - Returns: Why it is not safe enough for secrets, and the way out; nil when it is.
+  /// - Returns: Why it is not safe enough for secrets, and the remedy; nil when it is.
   package static func fault(of descriptor: Int32, at path: String) -> String? {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else {
@@ -39,8 +41,9 @@ package enum SecretPlace {
     guard status.st_mode & S_IFMT == S_IFREG else { return "\(path) is not a file: name one" }
     let isHandedOver = isMounted(descriptor, at: path) || status.st_uid == 0 && isInSecrets(path)
     guard status.st_uid == geteuid() || isHandedOver else { return foreign(path, owner: status.st_uid) }
-    // 0600 or less: nothing for the group and others, and nothing to execute. Who may read a file that was handed over to
-    // this program is its platform's choice: others outside do not reach it. Nobody else may write it there either.
+    // 0600 or less: nothing for the group and others, and nothing to execute. The platform decides who may
+    // read a file that it provides to this program, since outsiders cannot reach it. Nobody else may write it
+    // there either.
     let mode = status.st_mode & 0o7777
     guard mode & ~(isHandedOver ? 0o444 | 0o600 : 0o600) != 0 else { return nil }
     // A container cannot change a file that was handed over. With mode 0600 its user might not be able to read it.
@@ -53,7 +56,8 @@ package enum SecretPlace {
       + "and change what is in it if others can have read it"
   }
 
-  /// The error for a file of another user. Root is not told to take it: a service that runs as its owner needs it.
+  /// Returns the error for another user's file. Root is not advised to change the owner, since a service that
+  /// runs as the owner needs the file.
   private static func foreign(_ path: String, owner: uid_t) -> String {
     let user = geteuid()
     let name = getpwuid(owner).map { String(cString: $0.pointee.pw_name) } ?? "#\(owner)"
@@ -71,7 +75,8 @@ package enum SecretPlace {
 
   /// Whether the file was mounted for this program: by itself or with its directory, and read-only.
   ///
-  /// A service may see the whole system read-only (systemd.exec(5), ProtectSystem=), so that alone says nothing.
+  /// A service may see the whole system read-only (systemd.exec(5), ProtectSystem=), so that alone proves
+  /// nothing.
   private static func isMounted(_ descriptor: Int32, at path: String) -> Bool {
     var (file, directory, parent, system) = (stat(), stat(), stat(), statvfs())
     let name = Self.directory(of: path)
@@ -116,7 +121,7 @@ package enum SecretPlace {
   }
 }
 
-/// The system's call, which a function above hides; minus the error number when it fails.
+/// Calls the system's `open`, which a function above hides. Returns minus the error number when it fails.
 private func openFile(_ path: String) -> Int32 {
   let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
   return descriptor >= 0 ? descriptor : -errno

@@ -7,7 +7,7 @@ import GrapevineCore
 import GrapevinePlatform
 import Synchronization
 
-/// A bounded queue of datagrams: any thread delivers, one takes.
+/// A bounded queue of datagrams: any thread sends, one receives.
 final class Mailbox: @unchecked Sendable {
   /// The datagram in a slot.
   struct Entry: BitwiseCopyable {
@@ -50,7 +50,7 @@ final class Mailbox: @unchecked Sendable {
   /// Datagrams that found the queue full.
   var dropped: Int { queue.withLock { $0.dropped } }
 
-  /// Appends a copy of the datagram; one too long for a slot keeps its place but not its bytes.
+  /// Appends a copy of the datagram; one too long for a slot keeps its entry but not its bytes.
   func deliver(_ datagram: UnsafeRawBufferPointer, from source: Endpoint) {
     queue.withLock { queue in
       guard queue.count < limit, let slot = queue.freeSlots.popLast() else {
@@ -66,8 +66,7 @@ final class Mailbox: @unchecked Sendable {
     }
   }
 
-  /// Gives back the first `used` of `entries`, and fills it from the start with waiting datagrams; returns their
-  /// number.
+  /// Frees the first `used` of `entries`, and refills it with queued datagrams; returns their number.
   func exchange(_ entries: UnsafeMutablePointer<Entry>, used: Int) -> Int {
     queue.withLock { queue in
       for index in 0..<used { queue.freeSlots.append(entries[index].slot) }
@@ -80,7 +79,7 @@ final class Mailbox: @unchecked Sendable {
     }
   }
 
-  /// The bytes of an entry that was taken; none when it was truncated.
+  /// Returns the bytes of a received entry; none when it was truncated.
   func bytes(of entry: Entry) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: pointer(to: entry.slot), count: Int(max(0, entry.length)))
   }

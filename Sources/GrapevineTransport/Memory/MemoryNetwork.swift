@@ -9,7 +9,7 @@ import Synchronization
 
 /// Ports in memory that reach each other, and nothing else. Any thread may bind and send.
 public final class MemoryNetwork: Sendable {
-  /// The ports in use, and the one to give out next.
+  /// The ports in use, and the one to assign next.
   private struct Ports {
     var mailboxes: [UInt16: Mailbox] = [:]
     var next: UInt16 = 1
@@ -20,19 +20,19 @@ public final class MemoryNetwork: Sendable {
 
   /// Creates a network without ports.
   ///
-  /// - Parameter queueLimit: Datagrams that may wait at one port, 16 to 8,192 (others are moved into it). Chosen
-  ///   here: 1,024, sixteen full batches; a port takes memory only for the most datagrams that ever waited at once, 2
-  ///   KiB each.
+  /// - Parameter queueLimit: The most datagrams that are queued at one port; clamped to 16 to 8,192. Chosen
+  ///   here: 1,024, sixteen full batches. A port uses memory only for the longest queue it ever had, 2 KiB a
+  ///   datagram.
   public init(queueLimit: Int = 1_024) {
     self.queueLimit = TransportLimits.clampedWindow(queueLimit)
   }
 
-  /// The endpoint of a port: in 100::/64, the addresses that no network carries (RFC 6666).
+  /// Returns the endpoint of a port: in 100::/64, the addresses that no network carries (RFC 6666).
   public static func endpoint(port: UInt16) -> Endpoint {
     Endpoint(high: 0x0100_0000_0000_0000, low: 0, port: port)
   }
 
-  /// Takes a port until the transport is released.
+  /// Binds a port until the transport is released.
   ///
   /// - Parameter port: The port, or 0 for the next free one; in a fresh network that is 1, 2, 3 and so on.
   /// - Throws: `TransportError.addressInUse`, `noFreePort`, or `system` when the process may have no more
@@ -63,7 +63,7 @@ public final class MemoryNetwork: Sendable {
     _ = consume mailbox
   }
 
-  /// The queue of an endpoint; nil when it is unused or not of this network.
+  /// Returns the queue of an endpoint; nil when it is unused or not of this network.
   func mailbox(at endpoint: Endpoint) -> Mailbox? {
     guard endpoint == Self.endpoint(port: endpoint.port) else { return nil }
     return ports.withLock { $0.mailboxes[endpoint.port] }

@@ -37,7 +37,7 @@ public final class MemoryTransport: DatagramTransport {
     return counters
   }
 
-  /// Takes up to 64 datagrams that wait and forgets those of the call before; returns their number.
+  /// Receives up to 64 datagrams and discards those of the previous call; returns their number.
   public func receive() -> Int {
     count = mailbox.exchange(entries, used: count)
     counted.datagramsReceived += count
@@ -48,13 +48,13 @@ public final class MemoryTransport: DatagramTransport {
     return count
   }
 
-  /// The bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
+  /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer { mailbox.bytes(of: entry(index)) }
 
   /// Whether a received datagram was longer than 2,048 bytes.
   public func isTruncated(_ index: Int) -> Bool { entry(index).length < 0 }
 
-  /// Where a received datagram came from.
+  /// Returns the source of a received datagram.
   public func source(_ index: Int) -> Endpoint { entry(index).source }
 
   private func entry(_ index: Int) -> Mailbox.Entry {

@@ -1,11 +1,11 @@
-// The readers of news from a node's thread.
+// The readers of events from a node's thread.
 //
 // Readers are registered under a lock and not on the node's thread, so that a subscription is in force when the call
 // that makes it returns.
 
 import Synchronization
 
-/// Readers that come and go on any thread.
+/// Readers that any thread may add and remove.
 package final class ReaderRegistry<Reader: Sendable>: Sendable {
   private struct State {
     var readers: [(id: UInt64, reader: Reader)] = []
@@ -23,8 +23,8 @@ package final class ReaderRegistry<Reader: Sendable>: Sendable {
 
   /// All present readers.
   ///
-  /// Without a key path: one into a generic type is made anew at each call, which took a seventh of a write of a
-  /// tuple.
+  /// Without a key path: one into a generic type is made anew at each call, which cost a seventh of a write
+  /// of a tuple.
   package var all: [Reader] { isEmpty ? [] : state.withLock { $0.readers.map { $0.reader } } }
 
   /// Adds a reader.
@@ -40,7 +40,7 @@ package final class ReaderRegistry<Reader: Sendable>: Sendable {
     }
   }
 
-  /// Removes a reader that has gone.
+  /// Removes a reader.
   package func remove(_ id: UInt64) {
     state.withLock { state in
       state.readers.removeAll { $0.id == id }

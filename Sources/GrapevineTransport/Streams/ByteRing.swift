@@ -1,4 +1,4 @@
-// Bytes that wait to leave over a stream.
+// The send buffer of a stream.
 
 import GrapevineCore
 import GrapevinePlatform
@@ -17,7 +17,7 @@ struct ByteRing: ~Copyable {
   /// Bytes for which there is room.
   var room: Int { storage.count - count }
 
-  /// Appends bytes, all or none; false when there is no room.
+  /// Appends bytes, all or none; returns false when there is no room.
   @discardableResult
   mutating func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
     guard bytes.count <= room else { return false }
@@ -31,7 +31,7 @@ struct ByteRing: ~Copyable {
     return true
   }
 
-  /// Where the bytes lie, in order: in one piece, or in two.
+  /// Returns the queued bytes in order, in one piece or in two.
   func pieces() -> (first: UnsafeRawBufferPointer, second: UnsafeRawBufferPointer) {
     let first = min(count, storage.count - head)
     return (
@@ -40,7 +40,7 @@ struct ByteRing: ~Copyable {
     )
   }
 
-  /// Forgets the first bytes, `length` of them or all.
+  /// Removes the first `length` bytes, or all if there are fewer.
   mutating func consume(_ length: Int) {
     let length = min(max(0, length), count)
     count -= length

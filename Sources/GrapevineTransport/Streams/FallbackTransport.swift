@@ -1,8 +1,8 @@
 // UDP, and streams to those that UDP does not reach.
 //
-// A node cannot know beforehand which peers a wall lets UDP through to, and it may change. So it listens for both
-// at the same port and sends by UDP; a peer from which nothing comes while datagrams go to it gets them by stream,
-// and one of them a second by UDP as well, until UDP comes through again (`PeerPath`).
+// A node cannot know beforehand which peers a firewall allows UDP to, and that may change. So it listens for
+// both at the same port and sends by UDP. If a peer stays silent while datagrams are sent to it, they are
+// sent by stream instead. One a second is also sent by UDP, until UDP works again (`PeerPath`).
 
 import GrapevineCore
 
@@ -20,24 +20,25 @@ public final class FallbackTransport: DatagramTransport {
   private var isFromStreams = false
   private var turnsToStreams = false
   private var watchesWritable = false
-  /// Datagrams for UDP, where some of a batch go by stream.
+  /// Datagrams for UDP, where some of a batch are sent by stream.
   @exclusivity(unchecked) private var outgoing = DatagramBuffer(
     datagrams: TransportLimits.batch, datagramLimit: TransportLimits.datagramBytes)
   private var outgoingSent = 0
 
-  /// Chosen here: ports that are taken for streams alone are few.
+  /// Chosen here: few ports are in use for streams alone.
   private static let bindAttempts = 16
-  /// Peers to remember; datagrams to further ones go by UDP. Chosen here: more than a node writes to in a minute.
+  /// Peers to remember; datagrams to further ones are sent by UDP. Chosen here: more than a node writes to in
+  /// a minute.
   private static let pathLimit = 4_096
-  /// How long a way is remembered after the last datagram. Chosen here, as for connections.
+  /// How long a path is remembered after the last datagram. Chosen here, as for connections.
   private static let pathMemory: Nanoseconds = 60_000_000_000
   private static let sweepInterval: Nanoseconds = 10_000_000_000
 
   /// Listens for UDP and for connections at the same port.
   ///
   /// - Parameters:
-  ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 takes a port that is free for
-  ///     both.
+  ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 picks a port that is free
+  ///     for both.
   ///   - receiveBufferBytes: As of `UDPTransport`.
   ///   - configuration: Limits of the streams; their queues hold at least a full receive window of UDP.
   public convenience init(
@@ -52,7 +53,7 @@ public final class FallbackTransport: DatagramTransport {
   private static func open(
     _ endpoint: Endpoint, _ receiveBufferBytes: Int, _ configuration: StreamConfiguration
   ) throws(TransportError) -> (UDPTransport, StreamTransport) {
-    // The port that is free for UDP may be taken for streams.
+    // The port that is free for UDP may be in use for streams.
     var attempts = endpoint.port == 0 ? bindAttempts : 1
     while true {
       let udp = try UDPTransport(bind: endpoint, receiveBufferBytes: receiveBufferBytes)
@@ -97,7 +98,8 @@ public final class FallbackTransport: DatagramTransport {
     else { throw .system(call: "watching a transport", error: StreamSockets.lastError) }
   }
 
-  /// Readable while datagrams wait, connections need something done, or UDP takes datagrams again that it refused.
+  /// Readable while datagrams are queued, connections need handling, or the UDP socket has become writable
+  /// again.
   public var fileDescriptor: Int32 { ready.descriptor }
 
   /// That of UDP.
@@ -106,7 +108,7 @@ public final class FallbackTransport: DatagramTransport {
   /// That of UDP.
   public var overhead: Int { udp.overhead }
 
-  /// The sum of both transports' counters; a datagram that went both ways counts twice.
+  /// The sum of both transports' counters; a datagram that was sent both ways counts twice.
   public var counters: TransportCounters {
     var counters = udp.counters
     let others = streams.counters
@@ -128,7 +130,7 @@ public final class FallbackTransport: DatagramTransport {
 
   // MARK: Receiving
 
-  /// Takes up to 64 datagrams of one of the two, each first in turn.
+  /// Receives up to 64 datagrams from one of the two transports, which alternate in being first.
   public func receive() -> Int {
     let now = MonotonicClock.now()
     watchWritable(false)
@@ -166,7 +168,8 @@ public final class FallbackTransport: DatagramTransport {
     return count
   }
 
-  /// Changes the state of a peer's path. When `change` returns true, tells the peer that its UDP comes through.
+  /// Updates the state of a peer's path. When `change` returns true, notifies the peer that its UDP is
+  /// received.
   private func update(_ peer: Endpoint, _ now: Instant, mayAdd: Bool, _ change: (inout PeerPath) -> Bool) {
     guard var path = paths[peer] ?? (mayAdd && paths.count < Self.pathLimit ? PeerPath(now: now) : nil)
     else { return }
@@ -189,7 +192,7 @@ public final class FallbackTransport: DatagramTransport {
     streams.touch(connection)
   }
 
-  /// The bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
+  /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer {
     isFromStreams ? streams.datagram(index) : udp.datagram(index)
   }
@@ -197,17 +200,17 @@ public final class FallbackTransport: DatagramTransport {
   /// Whether a received datagram was longer than 2,048 bytes.
   public func isTruncated(_ index: Int) -> Bool { !isFromStreams && udp.isTruncated(index) }
 
-  /// Where a received datagram came from.
+  /// Returns the source of a received datagram.
   public func source(_ index: Int) -> Endpoint {
     isFromStreams ? streams.source(index) : udp.source(index)
   }
 
   // MARK: Sending
 
-  /// Sends datagrams, each the way that its destination is reached; returns how many are done with, fewer than all
-  /// when the system's buffer for UDP is full.
+  /// Sends each datagram by the path of its destination. Returns how many were handled: fewer than all when
+  /// the system's buffer for UDP is full.
   ///
-  /// The descriptor becomes readable, not writable, when it takes more.
+  /// The descriptor becomes readable, not writable, when more can be sent.
   public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     guard first < buffer.count else { return 0 }
     guard sendOutgoing() else { return 0 }
@@ -228,7 +231,7 @@ public final class FallbackTransport: DatagramTransport {
     return index - first
   }
 
-  /// Decides for all destinations; whether none of them is reached by stream.
+  /// Chooses the path of each destination; returns whether all are reached by UDP.
   private func allByUDP(_ buffer: borrowing DatagramBuffer, from first: Int, _ now: Instant) -> Bool {
     var isAll = true
     var last: Endpoint?
@@ -252,7 +255,7 @@ public final class FallbackTransport: DatagramTransport {
     return decision
   }
 
-  /// Puts one datagram where it leaves from; there must be room in `outgoing`.
+  /// Queues one datagram for UDP, a stream, or both. There must be room in `outgoing`.
   private func send(_ datagram: UnsafeRawBufferPointer, to peer: Endpoint, _ now: Instant) {
     guard paths[peer]?.usesStream == true else {
       outgoing.append(datagram, to: peer)
@@ -260,7 +263,7 @@ public final class FallbackTransport: DatagramTransport {
     }
     let connection = streams.sender(to: peer, now: now)
     guard let connection, connection.state == .open else {
-      // Without a stream yet, the datagram also goes by UDP. The protocol recognises the second copy.
+      // Without a stream yet, the datagram is also sent by UDP. The protocol recognises the second copy.
       outgoing.append(datagram, to: peer)
       if let connection, paths[peer]?.lastHeard == nil {
         streams.enqueue(datagram, over: connection, now: now)
@@ -274,7 +277,7 @@ public final class FallbackTransport: DatagramTransport {
     streams.enqueue(datagram, over: connection, now: now)
   }
 
-  /// Sends the datagrams collected for UDP; false when the system takes no more.
+  /// Sends the datagrams collected for UDP; returns false when the system's buffer is full.
   private func sendOutgoing() -> Bool {
     guard outgoing.count > 0 else { return true }
     outgoingSent += udp.send(outgoing, from: outgoingSent)
@@ -293,7 +296,7 @@ public final class FallbackTransport: DatagramTransport {
     ready.change(udp.fileDescriptor, tag: 0, readable: true, writable: isWanted)
   }
 
-  /// Forgets the ways to those that were not written to for long.
+  /// Removes the paths to peers that nothing was sent to for long.
   private func sweep(_ now: Instant) {
     guard now >= nextSweep else { return }
     nextSweep = now + Self.sweepInterval

@@ -1,7 +1,8 @@
-// Whether datagrams to one peer go by UDP or by stream.
+// Whether datagrams to one peer are sent by UDP or by stream.
 //
-// UDP that is blocked shows as silence. Only one direction may be blocked, and only the peer knows whether this
-// side's datagrams arrive. So both report over the stream whether they hear UDP, and go back to UDP when both do.
+// UDP that is blocked shows as silence. Only one direction may be blocked, and only the peer knows whether
+// this side's datagrams arrive. So both report over the stream whether they receive UDP, and return to UDP
+// when both do.
 
 import GrapevineCore
 
@@ -13,17 +14,17 @@ struct PeerPath {
     case stream
   }
 
-  /// Whether datagrams go by stream, as far as there is one.
+  /// Whether datagrams are sent by stream, as far as there is one.
   private(set) var usesStream = false
-  /// When the last datagram went to the peer, by either way.
+  /// When the last datagram was sent to the peer, by either path.
   private(set) var lastSent: Instant
-  /// When the last one came from it by UDP.
+  /// When the last one was received from it by UDP.
   private(set) var lastHeard: Instant?
   /// When UDP was last tried and reported.
   private var lastProbe: Instant?
-  /// Whether the peer said that this side's UDP comes through.
+  /// Whether the peer reported that it receives this side's UDP.
   private var peerHears = false
-  /// Since when datagrams were sent and nothing came, and how many.
+  /// Since when datagrams were sent and nothing was received, and how many.
   private var silentSince: Instant
   private var silentCount = 0
 
@@ -31,8 +32,8 @@ struct PeerPath {
   static let silence: Nanoseconds = 1_000_000_000
   /// Datagrams without an answer that make silence. Chosen here: some are never answered.
   static let silentDatagrams = 3
-  /// As above for a peer that was never heard by UDP, which costs an attempt to connect at most. Chosen here: the
-  /// second attempt of a node to join goes both ways.
+  /// As above, for a peer from which no UDP was ever received; a wrong guess costs at most an attempt to
+  /// connect. Chosen here: a node's second attempt to join is sent both ways.
   static let firstSilence: Nanoseconds = 200_000_000
   static let firstSilentDatagrams = 2
   /// A pause after which silence is counted anew. Chosen here: no answer is expected in a pause.
@@ -47,7 +48,7 @@ struct PeerPath {
     silentSince = now
   }
 
-  /// Notes a datagram that is about to be sent, and says how.
+  /// Records a datagram that is about to be sent, and returns its path.
   ///
   /// - Parameter hasStream: Whether a stream with the peer is open.
   mutating func decide(hasStream: Bool, now: Instant) -> Decision {
@@ -55,7 +56,7 @@ struct PeerPath {
     lastSent = now
     if usesStream { return .stream }
     if hasStream, lastHeard == nil {
-      // It has come by stream and never by UDP.
+      // The peer has connected by stream, and no UDP was ever received from it.
       fall()
       return .stream
     }
@@ -84,17 +85,18 @@ struct PeerPath {
     silentCount = 0
   }
 
-  /// Whether the peer's UDP has come through lately.
+  /// Whether UDP was received from the peer lately.
   func hears(now: Instant) -> Bool { lastHeard.map { now.since($0) <= Self.memory } ?? false }
 
-  /// Whether it is time to try UDP, and to tell the peer whether its own UDP comes through.
+  /// Returns whether a UDP probe and a report about the peer's UDP are due, and if so restarts their
+  /// interval.
   mutating func takeProbe(now: Instant) -> Bool {
     if let lastProbe, now.since(lastProbe) < Self.probeInterval { return false }
     lastProbe = now
     return true
   }
 
-  /// Notes a datagram that came by UDP; true when the peer should be told now.
+  /// Records a datagram that was received by UDP. Returns true when the peer should be notified now.
   mutating func hear(hasStream: Bool, now: Instant) -> Bool {
     let isNews = !hears(now: now)
     lastHeard = now
@@ -104,7 +106,8 @@ struct PeerPath {
     return hasStream && (isNews || !usesStream)
   }
 
-  /// Notes the peer's report about this side's UDP; true when it should get a report about its own.
+  /// Handles the peer's report about this side's UDP. Returns true when it should receive a report about its
+  /// own.
   mutating func learn(peerHears heard: Bool, now: Instant) -> Bool {
     guard heard else {
       if !usesStream { fall() }

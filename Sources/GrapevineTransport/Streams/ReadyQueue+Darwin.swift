@@ -11,7 +11,7 @@
       var tag: UInt64
       /// It has something to receive, an end, or an error.
       var readable: Bool
-      /// It takes bytes, or has an error.
+      /// It accepts bytes, or has an error.
       var writable: Bool
     }
 
@@ -19,7 +19,7 @@
     let descriptor: Int32
     private let events: UnsafeMutablePointer<kevent> = zeroed(eventLimit)
 
-    /// Events of one look. Chosen here: as many as datagrams in a batch.
+    /// The most events of one poll. Chosen here: as many as datagrams in a batch.
     private static let eventLimit = TransportLimits.batch
 
     init() throws(TransportError) {
@@ -33,7 +33,7 @@
       free(events)
     }
 
-    /// Watches a descriptor; false when the system refuses.
+    /// Watches a descriptor; returns false when the system refuses.
     func add(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) -> Bool {
       control(watched, EVFILT_READ, tag, readable) && control(watched, EVFILT_WRITE, tag, writable)
     }
@@ -46,13 +46,13 @@
     /// Ends the watch over a descriptor that is about to be closed, which does it by itself here (kqueue(2)).
     func remove(_ watched: Int32) {}
 
-    /// Looks which are ready, without waiting; returns their number.
+    /// Polls for ready descriptors without waiting; returns their number.
     func look() -> Int {
       var none = timespec()
       return max(0, Int(kevent(descriptor, nil, 0, events, Int32(Self.eventLimit), &none)))
     }
 
-    /// An event that `look` has found.
+    /// Returns an event that `look` has found.
     func event(_ index: Int) -> Event {
       let isEnd = events[index].flags & UInt16(EV_EOF) != 0
       return Event(

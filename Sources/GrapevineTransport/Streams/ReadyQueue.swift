@@ -17,7 +17,7 @@
       var tag: UInt64
       /// It has something to receive, an end, or an error.
       var readable: Bool
-      /// It takes bytes, or has an error.
+      /// It accepts bytes, or has an error.
       var writable: Bool
     }
 
@@ -25,7 +25,7 @@
     let descriptor: Int32
     private let events: UnsafeMutablePointer<epoll_event> = zeroed(eventLimit)
 
-    /// Events of one look. Chosen here: as many as datagrams in a batch.
+    /// The most events of one poll. Chosen here: as many as datagrams in a batch.
     private static let eventLimit = TransportLimits.batch
 
     init() throws(TransportError) {
@@ -38,7 +38,7 @@
       free(events)
     }
 
-    /// Watches a descriptor; false when the system refuses.
+    /// Watches a descriptor; returns false when the system refuses.
     func add(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) -> Bool {
       control(EPOLL_CTL_ADD, watched, tag, readable, writable)
     }
@@ -50,18 +50,18 @@
 
     /// Ends the watch over a descriptor, which must still be open.
     ///
-    /// To close it is not enough: epoll goes on reporting it while a forked child has a copy (epoll(7), questions and
-    /// answers), and the loop would never sleep.
+    /// Closing it is not enough: epoll keeps reporting it while a forked child has a copy (epoll(7),
+    /// questions and answers), and the loop would never sleep.
     func remove(_ watched: Int32) {
       _ = control(EPOLL_CTL_DEL, watched, 0, false, false)
     }
 
-    /// Looks which are ready, without waiting; returns their number.
+    /// Polls for ready descriptors without waiting; returns their number.
     func look() -> Int {
       max(0, Int(epoll_wait(descriptor, events, Int32(Self.eventLimit), 0)))
     }
 
-    /// An event that `look` has found.
+    /// Returns an event that `look` has found.
     func event(_ index: Int) -> Event {
       let flags = events[index].events
       let isBroken = flags & (EPOLLERR.rawValue | EPOLLHUP.rawValue) != 0

@@ -1,4 +1,4 @@
-// One connection: the frames that wait to leave, and the part of an incoming frame that has arrived.
+// One connection: the frames queued for sending, and the received part of an incoming frame.
 
 import GrapevineCore
 import GrapevinePlatform
@@ -35,23 +35,23 @@ final class StreamConnection {
   let isOutgoing: Bool
   /// Closed by the transport.
   let descriptor: Int32
-  /// The peer: where it listens once that is known, before that where the connection comes from.
+  /// The peer: where it listens once that is known, before that the connection's source address.
   var remote: Endpoint
   var state: State
   /// The run of the peer; 0 before its greeting.
   var run: UInt64 = 0
   var hasHello = false
-  /// When the present state has lasted too long; without meaning while open.
+  /// The timeout of the present state; without meaning while open.
   var deadline: Instant
   /// When anything last moved, in either direction.
   var lastActivity: Instant
-  /// When bytes last left, or began to wait.
+  /// When bytes were last sent, or were queued into an empty buffer.
   var lastProgress: Instant
   /// The peer sends no more.
   var hasEnded = false
-  /// This side has said that it sends no more.
+  /// This side has shut down sending.
   var hasEndedSending = false
-  /// It is in the transport's list of those that have something to take.
+  /// It is in the transport's list of those with received frames.
   var isWaiting = false
   /// It is in the transport's list of those to flush.
   var isTouched = false
@@ -92,7 +92,7 @@ final class StreamConnection {
     }
   }
 
-  /// Puts a datagram into the queue; false when there is no room for it.
+  /// Queues a datagram; returns false when there is no room for it.
   func enqueue(_ datagram: UnsafeRawBufferPointer, now: Instant) -> Bool {
     guard output.room >= datagram.count + StreamFrame.header else { return false }
     if output.count == 0 { lastProgress = now }
@@ -109,7 +109,7 @@ final class StreamConnection {
     withUnsafeBytes(of: &mark) { _ = output.append($0) }
   }
 
-  /// Takes over the frames of another connection to the same peer, if no part of them was sent.
+  /// Adopts the queued frames of another connection to the same peer, if no part of them was sent.
   func takeOver(from other: StreamConnection) {
     other.output.consume(StreamHello.byteCount)
     let pieces = other.output.pieces()
@@ -120,7 +120,8 @@ final class StreamConnection {
 
   // MARK: Receiving
 
-  /// Room for the next bytes, made by moving the present ones to the front. Nothing may read them meanwhile.
+  /// Returns room for the next bytes, after moving the present ones to the front. Nothing may read them
+  /// meanwhile.
   func makeRoom() -> (memory: UnsafeMutableRawPointer, count: Int) {
     if start > 0 {
       memmove(input.pointer(at: 0), input.pointer(at: start), end - start)
@@ -130,14 +131,14 @@ final class StreamConnection {
     return (UnsafeMutableRawPointer(input.pointer(at: end)), input.count - end)
   }
 
-  /// Notes that so many bytes have come.
+  /// Records that `length` bytes were received.
   func didReceive(_ length: Int) { end = min(end + max(0, length), input.count) }
 
   private var received: UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: input.pointer(at: start), count: end - start)
   }
 
-  /// Takes the greeting: nil when it is not whole yet, a nil inside when it is none.
+  /// Reads the greeting. Returns nil when it is incomplete, and `.some(nil)` when it is invalid.
   func takeHello() -> StreamHello?? {
     guard end - start >= StreamHello.byteCount else { return nil }
     let hello = StreamHello(received)
@@ -145,7 +146,7 @@ final class StreamConnection {
     return .some(hello)
   }
 
-  /// Whether there is an item to take; a length that no frame can have is one, too.
+  /// Whether an item can be read. An impossible frame length counts as an item.
   var hasItem: Bool {
     guard hasHello, let length = nextLength else { return false }
     return length > StreamFrame.longest || end - start >= StreamFrame.header + length
@@ -156,7 +157,7 @@ final class StreamConnection {
     return Int(UInt16(bigEndian: received.loadUnaligned(as: UInt16.self)))
   }
 
-  /// Takes a complete frame; its bytes stay where they are until `makeRoom`.
+  /// Removes and returns a complete frame. Its bytes stay valid until `makeRoom`.
   func takeItem() -> StreamItem {
     guard hasHello, let length = nextLength else { return .none }
     if length > StreamFrame.longest {
@@ -175,6 +176,6 @@ final class StreamConnection {
     return .datagram(datagram)
   }
 
-  /// Forgets all bytes that were not taken.
+  /// Discards all unread bytes.
   func forgetInput() { start = end }
 }

@@ -4,7 +4,7 @@
 public struct StreamCounters: Equatable, Sendable {
   /// Present connections, in any state.
   public var connections = 0
-  /// Connections that this side opened and that came to be.
+  /// Connections that this side opened and that were established.
   public var opened = 0
   /// Connections accepted from peers that greeted.
   public var accepted = 0
@@ -15,21 +15,22 @@ public struct StreamCounters: Equatable, Sendable {
   /// Connections closed because they did not begin with a greeting of this protocol; over Unix sockets, also those
   /// that claimed the number of another user's socket.
   public var refusedHellos = 0
-  /// Connections closed because their peer did not greet in time, or that gave way to newer strangers.
+  /// Connections closed because their peer did not greet in time, or to make room for newer strangers.
   public var silentStrangers = 0
   /// Times that the node's Unix socket was made anew because its file was gone, as after its user has logged out.
   public var renewedSockets = 0
   /// Connections closed because of a frame longer than 2,048 bytes.
   public var refusedFrames = 0
-  /// Connections closed because nothing got through while bytes waited, as when the network is cut or a peer hangs.
+  /// Connections closed because nothing got through while bytes waited, as when the network is partitioned or
+  /// a peer hangs.
   public var stalled = 0
   /// Connections closed because they carried nothing for long.
   public var idle = 0
   /// Datagrams dropped because the queue of their connection was full.
   public var dropsFull = 0
-  /// Datagrams dropped because there was no connection to their destination, and none was to be had.
+  /// Datagrams dropped because there was no connection to their destination, and none could be opened.
   public var dropsUnreachable = 0
-  /// Peers to which datagrams go by stream now because UDP does not get through; 0 without UDP.
+  /// Peers to which datagrams are sent by stream now because UDP does not get through; 0 without UDP.
   public var peersByStream = 0
   /// Times that a peer was changed from UDP to a stream.
   public var changesToStream = 0

@@ -8,7 +8,7 @@ enum StreamFrame {
   static let header = 2
   /// The longest datagram, as of every transport.
   static let longest = TransportLimits.datagramBytes
-  /// Marks in place of a length: whether the sender of the mark hears the receiver's UDP.
+  /// Marks in place of a length: whether the sender of the mark receives the receiver's UDP.
   static let unheard: UInt16 = 0xff00
   static let heard: UInt16 = 0xff01
 }
@@ -30,7 +30,7 @@ struct StreamHello: Equatable {
     self.run = run
   }
 
-  /// Reads a greeting; nil when it is none of this version.
+  /// Parses a greeting; returns nil when it is none of this version.
   init?(_ bytes: UnsafeRawBufferPointer) {
     guard bytes.count >= Self.byteCount,
       UInt32(bigEndian: bytes.loadUnaligned(as: UInt32.self)) == Self.magic, bytes[4] == Self.version

@@ -19,12 +19,12 @@ enum StreamSockets {
     private static let sendFlags: Int32 = 0
   #endif
 
-  /// Begins to accept connections; 0 or minus the error number.
+  /// Begins to accept connections; returns 0 or minus the error number.
   static func startListening(_ socket: Int32) -> Int32 {
     listen(socket, backlog) == 0 ? 0 : -errno
   }
 
-  /// Takes one connection that waits, with where it comes from.
+  /// Accepts one pending connection; returns it with the peer's address.
   static func accept(on listener: Int32) -> (descriptor: Int32, peer: Endpoint?) {
     var address = sockaddr_storage()
     var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
@@ -41,7 +41,8 @@ enum StreamSockets {
     }
   }
 
-  /// Begins to connect from an address of this machine; a descriptor, also when the connection is not there yet.
+  /// Begins to connect from an address of this machine. Returns a descriptor, even before the connection is
+  /// established.
   static func open(from local: Endpoint, to remote: Endpoint, isStream: Bool = true) -> Int32 {
     var source = local
     source.port = 0
@@ -59,8 +60,8 @@ enum StreamSockets {
     return socket.release()
   }
 
-  /// Begins to connect to the Unix socket at a path, as `open(from:to:)` does; no connection when the queue there is
-  /// full, since the system does not tell when it no longer is.
+  /// Begins to connect to the Unix socket at a path, as `open(from:to:)` does. Fails when the backlog there
+  /// is full, since the system does not signal when it has room.
   static func open(path: String) -> Int32 {
     guard let socket = try? BoundSocket(unix: nil) else { return -EMFILE }
     guard prepare(socket.descriptor) else { return -EINVAL }
@@ -70,10 +71,11 @@ enum StreamSockets {
     return socket.release()
   }
 
-  /// Has the system end a TCP connection when sent bytes stay unacknowledged for this long: tcp(7), TCP_USER_TIMEOUT.
+  /// Sets the timeout after which the system closes a TCP connection with unacknowledged bytes: tcp(7),
+  /// TCP_USER_TIMEOUT.
   ///
-  /// By itself it would try for up to 20 minutes, with pauses of up to 2 minutes in which nothing gets through even
-  /// when the network is well again.
+  /// By default it would retry for up to 20 minutes, with pauses of up to 2 minutes in which nothing is sent
+  /// even when the network has recovered.
   static func limitSilence(of socket: Int32, to limit: Duration) {
     let milliseconds = max(1, limit.asNanoseconds / 1_000_000)
     #if os(Linux)
@@ -86,7 +88,7 @@ enum StreamSockets {
     setsockopt(socket, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout.size(ofValue: value)))
   }
 
-  /// Why a connection did not come to be; 0 when it did.
+  /// Returns the error of an attempt to connect; 0 when it succeeded.
   static func outcome(of socket: Int32) -> Int32 {
     var error: Int32 = 0
     var length = socklen_t(MemoryLayout<Int32>.size)
@@ -94,7 +96,7 @@ enum StreamSockets {
     return result == 0 ? error : errno
   }
 
-  /// Whether the other end has taken the connection: getpeername(2), ENOTCONN.
+  /// Whether the other end has accepted the connection: getpeername(2), ENOTCONN.
   static func isConnected(_ socket: Int32) -> Bool {
     var address = sockaddr_storage()
     var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
@@ -110,7 +112,7 @@ enum StreamSockets {
     return length >= 0 ? length : -Int(errno)
   }
 
-  /// Sends as much of two pieces as the system takes.
+  /// Sends as much of two pieces as the system accepts.
   static func send(_ socket: Int32, _ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Int
   {
     var parts = (
@@ -126,7 +128,7 @@ enum StreamSockets {
     }
   }
 
-  /// Says that no more will be sent.
+  /// Shuts down the sending direction.
   static func endSending(_ socket: Int32) {
     _ = shutdown(socket, Int32(SHUT_WR))
   }
@@ -147,23 +149,23 @@ enum StreamSockets {
 
   static func isTaken(_ error: Int32) -> Bool { error == EADDRINUSE }
 
-  /// Gives back memory of `zeroed`.
+  /// Frees memory from `zeroed`.
   static func release(_ memory: UnsafeMutableRawPointer) { free(memory) }
 
-  /// Whether an error says no more than that nothing can be moved right now.
+  /// Whether an error only means that nothing can be sent or received right now.
   static func isTransient(_ error: Int) -> Bool {
     error == Int(EAGAIN) || error == Int(EWOULDBLOCK) || error == Int(EINTR)
   }
 
-  /// Whether an error says that nothing was acknowledged for too long.
+  /// Whether an error means that nothing was acknowledged for too long.
   static func isSilence(_ error: Int) -> Bool { error == Int(ETIMEDOUT) }
 
-  /// Whether an error of `accept` says that there are no descriptors or memory left.
+  /// Whether an error of `accept` means that there are no descriptors or memory left.
   static func isShortage(_ error: Int32) -> Bool {
     error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM
   }
 
-  /// Whether an error of `accept` concerns the one connection alone, so that the next can be taken.
+  /// Whether an error of `accept` concerns the one connection alone, so that the next can be accepted.
   static func isOfOne(_ error: Int32) -> Bool {
     error == ECONNABORTED || error == EINTR || error == EPROTO || error == EINVAL
   }

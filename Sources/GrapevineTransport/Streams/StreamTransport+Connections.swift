@@ -4,17 +4,17 @@ import GrapevineCore
 
 extension StreamTransport {
   private static var sweepInterval: Nanoseconds { 100_000_000 }
-  /// Connections accepted at one look. Chosen here: so that a flood of them leaves time for datagrams.
+  /// The most connections accepted in one poll. Chosen here: a flood of them must leave time for datagrams.
   private static var acceptsPerLook: Int { 16 }
-  /// How long a connection must have been quiet to give way to another. Chosen here: neighbours say something more
+  /// How long a connection must be idle before it is closed for another. Chosen here: neighbours send more
   /// often.
   private static var quiet: Nanoseconds { 2_000_000_000 }
   private static var backOffLimit: Int { 1_024 }
 
   // MARK: Opening
 
-  /// The connection over which datagrams go to an endpoint: the one there is, or a new one; nil when there is to be
-  /// none for now.
+  /// Returns the connection for sending to an endpoint, opening one if necessary; nil when there can be none
+  /// for now.
   func sender(to endpoint: Endpoint, now: Instant) -> StreamConnection? {
     if let connection = senders[endpoint] { return connection }
     guard endpoint.isUsable else { return nil }
@@ -35,7 +35,8 @@ extension StreamTransport {
     return connection
   }
 
-  /// Begins to connect, if the endpoint is of this transport's kind; a descriptor, or minus an error number.
+  /// Begins to connect, if the endpoint is of this transport's kind. Returns a descriptor, or minus an error
+  /// number.
   private func open(to endpoint: Endpoint) -> Int32 {
     switch (seat, endpoint.unixNumber) {
     case (nil, nil): StreamSockets.open(from: localEndpoint, to: endpoint)
@@ -44,10 +45,10 @@ extension StreamTransport {
     }
   }
 
-  /// Whether datagrams to an endpoint would leave now and not wait for a connection.
+  /// Whether datagrams to an endpoint would be sent now and not wait for a connection.
   func isOpen(to endpoint: Endpoint) -> Bool { senders[endpoint]?.state == .open }
 
-  /// Gives a descriptor a place; closes it and returns nil when it cannot be watched.
+  /// Assigns a slot to a descriptor. Closes it and returns nil when it cannot be watched.
   private func adopt(
     _ descriptor: Int32, isOutgoing: Bool, _ remote: Endpoint, within limit: Duration, _ now: Instant
   ) -> StreamConnection? {
@@ -85,7 +86,7 @@ extension StreamTransport {
 
   // MARK: Ready connections
 
-  /// Sees to everything that is ready.
+  /// Handles all descriptors that are ready.
   func look(_ now: Instant) {
     counted.systemCallsReceive += 1
     for index in 0..<ready.look() {
@@ -132,7 +133,7 @@ extension StreamTransport {
         return
       }
       guard let place = settled(descriptor, now) else { return listen(false) }
-      // A Unix socket does not tell which node it is: the greeting does.
+      // A Unix socket's address does not identify the node; the greeting does.
       admit(place, seat == nil ? peer : Endpoint(unix: 0), now)
       if hasMadeWay { return listen(false) }
     }
@@ -143,7 +144,7 @@ extension StreamTransport {
     slots.compactMap(\.self).filter { !$0.isOutgoing && $0.state == .greeting }
   }
 
-  /// Closes the stranger that has been silent for longest; false when there is none.
+  /// Closes the stranger that has been silent for longest; returns false when there is none.
   private func dropStranger(_ now: Instant) -> Bool {
     guard let oldest = strangers.min(by: { $0.deadline < $1.deadline }) else { return false }
     tally.silentStrangers += 1
@@ -173,9 +174,9 @@ extension StreamTransport {
     didRunOutOfFiles = nil
   }
 
-  /// The descriptor of a new connection, or nil when it cannot be kept. Where the process may hardly open more files, it
-  /// gets the place of a stranger or of the quietest connection, once between two sweeps; the peer of that one opens it
-  /// again when it needs it.
+  /// Returns the descriptor of a new connection, or nil when it cannot be kept. When the process is nearly
+  /// out of descriptors, the connection replaces a stranger or the longest idle connection, at most once
+  /// between two sweeps. The peer of that one reconnects when it needs to.
   private func settled(_ descriptor: Int32, _ now: Instant) -> Int32? {
     guard descriptor >= 0 else { return nil }
     guard OpenFiles.isOneOfLast(descriptor, leaving: Self.filesLeft) else { return descriptor }
@@ -190,7 +191,7 @@ extension StreamTransport {
     return OpenFiles.lower(descriptor)
   }
 
-  /// Closes the connection that has been quiet for longest; false when none has been quiet for long.
+  /// Closes the connection that has been idle for longest; returns false when none has been idle long enough.
   private func makeWay(accepted: Bool, quietFor pause: Nanoseconds = quiet, _ now: Instant) -> Bool {
     let quiet = slots.lazy.compactMap(\.self).filter {
       ($0.state == .open || $0.state == .ending) && $0.output.count == 0 && (!accepted || !$0.isOutgoing)
@@ -238,14 +239,14 @@ extension StreamTransport {
     waiting.append(connection)
   }
 
-  /// The peer sends no more. Waiting frames still leave, and then this side ends too.
+  /// Handles the end of the peer's stream: queued frames are still sent, and then this side ends too.
   private func didEnd(_ connection: StreamConnection, _ now: Instant) {
     connection.hasEnded = true
     guard connection.hasHello else { return drop(connection, now) }
     end(connection, now)
   }
 
-  /// Gives the system as much of a connection's queue as it takes.
+  /// Sends as much of a connection's queue as the system accepts.
   func flush(_ connection: StreamConnection, _ now: Instant) {
     guard connection.state != .closed, connection.state != .connecting else { return }
     while connection.output.count > 0 {
@@ -282,7 +283,7 @@ extension StreamTransport {
 
   // MARK: Ending
 
-  /// Ends a connection once its waiting frames have left; no later datagram goes into it.
+  /// Ends a connection once its queued frames are sent. It accepts no more datagrams.
   func end(_ connection: StreamConnection, _ now: Instant) {
     guard connection.state != .ending, connection.state != .closed else { return flush(connection, now) }
     if connection.state == .connecting { return drop(connection, now) }
@@ -298,8 +299,8 @@ extension StreamTransport {
     drop(connection, now)
   }
 
-  /// Closes a connection now. Bytes that it has received can still be taken. If none of its frames was sent yet, they
-  /// go to another connection with the same peer, if there is one.
+  /// Closes a connection now. Bytes that it has received can still be read. If none of its frames was sent
+  /// yet, they move to another connection with the same peer, if there is one.
   ///
   /// - Parameter isFailure: Whether this counts as a failure, if the connection was never established.
   func drop(_ connection: StreamConnection, isFailure: Bool = true, _ now: Instant) {
@@ -334,7 +335,7 @@ extension StreamTransport {
 
   // MARK: Time
 
-  /// Ends connections that have exceeded a time limit.
+  /// Ends connections that have timed out.
   func sweep(_ now: Instant) {
     guard now >= nextSweep else { return }
     nextSweep = now + Self.sweepInterval

@@ -4,16 +4,17 @@
 // connection that the node with the lower run has opened. The node that opened the other one sends its waiting frames
 // and ends its direction, and both read it to its end. So no frame is lost.
 //
-// The port in a greeting is a claim: another process at the same address can claim the same. A connection that this
-// side opened proves that the peer listens there, so it is never given up for one that another run claims. Over Unix
-// sockets the system tells the peer's user, which must own the socket of the claimed number.
+// The port in a greeting is a claim: another process at the same address can claim the same. A connection
+// that this side opened proves that the peer listens there, so it is never replaced by one that another run
+// claims. Over Unix sockets the system reports the peer's user, which must own the socket of the claimed
+// number.
 
 import GrapevineCore
 
 extension StreamTransport {
-  /// Whether the peer of a connection may be the node that its greeting says.
+  /// Whether the peer of a connection may be the node that its greeting claims.
   func mayGreet(_ connection: StreamConnection, as hello: StreamHello) -> Bool {
-    // This side opened it by the socket's path, so the path tells the peer, and not its greeting.
+    // This side opened it by the socket's path, so the path identifies the peer, not the greeting.
     guard let seat, !connection.isOutgoing else { return true }
     let directory = seat.directory
     // Where users may replace each other's sockets, there is nothing to protect.
@@ -23,12 +24,12 @@ extension StreamTransport {
       unknown: directory.isSticky ? OverflowID.user : nil)
   }
 
-  /// Takes in the greeting of a connection's peer.
+  /// Handles the greeting of a connection's peer.
   func settle(_ connection: StreamConnection, _ hello: StreamHello, _ now: Instant) {
     connection.hasHello = true
     connection.run = hello.run
     if connection.isOutgoing {
-      // This side opened it, so the address tells the peer, and not its greeting.
+      // This side opened it, so the address identifies the peer, not the greeting.
       tally.opened += 1
     } else {
       connection.remote.port = hello.port
@@ -44,7 +45,7 @@ extension StreamTransport {
     choose(between: connection, and: other, now)
   }
 
-  /// Decides whether a connection that is new takes the place of the one in use.
+  /// Decides whether a new connection replaces the one in use.
   private func choose(between new: StreamConnection, and old: StreamConnection, _ now: Instant) {
     // This node's own: either end will do.
     guard new.run != run else { return }

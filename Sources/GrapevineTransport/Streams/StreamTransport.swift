@@ -1,12 +1,13 @@
-// Datagrams over TCP, for networks that let no UDP through, and over Unix sockets, for nodes of one host.
+// Datagrams over TCP, for networks that block UDP, and over Unix sockets, for nodes of one host.
 //
-// To the core nothing changes: datagrams are carried, or dropped and counted, and it paces and repairs as ever. A
-// full queue drops datagrams of its own connection and holds up no other. A connection serves both directions,
-// because each side first says where it listens: so a node behind a wall that lets connections out is reached by
-// those it has connected to, and the source of a datagram is the endpoint that others know.
+// To the core nothing changes: datagrams are carried, or dropped and counted, and it paces and repairs as
+// ever. A full queue drops datagrams of its own connection and blocks no other. A connection serves both
+// directions, because each side first announces where it listens. So a node behind a firewall that allows
+// outgoing connections is reached by those it has connected to, and the source of a datagram is the endpoint
+// that others know.
 //
-// Time limits are checked whenever the transport is used, ten times a second at most. Its driver has deadlines of its
-// own, which come often enough.
+// Timeouts are checked whenever the transport is used, ten times a second at most. The driver's own deadlines
+// make that often enough.
 
 import GrapevineCore
 
@@ -19,17 +20,17 @@ struct StreamArrival: BitwiseCopyable {
 
 /// A transport that carries each datagram as a frame over a TCP connection, or over a Unix socket. One thread uses it.
 ///
-/// `send` never stops early: a datagram that does not fit the queue of its connection is dropped, and counted in
-/// `counters.streams`. It allocates when connections come and go, and nothing for a datagram.
+/// `send` never stops early: a datagram that does not fit the queue of its connection is dropped, and counted
+/// in `counters.streams`. It allocates when connections open and close, but not for a datagram.
 public final class StreamTransport: DatagramTransport {
   /// Where peers reach this transport; the port is the real one.
   public let localEndpoint: Endpoint
   let configuration: StreamConfiguration
   let ready: ReadyQueue
   private(set) var listener: Int32
-  /// The place among Unix sockets; nil for a transport over TCP.
+  /// The slot among Unix sockets; nil for a transport over TCP.
   package let seat: UnixSeat?
-  /// Told to peers, so that both sides of two connections choose the same one to keep.
+  /// Sent to peers, so that both sides of two connections choose the same one to keep.
   let run: UInt64
 
   /// By the lower half of a connection's tag, minus `firstTag`.
@@ -37,16 +38,16 @@ public final class StreamTransport: DatagramTransport {
   var freeSlots: [Int]
   var generation: UInt64 = 0
   var acceptedCount = 0
-  /// The connection over which datagrams go to an endpoint.
+  /// The connection over which datagrams are sent to an endpoint.
   var senders: [Endpoint: StreamConnection] = [:]
   var backOffs: [Endpoint: BackOff] = [:]
-  /// Connections of which something can be taken, the next first.
+  /// Connections with received frames, in the order in which they are read.
   var waiting: [StreamConnection] = []
   /// Connections with new datagrams from `send` in their queues.
   var touched: [StreamConnection] = []
   /// Closed connections; a batch may still refer to their memory.
   var closed: [StreamConnection] = []
-  /// Marks that came since they were last taken; only kept where they are used.
+  /// Marks received since they were last read; only kept where they are used.
   var marks: [(peer: Endpoint, heard: Bool)] = []
   var keepsMarks = false
 
@@ -67,7 +68,7 @@ public final class StreamTransport: DatagramTransport {
   static let listenerTag: UInt64 = 0
   private static let leftoverTag: UInt64 = 1
 
-  /// Peers that are left alone for a while.
+  /// The retry delay for a peer that could not be connected to.
   struct BackOff {
     var until: Instant
     var wait: Nanoseconds
@@ -76,7 +77,7 @@ public final class StreamTransport: DatagramTransport {
   /// Listens at `endpoint`.
   ///
   /// - Parameters:
-  ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 takes a free port.
+  ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 picks a free port.
   ///   - configuration: Limits and times.
   public convenience init(
     bind endpoint: Endpoint, configuration: StreamConfiguration = .init()
@@ -88,13 +89,13 @@ public final class StreamTransport: DatagramTransport {
 
   /// Listens at a Unix socket in a directory, for the nodes that share the directory.
   ///
-  /// The directory is made, for this user alone, where just its last part is missing. Its owner and mode decide which
-  /// users' processes can be members. The socket is removed when the transport goes; one that a crashed process left
-  /// is replaced.
+  /// The directory is made, for this user alone, where just its last part is missing. Its owner and mode
+  /// decide which users' processes can be members. The socket is removed when the transport is released; one
+  /// that a crashed process left is replaced.
   ///
   /// - Parameters:
   ///   - directory: Its path, with room for a name of 10 bytes within the system's limit of 107 (103 on Darwin).
-  ///   - number: The number by which the others know this node; 0 takes the lowest that is free.
+  ///   - number: The number by which the others know this node; 0 picks the lowest that is free.
   ///   - configuration: Limits and times.
   /// - Throws: `TransportError`, `.directoryUnusable` and `.addressInUse` above all.
   public convenience init(
@@ -104,7 +105,7 @@ public final class StreamTransport: DatagramTransport {
     try self.init(seat.bind(), at: Endpoint(unix: seat.number), seat: seat, configuration)
   }
 
-  /// Listens at a written address, as `Endpoint.resolve` reads it, or at a place among Unix sockets, as `UnixAddress`
+  /// Listens at a written address, as `Endpoint.resolve` reads it, or at a Unix address, as `UnixAddress`
   /// does; a host name may block.
   public convenience init(
     bind text: String, configuration: StreamConfiguration = .init()
@@ -163,7 +164,7 @@ public final class StreamTransport: DatagramTransport {
     StreamSockets.release(arrivals)
   }
 
-  /// Readable while datagrams wait or connections need something done.
+  /// Readable while datagrams are queued or connections need handling.
   public var fileDescriptor: Int32 { ready.descriptor }
 
   /// The datagrams that the queue of one connection holds.
@@ -179,7 +180,8 @@ public final class StreamTransport: DatagramTransport {
 
   // MARK: Receiving
 
-  /// Takes up to 64 datagrams and forgets those of the call before; sees to connections as well.
+  /// Receives up to 64 datagrams and discards those of the previous call. It also handles connections and
+  /// their timeouts.
   public func receive() -> Int {
     let now = MonotonicClock.now()
     count = 0
@@ -193,16 +195,17 @@ public final class StreamTransport: DatagramTransport {
     return count
   }
 
-  /// The bytes of a received datagram, valid until the next `receive`.
+  /// Returns the bytes of a received datagram, valid until the next `receive`.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer {
     let arrival = arrival(index)
     return UnsafeRawBufferPointer(start: arrival.bytes, count: arrival.length)
   }
 
-  /// False: a stream with a longer frame is closed.
+  /// Returns false: a stream with a longer frame is closed.
   public func isTruncated(_ index: Int) -> Bool { false }
 
-  /// Where a received datagram came from: the address of the connection, and the port that its peer told.
+  /// Returns the source of a received datagram: the connection's address, with the port from the peer's
+  /// greeting.
   public func source(_ index: Int) -> Endpoint { arrival(index).source }
 
   private func arrival(_ index: Int) -> StreamArrival {
@@ -210,7 +213,7 @@ public final class StreamTransport: DatagramTransport {
     return arrivals[index]
   }
 
-  /// Sends the datagrams, or drops and counts them; all are done with afterwards.
+  /// Sends the datagrams, or drops and counts them. It always handles all of them.
   public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     guard first < buffer.count else { return 0 }
     let now = MonotonicClock.now()
@@ -243,7 +246,7 @@ extension StreamTransport {
     tally.renewedSockets += 1
   }
 
-  /// Puts one datagram into the queue of a connection; it leaves with `flushTouched`.
+  /// Queues one datagram on a connection; `flushTouched` sends it.
   func enqueue(_ datagram: UnsafeRawBufferPointer, over connection: StreamConnection?, now: Instant) {
     guard datagram.count <= StreamFrame.longest else {
       counted.sendFailures += 1
@@ -272,7 +275,7 @@ extension StreamTransport {
     touched.append(connection)
   }
 
-  /// Gives the system the frames that were put into queues.
+  /// Sends the frames that were queued.
   func flushTouched(_ now: Instant) {
     var index = 0
     // A connection that ends may move its frames to another one, which is added to the list.
@@ -303,7 +306,7 @@ extension StreamTransport {
     waiting.removeFirst(position)
   }
 
-  /// Takes the complete frames of one connection, within the batch and its turn.
+  /// Reads the complete frames of one connection, within the batch and its turn.
   private func take(of connection: StreamConnection, _ now: Instant) {
     for _ in 0..<Self.turn {
       guard count < TransportLimits.batch else { return }

@@ -22,11 +22,11 @@ struct UnixDirectory: Sendable {
   private let device: UInt64
   private let inode: UInt64
 
-  /// The socket of the node with a number.
+  /// Returns the socket of the node with a number.
   func socketPath(_ number: UInt16) -> String { Self.socketPath(path, number) }
 
   fileprivate static func socketPath(_ path: String, _ number: UInt16) -> String { "\(path)/\(number).sock" }
-  /// The file that is locked by the node with a number.
+  /// Returns the file that is locked by the node with a number.
   func lockPath(_ number: UInt16) -> String { "\(path)/\(number).lock" }
 
   /// Makes the directory, for this user alone, where just its last part is missing, and checks it.

@@ -4,10 +4,10 @@ import GrapevinePlatform
 
 /// Paths of Unix sockets.
 package enum UnixPath {
-  /// The longest, in bytes: `sun_path` less the zero behind it; 107 on Linux, 103 on Darwin.
+  /// The longest, in bytes: `sun_path` less the terminating zero; 107 on Linux, 103 on Darwin.
   package static let limit = MemoryLayout.size(ofValue: sockaddr_un().sun_path) - 1
 
-  /// Runs a call with a path as socket address; its result, which is 0 or an error number.
+  /// Calls `body` with a path as socket address. Returns its result, which is 0 or an error number.
   package static func with(
     _ path: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32
   ) -> Int32 {

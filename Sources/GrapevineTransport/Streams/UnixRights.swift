@@ -11,10 +11,11 @@ import GrapevinePlatform
 
 /// Rights of sockets, and users at the other end of them.
 package enum UnixRights {
-  /// Gives the socket that this process has bound to a path its mode and group, without following a link.
+  /// Sets the mode and group of the socket that this process has bound to a path, without following a link.
   ///
-  /// - Returns: Which file it is, nil when there is something else by now: no socket, one of another user, or one
-  ///   with a second name; and 0 or the error number with which the system refused the mode.
+  /// - Returns: The file's identity, and 0 or the error number with which the system refused the mode. The
+  ///   identity is nil when the path has something else by now: no socket, another user's, or one with a
+  ///   second name.
   package static func give(
     toSocket path: String, mode: mode_t, group: gid_t?
   ) -> (identity: FileIdentity?, error: Int32) {
@@ -39,7 +40,7 @@ package enum UnixRights {
     status.st_mode & S_IFMT == S_IFSOCK && status.st_uid == geteuid() && status.st_nlink == 1
   }
 
-  /// Gives a lock that is open its mode and group, if it is this user's.
+  /// Sets the mode and group of an open lock file, if it is this user's.
   static func give(toLock lock: Int32, mode: mode_t, group: gid_t?) {
     var status = stat()
     guard fstat(lock, &status) == 0, status.st_uid == geteuid() else { return }
@@ -55,7 +56,8 @@ package enum UnixRights {
       && status.st_size == 0
   }
 
-  /// The user of the process at the other end of a Unix socket; nil when the system does not say.
+  /// Returns the user of the process at the other end of a Unix socket; nil when the system does not report
+  /// it.
   package static func peer(of socket: Int32) -> uid_t? {
     #if os(Linux)
       return uid_t(exactly: gv_peer_user(socket))
@@ -65,7 +67,7 @@ package enum UnixRights {
     #endif
   }
 
-  /// The owner of the socket at a path; nil when there is none.
+  /// Returns the owner of the socket at a path; nil when there is none.
   static func owner(ofSocket path: String) -> uid_t? {
     var status = stat()
     guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFSOCK else { return nil }
@@ -75,7 +77,7 @@ package enum UnixRights {
   /// Whether a peer may claim the number of a socket.
   ///
   /// - Parameters:
-  ///   - peer: The user that connected; nil, which is refused, when the system does not say.
+  ///   - peer: The user that connected; nil, which is refused, when the system does not report it.
   ///   - owner: The socket's owner; nil when there is no socket, for example of a node that is leaving. Then only
   ///     this node's own user may claim it.
   ///   - unknown: The id that the system shows for several users, so that it proves nothing; nil when there is none.
@@ -89,14 +91,14 @@ package struct FileIdentity: Equatable, Sendable {
   private let device: UInt64
   private let inode: UInt64
 
-  /// That at a path, be it a link; nil when there is none.
+  /// Identifies the file at a path, without following a link; nil when there is none.
   package init?(_ path: String) {
     var status = stat()
     guard lstat(path, &status) == 0 else { return nil }
     self.init(status)
   }
 
-  /// That behind a descriptor.
+  /// Identifies the file of a descriptor.
   init?(_ descriptor: Int32) {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else { return nil }

@@ -1,27 +1,27 @@
-// One node's number in a directory. No other node can take it at the same time, and the next one can once it is given
-// back.
+// One node's number in a directory. No other node can use it until it is released.
 //
 // A node has a number as long as it holds the lock on NUMBER.lock. The system drops the lock with the process,
 // however that ends, so a socket with a free lock was left by a dead process and may be replaced. A lock file is
 // removed only by the holder of its lock, and each new holder checks that the file is still the one at its path; so
 // there never are two holders.
 //
-// A living node can lose its files, too: the directory of `XDG_RUNTIME_DIR` is removed when its user has logged out,
-// and comes back empty at the next login (XDG Base Directory Specification, pam_systemd(8)), while processes may live
-// on. A newcomer would get the number and found a second cluster. So a node makes a lost socket anew.
+// A living node can lose its files, too: the directory of `XDG_RUNTIME_DIR` is removed when its user has
+// logged out, and is recreated empty at the next login (XDG Base Directory Specification, pam_systemd(8)),
+// while processes may live on. A newcomer would get the number and found a second cluster. So a node makes a
+// lost socket anew.
 
 import GrapevineCore
 import GrapevinePlatform
 import Synchronization
 
-/// The number of one node in a directory, with its lock and its socket file; given back when it goes.
+/// The number of one node in a directory, with its lock and its socket file; released on deinit.
 package final class UnixSeat: Sendable {
   let number: UInt16
   private let state: Mutex<State>
 
   private struct State {
     var directory: UnixDirectory
-    /// Whether the node gave its number back.
+    /// Whether the node has released its number.
     var isReleased = false
     /// The lock's descriptor; nil when there is none.
     var lock: Int32?
@@ -32,14 +32,14 @@ package final class UnixSeat: Sendable {
   /// The directory as it is now.
   var directory: UnixDirectory { state.withLock { $0.directory } }
 
-  /// The result of an attempt to take a number.
+  /// The result of an attempt to acquire a number.
   private enum Attempt {
     case taken
     case locked(Int32)
     case failed(call: String, error: Int32)
   }
 
-  /// Takes a number: the given one, or with 0 the lowest that is free.
+  /// Acquires `number`, or with 0 the lowest free one.
   ///
   /// - Throws: `TransportError.addressInUse` when a living process has it, `.notPermitted` when this user may not be
   ///   in the directory, `.directoryUnusable`, or `.system`.
@@ -77,8 +77,8 @@ package final class UnixSeat: Sendable {
     return socket
   }
 
-  /// Opens the node's socket anew when its file is gone, in a new directory if need be; nil when the file is there, or
-  /// when the number cannot be had for now.
+  /// Reopens the node's socket when its file is gone, in a new directory if need be. Returns nil when the
+  /// file exists, or the number cannot be acquired for now.
   func renew() -> Int32? {
     let isMine = state.withLock { state in
       guard !state.isReleased, FileIdentity(state.directory.socketPath(number)) == nil else { return false }
@@ -98,7 +98,7 @@ package final class UnixSeat: Sendable {
   /// Removes the socket's file, so that `renew` makes another.
   func forgetSocket() { unlink(directory.socketPath(number)) }
 
-  /// Removes the files and gives the number back; no new peer can connect. Calling it again does nothing.
+  /// Removes the files and releases the number; no new peer can connect. Calling it again does nothing.
   package func release() {
     state.withLock { state in
       state.isReleased = true
@@ -120,7 +120,7 @@ package final class UnixSeat: Sendable {
   /// Whether a path leads to the directory.
   package func isIn(_ path: String) -> Bool { directory.isAt(path) }
 
-  /// The directory, as it was given.
+  /// The directory's path, as it was configured.
   package var directoryPath: String { directory.path }
 
   // MARK: Locks
@@ -161,8 +161,8 @@ package final class UnixSeat: Sendable {
     return .taken
   }
 
-  /// Attempts to lock a file that is replaced meanwhile. Chosen here: nodes that come and go need far fewer, and a
-  /// process that keeps replacing it costs a number and no more.
+  /// Attempts to lock a file that is replaced meanwhile. Chosen here: nodes that start and stop need far
+  /// fewer, and a process that keeps replacing it costs a number and no more.
   private static let attempts = 1_000
 
   /// Whether an error of `open` concerns this lock file alone, so that other numbers may work.
@@ -170,7 +170,8 @@ package final class UnixSeat: Sendable {
     [EACCES, EPERM, ELOOP, EISDIR, ENXIO, ENODEV, EOPNOTSUPP, ETXTBSY].contains(error)
   }
 
-  /// Removes the socket that a dead process left at a path; false when there is another file, or a living process.
+  /// Removes the socket that a dead process left at a path; returns false when there is another file, or a
+  /// living process.
   private static func clear(_ path: String) -> Bool {
     var status = stat()
     guard lstat(path, &status) == 0 else { return true }

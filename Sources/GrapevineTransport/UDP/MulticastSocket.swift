@@ -1,13 +1,14 @@
 // Datagrams to all listeners on the local network: one socket in one IPv4 multicast group.
 //
-// Datagrams stay in the network of each interface and come back to this machine, for other members there. Both are
-// the system's defaults: a time to live of 1, and the loop (RFC 1112 §6.1; ip(7), IP_MULTICAST_TTL and
-// IP_MULTICAST_LOOP).
+// Datagrams stay in the network of each interface and loop back to this machine, for other members there.
+// Both are the system's defaults: a time to live of 1, and the loop (RFC 1112 §6.1; ip(7), IP_MULTICAST_TTL
+// and IP_MULTICAST_LOOP).
 
 import GrapevineCore
 import GrapevinePlatform
 
-/// A socket that hears a group and speaks to it. One thread uses it; it closes the socket when released.
+/// A socket that receives from a multicast group and sends to it. One thread uses it; it closes the socket
+/// when released.
 package final class MulticastSocket {
   /// Readable while datagrams wait.
   package let fileDescriptor: Int32
@@ -24,13 +25,15 @@ package final class MulticastSocket {
 
   deinit { close(fileDescriptor) }
 
-  /// Sends a datagram on every interface. Those that came since the last call are heard from now on.
+  /// Sends a datagram on every interface. It also joins the group on interfaces that are new since the last
+  /// call.
   package func send(_ bytes: [UInt8]) {
     for address in interfaces() {
       join(address)
       var interface = in_addr(s_addr: address.bigEndian)
       let size = socklen_t(MemoryLayout<in_addr>.size)
-      // Chooses the interface and the source address. A network that is down now is asked again with the next call.
+      // Chooses the interface and the source address. A network that is down now is retried with the next
+      // call.
       guard setsockopt(fileDescriptor, Int32(IPPROTO_IP), IP_MULTICAST_IF, &interface, size) == 0 else {
         continue
       }
@@ -44,7 +47,7 @@ package final class MulticastSocket {
     }
   }
 
-  /// Takes one datagram, cut to the length of the buffer.
+  /// Receives one datagram, truncated to the length of the buffer.
   ///
   /// - Returns: The number of its bytes, and its sender; nil when none waits.
   package func receive(into buffer: UnsafeMutableRawBufferPointer) -> (count: Int, source: Endpoint)? {
@@ -59,7 +62,7 @@ package final class MulticastSocket {
     }
   }
 
-  /// Hears the group on an interface; once it does, the call changes nothing.
+  /// Joins the group on an interface; repeated calls change nothing.
   private func join(_ address: UInt32) {
     var request = ip_mreq()
     request.imr_multiaddr.s_addr = group.ipv4?.bigEndian ?? 0
@@ -68,8 +71,8 @@ package final class MulticastSocket {
       fileDescriptor, Int32(IPPROTO_IP), IP_ADD_MEMBERSHIP, &request, socklen_t(MemoryLayout<ip_mreq>.size))
   }
 
-  /// The IPv4 addresses of the interfaces to use: the chosen one; or one of each network; or, where there is none, that
-  /// of the machine itself.
+  /// Returns the IPv4 addresses of the interfaces to use: the chosen one; or one of each network; or, where
+  /// there is none, that of the machine itself.
   private func interfaces() -> [UInt32] {
     if let address { return [address] }
     var list: UnsafeMutablePointer<ifaddrs>?

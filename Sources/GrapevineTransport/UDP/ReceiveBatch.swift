@@ -1,10 +1,12 @@
 // The memory into which one system call receives many datagrams.
 //
-// Everything the kernel needs is laid out once, side by side: a message, an address and 2,048 bytes for each of 64
-// datagrams, or 64 KiB for each of 16 trains. The memory comes zeroed from the system, so that pages which no datagram ever reached cost nothing.
+// Everything the kernel needs is laid out once, side by side: a message, an address and 2,048 bytes for each
+// of 64 datagrams, or 64 KiB for each of 16 trains. The system provides the memory zeroed, so that pages
+// which no datagram ever reached cost nothing.
 //
-// Where the system can do it, a train of equal datagrams also arrives in one piece, as it left (`UDP_GRO`): on loopback
-// that takes a quarter of the time for each datagram, at both ends. The train is cut here.
+// Where the system can do it, a train of equal datagrams also arrives in one piece, as it was sent
+// (`UDP_GRO`). On loopback that needs a quarter of the time for each datagram, at both ends. The train is
+// split here.
 
 import GrapevineCore
 import GrapevinePlatform
@@ -33,7 +35,8 @@ struct ReceiveBatch: ~Copyable {
   /// Messages that one call receives at most, and the bytes for each.
   private let limit: Int
   private let room: Int
-  /// Messages that the next call receives at most: with trains, each takes up to 64 KiB of memory once it was used.
+  /// Messages that the next call receives at most: with trains, each occupies up to 64 KiB of memory once it
+  /// was used.
   private var width: Int
   /// With two, a single message is known to be the last.
   private static let leastWidth = 2
@@ -52,8 +55,8 @@ struct ReceiveBatch: ~Copyable {
   /// The datagrams of the batch.
   private(set) var count = 0
 
-  /// Errors that one `receive` overlooks before it gives up for this time. Chosen here: each takes one report
-  /// of the network off the socket, and more than a batch of them must not hold up the loop.
+  /// The most errors that one `receive` skips before it returns. Chosen here: each removes one error report
+  /// from the socket, and more than a batch of them must not block the loop.
   private static let errorLimit = TransportLimits.batch
 
   /// Lays out the memory. Tests can replace the system's `call`.
@@ -72,7 +75,7 @@ struct ReceiveBatch: ~Copyable {
     addresses = pieces.take(limit)
     control = pieces.take(limit * SystemCalls.trainSpace)
     places = pieces.take(placeLimit)
-    // A short datagram then takes one page.
+    // A short datagram then occupies one page.
     bytes = pieces.rest.alignedUp(toMultipleOf: Self.pageBytes)
     for index in 0..<limit {
       parts[index].iov_base = bytes + index * room
@@ -113,7 +116,7 @@ struct ReceiveBatch: ~Copyable {
     SystemCalls.prepareTrain(&messages[index].header, control: control + index * SystemCalls.trainSpace)
   }
 
-  /// Notes where the datagrams of a message lie: one, or those of a train.
+  /// Records where the datagrams of a message lie: one, or those of a train.
   private mutating func cut(_ message: Int) {
     let length = min(Int(messages[message].length), room)
     let segment = takesTrains ? SystemCalls.trainSegment(&messages[message].header) : 0
@@ -128,7 +131,7 @@ struct ReceiveBatch: ~Copyable {
     } while offset < length && count < placeLimit
   }
 
-  /// Replaces the batch by the datagrams that wait at the socket; errors are counted and passed over.
+  /// Receives the socket's queued datagrams in place of the batch. Errors are counted and skipped.
   mutating func receive(from socket: Int32, counters: inout TransportCounters) -> Int {
     for index in 0..<received { restore(index) }
     (received, count) = (0, 0)
@@ -155,8 +158,8 @@ struct ReceiveBatch: ~Copyable {
     return count
   }
 
-  /// Has the next calls take more messages when many were full, and gives memory back after a burst. Chosen here: after 8
-  /// full calls, or 64 with little, so that a few datagrams at once take no memory, and a pause costs no time.
+  /// Widens the next calls when many were full, and releases memory after a burst. Chosen here: after 8 full
+  /// calls, or 64 with little, so that a few datagrams at once need no memory, and a pause costs no time.
   private mutating func adapt() {
     if received == width { load = max(load, 0) + 8 } else if received * 4 <= width { load -= 1 }
     if load >= 64, width < limit {
@@ -168,7 +171,7 @@ struct ReceiveBatch: ~Copyable {
     load = min(max(load, -64), 64)
   }
 
-  /// The bytes of one datagram; none when it was truncated.
+  /// Returns the bytes of one datagram; none when it was truncated.
   func datagram(_ index: Int) -> UnsafeRawBufferPointer {
     precondition(index >= 0 && index < count, "datagram index out of range")
     let length = isTruncated(index) ? 0 : Int(places[index].length)
@@ -182,7 +185,7 @@ struct ReceiveBatch: ~Copyable {
       || messages[Int(place.message)].header.msg_flags & Int32(MSG_TRUNC) != 0
   }
 
-  /// Where one datagram came from; an endpoint that is not usable when the system named none.
+  /// Returns the source of one datagram; an unusable endpoint when the system named none.
   func source(_ index: Int) -> Endpoint {
     precondition(index >= 0 && index < count, "datagram index out of range")
     return Endpoint(socketAddress: addresses + Int(places[index].message))
@@ -190,7 +193,7 @@ struct ReceiveBatch: ~Copyable {
   }
 }
 
-/// Zeroed memory for `count` plain C values. Its pages become resident when they are first written.
+/// Returns zeroed memory for `count` plain C values. Its pages become resident when they are first written.
 func zeroed<Value>(_ count: Int) -> UnsafeMutablePointer<Value> {
   guard let memory = calloc(count, MemoryLayout<Value>.stride) else {
     preconditionFailure("no memory for \(count * MemoryLayout<Value>.stride) bytes of a transport")

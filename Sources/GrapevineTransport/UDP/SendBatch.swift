@@ -1,13 +1,13 @@
 // Sending many datagrams with few system calls.
 //
-// Datagrams that go to one destination, lie one behind the other and have equal length (the last may be
-// shorter) form a train: the kernel takes the train as one message and cuts it (`UDP_SEGMENT`), which costs
-// it far less than as many datagrams. Up to 64 messages, trains or single datagrams, go to the kernel at
-// once.
+// Adjacent datagrams with one destination and equal length (the last may be shorter) form a train. The kernel
+// accepts a train as one message and splits it (`UDP_SEGMENT`), which costs far less than as many datagrams.
+// One call sends up to 64 messages, each a train or a single datagram.
 //
-// A route may refuse trains: its interface cannot compute checksums, or its MTU is below the datagrams' length, which
-// the segments of a train must fit (udp(7), UDP_SEGMENT). That says nothing about other routes. So only the destination
-// of a refused train gets single datagrams from then on. If it refuses these too, they alone are counted as failed.
+// A route may refuse trains: its interface cannot compute checksums, or its MTU is below the datagrams'
+// length, which the segments of a train must fit (udp(7), UDP_SEGMENT). Other routes are not affected. So
+// only the destination of a refused train receives single datagrams from then on. If it refuses these too,
+// they alone are counted as failed.
 
 import GrapevineCore
 import GrapevinePlatform
@@ -19,13 +19,14 @@ import GrapevinePlatform
 struct SendBatch: ~Copyable {
   /// Segments in one train: the kernel's `UDP_MAX_SEGMENTS` before Linux 6.9, which made it 128.
   static let segmentLimit = 64
-  /// Bytes in one train. Chosen here: below the 65,507 that fit an IPv4 packet behind its headers.
+  /// Bytes in one train. Chosen here: below the 65,507 that fit an IPv4 packet after its headers.
   static let trainBytes = 65_000
-  /// Interruptions and stale reports that one `send` passes over before it counts a datagram as failed.
-  /// Chosen here: each is taken off the socket by being reported, so a second in a row is already rare.
+  /// The most retries of one `send` after interruptions and stale error reports, before a datagram counts as
+  /// failed. Chosen here: reporting an error removes it from the socket, so a second in a row is already
+  /// rare.
   private static let retryLimit = 16
-  /// Destinations remembered that refused a train. Chosen here: more than a node writes to at a time. When there are
-  /// more, all are tried again, which costs each one refused call.
+  /// Destinations remembered that refused a train. Chosen here: more than a node writes to at a time. When
+  /// there are more, all are retried, which costs each one refused call.
   static let refuserLimit = 1_024
 
   private let messages: UnsafeMutablePointer<Message>
@@ -68,7 +69,7 @@ struct SendBatch: ~Copyable {
     free(controls)
   }
 
-  /// Sends the datagrams from `first` on; returns how many are done with.
+  /// Sends the datagrams from `first` on; returns how many are sent or dropped.
   mutating func send(
     _ buffer: borrowing DatagramBuffer, from first: Int, to socket: Int32, counters: inout TransportCounters
   ) -> Int {
@@ -142,7 +143,7 @@ struct SendBatch: ~Copyable {
     segments && (refusers.isEmpty || !refusers.contains(destination))
   }
 
-  /// The index behind the train that starts with `head`, the datagram at `first`.
+  /// Returns the index after the train that starts with `head`, the datagram at `first`.
   private func trainEnd(
     _ buffer: borrowing DatagramBuffer, from first: Int, _ head: DatagramBuffer.Record
   ) -> Int {

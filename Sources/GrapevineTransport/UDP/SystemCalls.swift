@@ -34,7 +34,7 @@ package enum SystemCalls {
     static let streamSocketType = Int32(SOCK_STREAM.rawValue)
   #endif
 
-  /// The system's text for an error number.
+  /// Returns the system's text for an error number.
   package static func text(ofError error: Int32) -> String {
     withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
       buffer.initialize(repeating: 0)
@@ -45,7 +45,7 @@ package enum SystemCalls {
     }
   }
 
-  /// Makes a descriptor close on exec and never block; false when the system refuses.
+  /// Makes a descriptor close on exec and never block; returns false when the system refuses.
   static func prepare(_ descriptor: Int32) -> Bool {
     fcntl(descriptor, F_SETFD, FD_CLOEXEC) != -1
       && fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK) != -1
@@ -75,7 +75,7 @@ package enum SystemCalls {
       gv_segment_set(&header, control, size)
     }
 
-    /// Has trains of equal datagrams arrive as one message; false when the system cannot.
+    /// Enables receiving a train of equal datagrams as one message; returns false when the system cannot.
     static func takeTrains(_ socket: Int32) -> Bool { gv_train_take(socket) != 0 }
 
     /// The bytes of control data that describe a received train.
@@ -86,12 +86,14 @@ package enum SystemCalls {
       gv_train_prepare(&header, control)
     }
 
-    /// The length of each datagram but the last of a received train; 0 for a message that is one datagram.
+    /// Returns the length of each datagram but the last of a received train; 0 for a message that is one
+    /// datagram.
     static func trainSegment(_ header: inout msghdr) -> Int { Int(gv_train_segment(&header)) }
 
     static func receiveDrops(_ socket: Int32) -> Int { Int(gv_receive_drops(socket)) }
 
-    /// Has the C library give back the memory of large messages; for programs that run for years.
+    /// Makes the C library return the memory of large messages to the system; for programs that run for
+    /// years.
     package static func giveBackMemory() { gv_give_back_memory() }
   #else
     static let sendMessages: MessageCall = { socket, messages, count in

@@ -33,7 +33,7 @@ public final class UDPTransport: TrainTransport {
   /// Opens a socket bound to `endpoint`.
   ///
   /// - Parameters:
-  ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 takes a free port.
+  ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 picks a free port.
   ///   - receiveBufferBytes: The receive buffer to ask for, in bytes. Chosen here: 4 MiB, which holds more than 3,000
   ///     datagrams: those of a few hundred peers while the node waits for its turn on a busy machine. The system may
   ///     grant less (`net.core.rmem_max` on Linux).
@@ -49,7 +49,7 @@ public final class UDPTransport: TrainTransport {
 
   /// Opens a socket bound to a written address, as `Endpoint.resolve` reads it; a host name may block.
   ///
-  /// The first of a name's endpoints that can be bound is taken. The buffers are those of the other
+  /// The first of a name's endpoints that can be bound is used. The buffers are those of the other
   /// initialiser.
   public convenience init(
     bind text: String, receiveBufferBytes: Int = 4 << 20, sendBufferBytes: Int = 4 << 20
@@ -100,25 +100,25 @@ public final class UDPTransport: TrainTransport {
     if takesTrains { _ = SystemCalls.takeTrains(fileDescriptor) }
   }
 
-  /// Has trains of equal datagrams arrive in one piece, where the system can do that (`UDP_GRO`, Linux 5.0). Call it before
-  /// the first `receive`.
+  /// Enables receiving trains of equal datagrams in one piece, where the system supports it (`UDP_GRO`, Linux
+  /// 5.0). Call it before the first `receive`.
   ///
-  /// From then on `receive` takes up to 16 trains, which may be more than 64 datagrams, and `receiveDrops` counts a train
-  /// as one. So it is for drivers that take a long batch in parts.
+  /// From then on `receive` returns up to 16 trains, which may be more than 64 datagrams, and `receiveDrops`
+  /// counts a train as one. So it is for drivers that handle a long batch in parts.
   package func takeTrains() {
     guard !takesTrains, SystemCalls.takeTrains(fileDescriptor) else { return }
     takesTrains = true
     receiver = ReceiveBatch(takesTrains: true)
   }
 
-  /// False: `receive` hands over all that it takes.
+  /// False: `receive` returns all that it reads.
   package var hasMore: Bool { false }
 
-  /// Whether trains of equal datagrams to one destination leave in one piece.
+  /// Whether trains of equal datagrams to one destination are sent in one piece.
   ///
-  /// It starts true where the system supports it, and can be set false to compare. Setting it true where the system
-  /// does not support it has no effect. Destinations with a route that refuses trains get single datagrams in any
-  /// case.
+  /// It starts true where the system supports it, and can be set false to compare. Setting it true where the
+  /// system does not support it has no effect. Destinations with a route that refuses trains receive single
+  /// datagrams in any case.
   public var segmentOffload: Bool {
     get { sender.segments }
     set { sender.segments = newValue && supportsSegmentOffload }
@@ -131,22 +131,22 @@ public final class UDPTransport: TrainTransport {
     return counters
   }
 
-  /// Takes up to 64 datagrams that wait and forgets those of the call before; returns their number.
+  /// Receives up to 64 datagrams and discards those of the previous call; returns their number.
   public func receive() -> Int { receiver.receive(from: fileDescriptor, counters: &counted) }
 
-  /// The bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
+  /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer { receiver.datagram(index) }
 
   /// Whether a received datagram was longer than 2,048 bytes.
   public func isTruncated(_ index: Int) -> Bool { receiver.isTruncated(index) }
 
-  /// Where a received datagram came from.
+  /// Returns the source of a received datagram.
   public func source(_ index: Int) -> Endpoint { receiver.source(index) }
 
-  /// Sends datagrams in order; returns how many are done with, fewer than all when the system's buffer is
+  /// Sends datagrams in order. Returns how many were handled: fewer than all when the system's buffer is
   /// full.
   ///
-  /// A datagram that the system refuses for good is counted in `sendFailures` and done with.
+  /// A datagram that the system refuses permanently is dropped, and counted in `sendFailures`.
   public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     sender.send(buffer, from: first, to: fileDescriptor, counters: &counted)
   }

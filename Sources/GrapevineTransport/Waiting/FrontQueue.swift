@@ -1,19 +1,19 @@
-// A queue in an array. Elements taken from its front are released at once, and their places when they are the greater
-// part.
+// A queue in an array. Elements removed from its front are released at once, and their slots when these are
+// the greater part.
 
 /// A queue, for the project's own modules.
 package typealias FrontQueue = _FrontQueue
 
-/// Elements in the order in which they came, each with a number by which it can be found, changed and erased.
+/// Elements in order of insertion, each with a number by which it can be found, changed and erased.
 ///
 /// Public for the same reason as `_FixedTable`, and no part of the library either.
 public struct _FrontQueue<Element> {
   @usableFromInline var places: [Element?] = []
   @usableFromInline var first = 0
-  /// The number of the element in the first place.
+  /// The number of the element in the first slot.
   @usableFromInline var firstNumber = 0
 
-  /// An empty queue.
+  /// Creates an empty queue.
   @inlinable
   public init() {}
 
@@ -29,7 +29,7 @@ public struct _FrontQueue<Element> {
   @inlinable
   public mutating func reserveCapacity(_ count: Int) { places.reserveCapacity(count) }
 
-  /// Puts an element behind all others.
+  /// Appends an element.
   ///
   /// - Returns: Its number.
   @inlinable @discardableResult
@@ -38,7 +38,7 @@ public struct _FrontQueue<Element> {
     return firstNumber + places.count - 1
   }
 
-  /// Puts an element before all others.
+  /// Inserts an element at the front.
   @inlinable
   public mutating func putBack(_ element: consuming Element) {
     if first > 0 {
@@ -60,7 +60,7 @@ public struct _FrontQueue<Element> {
     }
   }
 
-  /// Takes the first element that was not erased.
+  /// Removes and returns the first element that was not erased.
   @inlinable
   public mutating func popFirst() -> Element? {
     while first < places.count {

@@ -1,7 +1,8 @@
 // From the application's tasks to a node's thread.
 //
-// Messages are copied into a buffer under a lock. The node's thread takes all that have gathered at once, so that
-// many small messages cost one wake. When the buffer is full, the caller waits: that is the back-pressure.
+// Messages are copied into a buffer under a lock. The node's thread receives all queued messages at once, so
+// that many small messages cost one wake. When the buffer is full, the caller waits: that is the
+// back-pressure.
 
 import GrapevineCore
 import Synchronization
@@ -11,7 +12,7 @@ package struct StageBuffer: ~Copyable, @unchecked Sendable {
   private let memory: FixedTable<UInt8>
   @usableFromInline let base: UnsafeMutableRawPointer
   @usableFromInline var used = 0
-  /// Where the next read begins; a reader may go back there.
+  /// Where the next read begins; a reader may restore an earlier position.
   package var position = 0
 
   fileprivate init(capacity: Int) {
@@ -71,10 +72,10 @@ package final class Stage: Sendable {
     state = Mutex(State(buffer: StageBuffer(capacity: capacity), isOpen: isOpen))
   }
 
-  /// A buffer to exchange.
+  /// Returns a buffer to exchange.
   package func emptyBuffer() -> StageBuffer { StageBuffer(capacity: capacity) }
 
-  /// Lets messages in, or keeps them out.
+  /// Sets whether messages are accepted.
   package func setOpen(_ isOpen: Bool) {
     let waiting = state.withLock { state in
       state.isOpen = isOpen
@@ -87,15 +88,15 @@ package final class Stage: Sendable {
   package enum Outcome {
     /// Staged, and the only one: the node's thread must be woken.
     case first
-    /// Staged behind others.
+    /// Staged after others.
     case behind
     /// Not staged: there is no room.
     case full
-    /// Not staged: nothing is let in.
+    /// Not staged: the stage is closed.
     case closed
   }
 
-  /// Stages a word and two pieces of bytes. The word must tell their lengths.
+  /// Stages a 64-bit header and two pieces of bytes. The header must encode their lengths.
   ///
   /// The short way for small messages: other modules cannot specialise what appends a value, and a call for each value
   /// costs more than the copy.
@@ -121,7 +122,7 @@ package final class Stage: Sendable {
     }
   }
 
-  /// Waits until the node's thread has taken the staged bytes, or the task is cancelled.
+  /// Waits until the node's thread has received the staged bytes, or the task is cancelled.
   package nonisolated(nonsending) func waitForRoom() async {
     await state.wait(cancelled: ()) { $0.isOpen && $0.buffer.used > 0 ? nil : () }
   }

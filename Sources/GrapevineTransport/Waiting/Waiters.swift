@@ -1,14 +1,15 @@
 // Tasks that wait for an element, or for room, from another thread.
 //
-// The line of waiting tasks is part of the state that a lock guards: a task that finds nothing joins the line under
-// the same lock. Another thread takes a task out of the line under the lock, and resumes it after releasing the lock.
+// The queue of waiting tasks is part of the state that a lock guards: a task that finds nothing joins the
+// queue under the same lock. Another thread removes a task under the lock, and resumes it after releasing the
+// lock.
 
 import Synchronization
 
-/// A line of tasks, for the project's own modules.
+/// A queue of tasks, for the project's own modules.
 package typealias Waiters = _Waiters
 
-/// Tasks that wait in a line, each until it is handed a value.
+/// A queue of tasks, each waiting until it receives a value.
 ///
 /// Public for the same reason as `_FixedTable`, and no part of the library either.
 public struct _Waiters<Handed: Sendable>: ~Copyable {
@@ -16,20 +17,20 @@ public struct _Waiters<Handed: Sendable>: ~Copyable {
   var line: [(id: UInt64, mark: UInt64, continuation: UnsafeContinuation<Handed, Never>)] = []
   private var lastID: UInt64 = 0
 
-  /// An empty line.
+  /// Creates an empty queue.
   package init() {}
 
   /// Whether no task waits.
   @inlinable
   public var isEmpty: Bool { line.isEmpty }
 
-  /// Takes the task that has waited longest out of the line.
+  /// Removes and returns the task that has waited longest.
   @inlinable
   public mutating func takeFirst() -> UnsafeContinuation<Handed, Never>? {
     line.isEmpty ? nil : line.removeFirst().continuation
   }
 
-  /// Takes all tasks with a mark of at most `mark` out of the line; all tasks by default.
+  /// Removes and returns all tasks with a mark of at most `mark`; all tasks by default.
   @inlinable
   public mutating func takeAll(upTo mark: UInt64 = .max) -> [UnsafeContinuation<Handed, Never>] {
     guard !line.isEmpty else { return [] }
@@ -55,14 +56,14 @@ public struct _Waiters<Handed: Sendable>: ~Copyable {
 
 /// State under a lock, with tasks that wait for a part of it.
 package protocol WaitedFor: ~Copyable, SendableMetatype {
-  /// The element that waiting tasks get.
+  /// The element that waiting tasks receive.
   associatedtype Handed: Sendable
   /// The waiting tasks.
   var waiters: Waiters<Handed> { get set }
 }
 
 extension Mutex where Value: WaitedFor & ~Copyable {
-  /// Waits in line. A cancelled task does not, and `ready` is not called for it.
+  /// Waits in the queue. A cancelled task does not, and `ready` is not called for it.
   ///
   /// - Parameters:
   ///   - cancelled: The result when the task is cancelled.
@@ -90,6 +91,6 @@ extension Mutex where Value: WaitedFor & ~Copyable {
 }
 
 extension [UnsafeContinuation<Void, Never>] {
-  /// Lets all of them go on.
+  /// Resumes all of them.
   package func resumeAll() { for one in self { one.resume() } }
 }
