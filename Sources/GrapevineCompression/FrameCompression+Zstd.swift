@@ -4,9 +4,9 @@ import CGrapevineZstd
 import GrapevineCore
 
 extension FrameCompression {
-  /// Zstandard, by the system's libzstd.
+  /// Returns Zstandard compression, which uses the system's libzstd.
   ///
-  /// - Throws: `CompressionError` when the library is not here.
+  /// - Throws: `CompressionError` when the library is missing.
   public static func zstd() throws(CompressionError) -> FrameCompression {
     guard gv_zstd_load() != nil else { throw CompressionError() }
     return FrameCompression(ZstdCompressor.self)

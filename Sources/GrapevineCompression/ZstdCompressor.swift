@@ -15,7 +15,7 @@ final class ZstdCompressor: FrameCompressor {
   /// Chosen here. Of 1,150 bytes of JSON, level 1 leaves 28 % in 14 µs, level -1 36 % in 8 µs, and level 3 27 % in 16 µs.
   private static var level: CInt { 1 }
 
-  /// libzstd 1.5.4 takes 142 KB.
+  /// libzstd 1.5.4 uses 142 KB.
   static var memory: Int { 256 << 10 }
 
   /// Needs the library, which `FrameCompression.zstd()` has found.
