@@ -7,7 +7,8 @@ extension GossipActorSystem {
   public struct Configuration: Sendable {
     /// The time after which a remote call throws `timedOut`; `withCallTimeout` sets another for some calls.
     ///
-    /// Default: 30 s, chosen here: longer than the cluster takes to detect a failure, which is reported as such.
+    /// Default: 30 s, chosen here: longer than the cluster needs to detect a failure, which is reported as
+    /// such.
     public var callTimeout = Duration.seconds(30)
 
     /// The most calls and watches in progress, in each direction. Further calls throw `overloaded`.

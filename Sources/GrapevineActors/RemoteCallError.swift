@@ -22,7 +22,7 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
     case badResult = 7
     /// The function has thrown an error that cannot be decoded here; `detail` is its text.
     case thrown = 8
-    /// No reply came within the timeout, or the member did not confirm the call.
+    /// No reply arrived within the timeout, or the member did not confirm the call.
     case timedOut = 9
     /// The actor's member has failed, left or restarted.
     case memberGone = 10

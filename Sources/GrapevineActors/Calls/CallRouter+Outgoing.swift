@@ -43,7 +43,7 @@ extension CallRouter {
 
   func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
     guard let (number, call) = outgoing.first(where: { $0.value.token == token }) else { return }
-    // The callee may have the call although no confirmation came.
+    // The callee may have received the call although no confirmation arrived.
     if failure == .timedOut { sendCancel(number, to: call.run) }
     fail(number, failure == .gone ? .memberGone : .timedOut)
   }

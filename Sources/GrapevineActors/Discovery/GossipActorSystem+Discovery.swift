@@ -60,7 +60,7 @@ struct ActorQuery<Act: DistributedActor>: Sendable where Act.ActorSystem == Goss
 
 /// The actors of a name, one by one as they appear. The sequence ends when the node leaves or the task is cancelled.
 ///
-/// An actor appears again when its member was wrongly taken to have failed.
+/// An actor appears again when its member was wrongly declared failed.
 public struct PublishedActors<Act: DistributedActor>: AsyncSequence, Sendable
 where Act.ActorSystem == GossipActorSystem {
   let query: ActorQuery<Act>
@@ -96,7 +96,8 @@ where Act.ActorSystem == GossipActorSystem {
 
 /// All live actors of a name, whenever they change. The sequence ends when the node leaves or the task is cancelled.
 ///
-/// The first listing comes at once and may be empty. A slow reader gets the current listing, not the ones in between.
+/// The first listing is returned at once and may be empty. A slow reader receives the current listing, not
+/// the ones in between.
 public struct ActorListings<Act: DistributedActor>: AsyncSequence, Sendable
 where Act.ActorSystem == GossipActorSystem {
   let query: ActorQuery<Act>

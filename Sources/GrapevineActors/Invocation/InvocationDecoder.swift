@@ -38,10 +38,10 @@ extension GossipActorSystem {
       }
     }
 
-    /// Returns nil, so that Swift takes the type from the target.
+    /// Returns nil, so that Swift derives the type from the target.
     public mutating func decodeErrorType() throws -> (any Any.Type)? { nil }
 
-    /// Returns nil, so that Swift takes the type from the target.
+    /// Returns nil, so that Swift derives the type from the target.
     public mutating func decodeReturnType() throws -> (any Any.Type)? { nil }
   }
 
