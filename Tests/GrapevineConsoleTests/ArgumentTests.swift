@@ -17,7 +17,7 @@ struct ArgumentTests {
       Option(name: "--loud", value: .flag, help: "Whether"),
     ], exitCodes: [(0, "well")], example: "grapevine try")
 
-  @Test("what is not given has its default")
+  @Test("a missing option has its default")
   func defaults() throws {
     let arguments = try #require(try table.parse([]))
     #expect(arguments.integer("--count") == 3)
@@ -27,7 +27,7 @@ struct ArgumentTests {
     #expect(!arguments.has("--loud"))
   }
 
-  @Test("values stand behind the name or an equals sign; lists grow, others keep the last")
+  @Test("a value follows the name or an equals sign; lists grow, other options keep the last value")
   func values() throws {
     let line = [
       "--count", "1", "--to", "x:1", "--count=9", "--to=y=z", "--loud", "--share", "1", "--kind", "b",
@@ -40,7 +40,7 @@ struct ArgumentTests {
     #expect(arguments.has("--loud"))
   }
 
-  @Test("an option may mean something without a value")
+  @Test("an option may have a meaning without a value")
   func alone() throws {
     var table = table
     table.options.append(Option(name: "--at", value: .text(default: ""), help: "Where", alone: "here"))
@@ -76,7 +76,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "a bad line names the option, what was found and what is allowed",
+    "a usage error names the option, the value found and the values allowed",
     arguments: [
       (["--count", "0"], "--count is \"0\"; it must be a whole number from 1 to 9"),
       (["--count", "10"], "--count is \"10\"; it must be a whole number from 1 to 9"),
@@ -102,7 +102,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "a misspelt option brings the one that was meant",
+    "a misspelt option suggests the intended one",
     arguments: [
       ("--cuont", "--count"), ("--shar", "--share"), ("--kidn=a", "--kind"), ("--lout", "--loud"),
       ("--hlep", "--help"),
@@ -121,7 +121,7 @@ struct ArgumentTests {
     #expect(lines.allSatisfy { $0.count <= width }, "\(lines.filter { $0.count > width })")
   }
 
-  @Test("an operand stands anywhere, once, and only where the table has one")
+  @Test("an operand is accepted at any position, once, and only if the table has one")
   func operand() throws {
     var table = table
     table.operands = [Operand(name: "FILE", help: "What to read")]
@@ -139,7 +139,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "of several operands the order counts; what must be there is missed; -- ends the options, - is an operand"
+    "operands are read in order; a missing required one is reported; -- ends the options, - is an operand"
   )
   func operands() throws {
     var table = table
@@ -156,14 +156,14 @@ struct ArgumentTests {
     #expect(throws: UsageError(command: "try", message: message)) { try table.parse(["a", "b", "c"]) }
   }
 
-  @Test("help names every option and its default, and asking for it wins")
+  @Test("help names every option and its default, and --help has priority")
   func help() throws {
     #expect(try table.parse(["--loud", "--help", "--nope"]) == nil)
     for option in table.options { #expect(table.help.contains(option.name)) }
     #expect(table.help.contains("How many (default: 3)"))
   }
 
-  @Test("bytes that are not UTF-8 reach commands that take them, and are refused elsewhere")
+  @Test("bytes that are not UTF-8 reach commands that accept them, and are refused elsewhere")
   func rawBytes() throws {
     var table = table
     table.options.append(Option(name: "--from", value: .text(default: ""), help: "Whence", takesBytes: true))

@@ -24,7 +24,7 @@ struct JSONTests {
   }
 
   @Test(
-    "what RFC 8259 does not allow is refused",
+    "input that violates RFC 8259 is refused",
     arguments: [
       "", "{", "}", "{}x", "[1,]", "[1 2]", "{\"a\"}", "{\"a\":1,}", "{a:1}", "{\"a\":1,\"a\":2}", "01", "1.",
       ".5",
@@ -46,7 +46,7 @@ struct JSONTests {
     #expect(throws: JSONError.self) { try JSONReader.read([0x22, 0xff, 0x22]) }
   }
 
-  @Test("of damaged objects only those are read that another reader takes too")
+  @Test("a damaged object is accepted only if another JSON reader accepts it too")
   func damaged() {
     var generator = Generator(seed: 1)
     let good = Array(#"{"event":"delivery","payload":"\u00e9\\","at":12,"x":[1.5e3,{"y":null}]}"#.utf8)

@@ -40,7 +40,7 @@ struct LineReaderTests {
   }
 
   @Test(
-    "text of any editor gives the same lines", arguments: [8, 9, 4_096],
+    "text from any editor yields the same lines", arguments: [8, 9, 4_096],
     [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian])
   func text(bufferBytes: Int, encoding: String.Encoding) throws {
     let expected = ["a=1", "", "b=世界 🍇"].map { LineReader.Line.text(Array($0.utf8)) }

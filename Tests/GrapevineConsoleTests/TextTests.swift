@@ -18,7 +18,7 @@ struct TextTests {
     #expect(Base64.decode(encoded.utf8) == Array(text.utf8))
   }
 
-  @Test("any bytes come back, and the whole alphabet is used")
+  @Test("any bytes survive a round trip, and the whole alphabet is used")
   func roundTrip() {
     #expect(String(decoding: Base64.encode([0xfb, 0xff, 0xbf]), as: UTF8.self) == "+/+/")
     for count in 0..<300 {
@@ -29,7 +29,7 @@ struct TextTests {
   }
 
   @Test(
-    "what is no base64 is refused: lengths, characters, padding in the middle, and bits that belong to no byte",
+    "invalid base64 is refused: lengths, characters, padding in the middle, and bits that belong to no byte",
     arguments: [
       "Z", "Zg", "Zg=", "Zg===", "=", "====", "Z===", "Zm9v\n", "Zm9*", "Zm-_", "Zg==Zg==", "Zh==", "Zm9=",
       "=Zg=",
@@ -92,7 +92,7 @@ struct TextTests {
     }
   }
 
-  @Test("help is wrapped anew: paragraphs run on, items of lists keep their column")
+  @Test("help is rewrapped: paragraphs are joined, list items keep their column")
   func paragraphs() {
     let text = """
       One two three

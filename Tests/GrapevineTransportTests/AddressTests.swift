@@ -37,7 +37,7 @@ struct AddressTests {
     #expect(Endpoint(high: high, low: low, port: 5).multiaddress == "/ip6/\(text)/udp/5")
   }
 
-  @Test("what is printed is read back, in both forms")
+  @Test("a printed address is parsed back, in both forms")
   func roundTrip() throws {
     var generator = Generator(seed: 7)
     for _ in 0..<2_000 {
@@ -68,7 +68,7 @@ struct AddressTests {
   }
 
   @Test(
-    "what is not an address is refused with the reason",
+    "an invalid address is refused with the reason",
     arguments: [
       ("", .malformed(text: "")), (":7946", .malformed(text: ":7946")), ("a b:1", .malformed(text: "a b:1")),
       ("127.0.0.1\0:1", .malformed(text: "127.0.0.1\0:1")), ("ä:1", .malformed(text: "ä:1")),
@@ -114,7 +114,7 @@ struct AddressTests {
     }
   }
 
-  @Test("the name localhost has loopback addresses; a name that cannot be has none")
+  @Test("localhost resolves to loopback addresses; an impossible name resolves to none")
   func names() throws {
     for text in [
       "localhost:7946", "/dns/localhost/udp/7946", "/dns4/localhost/udp/7946", "/ip/localhost/port/7946",

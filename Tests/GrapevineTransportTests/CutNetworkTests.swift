@@ -9,7 +9,7 @@ import Testing
 @Suite("Streams: a network that is cut", .timeLimit(.minutes(5)))
 struct CutNetworkTests {
   @Test(
-    "a connection through which nothing comes is given up, and another one made when the network is back",
+    "a stalled connection is closed, and a new one is opened when the network recovers",
     .enabled(if: PrivateNetwork.obstacle == nil, "\(PrivateNetwork.obstacle ?? "")"))
   func cut() throws {
     let network = try PrivateNetwork()

@@ -94,7 +94,7 @@ struct EventLoopTests {
     loop.stop()
   }
 
-  @Test("jobs that go on making others do not keep the client from its steps")
+  @Test("jobs that keep scheduling others do not starve the client's steps")
   func endlessJobs() async throws {
     let loop = try EventLoop()
     let client = Client(loop) { _, _, _ in EventLoopWait() }
@@ -137,7 +137,7 @@ struct EventLoopTests {
     loop.stop()
   }
 
-  @Test("the client is stepped when its transport has something, and when it can send again")
+  @Test("the client is stepped when its transport is readable, and when it is writable again")
   func watched() throws {
     let loop = try EventLoop()
     let sender = try UDPTransport(bind: "127.0.0.1:0")
@@ -177,7 +177,7 @@ struct EventLoopTests {
     #expect(await resident.visit().visits == 151)
   }
 
-  @Test("the loop lets its client go")
+  @Test("the loop releases its client")
   func weakClient() throws {
     let loop = try EventLoop()
     weak var kept: Client?

@@ -40,7 +40,7 @@ private final class Way {
 struct FallbackTests {
   private func at(_ milliseconds: UInt64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
 
-  @Test("a peer that is silent for a second while datagrams go to it gets them by stream")
+  @Test("datagrams to a peer that stays silent for a second are sent by stream")
   func silence() {
     let path = Way()
     _ = path.hear(hasStream: false, now: at(0))
@@ -50,7 +50,7 @@ struct FallbackTests {
     #expect(path.decide(hasStream: false, now: at(1_011)) == .stream)
   }
 
-  @Test("an answer, a pause, or few datagrams are no silence")
+  @Test("an answer, a pause, or too few datagrams do not count as silence")
   func noSilence() {
     let path = Way()
     for time in stride(from: UInt64(0), through: 20_000, by: 300) {
@@ -67,7 +67,7 @@ struct FallbackTests {
     #expect(two.decide(hasStream: false, now: at(2_001)) == .stream)
   }
 
-  @Test("a peer that was never heard is tried by stream at the second datagram, a moment after the first")
+  @Test("a peer that never sent UDP is tried by stream at the second datagram, a moment after the first")
   func neverHeard() {
     let path = Way()
     #expect(path.decide(hasStream: false, now: at(0)) == .udp)
@@ -75,13 +75,15 @@ struct FallbackTests {
     #expect(path.decide(hasStream: false, now: at(200)) == .stream)
   }
 
-  @Test("who comes by stream and was never heard by UDP is answered by stream at once")
+  @Test("a peer that connects by stream and never sent UDP is answered by stream at once")
   func streamOnly() {
     let path = Way()
     #expect(path.decide(hasStream: true, now: at(0)) == .stream)
   }
 
-  @Test("both go back to UDP when both hear it, in whichever order they learn", arguments: [false, true])
+  @Test(
+    "both peers return to UDP when both receive it, in whichever order they learn that",
+    arguments: [false, true])
   func recovery(heardFirst: Bool) {
     let path = Way()
     #expect(!path.learn(peerHears: false, now: at(0)))
@@ -98,7 +100,7 @@ struct FallbackTests {
     #expect(!path.usesStream && path.decide(hasStream: true, now: at(300)) == .udp)
   }
 
-  @Test("what was heard long ago does not count")
+  @Test("UDP that was received long ago does not count")
   func stale() {
     let path = Way()
     _ = path.hear(hasStream: true, now: at(0))
@@ -107,7 +109,7 @@ struct FallbackTests {
     #expect(path.usesStream)
   }
 
-  @Test("where UDP gets through, all goes by UDP")
+  @Test("where UDP works, everything is sent by UDP")
   func plain() throws {
     let nodes = [try FallbackTransport(bind: "127.0.0.1:0"), try FallbackTransport(bind: "127.0.0.1:0")]
     let bench = Bench(nodes)
@@ -120,7 +122,7 @@ struct FallbackTests {
     #expect(nodes.allSatisfy { $0.streams == StreamCounters() && $0.counters.datagramsSent == 1_000 })
   }
 
-  @Test("what the system's buffer for UDP does not take is sent when the descriptor is ready again")
+  @Test("datagrams that do not fit the UDP send buffer are sent when the descriptor is ready again")
   func fullBuffer() throws {
     let udp = try WalledTransport()
     udp.room = 0
@@ -137,7 +139,7 @@ struct FallbackTests {
     #expect(other.take(1) == [[1]])
   }
 
-  @Test("blocked UDP gives way to streams, and comes back when the wall opens")
+  @Test("blocked UDP falls back to streams, and is used again when the firewall opens")
   func wall() throws {
     let walls = [try WalledTransport(), try WalledTransport()]
     let nodes = try walls.map {

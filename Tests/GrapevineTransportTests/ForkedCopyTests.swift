@@ -27,7 +27,7 @@ struct ForkedCopyTests {
     #expect(!isReadable(target.fileDescriptor, milliseconds: 0))
   }
 
-  @Test("a transport that goes gives its port back")
+  @Test("a released transport frees its port")
   func listener() throws {
     let place = try StreamPlace(.tcp)
     var first: StreamTransport? = try place.transport()

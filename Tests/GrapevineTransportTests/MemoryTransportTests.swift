@@ -10,7 +10,7 @@ struct MemoryTransportTests {
     transfer(1_000, from: try network.bind(), to: try network.bind())
   }
 
-  @Test("ports are given out, taken, and free again once released")
+  @Test("ports are assigned, in use, and free again once released")
   func ports() throws {
     let network = MemoryNetwork()
     var first: MemoryTransport? = try network.bind()
@@ -38,7 +38,7 @@ struct MemoryTransportTests {
     #expect(receiver.counters.truncated == 1)
   }
 
-  @Test("a full queue drops what comes last, counts it, and works on")
+  @Test("a full queue drops the newest datagrams, counts them, and keeps working")
   func full() throws {
     let network = MemoryNetwork(queueLimit: 20)
     let (sender, receiver) = (try network.bind(), try network.bind())
@@ -53,7 +53,7 @@ struct MemoryTransportTests {
     #expect(receiver.counters.receiveDrops == 3 * 44)
   }
 
-  @Test("a destination outside the network fails, an unheld port is silence, and those behind are sent")
+  @Test("a destination outside the network fails, an unbound port is silent, and later datagrams are sent")
   func badDestination() throws {
     let network = MemoryNetwork()
     let (sender, receiver) = (try network.bind(), try network.bind())

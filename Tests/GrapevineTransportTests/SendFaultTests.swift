@@ -60,7 +60,7 @@ struct SendFaultTests {
 
   private func endpoint(_ port: UInt16) -> Endpoint { Endpoint(ipv4: 0x7f00_0001, port: port) }
 
-  @Test("a full send buffer returns how far it came, and the rest follows")
+  @Test("a send into a full buffer returns how many were sent, and the rest follows")
   func blocked() throws {
     let kernel = ScriptedKernel(answers: [3, -EAGAIN, -EAGAIN, 2])
     let transport = try transport(kernel)
@@ -89,7 +89,7 @@ struct SendFaultTests {
   }
 
   @Test(
-    "a route that refuses trains gets single datagrams from then on, and nothing is lost",
+    "a route that refuses trains receives single datagrams from then on, and nothing is lost",
     .enabled(if: SystemCalls.segmentSpace > 0), arguments: [EINVAL, EIO, EMSGSIZE])
   func refusedTrain(error: Int32) throws {
     let kernel = ScriptedKernel(refusesTrains: error)
@@ -108,7 +108,9 @@ struct SendFaultTests {
     #expect(transport.counters.systemCallsSend == calls + 1)
   }
 
-  @Test("a route that refuses trains ends them for no other", .enabled(if: SystemCalls.segmentSpace > 0))
+  @Test(
+    "a route that refuses trains does not disable them for other routes",
+    .enabled(if: SystemCalls.segmentSpace > 0))
   func narrowRoute() throws {
     let kernel = ScriptedKernel(refusesTrains: EINVAL, refusingPort: 8)
     let transport = try transport(kernel)
@@ -148,7 +150,7 @@ struct SendFaultTests {
     #expect(transport.counters.datagramsSent == buffer.count)
   }
 
-  @Test("errors while receiving are counted and passed over")
+  @Test("errors while receiving are counted and skipped")
   func receiveErrors() throws {
     let answers = Mutex<[Int32]>([-ECONNREFUSED, -EINTR])
     let transport = try UDPTransport(

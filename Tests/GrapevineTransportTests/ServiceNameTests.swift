@@ -22,7 +22,7 @@ struct ServiceNameTests {
     #expect(throws: AddressError.self) { try ServiceName("srv:" + String(repeating: "a", count: 254)) }
   }
 
-  @Test("hosts of a lower priority come first, and among equals the weight decides how often")
+  @Test("hosts with a lower priority are tried first, and among equals the weight decides how often")
   func order() {
     var generator = Generator(seed: 1)
     let records = [
@@ -57,7 +57,7 @@ struct ServiceNameTests {
         endpoints == [Endpoint(ipv4: 0x7f00_0001, port: 7_001), Endpoint(ipv4: 0x7f00_0002, port: 7_002)])
     }
 
-    @Test("of more records than a node has contacts, those of the lowest priority numbers are taken")
+    @Test("of more records than a node has contacts, those with the lowest priority numbers are used")
     func many() throws {
       let others = (1...20).map { service(2, 7_000 + $0, "127.0.0.1") }
       let endpoints = try lookUp(others + [service(1, 7_946, "127.0.0.1")])

@@ -17,7 +17,7 @@ struct StreamHostileTests {
       })
   }
 
-  @Test("a greeting has these bytes, and others are none")
+  @Test("a greeting has these bytes, and other bytes are refused")
   func vector() {
     let hello = RawPeer.hello(port: 7_946, run: 0x0102_0304_0506_0708)
     #expect(hello == [0x47, 0x56, 0x53, 0x54, 1, 0, 0x1f, 0x0a, 1, 2, 3, 4, 5, 6, 7, 8])
@@ -32,7 +32,7 @@ struct StreamHostileTests {
     #expect(read(Array(hello.dropLast())) == nil)
   }
 
-  @Test("bytes that come one by one make the same datagrams", arguments: StreamKind.allCases)
+  @Test("bytes that arrive one by one form the same datagrams", arguments: StreamKind.allCases)
   func dribble(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
     let target = try place.transport()
@@ -68,7 +68,7 @@ struct StreamHostileTests {
   }
 
   @Test(
-    "a frame that is too long closes its connection; what was whole before it is delivered",
+    "an oversized frame closes its connection; complete frames before it are delivered",
     arguments: StreamKind.allCases)
   func oversized(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
@@ -89,7 +89,7 @@ struct StreamHostileTests {
     try expectServes(target, bench, place)
   }
 
-  @Test("strangers that say nothing are few, and closed in time", arguments: StreamKind.allCases)
+  @Test("silent strangers are limited in number, and time out", arguments: StreamKind.allCases)
   func silent(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
     let target = try place.transport {
@@ -151,7 +151,7 @@ struct StreamHostileTests {
   }
 
   @Test(
-    "somebody who claims the port of a peer that this side has connected to does not take its datagrams",
+    "a process that claims the port of a peer that this side has connected to does not receive its datagrams",
     arguments: StreamKind.allCases)
   func claim(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
@@ -167,7 +167,7 @@ struct StreamHostileTests {
     #expect(bench.drive { bench.bytes(1) == [[1], [2]] })
   }
 
-  @Test("bytes leave the ring as they came, around its end too")
+  @Test("bytes leave the ring in order, also when it wraps around")
   func ring() {
     var ring = ByteRing(capacity: 10)
     var expected: [UInt8] = []

@@ -34,7 +34,7 @@ struct StreamTransportTests {
   }
 
   @Test(
-    "its descriptor is readable as long as datagrams wait, also those received ahead",
+    "the descriptor is readable while datagrams are queued, including those that were read ahead",
     arguments: StreamKind.allCases)
   func readiness(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
@@ -82,7 +82,7 @@ struct StreamTransportTests {
     #expect(first.streams.connections == 1 && second.streams.connections == 1)
   }
 
-  @Test("a node's own datagrams come back to it", arguments: StreamKind.allCases)
+  @Test("a node receives the datagrams that it sends to itself", arguments: StreamKind.allCases)
   func own(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
     let alone = try place.transport()
@@ -122,7 +122,7 @@ struct StreamTransportTests {
   }
 
   @Test(
-    "a peer that is not there is left alone for a while, and reached when it comes",
+    "an unreachable peer is retried after a delay, and reached once it listens",
     arguments: StreamKind.allCases)
   func backOff(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
@@ -148,7 +148,7 @@ struct StreamTransportTests {
   }
 
   @Test(
-    "a peer that restarts is met again, whichever side writes first",
+    "a restarted peer is reconnected, whichever side sends first",
     arguments: [false, true], StreamKind.allCases)
   func restart(peerFirst: Bool, kind: StreamKind) throws {
     let place = try StreamPlace(kind)
@@ -169,7 +169,7 @@ struct StreamTransportTests {
   }
 
   @Test(
-    "a connection that carries nothing is closed by agreement, and opened again when needed",
+    "an idle connection is closed gracefully, and reopened when needed",
     arguments: StreamKind.allCases)
   func idle(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
@@ -185,7 +185,7 @@ struct StreamTransportTests {
     #expect(bench.drive { bench.bytes(0) == [[2]] && bench.bytes(1) == [[1]] })
   }
 
-  @Test("an address that is taken is explained", arguments: StreamKind.allCases)
+  @Test("an address in use is explained", arguments: StreamKind.allCases)
   func taken(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
     let first = try place.transport()

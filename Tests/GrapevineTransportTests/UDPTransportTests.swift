@@ -17,7 +17,7 @@ struct UDPTransportTests {
     #expect(sender.counters.systemCallsSend == (1_000 + 63) / 64)
   }
 
-  @Test("trains that arrive in one piece are cut where their datagrams end", arguments: loopbacks)
+  @Test("trains that arrive in one piece are split where their datagrams end", arguments: loopbacks)
   func trains(address: String) throws {
     let sender = try UDPTransport(bind: address)
     let receiver = try UDPTransport(bind: address)
@@ -74,7 +74,7 @@ struct UDPTransportTests {
     #expect(receiver.take(4) == [[0], [1], [2], [3]])
   }
 
-  @Test("a destination that fails is counted and those behind it are sent", arguments: [false, true])
+  @Test("a destination that fails is counted, and later datagrams are sent", arguments: [false, true])
   func badDestination(offload: Bool) throws {
     let sender = try UDPTransport(bind: "127.0.0.1:0")
     let receiver = try UDPTransport(bind: "127.0.0.1:0")
@@ -133,7 +133,7 @@ struct UDPTransportTests {
     #expect(receiver.take(buffer.count).count == buffer.count)
   }
 
-  @Test("a full receive buffer drops and says how many")
+  @Test("a full receive buffer drops datagrams and reports how many")
   func drops() throws {
     let sender = try UDPTransport(bind: "127.0.0.1:0")
     let receiver = try UDPTransport(bind: "127.0.0.1:0", receiveBufferBytes: 0)
@@ -175,7 +175,7 @@ struct ReceiveBatchTests {
     var widths: [Int] = []
   }
 
-  @Test("a batch takes more messages while they come, and gives memory back when they no longer do")
+  @Test("a batch grows under load, and releases memory afterwards")
   func widths() {
     let played = Played()
     var batch = ReceiveBatch(takesTrains: true) { _, _, count in

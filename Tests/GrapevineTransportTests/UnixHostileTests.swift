@@ -9,7 +9,7 @@ import TestSupport
 
 @Suite("Streams: hostile users of a directory", .timeLimit(.minutes(5)))
 struct UnixHostileTests {
-  @Test("whatever stands at a lock's path costs its number alone, and stays as it was")
+  @Test("a foreign file at a lock's path blocks only its number, and is left unchanged")
   func planted() throws {
     let place = try StreamPlace(.unix, mode: 0o770)
     let path = { (name: String) in "\(place.directory)/\(name)" }
@@ -39,7 +39,7 @@ struct UnixHostileTests {
     for name in ["secret", "empty", "6.lock"] { #expect(place.mode(of: name) == 0o600) }
   }
 
-  @Test("a socket gets its rights, and what took its place does not")
+  @Test("a socket's permissions are set, but not those of a file that replaced it")
   func rights() throws {
     let place = try StreamPlace(.unix)
     let path = { (name: String) in "\(place.directory)/\(name)" }
@@ -60,7 +60,7 @@ struct UnixHostileTests {
     #expect(place.mode(of: "socket") == 0o640)
   }
 
-  @Test("a number is claimed by the user whose socket has it")
+  @Test("a number can be claimed by the user that owns its socket")
   func claims() throws {
     let mine = geteuid()
     #expect(UnixRights.mayClaim(peer: mine, owner: mine) && UnixRights.mayClaim(peer: 7, owner: 7))
@@ -82,7 +82,7 @@ struct UnixHostileTests {
   }
 
   @Test(
-    "who greets as a node of another user is refused, and that node's connection stays",
+    "a peer that greets as another user's node is refused, and that node's connection stays",
     .enabled(if: geteuid() == 0))
   func greeting() throws {
     let place = try StreamPlace(.unix)

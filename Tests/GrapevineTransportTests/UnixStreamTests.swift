@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Streams: Unix sockets in a directory", .timeLimit(.minutes(5)))
 struct UnixStreamTests {
-  @Test("a node without a number gets the lowest that is free, and gives it back with all its files")
+  @Test("a node without a number acquires the lowest free one, and releases it with all its files")
   func numbers() throws {
     let place = try StreamPlace(.unix)
     let first = try place.transport()
@@ -30,7 +30,7 @@ struct UnixStreamTests {
     #expect(place.files.isSuperset(of: ["2.sock", "2.lock"]) && third.localEndpoint == Endpoint(unix: 2))
   }
 
-  @Test("nodes that start at the same moment get numbers of their own", arguments: 0..<4)
+  @Test("nodes that start at the same moment acquire different numbers", arguments: 0..<4)
   func race(round: Int) async throws {
     let place = try StreamPlace(.unix)
     let directory = place.directory
@@ -71,7 +71,7 @@ struct UnixStreamTests {
   }
   private static let kept = Mutex<[KeptTransport]>([])
 
-  @Test("what a dead process left is taken over; what lives, and what is no socket, is not")
+  @Test("a dead process's socket is replaced; a living socket and other files are not")
   func takeOver() throws {
     let place = try StreamPlace(.unix)
     // A socket nobody listens at, and a lock nobody holds.
@@ -94,7 +94,7 @@ struct UnixStreamTests {
     #expect(bench.drive { bench.bytes(0) == [[5]] && bench.arrived[0].first?.source == Endpoint(unix: 4) })
   }
 
-  @Test("nodes whose directory is removed make it anew and keep their numbers, so that newcomers find them")
+  @Test("nodes recreate a removed directory and keep their numbers, so that new nodes find them")
   func vanished() throws {
     let place = try StreamPlace(.unix)
     let directory = place.directory + "/run"
@@ -110,7 +110,7 @@ struct UnixStreamTests {
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory).isEmpty)
   }
 
-  @Test("a directory that others may use is not made anew, but used again when it is there")
+  @Test("a shared directory is not recreated, but used again once it exists")
   func sharedVanished() throws {
     let place = try StreamPlace(.unix)
     let directory = place.directory + "/run"
@@ -126,7 +126,7 @@ struct UnixStreamTests {
     #expect(FileManager.default.fileExists(atPath: directory + "/5.sock"))
   }
 
-  @Test("the directory's owner and mode say who may be there")
+  @Test("the directory's owner and mode decide which users may join")
   func modes() throws {
     for (mode, file) in [(0o700, 0o600), (0o750, 0o600), (0o770, 0o660), (0o1777, 0o666)] {
       let place = try StreamPlace(.unix, mode: mode)
@@ -148,7 +148,7 @@ struct UnixStreamTests {
     chown(place.directory, 0, 0)
   }
 
-  @Test("a directory is made where its last part is missing; others are refused, with what to do")
+  @Test("a directory is created if only its last part is missing; others are refused with a remedy")
   func directories() throws {
     let place = try StreamPlace(.unix)
     let fresh = place.directory + "/fresh"
@@ -197,7 +197,7 @@ struct UnixStreamTests {
   }
 
   @Test(
-    "places are written and read",
+    "Unix addresses are formatted and parsed",
     arguments: [
       ("unix:/run/gv", UnixAddress(directory: "/run/gv")),
       ("unix:/run/gv//", UnixAddress(directory: "/run/gv")),
@@ -214,7 +214,7 @@ struct UnixStreamTests {
     #expect(throws: TransportError.self) { try UDPTransport(bind: text) }
   }
 
-  @Test("a number alone is an endpoint, and what is no place is refused")
+  @Test("a number alone is an endpoint, and an invalid Unix address is refused")
   func endpoints() throws {
     #expect(try Endpoint("unix:5") == Endpoint(unix: 5))
     #expect(try Endpoint.resolve("unix:5") == [Endpoint(unix: 5)])
