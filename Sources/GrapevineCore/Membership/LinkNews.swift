@@ -3,11 +3,15 @@
 // SWIM only piggybacks updates on probes, which needs log n periods. Here a node also sends them to its neighbours at
 // once, so that they reach the cluster within a few round trips. Probes reach the members that links did not.
 
+/// An update: the index of its member, and the links whose peers have it.
+private struct LinkUpdate: BitwiseCopyable {
+  var holders: SlotSet
+  var place: UInt32
+}
+
 /// A ring buffer of the latest updates in order of arrival, with a cursor for each link.
 struct LinkNews: ~Copyable {
-  /// For each update: its index in the member table, and the slot it was received on, plus 1.
-  private let places: FixedTable<UInt32>
-  private let sources: FixedTable<UInt8>
+  private let updates: FixedTable<LinkUpdate>
   private let cursors: FixedTable<UInt64>
   private var head: UInt64 = 0
   /// Links on which this node has yet to announce itself, whatever others have received.
@@ -38,23 +42,28 @@ struct LinkNews: ~Copyable {
   private static var fullRound: UInt64 { 48 }
 
   init(links: Int) {
-    places = FixedTable(count: Self.length)
-    sources = FixedTable(count: Self.length)
+    updates = FixedTable(count: Self.length)
     cursors = FixedTable(count: links)
   }
 
   /// Returns the bytes that the buffer uses with `links` links.
-  static func bytes(links: Int) -> Int { length * 5 + links * 8 }
+  static func bytes(links: Int) -> Int { length * MemoryLayout<LinkUpdate>.stride + links * 8 }
 
   /// Queues a member's update on every link, except the one it was received on.
   mutating func push(_ place: Int, of table: borrowing MemberTable, from slot: Int?, now: Instant) {
     let position = Int(truncatingIfNeeded: head) & (Self.length - 1)
-    places[position] = UInt32(truncatingIfNeeded: place)
-    sources[position] = UInt8(truncatingIfNeeded: (slot ?? -1) + 1)
+    updates[position] = LinkUpdate(
+      holders: slot.map { SlotSet($0) } ?? [], place: UInt32(truncatingIfNeeded: place))
     head &+= 1
     table.note(place) { $0.latestNews = UInt32(truncatingIfNeeded: head) }
     let isUrgent = place == MemberTable.own || head &- sentThrough >= Self.fullRound
     due = min(due, max(now + Self.delay, isUrgent ? now : nextRound))
+  }
+
+  /// Skips a member's pending update on a link that has delivered the same one.
+  func noteDuplicate(_ place: Int, of table: borrowing MemberTable, from slot: Int) {
+    let position = Int(table[place].latestNews &- 1) & (Self.length - 1)
+    if Int(updates[position].place) == place { updates[position].holders.insert(slot) }
   }
 
   /// Handles a new link. Its ends compare tables for earlier updates, but this node can announce itself at once.
@@ -77,8 +86,8 @@ struct LinkNews: ~Copyable {
   mutating func didSendAll(members: Int, now: Instant) {
     let pause = min(Self.longestPause, Self.pausePerMember &* UInt64(members))
     paidUntil = max(paidUntil, now) + pause
-    let owed = paidUntil.since(now)
-    nextRound = now + (owed - min(owed, pause &* Self.burst))
+    let debt = paidUntil.since(now)
+    nextRound = now + (debt - min(debt, pause &* Self.burst))
     (due, sentThrough) = (.never, head)
   }
 
@@ -99,9 +108,9 @@ struct LinkNews: ~Copyable {
     }
     while cursor != head {
       let position = Int(truncatingIfNeeded: cursor) & (Self.length - 1)
-      let place = Int(places[position])
+      let place = Int(updates[position].place)
       let isLatest = table[place].latestNews == UInt32(truncatingIfNeeded: cursor &+ 1)
-      if isLatest, Int(sources[position]) != slot + 1 {
+      if isLatest, !updates[position].holders.contains(slot) {
         guard writer.count == start || writer.count - start < limit,
           table.writeNews(place, to: &writer, counters: &counters)
         else { break }

@@ -180,6 +180,8 @@ extension Membership {
     // For a member that is only recalled from an earlier run of this node, the same incarnation counts as new.
     let isTie = entry.incarnation == alive.incarnation && (entry.run < alive.run || entry.isRecalled)
     guard entry.isOlder(than: alive.incarnation) || isTie else {
+      let isDuplicate = entry.isAlive && entry.run == alive.run && entry.incarnation == alive.incarnation
+      if isDuplicate, let slot { linkNews.noteDuplicate(place, of: table, from: slot) }
       // The neighbour considers it alive. It may be, on the other side of a former partition.
       if entry.hasFailed, isContents, entry.incarnation == alive.incarnation { hint(place, now: now) }
       // Or it restarted where nobody remembered it, and its incarnations start over.
