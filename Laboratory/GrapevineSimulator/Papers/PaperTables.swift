@@ -15,7 +15,7 @@ public enum PaperTables {
     ] + EnduranceTables.all + [
       ScaleTables.cost,
       ScaleTables.scale,
-      GrowthTable.all,
+    ] + GrowthTables.all + [
       ReconciliationTable.all,
       LargeTable.all,
     ]

@@ -2,22 +2,23 @@
 
 import GrapevineCore
 
-/// The table of growing clusters.
-enum GrowthTable {
-  private static let sizes = [100, 1_000, 10_000]
+/// The tables of growing clusters.
+enum GrowthTables {
+  static let all = [
+    table(id: "growth", title: "100 and 1,000 members with default settings", sizes: [100, 1_000]),
+    table(id: "growth-large", title: "10,000 members with default settings, in 18 GiB", sizes: [10_000]),
+  ]
 
-  static let all = PaperTable(
-    id: "growth",
-    title: "100 to 10,000 members with default settings",
-    source: "no paper: the cost for one member must not grow with the cluster",
-    setup: """
-      Whole nodes that are linked and list each other from the start; links delay by 5 to 50 ms. After 60 s, the traffic \
-      of 30 idle seconds is counted. Ten members then broadcast, a second apart. One member is killed. For 30 s, 1 % of \
-      the datagrams are lost. A tenth of the members are killed and restarted at once, and one more message is sent. \
-      10,000 members need 18 GiB.
-      """,
-    experiments: sizes.map(experiment),
-    rows: sizes.flatMap(rows))
+  private static func table(id: String, title: String, sizes: [Int]) -> PaperTable {
+    PaperTable(
+      id: id, title: title, source: "no paper: the cost for one member must not grow with the cluster",
+      setup: """
+        Whole nodes that are linked and list each other from the start; links delay by 5 to 50 ms. After 60 s, the traffic \
+        of 30 idle seconds is counted. Ten members then broadcast, a second apart. One member is killed. For 30 s, 1 % of \
+        the datagrams are lost. A tenth of the members are killed and restarted at once, and one more message is sent.
+        """,
+      experiments: sizes.map(experiment), rows: sizes.flatMap(rows))
+  }
 
   private static func experiment(_ size: Int) -> PaperExperiment {
     PaperExperiment(
