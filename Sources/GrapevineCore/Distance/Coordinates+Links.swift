@@ -26,12 +26,8 @@ extension Coordinates {
     guard isOn, hearsCoordinates else { return }
     hearers.insert(slot)
     links[slot] = CoordinateLink()
-    links[slot].waiting = placesUsed
-    for group in 0..<groups {
-      let places = min(64, placesUsed - group * 64)
-      untold[group * links.count + slot] = .max >> UInt64(64 - places)
-    }
-    if placesUsed > 0 { talkers.insert(slot) }
+    for group in 0..<groups { untold[group * links.count + slot] = 0 }
+    for place in 0..<placesUsed where entries[place].number != 0 { tell(place, on: SlotSet(slot)) }
   }
 
   mutating func linkDown(_ slot: Int) {
