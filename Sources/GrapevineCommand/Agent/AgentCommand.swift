@@ -97,8 +97,10 @@ enum AgentCommand {
         name: "--probe-interval", placeholder: "TIME", value: .time(0.1...60, default: 1),
         help: "Time between probes, each of one member; a longer time detects failures later"),
       Option(
-        name: "--coordinates", placeholder: "WHETHER", value: .choice(["on", "off"], default: "on"),
-        help: "Whether to estimate round trips for 'grapevine rtt', from what is measured anyway"),
+        name: "--coordinates", placeholder: "MODE", value: .choice(["on", "fast", "off"], default: "on"),
+        help:
+          "Whether to estimate round trips for 'grapevine rtt'. In a large cluster, fast settles sooner and sends more"
+      ),
       Option(
         name: "--forget-after", placeholder: "TIME", value: .time(1...31_536_000, default: 259_200),
         help:

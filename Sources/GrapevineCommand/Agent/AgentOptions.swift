@@ -72,6 +72,7 @@ struct AgentOptions: Sendable {
       arguments.rate("--rate-limit"), arguments.rate("--link-rate-limit")
     )
     if arguments.text("--coordinates") == "off" { core.coordinates = nil }
+    if arguments.text("--coordinates") == "fast" { core.coordinates = .fast }
     topics = arguments.list("--topic")
     for topic in topics {
       if let fault = DirectWords.fault(ofTopic: topic) {

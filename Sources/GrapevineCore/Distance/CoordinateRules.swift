@@ -10,8 +10,15 @@ public struct CoordinateRules: Sendable, Equatable {
   /// Bytes of positions that this node sends in a second, over all links and after a first 5 KB; 1 to 1,000,000.
   ///
   /// Positions reach all members of a large cluster sooner with more. Members whose region is `auto` have no limit. Default:
-  /// 24, chosen here: an idle member then sends less than 100 bytes a second in a cluster of any size.
-  public var bytesPerSecond = 24
+  /// 40, chosen here: an idle member then sends less than 100 bytes a second in a cluster of any size.
+  public var bytesPerSecond = 40
+
+  /// Rules without a noticeable limit: estimates settle within minutes in a cluster of any size.
+  public static var fast: CoordinateRules {
+    var rules = CoordinateRules()
+    rules.bytesPerSecond = 1_000_000
+    return rules
+  }
 
   /// Creates the default rules.
   public init() {}
