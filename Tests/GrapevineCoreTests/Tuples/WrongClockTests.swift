@@ -111,6 +111,20 @@ struct WrongClockTests {
     #expect(texts(members) == ["new", "new", "new"])
   }
 
+  @Test("A write by a clock that is ahead still wins when its lead is measured as greater later")
+  func growingLead() throws {
+    let (world, members) = try cluster()
+    (members[0].clockError, members[2].clockError) = (Self.hour, 30_000)
+    world.run(15_000)
+    try write("old", by: members[1], world)
+    try write("new", by: members[0], world)
+    members[2].clockError = 0
+    world.run(15_000)
+    members[0].clockError = 0
+    world.run(15_000)
+    #expect(texts(members) == ["new", "new", "new"])
+  }
+
   @Test("A later write by a right clock wins over one by a clock that was ahead")
   func laterWrite() throws {
     let (world, members) = try cluster()

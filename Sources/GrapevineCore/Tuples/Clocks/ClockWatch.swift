@@ -65,7 +65,8 @@ struct ClockWatch {
       // That timestamp may be wrong itself. The write must follow that version's predecessor, and then that
       // version.
       if let followed = replaced.isEmpty ? nil : replaced[place] { replaced[place] = followed + 1 }
-    } else if isKnown {
+    } else if isKnown, lead == 0 {
+      // A clock that is ahead keeps the timestamp: its lead may be measured as greater when it is set back.
       forgetReplaced(place)
     } else if replaced.count < Self.replacedLimit || replaced[place] != nil {
       replaced[place] = date
