@@ -163,7 +163,7 @@ extension Node {
   /// Neighbours that leave too may go before they have passed a message on, and a full member gives up its youngest
   /// neighbours for newcomers. Then another neighbour is looked for.
   private func isInherited(now: Instant) -> Bool {
-    guard !heirs.isEmpty || membership.knowsOthers else { return true }
+    guard !heirs.isEmpty || mayHaveOthers else { return true }
     return broadcasts.isInherited(by: heirs, now: now)
   }
 

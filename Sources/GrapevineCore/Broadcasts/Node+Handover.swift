@@ -1,12 +1,18 @@
 // Reports messages that may be lost because this node leaves.
 
 extension Node {
+  /// Whether other members may be running. A node that only met newcomers lists none, and none of its contacts either.
+  var mayHaveOthers: Bool {
+    membership.knowsOthers
+      || membership.isEnabled && links.contacts.contains { !membership.hasMember(at: $0) }
+  }
+
   /// Adds a notice if no member that stays is known to hold some messages.
   ///
   /// - Parameter heirs: The links to members that stay.
   func reportUnsafeMessages(heirs: SlotSet, now: Instant, into effects: inout Effects) {
     let counts = membership.table.counts
-    guard membership.knowsOthers || counts.failed > 0 else { return }
+    guard mayHaveOthers || counts.failed > 0 else { return }
     var notice = Notice(.messagesNotHandedOver)
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
     notice.count = broadcasts.unsafeCount(heirs: counts.alive > 0 ? heirs : nil, up: links.up, now: now)

@@ -78,6 +78,11 @@ extension Membership {
     return strangers.isEmpty ? nil : strangers[generator.below(strangers.count)]
   }
 
+  /// Returns whether a member of any status is listed with an address.
+  func hasMember(at endpoint: Endpoint) -> Bool {
+    (0..<table.placesUsed).contains { table[$0].endpoint == endpoint }
+  }
+
   private func hasLivingMember(at endpoint: Endpoint) -> Bool {
     for place in 0..<table.placesUsed where table[place].endpoint == endpoint && table[place].isLiving {
       return true

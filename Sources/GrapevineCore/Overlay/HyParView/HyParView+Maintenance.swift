@@ -48,7 +48,8 @@ extension HyParView {
       let contact = links.freeContact()
     {
       nextContact = now + links.jittered(contactBackoff)
-      links.lengthen(&contactBackoff, limit: lonelyLimit(links) ?? 5_000_000_000)
+      links.lengthen(
+        &contactBackoff, limit: lonelyLimit(links) ?? (linksWithAll(links) ? 30 : 5) * 1_000_000_000)
       links.greet(contact, peer: 0, need: need, now: now)
       return
     }
@@ -71,6 +72,11 @@ extension HyParView {
     } else if links.up.isEmpty, let peer = links.lost.pick(now: now, using: &links.generator) {
       links.greet(peer.endpoint, peer: peer.id, need: need, now: now)
     }
+  }
+
+  /// Whether every listed member is a neighbour. Contacts are then probably down, and the list of members looks for them too.
+  private func linksWithAll(_ links: borrowing Links) -> Bool {
+    links.listedCount > 1 && links.neighbourCount + 1 >= links.listedCount
   }
 
   /// The longest time between two contacts for a node without neighbours. Chosen here: members that started before their
