@@ -18,24 +18,39 @@ struct SettingsLedger {
 
   private var ends: [[UInt8]: [[UInt8]?]] = [:]
   private var latest: [[UInt8]: Write] = [:]
+  /// The writes since the last check.
+  private var recent: [(key: [UInt8], write: Write)] = []
+  /// By key, the runs whose removals are possible ends and may not have reached every member.
+  private var removers: [[UInt8]: Set<MemberID>] = [:]
   private(set) var count = 0
   /// When something was removed last.
   private(set) var lastRemoval: UInt64 = 0
 
   /// Notes a write.
   ///
-  /// - Parameter seen: The value that its member saw before; nil for none.
-  mutating func note(_ value: [UInt8]?, at key: [UInt8], seen: [UInt8]?, by member: Int, second: UInt64) {
+  /// - Parameters:
+  ///   - seen: The value that its member saw before; nil for none.
+  ///   - writers: The run that writes, and those whose removals of the key it has received.
+  mutating func note(
+    _ value: [UInt8]?, at key: [UInt8], seen: [UInt8]?, by member: Int,
+    writers: (own: MemberID, seen: Set<MemberID>),
+    second: UInt64
+  ) {
     let before = ends[key] ?? [nil]
-    ends[key] = before.filter { $0 != seen } + [value]
-    latest[key] = Write(value: value, member: member, second: second, replaced: before)
+    // A member also sees no value when it refuses the tuple for its date. It has not replaced a removal then.
+    if seen == nil { removers[key]?.subtract(writers.seen) }
+    ends[key] = before.filter { $0 != seen || seen == nil && !removers[key, default: []].isEmpty } + [value]
+    if value == nil { removers[key, default: []].insert(writers.own) }
+    let write = Write(value: value, member: member, second: second, replaced: before)
+    latest[key] = write
+    recent.append((key, write))
     count += 1
     if value == nil { lastRemoval = second }
   }
 
   /// A member lost what it wrote lately, if nobody else had it yet.
   mutating func lose(member: Int, since second: UInt64) {
-    for (key, write) in latest where write.member == member && write.second >= second {
+    for (key, write) in recent where write.member == member && write.second >= second {
       ends[key] = (ends[key] ?? []) + write.replaced
     }
   }
@@ -50,6 +65,7 @@ struct SettingsLedger {
   /// The keys at which a map differs from every possible end. What a map shows is from then on the only one.
   mutating func wrong(in map: [[UInt8]: [UInt8]]) -> [String] {
     var wrong: [String] = []
+    (removers, recent) = ([:], [])
     for (key, ends) in ends.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
       let value = map[key]
       if !ends.contains(value) { wrong.append("\(name(key)) is \(name(value)), not \(ends.map(name))") }

@@ -47,6 +47,7 @@ extension LifeRun {
 
   /// A write that was acknowledged is never undone by an older one.
   private func checkSettings() {
+    for index in members.indices { members[index].removers = [:] }
     for index in up {
       let tuples = simulation.tuples(at: members[index].process).map { ($0.key, $0.value) }
       let wrong = settings.wrong(in: Dictionary(tuples) { $1 })
@@ -76,7 +77,8 @@ extension LifeRun {
     let rate = Double(simulation.traffic.sent - before) / 60 / Double(max(1, up.count))
     guard members.allSatisfy({ simulation.now.since($0.start) > 120 * Self.second }) else { return }
     guard let baseline else {
-      baseline = rate
+      // Fewer members have fewer links, and send less.
+      if members.allSatisfy(\.isUp) { baseline = rate }
       return
     }
     if rate > baseline * 1.5 + 1 {

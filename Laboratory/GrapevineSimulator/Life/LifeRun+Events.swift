@@ -49,7 +49,7 @@ extension LifeRun {
   private func leaveFor(_ seconds: Int, _ member: Int, isKill: Bool) {
     // Somebody stays who knows everything.
     guard up.contains(where: { $0 != member && members[$0].hasDirectory }) else { return }
-    lastDeparture = simulation.now + Nanoseconds(seconds) * Self.second
+    lastDeparture = max(lastDeparture, simulation.now + Nanoseconds(seconds) * Self.second)
     stop(member, isKill: isKill) { run in run.after(Double(seconds)) { $0.start(member) } }
   }
 
@@ -57,7 +57,7 @@ extension LifeRun {
   private func runJob() {
     guard let contact = up.randomElement(using: &generator) else { return }
     jobs += 1
-    lastDeparture = simulation.now
+    lastDeparture = max(lastDeparture, simulation.now)
     let process = simulation.start(contacts: [members[contact].process])
     wait(0.05, limit: 200, until: { $0.simulation.lifecycle(of: process) == .connected }) { run in
       run.send("job", from: process)
@@ -87,15 +87,16 @@ extension LifeRun {
     guard simulation.now.since(members[member].start) > 5 * Self.second else { return }
     let (key, process) = (Self.keys[generator.below(Self.keys.count)], members[member].process)
     let seen = simulation.tuple(key, at: process)?.value
+    let writers = (simulation.identity(of: process) ?? MemberID(0), members[member].removers[key] ?? [])
     if seen != nil, generator.chance(0.4) {
       guard (try? simulation.removeTuple(at: key, from: process)) != nil else { return }
       log?("member \(member) removes \(name(key)), which is \(name(seen))")
-      settings.note(nil, at: key, seen: seen, by: member, second: time)
+      settings.note(nil, at: key, seen: seen, by: member, writers: writers, second: time)
     } else {
       let value = text("value")
       guard (try? simulation.publish(value, at: key, from: process)) != nil else { return }
       log?("member \(member) writes \(name(value)) to \(name(key)), which is \(name(seen))")
-      settings.note(value, at: key, seen: seen, by: member, second: time)
+      settings.note(value, at: key, seen: seen, by: member, writers: writers, second: time)
     }
   }
 
@@ -104,6 +105,8 @@ extension LifeRun {
   }
 
   private func setClock(_ member: Int, ahead: Int) {
+    let isRefused = .seconds(ahead) > TupleRules().clockSkew
+    members[member].aheadSince = isRefused ? members[member].aheadSince ?? time : nil
     simulation.setTimeOfDay(of: members[member].process, ahead: .seconds(ahead))
   }
 
@@ -111,7 +114,7 @@ extension LifeRun {
     let victims = members.indices.filter { members[$0].isUp }
     guard victims.contains(where: { isConnected($0) && members[$0].hasDirectory }) else { return }
     lastPowerCut = simulation.now
-    if behind > 0 { lastDeparture = simulation.now }
+    if behind > 0 { lastDeparture = max(lastDeparture, simulation.now) }
     for index in victims { stop(index, isKill: true) }
     after(10) { run in
       if network > 0 { run.simulation.partition { $0 + 1 } }

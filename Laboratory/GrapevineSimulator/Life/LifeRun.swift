@@ -14,6 +14,10 @@ struct LifeMember {
   /// When it stopped, and whether it was killed.
   var stop = Instant()
   var wasKilled = false
+  /// The second since which its clock is so far ahead that others refuse its writes.
+  var aheadSince: UInt64?
+  /// By key, the runs whose removals it has received since the last check.
+  var removers: [[UInt8]: Set<MemberID>] = [:]
 }
 
 /// A life that is going on.
@@ -99,7 +103,9 @@ extension LifeRun {
     }
     keepJoining(index)
     // It may not know of members that left while it was away.
-    if simulation.now < lastDeparture + UInt64(plan.horizon) * Self.second { lastDeparture = simulation.now }
+    if simulation.now < lastDeparture + UInt64(plan.horizon) * Self.second {
+      lastDeparture = max(lastDeparture, simulation.now)
+    }
   }
 
   /// A member that no contact answers is started again and again.
@@ -174,14 +180,26 @@ extension LifeRun {
     messages.end(index, since: isKept ? second - min(second, 1) : 0)
     if wasKilled { messages.loseUnheard(from: index) }
     if wasKilled || !members[index].hasDirectory || members[index].directory.isFull {
-      settings.lose(member: index, since: time - min(time, 10))
+      settings.lose(member: index, since: min(members[index].aheadSince ?? time, time - min(time, 10)))
     }
-    if !members[index].hasDirectory { members[index].directory = ProcessDirectory() }
+    if !members[index].hasDirectory {
+      (members[index].directory, members[index].removers) = (ProcessDirectory(), [:])
+    }
   }
 }
 
 // Reports of the nodes.
 extension LifeRun {
+  /// Describes a change of a tuple for the log, with its date in milliseconds since the start.
+  private func text(of change: TupleObservation) -> String {
+    let date =
+      Int64(clamping: change.record.version.clock.milliseconds) - Int64(clamping: simulation.epoch ?? 0)
+    let (key, value) = (
+      String(decoding: change.key, as: UTF8.self), String(decoding: change.value, as: UTF8.self)
+    )
+    return "\(key) \(change.record.kind) \(value), dated \(date)"
+  }
+
   /// The histories of all members, for the log.
   var histories: String {
     members.indices.map { index in
@@ -213,7 +231,12 @@ extension LifeRun {
   }
 
   func observe(_ process: Int, _ change: TupleObservation) {
-    guard let index = memberOf[process], members[index].hasDirectory else { return }
+    guard let index = memberOf[process] else { return }
+    log?("member \(index): \(text(of: change))")
+    if change.record.isTombstone {
+      members[index].removers[Array(change.key), default: []].insert(change.record.version.writer)
+    }
+    guard members[index].hasDirectory else { return }
     members[index].directory.store.note(change)
     members[index].directory.commit(simulation.tupleHistory(at: process))
   }
