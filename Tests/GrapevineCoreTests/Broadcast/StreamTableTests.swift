@@ -119,6 +119,21 @@ struct ForgottenStreamTests {
     #expect(otherfloor == 0)
   }
 
+  @Test("a large table grows for active senders and for members, and not for idle streams")
+  func growth() {
+    var table = StreamTable(capacity: 32_768, seed: 1)
+    for origin in 1...8_192 { _ = table.add(UInt64(origin), .reliable, now: Instant()) }
+    table.growIfAllActive(now: Instant() + StreamTable.retention, own: 0)
+    var limits = [table.limit]
+    table.growIfAllActive(now: Instant() + 1, own: 0)
+    limits.append(table.limit)
+    for members in [10_000, 100_000] {
+      table.reserve(members: members)
+      limits.append(table.limit)
+    }
+    #expect(limits == [8_192, 9_216, 20_000, 32_768])
+  }
+
   @Test("of a best-effort stream that comes back, nothing up to its highest number is new")
   func bestEffort() {
     let windows = SequenceWindows(streams: 1, width: 64)
