@@ -65,9 +65,10 @@ struct TupleParts: ~Copyable {
   private let capacity: Int
   /// The places of these values.
   private(set) var places: SlotSet = []
-  let assemblies: FixedTable<TupleAssembly>
+  // Variables for ThreadSanitizer; see `SketchDecoder`.
+  var assemblies: FixedTable<TupleAssembly>
   private let bytes: FixedTable<UInt8>
-  private let masks: FixedTable<UInt64>
+  private var masks: FixedTable<UInt64>
   private let heads: FixedTable<TupleHead>
   private(set) var headsWaiting = 0
   /// Whether there was no place for one to wait: the next comparison finds it.

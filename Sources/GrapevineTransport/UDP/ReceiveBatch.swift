@@ -40,7 +40,8 @@ struct ReceiveBatch: ~Copyable {
   /// Rises by 8 with each call that was full, and falls by 1 with each that left three quarters of the room or more.
   private var load = 0
   private let memory: FixedTable<UInt8>
-  private let messages: UnsafeMutablePointer<Message>
+  // A variable for ThreadSanitizer; see `SketchDecoder` in the core.
+  private var messages: UnsafeMutablePointer<Message>
   private let parts: UnsafeMutablePointer<iovec>
   private let addresses: UnsafeMutablePointer<sockaddr_in6>
   private let bytes: UnsafeMutableRawPointer

@@ -23,11 +23,13 @@ package struct SketchDecoder: ~Copyable {
   package private(set) var isStuck = false
 
   private var key: UInt64 = 0
-  private let cells: FixedTable<SketchSymbol>
-  private let flags: FixedTable<SketchFlags>
-  private let found: FixedTable<SketchDifference>
+  // Variables, since Swift 6.3 with `--sanitize thread` aborts ("Invalid bitcast") on an in-place change of an element of
+  // a constant table, in a struct whose first field is no pointer.
+  private var cells: FixedTable<SketchSymbol>
+  private var flags: FixedTable<SketchFlags>
+  private var found: FixedTable<SketchDifference>
   /// Cells that had a single item when they were last touched; each is here once at most.
-  private let work: FixedTable<UInt32>
+  private var work: FixedTable<UInt32>
   private var workCount = 0
 
   /// Creates a decoder for `limit` symbols; at most 2^22, the rest is not used.
