@@ -67,11 +67,11 @@ extension NodeClient {
       driver.node.replaceContacts(contacts, now: now)
     }
     for failure in search.takeFailures() {
-      notices.tell(Notice(.contactUnknown, name: failure.description))
+      notices.send(Notice(.contactUnknown, name: failure.description))
     }
     if let foundsAt = search.foundsAt, now >= foundsAt {
       driver.foundCluster(now: now)
-      notices.tell(Notice(.foundedAlone))
+      notices.send(Notice(.foundedAlone))
     }
   }
 }

@@ -101,7 +101,7 @@ extension Topic: AsyncSequence {
   /// Subscribes, or reports why it cannot.
   private func trySubscribing() async -> Bool {
     do { try await subscribe() } catch {
-      node.client.notices.tell(Notice(.topicRefused, name: "\"\(name.prefix(80))\": \(error)"))
+      node.client.notices.send(Notice(.topicRefused, name: "\"\(name.prefix(80))\": \(error)"))
       return false
     }
     return true

@@ -271,7 +271,7 @@ public actor GossipNode {
 
   /// Has people told of a disk that fails, and the node's thread woken to try again.
   private nonisolated func watchDisk(_ keeper: SnapshotKeeper?) {
-    let watch = DiskWatch { [notices = client.notices] in notices.tell($0) }
+    let watch = DiskWatch { [notices = client.notices] in notices.send($0) }
     keeper?.place.watch = watch
     guard let tupleWriter else { return }
     let writer = ObjectIdentifier(tupleWriter)
@@ -427,7 +427,7 @@ extension GossipNode {
       core: client.driver.node.counters, transport: client.driver.transport.counters,
       unread: client.inbox.unreadCount &+ client.directInbox.unread, missed: client.missedCount,
       undecodable: client.inbox.undecodableCount &+ client.directInbox.undecodable,
-      eventsLost: client.eventsLost &+ client.members.lostCount &+ client.transfers.lostCount
+      eventsLost: client.events.lostCount &+ client.members.lostCount &+ client.transfers.lostCount
         &+ (client.log?.lostCount ?? 0),
       snapshotsWritten: snapshots.written,
       snapshotFailures: snapshots.failures, snapshotFailure: snapshots.lastFailure,
@@ -439,17 +439,12 @@ extension GossipNode {
   ///
   /// A reader that falls 1,024 behind loses the oldest, which `Statistics.eventsLost` counts.
   public func events() -> AsyncStream<Event> {
-    let (stream, continuation) = AsyncStream.makeStream(
-      of: Event.self, bufferingPolicy: .bufferingNewest(1_024))
-    let id = client.addEventReader(continuation)
-    // On the node's thread: the usual pool of threads would be started for this alone, when the node leaves.
-    continuation.onTermination = { [weak self, loop] _ in
-      Task(executorPreference: loop) { [weak self] in await self?.removeEventReader(id) }
+    guard lifecycle == .destroyed else { return client.events.subscribe() }
+    return AsyncStream { continuation in
+      continuation.yield(.lifecycle(.destroyed))
+      continuation.finish()
     }
-    return stream
   }
-
-  private func removeEventReader(_ id: Int) { client.removeEventReader(id) }
 }
 
 // Messages.

@@ -15,7 +15,7 @@ extension NodeClient {
     do throws(TupleError) {
       let version = try driver.publish(value, at: key, lifetime: lifetime, if: condition)
       writesSinceStep += 1
-      tellChanges()
+      reportChanges()
       return .done(TakenTuple(version: version, ticket: driver.tupleKeeper?.ticket ?? 0))
     } catch .wouldBlock {
       return .mustWait(since: room.epoch)
@@ -30,7 +30,7 @@ extension NodeClient {
     do throws(TupleError) {
       let version = try driver.removeTuple(key, if: condition)
       writesSinceStep += 1
-      tellChanges()
+      reportChanges()
       let ticket = driver.tupleKeeper?.ticket ?? 0
       return .done(version.map { TakenTuple(version: $0, ticket: ticket) })
     } catch .wouldBlock {
@@ -44,7 +44,7 @@ extension NodeClient {
     do throws(TupleError) {
       let isNews = try driver.merge(stored)
       writesSinceStep += 1
-      tellChanges()
+      reportChanges()
       return .done(isNews)
     } catch .wouldBlock {
       return .mustWait(since: room.epoch)
@@ -58,7 +58,7 @@ extension NodeClient {
   }
 
   /// Tells readers about changes of tuples.
-  func tellChanges() {
+  func reportChanges() {
     guard driver.effects.changes.count > 0 else { return }
     let queues = tuples.queues
     driver.takeChanges { key, make in
@@ -69,7 +69,7 @@ extension NodeClient {
   /// The tuples now and all later changes.
   func watchTuples(_ scope: TupleScope, renewals: Bool) -> TupleWatch {
     // Earlier changes are part of the tuples already; reported now, they do not come again.
-    tellChanges()
+    reportChanges()
     var present: [Tuple]
     if case .key(let key) = scope {
       present = driver.tuple(at: key).map { [$0] } ?? []

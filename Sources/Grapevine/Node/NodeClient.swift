@@ -27,19 +27,18 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   private(set) var hasLeft = false
   /// When staged messages are not waited for any longer.
   private var leaveLatest = Instant.never
-  /// Events that readers lost by falling behind.
-  private(set) var eventsLost: UInt64 = 0
-  private var eventReaders: [(id: Int, continuation: AsyncStream<Event>.Continuation)] = []
+  /// The readers of events.
+  let events = Feed<Event>()
   /// The readers of changes of members.
-  let members = MemberFeed()
+  let members = Feed<MemberEvent>()
   /// The readers of changes of tuples.
   let tuples = TupleFeed()
   /// Direct messages and their readers.
   let directInbox = DirectInbox()
   /// The readers of news about large messages.
-  let transfers = TransferFeed()
+  let transfers = Feed<TransferUpdate>()
   /// The readers of notices.
-  let notices: NoticeFeed
+  let notices: Feed<Notice>
   /// The queue of the application's logger; nil without one.
   let log: NodeLog?
   /// The reasons for which contacts refused this node: one for each of at most 16 addresses.
@@ -63,7 +62,6 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   var search: ContactSearch?
   /// The member that was found to have this node's name, since the node was last told to join.
   private(set) var nameHolder: Endpoint?
-  private var nextReader = 0
   /// Whether the driver's buffer for deliveries holds fewer messages than usual, because readers are slow.
   private var hasSmallBuffer = false
   /// Told of all that is delivered; see `GossipNode.overhear`.
@@ -79,7 +77,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     configuration: Configuration, transport: any DatagramTransport, advertised: Endpoint?,
     keeper: SnapshotKeeper?, tupleKeeper: TupleKeeper?, signer: (any FactAuthority)?, log: NodeLog?
   ) throws(ConfigurationError) {
-    (self.log, notices) = (log, NoticeFeed(log: log))
+    (self.log, notices) = (log, Feed(log: log))
     driver = try NodeDriver(
       configuration: configuration, transport: transport, advertised: advertised, keeper: keeper,
       tupleKeeper: tupleKeeper, signer: signer)
@@ -91,7 +89,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     patience = ReaderPatience(core)
     driver.unreadHandedOver = { [inbox] in inbox.unread(atWork: true) }
     driver.withdrawHandedOver = { [inbox] in inbox.withdraw() }
-    if let name = keeper?.taken.setAside { notices.tell(Notice(.messagesDamaged, name: name)) }
+    if let name = keeper?.taken.setAside { notices.send(Notice(.messagesDamaged, name: name)) }
   }
 
   /// Messages that the application missed because it had stopped reading.
@@ -99,7 +97,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
   deinit {
     driver.destroy()
-    tellEvents()
+    reportEvents()
     finishEvents()
   }
 
@@ -118,7 +116,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
         let count = driver.receive()
         guard count > 0 else { break }
         hasProgress = true
-        if driver.effects.changes.fill > 0.5 { tellChanges() }
+        if driver.effects.changes.fill > 0.5 { reportChanges() }
         // Waking a reader costs more than a batch does, so messages that arrive together are handed over together.
         if driver.effects.deliveries.fill > 0.5 {
           deliver()
@@ -134,7 +132,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     keepsRoomForUrgent = false
     directInbox.step(&driver.node)
     wait.wantsWritable = !driver.advance()
-    tellChanges()
+    reportChanges()
     driver.keepTuples()
     directInbox.handOut(&driver.effects, now: MonotonicClock.now())
     if hasProgress { room.open() }
@@ -162,7 +160,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let holds = patience.holdsBack(
       isFull: isFull, isEmpty: inbox.isEmpty, unread: inbox.waitingCount, now: MonotonicClock.now())
     if wasFull && !isFull || patience.isOver && !wasOver { driver.resumeDelivery() }
-    if patience.isOver, !wasOver { notices.tell(Notice(.notReading)) }
+    if patience.isOver, !wasOver { notices.send(Notice(.notReading)) }
     wasFull = isFull
     return holds
   }
@@ -195,7 +193,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Hands delivered messages to the readers.
   private func deliver() {
     let isFull = inbox.isFull
-    if !isFull { tellMissed() }
+    if !isFull { reportMissed() }
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
     // Without a reader, messages stay where they are: a batch for each would only cost memory.
@@ -214,55 +212,52 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   /// Tells readers which messages they missed, before they get the ones after these.
-  private func tellMissed() {
+  private func reportMissed() {
     guard let gaps = missed.take() else { return }
     missedBefore &+= gaps.count
-    for event in gaps.events { tell(event) }
+    for event in gaps.events { report(event) }
   }
 
   /// Reports news to their readers.
   private func report() {
-    tellTransfers()
-    tellNotices()
-    tellEvents()
+    reportTransfers()
+    reportNotices()
+    reportEvents()
     settleJoin()
     if driver.node.isReady || hasLeft { wakeReadinessWaiters() }
     if hasLeft, driver.node.lifecycle == .disconnected || driver.node.lifecycle == .initialized {
       // Its sequences have ended, so it will not join again.
-      tellChanges()
+      reportChanges()
       // Before the end, which is the last that readers of events wait for.
-      tellMissed()
+      reportMissed()
       driver.destroy()
-      tellEvents()
+      reportEvents()
       finishEvents()
     }
   }
 
-  private func tellEvents() {
+  private func reportEvents() {
     for event in driver.takeEvents() {
       switch event {
       case .lifecycle(let lifecycle): didEnter(lifecycle)
       case .nameConflict(let holder): nameHolder = holder
       case .member where members.isRead:
-        if let event = driver.memberEvent(of: event) { members.tell(event) }
+        if let event = driver.memberEvent(of: event) { members.send(event) }
       default: break
       }
       directInbox.note(event)
-      tell(event)
+      report(event)
     }
   }
 
-  private func tell(_ event: Event) {
+  private func report(_ event: Event) {
     log?.add(entry(for: event))
-    for reader in eventReaders {
-      if case .dropped = reader.continuation.yield(event) { eventsLost += 1 }
-    }
+    events.send(event)
   }
 
   private func finishEvents() {
-    tellMissed()
-    for reader in eventReaders { reader.continuation.finish() }
-    eventReaders = []
+    reportMissed()
+    events.finish()
     members.finish()
     tuples.finish()
     room.finish()
@@ -417,26 +412,10 @@ extension NodeClient {
   /// Pauses of 10 ms in which nothing is taken, after which a reader has stopped. Chosen here: above a busy machine's.
   private static var pausesOfReaders: Int { 25 }
 
-  /// Adds a reader of events. After the end of the node, it only receives the last one.
-  func addEventReader(_ continuation: AsyncStream<Event>.Continuation) -> Int {
-    nextReader += 1
-    if driver.node.lifecycle == .destroyed {
-      continuation.yield(.lifecycle(.destroyed))
-      continuation.finish()
-    } else {
-      eventReaders.append((nextReader, continuation))
-    }
-    return nextReader
-  }
-
   /// Closes the descriptors of the transport. Call it after the loop has stopped watching them.
   func closeTransport() {
     (socket, search) = (nil, nil)
     driver.closeTransport()
-  }
-
-  func removeEventReader(_ id: Int) {
-    eventReaders.removeAll { $0.id == id }
   }
 
   /// Ends the mailboxes, from any thread: the node is going away. Events end when the loop has let go of this.

@@ -15,6 +15,6 @@ extension GossipNode {
   /// Has people told when connections lack files.
   func watchFiles(of transport: any DatagramTransport) {
     let streams = transport as? StreamTransport ?? (transport as? FallbackTransport)?.streams
-    streams?.didRunOutOfFiles = { [notices = client.notices] in notices.tell(Notice(.filesUsedUp)) }
+    streams?.didRunOutOfFiles = { [notices = client.notices] in notices.send(Notice(.filesUsedUp)) }
   }
 }

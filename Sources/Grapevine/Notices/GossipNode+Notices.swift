@@ -10,12 +10,20 @@ extension GossipNode {
   public nonisolated var notices: AsyncStream<Notice> { client.notices.subscribe() }
 }
 
+extension Feed<Notice> {
+  /// Creates a feed that logs notices, and keeps them for the first reader: none is repeated. Chosen here: 64, as they
+  /// are rare.
+  convenience init(log: NodeLog?) {
+    self.init(limit: 64, keepsUnread: true) { log?.add($0.logEntry) }
+  }
+}
+
 extension NodeClient {
   /// Hands notices to their readers.
-  func tellNotices() {
+  func reportNotices() {
     for notice in driver.takeNotices() {
       if notice.isRefusal { refusals = refusals.filter { $0.name != notice.name }.suffix(15) + [notice] }
-      notices.tell(notice)
+      notices.send(notice)
     }
   }
 }

@@ -124,15 +124,15 @@ extension NodeClient {
   }
 
   func cancelTransfer(_ id: TransferID) -> Bool {
-    defer { tellTransfers() }
+    defer { reportTransfers() }
     return driver.cancelTransfer(id)
   }
 
   /// Tells readers about large messages.
-  func tellTransfers() {
+  func reportTransfers() {
     for update in driver.takeTransferUpdates() {
       log?.add(update.logEntry)
-      transfers.tell(update)
+      transfers.send(update)
     }
   }
 }

@@ -20,13 +20,13 @@ struct NoticeTests {
 
   @Test("The first reader gets what was told before, and each one what is told from then on")
   func feed() async {
-    let feed = NoticeFeed()
+    let feed = Feed<Notice>(log: nil)
     let notices = (1...3).map { Notice(Self.slow, member: MemberID($0)) }
-    feed.tell(notices[0])
+    feed.send(notices[0])
     let first = feed.subscribe()
-    feed.tell(notices[1])
+    feed.send(notices[1])
     let second = feed.subscribe()
-    feed.tell(notices[2])
+    feed.send(notices[2])
     feed.finish()
     var told: [[Notice]] = [[], []]
     for await notice in first { told[0].append(notice) }
@@ -37,8 +37,8 @@ struct NoticeTests {
   @Test(
     "A disk that fails is told once a minute at most, and that it works when all writers have written again")
   func disk() async {
-    let feed = NoticeFeed()
-    let watch = DiskWatch { feed.tell($0) }
+    let feed = Feed<Notice>(log: nil)
+    let watch = DiskWatch { feed.send($0) }
     let (tuples, members) = (ObjectIdentifier(feed), ObjectIdentifier(watch))
     for (writer, fault, seconds) in [
       (tuples, nil, 0), (tuples, "full", 1), (members, "full", 2), (tuples, nil, 3), (members, nil, 4),

@@ -5,7 +5,7 @@ import Testing
 @testable import Grapevine
 
 @Suite("What becomes of members, on its way to readers", .timeLimit(.minutes(5)))
-struct MemberFeedTests {
+struct FeedTests {
   func event(_ number: UInt16, _ change: MemberChange = .joined) -> MemberEvent {
     let endpoint = Endpoint(ipv4: 0x7f00_0001, port: number)
     return MemberEvent(
@@ -15,13 +15,13 @@ struct MemberFeedTests {
 
   @Test("every reader gets all events from its subscription on, in order")
   func order() async {
-    let feed = MemberFeed()
+    let feed = Feed<MemberEvent>()
     #expect(!feed.isRead)
     let first = feed.subscribe()
-    feed.tell(event(1))
+    feed.send(event(1))
     let second = feed.subscribe()
-    feed.tell(event(2, .suspected))
-    feed.tell(event(2, .recovered))
+    feed.send(event(2, .suspected))
+    feed.send(event(2, .recovered))
     feed.finish()
     var seen: [[MemberEvent]] = []
     for stream in [first, second] {
@@ -35,9 +35,9 @@ struct MemberFeedTests {
 
   @Test("a reader that falls behind loses the oldest, which is counted")
   func slowReader() async {
-    let feed = MemberFeed()
+    let feed = Feed<MemberEvent>()
     let stream = feed.subscribe()
-    for number in 1...1_030 { feed.tell(event(UInt16(number))) }
+    for number in 1...1_030 { feed.send(event(UInt16(number))) }
     #expect(feed.lostCount == 6)
     feed.finish()
     var ports: [UInt16] = []
@@ -47,7 +47,7 @@ struct MemberFeedTests {
 
   @Test("a reader that goes is forgotten; after the end a subscription is empty")
   func end() async {
-    let feed = MemberFeed()
+    let feed = Feed<MemberEvent>()
     do {
       let stream = feed.subscribe()
       #expect(feed.isRead)
