@@ -85,7 +85,7 @@ extension GossipNode {
   nonisolated(nonsending) func say(
     _ attempt: @Sendable (NodeClient) throws -> Attempt<UInt64>
   ) async throws {
-    let token = try await taken(attempt)
+    let token = try await retry(attempt)
     let failure = await withTaskCancellationHandler {
       await outcome(of: token)
     } onCancel: {
@@ -93,24 +93,6 @@ extension GossipNode {
     }
     try Task.checkCancellation()
     if let failure { throw failure }
-  }
-
-  /// Tries until there is room.
-  nonisolated(nonsending) func taken<Done: Sendable>(
-    _ attempt: @Sendable (NodeClient) throws -> Attempt<Done>
-  ) async throws -> Done {
-    while true {
-      switch try await carryOut(attempt) {
-      case .done(let result): return result
-      case .mustWait(let epoch): try await waitForRoom(epoch)
-      }
-    }
-  }
-
-  private func carryOut<Done: Sendable>(
-    _ attempt: @Sendable (NodeClient) throws -> Attempt<Done>
-  ) throws -> Attempt<Done> {
-    try attempt(client)
   }
 
   private func outcome(of token: UInt64) async -> DirectFailure? {
@@ -152,8 +134,8 @@ extension GossipNode {
     let ask: @Sendable (NodeClient) throws -> Attempt<MemberAnswers> = {
       try $0.ask(message, audience, lifetime: time, onEnd: endCall)
     }
-    guard case .members(let members) = audience else { return try await taken(ask) }
-    return try await acquainted(with: members) { try await taken(ask) }
+    guard case .members(let members) = audience else { return try await retry(ask) }
+    return try await acquainted(with: members) { try await retry(ask) }
   }
 
   /// Ends a question, or the counting of receipts, from any thread.
@@ -188,14 +170,14 @@ extension CountedBroadcast {
     let message = try content.encodedMessage()
     let endCall = node.callEnder
     guard message.bytes.count > node.payloadLimit else {
-      return try await node.taken { try $0.broadcastCounted(message, lifetime: time, onEnd: endCall) }
+      return try await node.retry { try $0.broadcastCounted(message, lifetime: time, onEnd: endCall) }
     }
     let limit = node.largeLimit
     guard message.bytes.count <= limit else { throw BroadcastError.tooLarge(limit: limit) }
     guard let large = message.bytes.withUnsafeBytes({ LargeContent(copying: $0) }) else {
       throw BroadcastError.wouldBlock
     }
-    return try await node.taken {
+    return try await node.retry {
       try $0.broadcastCounted(large, isTagged: message.isTagged, lifetime: time, onEnd: endCall)
     }
   }

@@ -110,13 +110,18 @@ public struct Members: Sendable {
   ///
   /// - Throws: `ForgetError`; nothing changed. `CancellationError`.
   public func forget(_ id: StableID) async throws {
-    try await node.taken { try $0.forget(id) }
+    try await node.retry { try $0.forget(id) }
   }
 
   /// Says something else of this node from now on: replaces all tags.
   ///
   /// - Throws: `MemberDataError` when they take more than `Member.tagLimit` bytes; then nothing changed.
-  public func setTags(_ tags: [String: String]) async throws(MemberDataError) { try await node.setTags(tags) }
+  public func setTags(_ tags: [String: String]) async throws(MemberDataError) {
+    try await node.withClient { client throws(MemberDataError) in
+      try client.driver.setTags(tags)
+      client.report()
+    }
+  }
 }
 
 // On the node's thread.
@@ -129,5 +134,4 @@ extension GossipNode {
   fileprivate func knownMember(_ id: StableID) -> Member? { client.driver.node.member(id) }
   fileprivate func knownMember(named text: String) -> Member? { client.driver.member(named: text) }
   fileprivate func watchMembers() -> MemberWatch { client.watchMembers() }
-  fileprivate func setTags(_ tags: [String: String]) throws(MemberDataError) { try client.setTags(tags) }
 }

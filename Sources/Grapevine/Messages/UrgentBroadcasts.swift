@@ -22,15 +22,7 @@ extension GossipNode {
     urgent content: some MessageContent, topic: String = ""
   ) async throws {
     let message = try content.encodedMessage()
-    while case .mustWait(let epoch) = try await broadcastUrgent(message, topic: Array(topic.utf8)) {
-      try await waitForRoom(epoch)
-    }
-  }
-
-  private func broadcastUrgent(_ message: EncodedMessage, topic: [UInt8]) throws(BroadcastError)
-    -> Attempt<Void>
-  {
-    try client.broadcastUrgent(message, topic: topic)
+    try await retry { try $0.broadcastUrgent(message, topic: Array(topic.utf8)) }
   }
 }
 

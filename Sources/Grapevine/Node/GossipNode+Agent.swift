@@ -109,6 +109,6 @@ extension GossipNode {
     _ payload: [UInt8], within time: Duration
   ) async throws -> MemberAnswers {
     let endCall = callEnder
-    return try await taken { try $0.inquire(payload, lifetime: time, onEnd: endCall) }
+    return try await retry { try $0.inquire(payload, lifetime: time, onEnd: endCall) }
   }
 }

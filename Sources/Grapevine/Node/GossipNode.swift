@@ -183,9 +183,6 @@ public actor GossipNode {
   /// Do not block or compute for long there: the node does nothing else meanwhile.
   public nonisolated var executor: any TaskExecutor { loop }
 
-  /// Whether the caller is on the node's thread and may call the client as the actor does.
-  nonisolated var isDirect: Bool { loop.isCurrent && !client.isStepping }
-
   /// The node's thread.
   public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 

@@ -7,54 +7,36 @@ extension NodeClient {
   /// leaves it time for the network. Chosen here: some hundred microseconds.
   static var writesPerStep: Int { 512 }
 
-  /// Writes a tuple, if there is room for it.
-  func publish(
-    _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime, if condition: TupleCondition?
-  ) throws(TupleError) -> Attempt<TakenTuple> {
-    guard beginWrite() else { return .mustWait(since: room.epoch) }
-    do throws(TupleError) {
-      let version = try driver.publish(value, at: key, lifetime: lifetime, if: condition)
-      writesSinceStep += 1
-      reportChanges()
-      return .done(TakenTuple(version: version, ticket: driver.tupleKeeper?.ticket ?? 0))
-    } catch .wouldBlock {
-      return .mustWait(since: room.epoch)
-    }
-  }
-
-  /// Removes a tuple, if there is room for that; the result is nil when there is none.
-  func removeTuple(
-    _ key: TupleKey, if condition: TupleCondition?
-  ) throws(TupleError) -> Attempt<TakenTuple?> {
-    guard beginWrite() else { return .mustWait(since: room.epoch) }
-    do throws(TupleError) {
-      let version = try driver.removeTuple(key, if: condition)
-      writesSinceStep += 1
-      reportChanges()
-      let ticket = driver.tupleKeeper?.ticket ?? 0
-      return .done(version.map { TakenTuple(version: $0, ticket: ticket) })
-    } catch .wouldBlock {
-      return .mustWait(since: room.epoch)
-    }
-  }
-
-  /// Takes a version from outside of the cluster, if there is room for it.
-  func merge(_ stored: StoredTuple) throws(TupleError) -> Attempt<Bool> {
-    guard beginWrite() else { return .mustWait(since: room.epoch) }
-    do throws(TupleError) {
-      let isNews = try driver.merge(stored)
-      writesSinceStep += 1
-      reportChanges()
-      return .done(isNews)
-    } catch .wouldBlock {
-      return .mustWait(since: room.epoch)
-    }
-  }
-
-  /// Whether a write may be tried now.
-  private func beginWrite() -> Bool {
+  /// Runs a write of the driver if there is room for it, and reports its changes.
+  func writeTuple<Result: Sendable>(
+    _ write: (NodeDriver) throws(TupleError) -> Result
+  ) throws(TupleError) -> Attempt<WrittenTuples<Result>> {
     driver.wantChanges(tuples.isRead)
-    return writesSinceStep < Self.writesPerStep
+    guard writesSinceStep < Self.writesPerStep else { return .mustWait(since: room.epoch) }
+    do throws(TupleError) {
+      let result = try write(driver)
+      writesSinceStep += 1
+      reportChanges()
+      return .done(WrittenTuples(result: result, ticket: driver.tupleKeeper?.ticket ?? 0))
+    } catch .wouldBlock {
+      return .mustWait(since: room.epoch)
+    }
+  }
+
+  /// Writes as many tuples as there is room for; returns `mustWait` when that is none.
+  func publish(
+    prefixOf tuples: ArraySlice<(key: TupleKey, value: [UInt8])>, lifetime: TupleLifetime
+  ) throws(TupleError) -> Attempt<WrittenTuples<[TupleVersion]>> {
+    var all = WrittenTuples<[TupleVersion]>(result: [], ticket: 0)
+    for (key, value) in tuples {
+      let attempt = try writeTuple { driver throws(TupleError) in
+        try driver.publish(value, at: key, lifetime: lifetime, if: nil)
+      }
+      guard case .done(let written) = attempt else { break }
+      all.result.append(written.result)
+      all.ticket = written.ticket
+    }
+    return all.result.isEmpty ? .mustWait(since: room.epoch) : .done(all)
   }
 
   /// Tells readers about changes of tuples.
@@ -83,9 +65,9 @@ extension NodeClient {
   }
 }
 
-/// A write that the node has taken.
-struct TakenTuple: Sendable {
-  var version: TupleVersion
+/// The outcome of accepted writes.
+struct WrittenTuples<Result: Sendable>: Sendable {
+  var result: Result
   /// The ticket to wait for at the store; 0 without one.
   var ticket: UInt64
 }

@@ -219,7 +219,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   /// Reports news to their readers.
-  private func report() {
+  func report() {
     reportTransfers()
     reportNotices()
     reportEvents()
@@ -322,12 +322,6 @@ extension NodeClient {
     // Earlier changes are part of the members already; reported now, they do not come again.
     report()
     return MemberWatch(present: Member.sorted(driver.node.members), events: members.subscribe())
-  }
-
-  /// Says something else of this node.
-  func setTags(_ tags: [String: String]) throws(MemberDataError) {
-    try driver.setTags(tags)
-    report()
   }
 
   /// Has all members forget one that is gone.

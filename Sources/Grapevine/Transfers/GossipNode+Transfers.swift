@@ -95,18 +95,7 @@ extension GossipNode {
     guard let content = payload.withUnsafeBytes({ LargeContent(copying: $0) }) else {
       throw BroadcastError.wouldBlock
     }
-    while true {
-      switch try await startTransfer(content, handling) {
-      case .done(let id): return id
-      case .mustWait(let epoch): try await waitForRoom(epoch)
-      }
-    }
-  }
-
-  private func startTransfer(_ content: LargeContent, _ handling: LargeHandling) throws(BroadcastError)
-    -> Attempt<TransferID>
-  {
-    try client.startTransfer(content, handling)
+    return try await retry { try $0.startTransfer(content, handling) }
   }
 }
 

@@ -28,18 +28,13 @@ extension Tuples {
     if condition: TupleCondition? = nil,
     acknowledged: TupleAcknowledgement = .stored
   ) async throws -> TupleVersion {
-    while true {
-      let outcome =
-        node.isDirect
-        ? try node.client.publish(key, value, lifetime: lifetime, if: condition)
-        : try await node.publishTuple(key, value, lifetime: lifetime, if: condition)
-      switch outcome {
-      case .mustWait(let epoch): try await node.waitForRoom(epoch)
-      case .done(let taken):
-        if acknowledged == .stored, taken.ticket > 0 { try await node.stored(taken.ticket) }
-        return taken.version
+    let written = try await node.retry { client in
+      try client.writeTuple { driver throws(TupleError) in
+        try driver.publish(value, at: key, lifetime: lifetime, if: condition)
       }
     }
+    try await wait(for: written.ticket, acknowledged)
+    return written.result
   }
 
   /// Writes text, as UTF-8; see `publish` for bytes.
@@ -97,12 +92,12 @@ extension Tuples {
     versions.reserveCapacity(tuples.count)
     var ticket: UInt64 = 0
     while versions.count < tuples.count {
-      let (taken, epoch) = try await node.publishTuples(tuples, from: versions.count, lifetime: lifetime)
-      versions += taken.map(\.version)
-      ticket = taken.last?.ticket ?? ticket
-      if let epoch { try await node.waitForRoom(epoch) }
+      let rest = tuples[versions.count...]
+      let written = try await node.retry { try $0.publish(prefixOf: rest, lifetime: lifetime) }
+      versions += written.result
+      ticket = written.ticket
     }
-    if acknowledged == .stored, ticket > 0 { try await node.stored(ticket) }
+    try await wait(for: ticket, acknowledged)
     return versions
   }
 
@@ -114,15 +109,11 @@ extension Tuples {
   public nonisolated(nonsending) func remove(
     _ key: TupleKey, if condition: TupleCondition? = nil, acknowledged: TupleAcknowledgement = .stored
   ) async throws -> TupleVersion? {
-    while true {
-      switch try await node.removeTuple(key, if: condition) {
-      case .mustWait(let epoch): try await node.waitForRoom(epoch)
-      case .done(nil): return nil
-      case .done(let taken?):
-        if acknowledged == .stored, taken.ticket > 0 { try await node.stored(taken.ticket) }
-        return taken.version
-      }
+    let written = try await node.retry { client in
+      try client.writeTuple { driver throws(TupleError) in try driver.removeTuple(key, if: condition) }
     }
+    if written.result != nil { try await wait(for: written.ticket, acknowledged) }
+    return written.result
   }
 
   /// Takes a version from outside of the cluster as it is, unless a later one is here; it travels to all members.
@@ -134,18 +125,21 @@ extension Tuples {
   /// - Throws: As `publish`; `TupleError.lifetimeOutOfRange` for one that ends before it was written.
   @discardableResult
   public nonisolated(nonsending) func merge(_ stored: StoredTuple) async throws -> Bool {
-    while true {
-      switch try await node.mergeTuple(stored) {
-      case .mustWait(let epoch): try await node.waitForRoom(epoch)
-      case .done(let isNews): return isNews
-      }
-    }
+    try await node.retry { client in
+      try client.writeTuple { driver throws(TupleError) in try driver.merge(stored) }
+    }.result
+  }
+
+  /// Waits until the store has a write, if the caller wants that.
+  private nonisolated(nonsending) func wait(for ticket: UInt64, _ acknowledged: TupleAcknowledgement)
+    async throws
+  {
+    if acknowledged == .stored, ticket > 0 { try await node.tupleWriter?.written(ticket) }
   }
 }
 
 // On the node's thread.
 extension GossipNode {
-  func tuple(at key: TupleKey) -> Tuple? { client.driver.tuple(at: key) }
   func storedTuple(at key: TupleKey) -> StoredTuple? {
     key.bytes.withUnsafeBytes { client.driver.node.storedTuple(at: $0) }
   }
@@ -160,46 +154,5 @@ extension GossipNode {
 
   func watchTuples(_ scope: TupleScope, renewals: Bool) -> TupleWatch {
     client.watchTuples(scope, renewals: renewals)
-  }
-
-  func publishTuple(
-    _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime, if condition: TupleCondition?
-  ) throws(TupleError) -> Attempt<TakenTuple> {
-    try client.publish(key, value, lifetime: lifetime, if: condition)
-  }
-
-  /// Writes tuples until there is no room; then the epoch of `BackPressure` to wait for comes with those written.
-  func publishTuples(
-    _ tuples: [(key: TupleKey, value: [UInt8])], from start: Int, lifetime: TupleLifetime
-  ) throws(TupleError) -> (taken: [TakenTuple], epoch: UInt64?) {
-    var taken: [TakenTuple] = []
-    for (key, value) in tuples[start...] {
-      switch try client.publish(key, value, lifetime: lifetime, if: nil) {
-      case .mustWait(let epoch): return (taken, epoch)
-      case .done(let tuple): taken.append(tuple)
-      }
-    }
-    return (taken, nil)
-  }
-
-  func removeTuple(
-    _ key: TupleKey, if condition: TupleCondition?
-  ) throws(TupleError) -> Attempt<TakenTuple?> {
-    try client.removeTuple(key, if: condition)
-  }
-
-  func mergeTuple(_ stored: StoredTuple) throws(TupleError) -> Attempt<Bool> {
-    try client.merge(stored)
-  }
-
-  /// Waits until the store has the write of the given ticket.
-  nonisolated(nonsending) func stored(_ ticket: UInt64) async throws {
-    try await tupleWriter?.written(ticket)
-  }
-
-  /// Waits until the given epoch of `BackPressure` is over.
-  nonisolated(nonsending) func waitForRoom(_ epoch: UInt64) async throws {
-    await client.room.wait(epoch)
-    try Task.checkCancellation()
   }
 }

@@ -46,8 +46,7 @@ public struct Tuples: Sendable {
 
   /// The tuple of a key, as far as this node knows; nil when there is none.
   public nonisolated(nonsending) func tuple(_ key: TupleKey) async -> Tuple? {
-    if node.isDirect { return node.client.driver.tuple(at: key) }
-    return await node.tuple(at: key)
+    await node.withClient { $0.driver.tuple(at: key) }
   }
 
   /// The tuple of a key or the memory of its removal, as far as this node knows; nil when there is neither.
