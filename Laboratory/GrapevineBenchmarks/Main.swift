@@ -65,7 +65,8 @@ struct Main {
     [
       ("core.codec", CodecBenchmark.report), ("core.path", CodecBenchmark.paths),
       ("core.flood", FloodBenchmark.report),
-      ("core.roundTrip", RoundTripBenchmark.report), ("core.cluster", ClusterBenchmark.report),
+      ("core.roundTrip", RoundTripBenchmark.report), ("core.direct", AskBenchmark.report),
+      ("core.cluster", ClusterBenchmark.report),
       ("core.members", MembersBenchmark.report), ("core.memory", MemoryBenchmark.report),
       ("core.simulator", SimulatorBenchmark.report),
       ("core.tuples.sketch", ReconciliationBenchmark.report),
@@ -150,6 +151,8 @@ struct Main {
     case "role-many": try await MemoryBenchmark.many()
     case _ where role.hasPrefix("role-sealed-"):
       guard try await SealedRoles.play(role, words) else { throw usage }
+    case _ where role.hasPrefix("role-direct-"):
+      guard try await AskBenchmark.play(role, Array(words)) else { throw usage }
     case _ where role.hasPrefix("role-actors-"):
       guard try await ActorRoles.play(role, Array(words)) else { throw usage }
     case _ where role.hasPrefix("role-zgossip-"):

@@ -52,6 +52,31 @@ struct DirectTests {
     await #expect(throws: DirectError.notConnected) { try await nodes[0].send("x", to: StableID(name: "m1")) }
   }
 
+  @Test("on the nodes' threads, the answer and the next question carry the confirmations")
+  func carriedConfirmations() async throws {
+    let nodes = try await members(2)
+    let answering = Task(executorPreference: nodes[1].executor) {
+      for await question in nodes[1].questions { try await question.answer(question.payload) }
+    }
+    // More than may be open at once, for longer than the test may take: each must end with its answer.
+    let count = 2 * DirectRules().openCalls
+    let before = await nodes[0].statistics.core
+    try await withTaskExecutorPreference(nodes[0].executor) {
+      for number in 0..<count {
+        var texts: [String] = []
+        let answers = try await nodes[0].ask(
+          "\(number)", of: .member(StableID(name: "m1")), within: .seconds(600))
+        for await answer in answers { texts.append(answer.text) }
+        #expect(texts == ["\(number)"])
+      }
+    }
+    let after = await nodes[0].statistics.core
+    #expect(after.datagramsSent - before.datagramsSent < count * 3 / 2)
+    #expect(after.datagramsReceived - before.datagramsReceived < count * 3 / 2)
+    await leave(nodes)
+    try await answering.value
+  }
+
   @Test("a burst to one member waits for its reader, and all of it arrives once")
   func backPressure() async throws {
     let nodes = try await members(2)

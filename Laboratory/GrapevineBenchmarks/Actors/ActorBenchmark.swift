@@ -67,7 +67,7 @@ enum ActorBenchmark {
     bytes.indices.contains { bytes[$0] == name[0] && bytes[$0...].starts(with: name) }
   }
 
-  private static func note(_ place: Place) -> String {
+  static func note(_ place: ActorRoles.Place) -> String {
     place == .pool ? "the default: tasks in Swift's pool" : "tasks on GossipNode.executor"
   }
 

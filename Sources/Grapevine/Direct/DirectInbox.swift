@@ -8,12 +8,14 @@ final class DirectInbox {
   private struct Ask {
     var until: Instant
     var missing: Int
+    /// Whether the asker runs on the node's thread.
+    var isOnLoop: Bool
     var answered: Set<MemberID> = []
     var continuation: AsyncStream<MemberAnswer>.Continuation
   }
 
   /// A sent message; its outcome may be known before a task waits for it.
-  private enum Said {
+  private enum Sent {
     case underWay
     case known(DirectFailure?)
     case awaited(CheckedContinuation<DirectFailure?, Never>)
@@ -36,9 +38,11 @@ final class DirectInbox {
   var overhear: (@Sendable (Overheard) -> Void)?
   private var asks: [UInt64: Ask] = [:]
   private var counts: [UInt64: (until: Instant, continuation: AsyncStream<Int>.Continuation)] = [:]
-  private var said: [UInt64: Said] = [:]
+  private var sent: [UInt64: Sent] = [:]
   private var progress: [UInt64: Progress] = [:]
   private var isFinished = false
+  /// Questions that are answered or expired, and still open in the core.
+  var endedAsks: [UInt64] = []
   /// Messages and questions dropped because the application has never read any.
   var unread: UInt64 { messages.unreadCount &+ questions.unreadCount &+ inquiries.unreadCount }
   /// Messages and questions that a typed sequence could not decode.
@@ -46,9 +50,11 @@ final class DirectInbox {
 
   /// When the next question of this node's ends, the next counting of receipts, or the next call of an actor.
   var nextDeadline: Instant {
-    let actors = host?.nextDeadline ?? .never
-    guard isCalling else { return actors }
-    return min(actors, asks.values.map(\.until).min() ?? .never, counts.values.map(\.until).min() ?? .never)
+    var deadline = host?.nextDeadline ?? .never
+    guard isCalling else { return deadline }
+    for ask in asks.values { deadline = min(deadline, ask.until) }
+    for count in counts.values { deadline = min(deadline, count.until) }
+    return deadline
   }
 
   /// Whether this node has asked something, or counts receipts.
@@ -73,6 +79,16 @@ final class DirectInbox {
     }
   }
 
+  /// Returns whether all that arrived are answers to askers on the node's thread.
+  func hasOnlyAnswersForLoop(_ buffer: borrowing DirectBuffer) -> Bool {
+    guard buffer.count > 0, !asks.isEmpty else { return false }
+    for index in 0..<buffer.count {
+      let record = buffer.record(index)
+      guard record.kind == .answer, asks[record.call]?.isOnLoop == true else { return false }
+    }
+    return true
+  }
+
   /// Gives readers what arrived, as far as they have room.
   func handOut(_ effects: inout Effects, now: Instant) {
     if effects.direct.count > 0 || !effects.outcomes.isEmpty || isCalling { settle(&effects, now: now) }
@@ -83,7 +99,7 @@ final class DirectInbox {
     var kept: [Int] = []
     for index in 0..<effects.direct.count where !handOut(index, of: effects.direct) { kept.append(index) }
     effects.removeDirect(except: kept)
-    for outcome in effects.outcomes { tell(outcome) }
+    for outcome in effects.outcomes { report(outcome) }
     effects.removeOutcomes()
     for (call, ask) in asks where ask.until <= now { end(call) }
     for (call, count) in counts where count.until <= now {
@@ -140,12 +156,15 @@ final class DirectInbox {
     if ask.answered.count >= ask.missing { end(call) }
   }
 
-  private func end(_ call: UInt64) { asks.removeValue(forKey: call)?.continuation.finish() }
+  private func end(_ call: UInt64) {
+    asks.removeValue(forKey: call)?.continuation.finish()
+    endedAsks.append(call)
+  }
 
-  private func tell(_ outcome: DirectOutcome) {
+  private func report(_ outcome: DirectOutcome) {
     switch outcome {
     case .received(let token): settle(token, nil)
-    case .failed(let token, let failure) where said[token] == nil: host?.messageDidFail(token, failure)
+    case .failed(let token, let failure) where sent[token] == nil: host?.messageDidFail(token, failure)
     case .failed(let token, let failure): settle(token, failure)
     case .receipts(let call, let count): counts[call]?.continuation.yield(count)
     }
@@ -153,26 +172,26 @@ final class DirectInbox {
 
   private func settle(_ token: UInt64, _ failure: DirectFailure?) {
     progress[token] = nil
-    switch said[token] {
+    switch sent[token] {
     case nil, .known: break
-    case .underWay: said[token] = .known(failure)
+    case .underWay: sent[token] = .known(failure)
     case .awaited(let continuation):
-      said[token] = nil
+      sent[token] = nil
       continuation.resume(returning: failure)
     }
   }
 
   /// Keeps the outcome of a message until a task waits for it.
   func expect(_ token: UInt64, onProgress: (@Sendable (Int) -> Void)?) {
-    said[token] = .underWay
+    sent[token] = .underWay
     if let onProgress { progress[token] = Progress(report: onProgress) }
   }
 
   /// Resumes a task when the outcome of its message is known.
   func wait(for token: UInt64, _ continuation: CheckedContinuation<DirectFailure?, Never>) {
-    if case .underWay = said[token], !isFinished {
-      said[token] = .awaited(continuation)
-    } else if case .known(let failure) = said.removeValue(forKey: token) {
+    if case .underWay = sent[token], !isFinished {
+      sent[token] = .awaited(continuation)
+    } else if case .known(let failure) = sent.removeValue(forKey: token) {
       continuation.resume(returning: failure)
     } else {
       continuation.resume(returning: .gone)
@@ -182,19 +201,21 @@ final class DirectInbox {
   /// Stops waiting for the outcome of a message.
   func stopWaiting(for token: UInt64) {
     progress[token] = nil
-    if case .awaited(let continuation) = said.removeValue(forKey: token) {
+    if case .awaited(let continuation) = sent.removeValue(forKey: token) {
       continuation.resume(returning: .timedOut)
     }
   }
 
   /// The answers to a question.
   func answers(
-    to question: AskedQuestion, until: Instant, onEnd: @escaping @Sendable () -> Void
+    to question: AskedQuestion, until: Instant, isOnLoop: Bool = false,
+    onCancel: @escaping @Sendable () -> Void
   ) -> MemberAnswers {
     let (stream, continuation) = AsyncStream.makeStream(of: MemberAnswer.self)
     if question.expected > 0, !isFinished {
-      asks[question.call] = Ask(until: until, missing: question.expected, continuation: continuation)
-      continuation.onTermination = { _ in onEnd() }
+      asks[question.call] = Ask(
+        until: until, missing: question.expected, isOnLoop: isOnLoop, continuation: continuation)
+      continuation.onTermination = { if case .cancelled = $0 { onCancel() } }
     } else {
       continuation.finish()
     }
@@ -229,6 +250,6 @@ final class DirectInbox {
     for call in asks.keys { end(call) }
     for count in counts.values { count.continuation.finish() }
     counts = [:]
-    for token in said.keys { settle(token, .gone) }
+    for token in sent.keys { settle(token, .gone) }
   }
 }

@@ -56,7 +56,7 @@ public struct MemberQuestion: DirectContent, Sendable {
   public nonisolated(nonsending) func answer(_ content: some MessageContent) async throws {
     guard let node = node.node else { throw DirectError.notConnected }
     let message = try content.encodedMessage()
-    try await node.say { try $0.answer(call, with: message) }
+    try await node.sendConfirmed { try $0.answer(call, with: message) }
   }
 }
 

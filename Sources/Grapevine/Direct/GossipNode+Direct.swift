@@ -20,7 +20,7 @@ extension GossipNode {
   ///   it; it may have got it. `CancellationError`; a long message is withdrawn, but the member may have it.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to member: StableID) async throws {
     let message = try content.encodedMessage()
-    try await acquainted(with: [member]) { try await say { try $0.send(message, to: member) } }
+    try await acquainted(with: [member]) { try await sendConfirmed { try $0.send(message, to: member) } }
   }
 
   /// Sends bytes, text or a value to one member, and reports how much of it has arrived.
@@ -38,7 +38,7 @@ extension GossipNode {
     let message = try content.encodedMessage()
     let total = message.bytes.count
     try await acquainted(with: [member]) {
-      try await say { try $0.send(message, to: member) { if $0 < total { onProgress($0, total) } } }
+      try await sendConfirmed { try $0.send(message, to: member) { if $0 < total { onProgress($0, total) } } }
     }
     onProgress(total, total)
   }
@@ -81,22 +81,29 @@ extension GossipNode {
     members.contains { client.driver.node.formerMember($0) != nil }
   }
 
-  /// Has something said, and waits until it is confirmed.
-  nonisolated(nonsending) func say(
-    _ attempt: @Sendable (NodeClient) throws -> Attempt<UInt64>
+  /// Sends a message, and waits until it is confirmed.
+  nonisolated(nonsending) func sendConfirmed(
+    _ send: @Sendable (NodeClient) throws -> Attempt<UInt64>
   ) async throws {
-    let token = try await retry(attempt)
-    let failure = await withTaskCancellationHandler {
-      await outcome(of: token)
-    } onCancel: {
-      Task { await self.stopWaiting(for: token) }
-    }
-    try Task.checkCancellation()
-    if let failure { throw failure }
+    while case .mustWait(let epoch) = try await attemptConfirmed(send) { try await waitForRoom(epoch) }
   }
 
-  private func outcome(of token: UInt64) async -> DirectFailure? {
-    await withCheckedContinuation { client.directInbox.wait(for: token, $0) }
+  /// Sends and waits in one visit to the node's thread.
+  private func attemptConfirmed(
+    _ send: @Sendable (NodeClient) throws -> Attempt<UInt64>
+  ) async throws -> Attempt<Void> {
+    switch try send(client) {
+    case .mustWait(let epoch): return .mustWait(since: epoch)
+    case .done(let token):
+      let failure = await withTaskCancellationHandler {
+        await withCheckedContinuation { client.directInbox.wait(for: token, $0) }
+      } onCancel: {
+        Task { await self.stopWaiting(for: token) }
+      }
+      try Task.checkCancellation()
+      if let failure { throw failure }
+      return .done(())
+    }
   }
 
   private func stopWaiting(for token: UInt64) {
@@ -130,15 +137,15 @@ extension GossipNode {
     _ content: some MessageContent, of audience: Audience = .all, within time: Duration = .seconds(5)
   ) async throws -> MemberAnswers {
     let message = try content.encodedMessage()
-    let endCall = callEnder
+    let (endCall, isOnLoop) = (callEnder, isOnLoop)
     let ask: @Sendable (NodeClient) throws -> Attempt<MemberAnswers> = {
-      try $0.ask(message, audience, lifetime: time, onEnd: endCall)
+      try $0.ask(message, audience, lifetime: time, isOnLoop: isOnLoop, onCancel: endCall)
     }
     guard case .members(let members) = audience else { return try await retry(ask) }
     return try await acquainted(with: members) { try await retry(ask) }
   }
 
-  /// Ends a question, or the counting of receipts, from any thread.
+  /// Ends a question or a count of receipts from any thread, when its reader stops early.
   nonisolated var callEnder: @Sendable (UInt64) -> Void {
     { [weak self] call in Task { [weak self] in await self?.endCall(call) } }
   }

@@ -18,18 +18,18 @@ extension NodeClient {
   func send(_ message: EncodedMessage, to id: StableID, onProgress: (@Sendable (Int) -> Void)? = nil)
     throws(DirectError) -> Attempt<UInt64>
   {
-    try say(message, onProgress: onProgress) { node, bytes, now throws(DirectError) in
+    try transmit(message, onProgress: onProgress) { node, bytes, now throws(DirectError) in
       try node.send(bytes, to: id, isTagged: message.isTagged, now: now)
     }
   }
 
   func answer(_ call: UInt64, with message: EncodedMessage) throws(DirectError) -> Attempt<UInt64> {
-    try say(message) { node, bytes, now throws(DirectError) in
+    try transmit(message) { node, bytes, now throws(DirectError) in
       try node.answer(call, with: bytes, isTagged: message.isTagged, now: now)
     }
   }
 
-  private func say(
+  private func transmit(
     _ message: EncodedMessage, onProgress: (@Sendable (Int) -> Void)? = nil,
     _ body: (inout Node, UnsafeRawBufferPointer, Instant) throws(DirectError) -> UInt64
   ) throws(DirectError) -> Attempt<UInt64> {
@@ -41,14 +41,16 @@ extension NodeClient {
   }
 
   func ask(
-    _ message: EncodedMessage, _ audience: Audience, lifetime: Duration,
-    onEnd: @escaping @Sendable (UInt64) -> Void
+    _ message: EncodedMessage, _ audience: Audience, lifetime: Duration, isOnLoop: Bool,
+    onCancel: @escaping @Sendable (UInt64) -> Void
   ) throws(DirectError) -> Attempt<MemberAnswers> {
     try attempt { node, now throws(DirectError) in
       let question = try message.bytes.withRawBytes { bytes throws(DirectError) in
         try node.ask(bytes, audience, isTagged: message.isTagged, lifetime: lifetime, now: now)
       }
-      return directInbox.answers(to: question, until: now + lifetime.asNanoseconds) { onEnd(question.call) }
+      return directInbox.answers(to: question, until: now + lifetime.asNanoseconds, isOnLoop: isOnLoop) {
+        onCancel(question.call)
+      }
     }
   }
 
@@ -111,6 +113,12 @@ extension NodeClient {
       continuation.finish()
       return stream
     }
+  }
+
+  /// Passes arrived messages and outcomes to their readers, and ends the questions that are answered or expired.
+  func deliverDirect() {
+    directInbox.handOut(&driver.effects, now: MonotonicClock.now())
+    while let call = directInbox.endedAsks.popLast() { driver.node.endAsk(call) }
   }
 
   /// Ends a question, or a count of receipts.

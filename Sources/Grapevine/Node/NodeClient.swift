@@ -17,6 +17,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   var keepsRoomForUrgent = false
   /// When the last step said that the next one is due.
   private var lastDeadline = Instant.never
+  /// Whether the last step ended before sending; see `yieldsToAskers`.
+  private var hasYielded = false
   private var wasFull = false
   private var patience: ReaderPatience
   /// Messages that readers missed and were not told of yet, and the number of those they were told of.
@@ -108,23 +110,12 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let mustHold = holdsBack()
     let isDue = lastDeadline <= MonotonicClock.now()
     // Whether writers that found no room may find some now. A step that only follows their own attempts makes none.
-    var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue
+    var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue || hasYielded
     driver.wantChanges(tuples.isRead)
     // Other steps find nothing to receive. Deadlines count because streams close old connections while they receive.
-    if !mustHold, readable || isDue || driver.hasArrived {
-      for _ in 0..<Self.batchesPerStep {
-        let count = driver.receive()
-        guard count > 0 else { break }
-        hasProgress = true
-        if driver.effects.changes.fill > 0.5 { reportChanges() }
-        // Waking a reader costs more than a batch does, so messages that arrive together are handed over together.
-        if driver.effects.deliveries.fill > 0.5 {
-          deliver()
-          if inbox.isFull, !patience.isOver { break }
-        }
-        // A single datagram is usually the last, so another look at the socket would find nothing.
-        if count == 1, !driver.hasArrived { break }
-      }
+    if !mustHold, readable || isDue || driver.hasArrived, receiveBatches() { hasProgress = true }
+    if yieldsToAskers() {
+      return EventLoopWait(deadline: Instant(), wantsWritable: isBlocked, wantsReadable: !mustHold)
     }
     followContacts()
     // After receiving: acknowledgements may have made room for staged messages.
@@ -134,7 +125,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     wait.wantsWritable = !driver.advance()
     reportChanges()
     driver.keepTuples()
-    directInbox.handOut(&driver.effects, now: MonotonicClock.now())
+    deliverDirect()
     if hasProgress { room.open() }
     writesSinceStep = 0
     isBlocked = wait.wantsWritable
@@ -151,6 +142,31 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if driver.hasArrived, !mustHold { wait.deadline = MonotonicClock.now() }
     lastDeadline = wait.deadline
     return wait
+  }
+
+  /// Receives some batches of datagrams; returns whether there were any.
+  private func receiveBatches() -> Bool {
+    for round in 0..<Self.batchesPerStep {
+      let count = driver.receive()
+      guard count > 0 else { return round > 0 }
+      if driver.effects.changes.fill > 0.5 { reportChanges() }
+      // Waking a reader costs more than a batch does, so messages that arrive together are handed over together.
+      if driver.effects.deliveries.fill > 0.5 {
+        deliver()
+        if inbox.isFull, !patience.isOver { break }
+      }
+      // A single datagram is usually the last, so another look at the socket would find nothing.
+      if count == 1, !driver.hasArrived { break }
+    }
+    return true
+  }
+
+  /// Delivers answers to askers on this thread, and returns whether they run before the node sends. Their next question
+  /// then carries the confirmation, which saves a datagram. The step after it always sends.
+  private func yieldsToAskers() -> Bool {
+    hasYielded = !hasYielded && directInbox.hasOnlyAnswersForLoop(driver.effects.direct)
+    if hasYielded { deliverDirect() }
+    return hasYielded
   }
 
   /// Whether datagrams are to wait in the system's buffer because readers are behind.

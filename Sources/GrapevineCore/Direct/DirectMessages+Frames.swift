@@ -247,10 +247,11 @@ extension DirectMessages {
       counters.deferred &+= 1
       return
     }
-    scheduleConfirmation(place, awaitsReply: header.purpose == .actor && !header.isLong, now: now)
+    let expectsReply = header.purpose == .actor || header.purpose == .question
+    scheduleConfirmation(place, awaitsReply: expectsReply && !header.isLong, now: now)
   }
 
-  /// The time for which the confirmation of an actor's message waits for a reply or the next call to carry it.
+  /// The time for which the confirmation of a question or an actor's message waits for a reply to carry it.
   /// Chosen here: a tenth of the shortest time before a retry.
   private static var confirmationDelay: Nanoseconds { 2_000_000 }
 
