@@ -35,6 +35,8 @@ struct ControlClient {
   var later: [UInt8] = []
   /// The waiting writer; it learns whether the client is still connected.
   var waiter: UnsafeContinuation<Bool, Never>?
+  /// The events for which its descriptor is watched.
+  var watched = (reads: true, writes: false)
 
   init(descriptor: Int32, deadline: Instant) {
     self.descriptor = descriptor
@@ -49,6 +51,9 @@ struct ControlClient {
 
   /// Whether some of its request is still to come.
   var isAsking: Bool { answer == nil && !isAnswered }
+
+  /// The events to watch for. Nothing is read after the request; a disconnect is reported regardless.
+  var interest: (reads: Bool, writes: Bool) { (isAsking && held == nil, isBlocked) }
 
   /// Whether its line is still to come.
   var isNewcomer: Bool { isAsking && announced == nil }

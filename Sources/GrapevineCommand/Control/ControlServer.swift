@@ -1,8 +1,7 @@
 // The server of the control socket. No client can harm the agent or hold it up.
 //
-// Two threads sleep until a client connects: one waits in `poll`; the other, this actor's, reads, writes and runs the
-// answers. Neither is the node's, and only `poll` blocks. A client that is slow, silent or malicious costs a place,
-// some bytes and some seconds, all of them bounded.
+// It has an event loop of its own, apart from the node's, which reads, writes and runs the answers. A client that is
+// slow, silent or malicious costs a slot, some bytes and some seconds, all of them bounded.
 
 import GrapevineConsole
 import GrapevineCore
@@ -22,6 +21,10 @@ actor ControlServer {
 
   /// Files of the process that clients leave to others. Chosen here.
   private static let filesLeft = 2
+  /// The time between two checks of the socket's file. Chosen here.
+  private static let socketCheckInterval: Nanoseconds = 2_000_000_000
+  /// The tag of the listening socket; ids of clients begin at 1.
+  private static let socketTag: UInt64 = 0
 
   private var socket: ControlSocket
   /// Makes the socket anew after it was removed; nil when that is not possible now.
@@ -34,10 +37,14 @@ actor ControlServer {
   private let loop: EventLoop
   private var clients: [Int: ControlClient] = [:]
   private var nextClient = 0
-  private var wakeRead: Int32 = -1
-  private var wakeWrite: Int32 = -1
-  private var isWoken = false
-  private var isStopped = false
+  /// Watches the socket and the clients, with their ids as tags.
+  private let ready: ReadyQueue
+  /// This server from `start` to `stop`: the loop does not keep its client alive.
+  private var running: ControlServer?
+  /// When the clients must be checked for timeouts, held requests and changed interests.
+  private var reviewAt = Instant()
+  /// When to check whether the socket's file exists.
+  private var socketCheckAt = Instant()
   /// Until when no client is accepted, because the process has no descriptors left.
   private var acceptsFrom = Instant(nanoseconds: 0)
   private var scratch = [UInt8](repeating: 0, count: 64 << 10)
@@ -59,96 +66,78 @@ actor ControlServer {
     self.patience = patience
     self.longLimit = longLimit
     self.renew = renew
+    ready = try ReadyQueue()
     loop = try EventLoop(name: "control")
   }
 
   /// Serves until `stop`.
   ///
-  /// - Throws: `TransportError` when the process may have no more descriptors or threads.
-  func start() throws {
-    var ends: [Int32] = [-1, -1]
-    let error = OpenDescriptor.pipe(&ends)
-    guard error == 0 else { throw TransportError.system(call: "pipe", error: -error) }
-    for end in ends { UnixSocket.makeNonBlocking(end) }
-    (wakeRead, wakeWrite) = (ends[0], ends[1])
-    let waiter = try EventLoop(name: "control-wait")
-    Task.detached(executorPreference: waiter) {
-      var ready: [pollfd] = []
-      while let wait = await self.turn(ready) { ready = wait.poll() }
-    }
+  /// - Throws: `TransportError` when the socket cannot be watched.
+  func start() throws(TransportError) {
+    guard watch(socket) else { throw .system(call: "watching the control socket", error: errno) }
+    try loop.watch(ready.descriptor)
+    running = self
+    loop.attach(self)
   }
 
-  /// Lets go of all clients and of the socket.
+  /// Closes all connections and the socket.
   func stop() {
-    isStopped = true
-    wake()
+    guard running.take() != nil else { return }
+    for id in clients.keys { drop(id) }
+    closeWatched(socket.descriptor)
   }
 
   private var now: Instant { MonotonicClock.now() }
+
+  private func watch(_ socket: ControlSocket) -> Bool {
+    ready.add(socket.descriptor, tag: Self.socketTag, readable: true, writable: false)
+  }
+
+  private func closeWatched(_ descriptor: Int32) {
+    ready.remove(descriptor)
+    close(descriptor)
+  }
 }
 
-// Waiting.
-extension ControlServer {
-  /// The descriptors and the time that the other thread waits for.
-  struct Wait: Sendable {
-    var descriptors: [pollfd]
-    var milliseconds: Int32
-    /// The socket. The wait ends soon after its file is removed.
-    var socket: ControlSocket
-
-    /// Milliseconds between two looks whether the socket is there. Chosen here.
-    private static let pause: Int32 = 2_000
-
-    /// Waits; returns the descriptors that are ready.
-    func poll() -> [pollfd] {
-      var rest = milliseconds
-      while rest < 0 || rest > Self.pause {
-        let ready = poll(Self.pause)
-        guard ready.isEmpty, socket.isThere else { return ready }
-        if rest > 0 { rest -= Self.pause }
-      }
-      return poll(rest)
-    }
-
-    private func poll(_ milliseconds: Int32) -> [pollfd] {
-      var list = descriptors
-      #if canImport(Glibc)
-        _ = Glibc.poll(&list, nfds_t(list.count), milliseconds)
-      #elseif canImport(Musl)
-        _ = Musl.poll(&list, nfds_t(list.count), milliseconds)
-      #else
-        _ = Darwin.poll(&list, nfds_t(list.count), milliseconds)
-      #endif
-      return list.filter { $0.revents != 0 }
+extension ControlServer: EventLoopClient {
+  nonisolated func step(readable: Bool, writable: Bool) -> EventLoopWait {
+    assumeIsolated { server in
+      guard server.running != nil else { return EventLoopWait() }
+      if readable { server.serveReady() }
+      if server.socketCheckAt <= server.now { server.checkSocket() }
+      if server.reviewAt <= server.now { server.reviewClients() }
+      return EventLoopWait(deadline: min(server.reviewAt, server.socketCheckAt))
     }
   }
 
-  /// Ends the other thread's wait, so that it begins again with the present descriptors.
-  private func wake() {
-    guard !isWoken, wakeWrite >= 0 else { return }
-    isWoken = true
-    var byte: UInt8 = 0
-    _ = write(wakeWrite, &byte, 1)
+  /// Accepts, reads and writes where the descriptors allow it.
+  private func serveReady() {
+    for index in 0..<ready.look() {
+      let event = ready.event(index)
+      if event.tag == Self.socketTag { acceptAll() } else { serve(Int(event.tag), event) }
+    }
+    scheduleReview()
   }
 
-  /// Reads and writes where the descriptors allow it; nil when the server has ended.
-  private func turn(_ ready: [pollfd]) -> Wait? {
-    isWoken = true
-    defer { isWoken = false }
-    for item in ready {
-      if item.fd == wakeRead {
-        _ = scratch.withUnsafeMutableBytes { read(wakeRead, $0.baseAddress, $0.count) }
-      } else if let id = clients.first(where: { $0.value.descriptor == item.fd })?.key {
-        serve(id, item.revents)
-      }
+  private func scheduleReview() { reviewAt = Instant() }
+
+  /// Listens at the same path again after the socket was removed, for example by a cleaner of old files.
+  private func checkSocket() {
+    socketCheckAt = now + Self.socketCheckInterval
+    guard !socket.isThere, let made = renew() else { return }
+    guard watch(made) else {
+      made.remove()
+      close(made.descriptor)
+      return
     }
-    // Last, since a new connection may get the descriptor of a client that is in the list.
-    if ready.contains(where: { $0.fd == socket.descriptor }) { acceptAll() }
-    guard !isStopped else {
-      end()
-      return nil
-    }
-    if ready.isEmpty, !socket.isThere { makeSocketAnew() }
+    acceptAll()
+    closeWatched(socket.descriptor)
+    socket = made
+    scheduleReview()
+  }
+
+  /// Drops the clients that timed out, continues held requests, and updates what the loop waits for.
+  private func reviewClients() {
     let time = now
     for (id, client) in clients where client.deadline <= time {
       let isHeld = client.held != nil
@@ -160,45 +149,16 @@ extension ControlServer {
       drop(id)
     }
     takeHeld()
-    return nextWait(time)
-  }
-
-  /// Listens at the same path again after the socket was removed, for example by a cleaner of old files.
-  private func makeSocketAnew() {
-    guard let made = renew() else { return }
-    acceptAll()
-    close(socket.descriptor)
-    socket = made
-  }
-
-  private func nextWait(_ time: Instant) -> Wait {
-    var wait = Wait(
-      descriptors: [pollfd(fd: wakeRead, events: Int16(POLLIN), revents: 0)], milliseconds: -1, socket: socket
-    )
-    var deadline = Instant.never
-    if acceptsFrom <= time {
-      wait.descriptors.append(pollfd(fd: socket.descriptor, events: Int16(POLLIN), revents: 0))
-    } else {
-      deadline = acceptsFrom
+    let accepts = acceptsFrom <= time
+    ready.change(socket.descriptor, tag: Self.socketTag, readable: accepts, writable: false)
+    reviewAt = accepts ? .never : acceptsFrom
+    for (id, client) in clients {
+      reviewAt = min(reviewAt, client.deadline)
+      guard client.watched != client.interest else { continue }
+      clients[id]?.watched = client.interest
+      ready.change(
+        client.descriptor, tag: UInt64(id), readable: client.interest.reads, writable: client.interest.writes)
     }
-    for client in clients.values {
-      // After its request nothing is read any more; that a client is gone is told without being asked for.
-      let events = (client.isAsking && client.held == nil ? POLLIN : 0) | (client.isBlocked ? POLLOUT : 0)
-      wait.descriptors.append(pollfd(fd: client.descriptor, events: Int16(events), revents: 0))
-      deadline = min(deadline, client.deadline)
-    }
-    guard deadline < .never else { return wait }
-    let rest = deadline.nanoseconds - min(deadline.nanoseconds, time.nanoseconds)
-    wait.milliseconds = Int32(clamping: rest / 1_000_000 + 1)
-    return wait
-  }
-
-  private func end() {
-    for id in clients.keys { drop(id) }
-    close(socket.descriptor)
-    close(wakeRead)
-    close(wakeWrite)
-    wakeWrite = -1
   }
 }
 
@@ -219,21 +179,22 @@ extension ControlServer {
       }
       nextClient += 1
       clients[nextClient] = ControlClient(descriptor: descriptor, deadline: now + patience)
+      guard ready.add(descriptor, tag: UInt64(nextClient), readable: true, writable: false) else {
+        refuse(nextClient, "the agent cannot watch another connection: try again later")
+        return drop(nextClient)
+      }
       guard clients.values.count(where: { $0.isNewcomer }) > Self.newcomerLimit else { continue }
       refuse(nextClient, "\(Self.newcomerLimit) others have asked nothing yet: try again later")
       drop(nextClient)
     }
   }
 
-  private func serve(_ id: Int, _ events: Int16) {
-    if events & Int16(POLLOUT) != 0 { writeOutgoing(id) }
+  private func serve(_ id: Int, _ event: ReadyQueue.Event) {
+    if event.writable { writeOutgoing(id) }
     // Only a field is read: a copy of the client would make every later change copy its bytes.
-    guard let isAsking = clients[id]?.isAsking else { return }
-    if isAsking, events & Int16(POLLIN) != 0, clients[id]?.held == nil {
-      readRequest(id)
-    } else if events & Int16(POLLHUP | POLLERR | POLLNVAL) != 0 {
-      drop(id)
-    }
+    guard event.readable, let reads = clients[id]?.interest.reads else { return }
+    // A descriptor that is not watched for reading is readable when the client has disconnected.
+    if reads { readRequest(id) } else { drop(id) }
   }
 
   /// Ends a connection and the task that writes to it.
@@ -243,10 +204,9 @@ extension ControlServer {
     client.waiter?.resume(returning: false)
     // A connection that ends with bytes unread looks broken at the other end, which should read its answer.
     _ = scratch.withUnsafeMutableBytes { read(client.descriptor, $0.baseAddress, $0.count) }
-    close(client.descriptor)
+    closeWatched(client.descriptor)
     acceptsFrom = Instant()
-    // The other thread may hold the connection in `poll`, and its other end sees no end until it lets go.
-    wake()
+    scheduleReview()
   }
 
   /// Says why there is no answer, as far as the client takes it now.
@@ -480,7 +440,7 @@ extension ControlServer {
     } else {
       clients[id]?.isBlocked = true
       if !rest.mayPause, count > 0 || rest.deadline == .never { clients[id]?.deadline = now + patience }
-      wake()
+      scheduleReview()
     }
   }
 }

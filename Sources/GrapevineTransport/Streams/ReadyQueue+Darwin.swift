@@ -4,25 +4,25 @@
   import Darwin
 
   /// Watches descriptors for one thread.
-  final class ReadyQueue {
+  package final class ReadyQueue {
     /// The state of a descriptor.
-    struct Event {
+    package struct Event {
       /// The tag it was added with.
-      var tag: UInt64
+      package var tag: UInt64
       /// It has something to receive, an end, or an error.
-      var readable: Bool
+      package var readable: Bool
       /// It takes bytes, or has an error.
-      var writable: Bool
+      package var writable: Bool
     }
 
     /// Readable while one of the watched is ready.
-    let descriptor: Int32
+    package let descriptor: Int32
     private let events: UnsafeMutablePointer<kevent> = zeroed(eventLimit)
 
     /// Events of one look. Chosen here: as many as datagrams in a batch.
     private static let eventLimit = TransportLimits.batch
 
-    init() throws(TransportError) {
+    package init() throws(TransportError) {
       descriptor = kqueue()
       guard descriptor >= 0 else { throw .system(call: "kqueue", error: errno) }
       _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
@@ -34,26 +34,26 @@
     }
 
     /// Watches a descriptor; false when the system refuses.
-    func add(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) -> Bool {
+    package func add(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) -> Bool {
       control(watched, EVFILT_READ, tag, readable) && control(watched, EVFILT_WRITE, tag, writable)
     }
 
     /// Changes the events for which a descriptor is watched.
-    func change(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) {
+    package func change(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) {
       _ = add(watched, tag: tag, readable: readable, writable: writable)
     }
 
     /// Ends the watch over a descriptor that is about to be closed, which does it by itself here (kqueue(2)).
-    func remove(_ watched: Int32) {}
+    package func remove(_ watched: Int32) {}
 
     /// Looks which are ready, without waiting; returns their number.
-    func look() -> Int {
+    package func look() -> Int {
       var none = timespec()
       return max(0, Int(kevent(descriptor, nil, 0, events, Int32(Self.eventLimit), &none)))
     }
 
     /// An event that `look` has found.
-    func event(_ index: Int) -> Event {
+    package func event(_ index: Int) -> Event {
       let isEnd = events[index].flags & UInt16(EV_EOF) != 0
       return Event(
         tag: UInt64(UInt(bitPattern: events[index].udata)),

@@ -10,25 +10,25 @@
   #endif
 
   /// Watches descriptors for one thread.
-  final class ReadyQueue {
+  package final class ReadyQueue {
     /// The state of a descriptor.
-    struct Event {
+    package struct Event {
       /// The tag it was added with.
-      var tag: UInt64
+      package var tag: UInt64
       /// It has something to receive, an end, or an error.
-      var readable: Bool
+      package var readable: Bool
       /// It takes bytes, or has an error.
-      var writable: Bool
+      package var writable: Bool
     }
 
     /// Readable while one of the watched is ready.
-    let descriptor: Int32
+    package let descriptor: Int32
     private let events: UnsafeMutablePointer<epoll_event> = zeroed(eventLimit)
 
     /// Events of one look. Chosen here: as many as datagrams in a batch.
     private static let eventLimit = TransportLimits.batch
 
-    init() throws(TransportError) {
+    package init() throws(TransportError) {
       descriptor = epoll_create1(Int32(EPOLL_CLOEXEC))
       guard descriptor >= 0 else { throw .system(call: "epoll_create1", error: errno) }
     }
@@ -39,12 +39,12 @@
     }
 
     /// Watches a descriptor; false when the system refuses.
-    func add(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) -> Bool {
+    package func add(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) -> Bool {
       control(EPOLL_CTL_ADD, watched, tag, readable, writable)
     }
 
     /// Changes the events for which a descriptor is watched.
-    func change(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) {
+    package func change(_ watched: Int32, tag: UInt64, readable: Bool, writable: Bool) {
       _ = control(EPOLL_CTL_MOD, watched, tag, readable, writable)
     }
 
@@ -52,17 +52,17 @@
     ///
     /// To close it is not enough: epoll goes on reporting it while a forked child has a copy (epoll(7), questions and
     /// answers), and the loop would never sleep.
-    func remove(_ watched: Int32) {
+    package func remove(_ watched: Int32) {
       _ = control(EPOLL_CTL_DEL, watched, 0, false, false)
     }
 
     /// Looks which are ready, without waiting; returns their number.
-    func look() -> Int {
+    package func look() -> Int {
       max(0, Int(epoll_wait(descriptor, events, Int32(Self.eventLimit), 0)))
     }
 
     /// An event that `look` has found.
-    func event(_ index: Int) -> Event {
+    package func event(_ index: Int) -> Event {
       let flags = events[index].events
       let isBroken = flags & (EPOLLERR.rawValue | EPOLLHUP.rawValue) != 0
       return Event(
