@@ -15,11 +15,6 @@ final class TupleFeed: Sendable {
   /// The queues of all present readers.
   var queues: [TupleQueue] { readers.all }
 
-  /// Tells a change to every reader that watches its key.
-  func tell(_ change: TupleChange) {
-    for queue in queues where change.tuple.key.withUnsafeBytes(queue.scope.contains) { queue.put(change)?() }
-  }
-
   /// A new reader's subscription; one that ends at once when the feed has ended.
   ///
   /// - Parameter present: The tuples that are there, to be told first; nil when only changes are.

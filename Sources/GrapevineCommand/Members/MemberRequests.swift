@@ -94,18 +94,25 @@ extension ControlRequest {
     }
   }
 
+  static func tags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
+    ControlRequest(name: "tags", usage: "tags KEY=VALUE...") { words, answer in
+      let new = try Tags.parse(words)
+      try await changeTags(node, tags, answer) { $0 = new }
+    }
+  }
+
   private static func setTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
     ControlRequest(name: "tag-set", usage: "tag-set [KEY=VALUE...]") { words, answer in
       let new = try Tags.parse(words)
       try refuseRegion(in: new.keys)
-      try await change(node, tags, answer) { $0.merge(new) { $1 } }
+      try await changeTags(node, tags, answer) { $0.merge(new) { $1 } }
     }
   }
 
   private static func removeTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
     ControlRequest(name: "tag-remove", usage: "tag-remove KEY...") { words, answer in
       try refuseRegion(in: words)
-      try await change(node, tags, answer) { present in
+      try await changeTags(node, tags, answer) { present in
         for word in words {
           guard present.removeValue(forKey: word) != nil else {
             throw ControlFailure("there is no tag \(quoted(word))", reason: "unknown")
@@ -122,7 +129,7 @@ extension ControlRequest {
       "the tag \"region\" shows where the agent is: to change that, start it again with --region NAME")
   }
 
-  static func change(
+  private static func changeTags(
     _ node: GossipNode, _ tags: AgentTags, _ answer: ControlAnswer,
     _ body: (inout [String: String]) throws -> Void
   ) async throws {

@@ -4,6 +4,13 @@ import Testing
 
 @testable import Grapevine
 
+extension TupleFeed {
+  /// Sends a change to every reader that watches its key, as the node does.
+  fileprivate func tell(_ change: TupleChange) {
+    for queue in queues where change.tuple.key.withUnsafeBytes(queue.scope.contains) { queue.put(change)?() }
+  }
+}
+
 @Suite("What becomes of tuples, on its way to readers", .timeLimit(.minutes(5)))
 struct TupleFeedTests {
   /// All waiting entries of a queue after the end of its feed.
