@@ -11,7 +11,7 @@ final class OpenStore {
   private let delete: Statement
   private let share: Statement
   /// Nil when a full disk has no room for its table.
-  private let remember: Statement?
+  private var remember: Statement?
   private let begin: Statement
   private let commit: Statement
   private let rollback: Statement
@@ -24,7 +24,9 @@ final class OpenStore {
 
   /// Opens the file and makes sure that it is sound and ours; gives a new one its tables, and an earlier version the
   /// present ones.
-  init(_ path: String, pageLimit: Int?, onRow: @escaping () -> Void = {}) throws(StoreFault) {
+  static func openAndUpgrade(_ path: String, pageLimit: Int?, onRow: @escaping () -> Void = {})
+    throws(StoreFault) -> OpenStore
+  {
     let connection = try Connection(path)
     // Before anything is read: SQLite then needs no memory shared with other processes.
     try connection.run("PRAGMA locking_mode=EXCLUSIVE")
@@ -41,23 +43,29 @@ final class OpenStore {
       let verdict = try connection.text("PRAGMA quick_check(1)")
       guard verdict == "ok" else { throw StoreFault(code: SQLITE_CORRUPT, "is damaged: \(verdict)") }
     }
+    let upgradedFrom = 1..<StoreFiles.version ~= version ? Int(version) : nil
+    do throws(StoreFault) { if upgradedFrom != nil { try tables.upgrade() } } catch { throw error.ofTables }
+    let store = try OpenStore(connection, upgradedFrom: upgradedFrom)
+    try? tables.createHistory()
+    store.remember = try? connection.prepare(
+      "INSERT OR REPLACE INTO history(id, clock, since, doubt, sum) VALUES(1, ?1, ?2, ?3, ?4)")
+    return store
+  }
+
+  private init(_ connection: Connection, upgradedFrom: Int?) throws(StoreFault) {
     do throws(StoreFault) {
-      if 1..<StoreFiles.version ~= version { try tables.upgrade() }
       rows = try RowWriter(connection, "tuples", on: .replace)
       delete = try connection.prepare("DELETE FROM tuples WHERE key = ?1")
       share = try connection.prepare(
         "INSERT INTO shared(id, clock, sum) VALUES(1, ?1, ?2) ON CONFLICT(id) DO UPDATE SET clock = ?1, sum = ?2"
       )
-      try? tables.createHistory()
-      remember = try? connection.prepare(
-        "INSERT OR REPLACE INTO history(id, clock, since, doubt, sum) VALUES(1, ?1, ?2, ?3, ?4)")
     } catch {
       throw error.ofTables
     }
     begin = try connection.prepare("BEGIN IMMEDIATE")
     commit = try connection.prepare("COMMIT")
     rollback = try connection.prepare("ROLLBACK")
-    upgradedFrom = 1..<StoreFiles.version ~= version ? Int(version) : nil
+    self.upgradedFrom = upgradedFrom
     self.connection = connection
   }
 

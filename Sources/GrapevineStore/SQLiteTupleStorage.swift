@@ -77,7 +77,7 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
   private func reopen() throws(StoreFault) {
     try StoreReplacement(path: path).resume()
     try StoreFiles.examine(path)
-    open = try OpenStore(path, pageLimit: pageLimit)
+    open = try OpenStore.openAndUpgrade(path, pageLimit: pageLimit)
     open?.noteContent(of: path)
     place = StorePlace(of: path)
   }
@@ -87,7 +87,8 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
   private func replaceDamaged(_ fault: StoreFault) throws(TupleStoreError) -> LoadedTuples {
     do throws(StoreFault) {
       let replacement = StoreReplacement(path: path)
-      let findings = try OpenStore(try replacement.begin(), pageLimit: pageLimit).salvage(from: path)
+      let findings = try OpenStore.openAndUpgrade(try replacement.begin(), pageLimit: pageLimit).salvage(
+        from: path)
       try replacement.complete()
       let setAside = try StoreFiles.setAside(path)
       var loaded = try begin()

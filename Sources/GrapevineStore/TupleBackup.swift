@@ -44,7 +44,7 @@ public enum TupleBackup {
   }
 
   private static func fill(_ path: String, with records: LoadedTuples) throws(StoreFault) {
-    let store = try OpenStore(path, pageLimit: nil)
+    let store = try OpenStore.openAndUpgrade(path, pageLimit: nil)
     try store.save(records.tuples, forgetting: [], history: records.history)
     try store.settle()
   }

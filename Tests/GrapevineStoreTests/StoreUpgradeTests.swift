@@ -102,7 +102,7 @@ struct StoreUpgradeTests {
     try writeFirst()
     let copy = try TemporaryDirectory()
     var count = 0
-    _ = try OpenStore(directory.store, pageLimit: nil) {
+    _ = try OpenStore.openAndUpgrade(directory.store, pageLimit: nil) {
       count += 1
       guard count == row else { return }
       // The files as they are at this moment, as a killed process leaves them.

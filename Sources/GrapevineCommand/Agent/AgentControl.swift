@@ -32,14 +32,14 @@ extension Agent {
   private nonisolated func openControl(_ node: GossipNode) throws(ControlFailure) -> ControlSocket? {
     switch options.control {
     case .none: return nil
-    case .path(let path): return try ControlSocket(path: path)
+    case .path(let path): return try ControlSocket.create(at: path)
     case .standard:
       if let place = ControlPlace.among(options.node.bind) {
-        return try ControlSocket(path: place.path(number: node.localEndpoint.port))
+        return try ControlSocket.create(at: place.path(number: node.localEndpoint.port))
       }
       let place = ControlPlace.standard
       try place.prepare()
-      return try ControlSocket(path: place.path(port: node.localEndpoint.port))
+      return try ControlSocket.create(at: place.path(port: node.localEndpoint.port))
     }
   }
 

@@ -16,7 +16,7 @@ struct ControlSocket: Sendable {
   /// Listens at the path. The socket of a dead process is replaced.
   ///
   /// - Throws: `ControlFailure` when a living process listens there, or the system refuses.
-  init(path: String) throws(ControlFailure) {
+  static func create(at path: String) throws(ControlFailure) -> ControlSocket {
     try UnixSocket.check(path: path)
     let lock = Self.lockDirectory(of: path)
     defer { if lock >= 0 { close(lock) } }
@@ -45,13 +45,11 @@ struct ControlSocket: Sendable {
         throw ControlFailure("the control socket \(path) cannot be used", error: errno)
       }
       UnixSocket.makeNonBlocking(descriptor)
-      self.identity = identity
+      return ControlSocket(path: path, descriptor: descriptor, identity: identity)
     } catch {
       close(descriptor)
       throw error
     }
-    self.path = path
-    self.descriptor = descriptor
   }
 
   /// Whether there is a file at its path: the socket, or another file in its place.

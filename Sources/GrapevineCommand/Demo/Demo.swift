@@ -47,8 +47,8 @@ final class Demo {
   /// Runs the demo and prints its outcome; returns the exit code. No agent is left, whatever happens.
   func run() throws(DemoFailure) -> Int32 {
     if !options.isJSON { Standard.output(DemoReport.opening(options)) }
-    if options.isSealed { keys = try DemoKeys() }
-    if options.transport == "unix" { sockets = try DemoDirectory(agents: options.nodes) }
+    if options.isSealed { keys = try DemoKeys.create() }
+    if options.transport == "unix" { sockets = try DemoDirectory.create(agents: options.nodes) }
     defer { endAgents() }
     try startAgents()
     try broadcastAll()
@@ -88,7 +88,11 @@ final class Demo {
     if let keys { arguments += ["--keys", keys.file] }
     if let contact { arguments += ["--join", contact] }
     let startedAt = now
-    agents.append(Agent(process: try ChildProcess(path: path, arguments: arguments), startedAt: startedAt))
+    do {
+      agents.append(Agent(process: try .start(path: path, arguments: arguments), startedAt: startedAt))
+    } catch {
+      throw .system(error)
+    }
   }
 
   private func untilConnected(_ deadline: UInt64, _ isDone: () -> Bool) throws(DemoFailure) {
@@ -193,7 +197,7 @@ final class Demo {
   /// Takes what agents still print, so that none waits for room in its pipe.
   private func drain() {
     for agent in agents where agent.process.output >= 0 {
-      _ = try? agent.process.readLines { (_) throws(DemoFailure) in }
+      _ = agent.process.readLines { _ in }
     }
     poll(nil, 0, 10)
   }

@@ -124,7 +124,7 @@ extension DemoCommand {
     do throws(DemoFailure) {
       let playground = try Playground(
         address: address.text, rate: arguments.has("--rate") ? arguments.real("--rate") : 0.5,
-        loss: arguments.real("--loss"))
+        loss: arguments.real("--loss"), directory: try .create(agents: playgroundLimit))
       return try playground.run(agents: nodes)
     } catch {
       if let text = error.text { Standard.error("grapevine demo: \(text)\n") }
@@ -168,10 +168,14 @@ enum DemoFailure: Error {
   case notConnected(connected: Int, of: Int, seconds: Double)
   case agentEnded(Int, status: String)
   case agentOutput(Int, reason: String)
-  case system(call: String, error: Int32)
+  case system(SystemFailure)
   case descriptors(needed: Int, limit: Int)
   case keys(SecurityError)
   case page(ControlFailure)
+
+  static func system(call: String, error: Int32) -> DemoFailure {
+    .system(SystemFailure(call: call, error: error))
+  }
 
   var exitCode: Int32 {
     guard case .interrupted(let signal) = self else { return ExitCode.failure }
@@ -189,7 +193,7 @@ enum DemoFailure: Error {
     case .page(let error): "\(error)"
     case .agentEnded(let index, let status): "agent \(index) ended early: \(status)"
     case .agentOutput(let index, let reason): "agent \(index) printed what cannot be understood: \(reason)"
-    case .system(let call, let error): "\(call) failed: \(String(cString: strerror(error))) (error \(error))"
+    case .system(let failure): failure.description
     case .descriptors(let needed, let limit):
       "\(needed) open files are needed and \(limit) are allowed: raise the limit with ulimit -n, or use fewer --nodes"
     }

@@ -9,14 +9,16 @@ final class DemoDirectory {
   /// Agents whose sockets are in it; those that are killed leave theirs.
   private let agents: Int
 
-  init(agents: Int = 0) throws(DemoFailure) {
-    self.agents = agents
+  private init(path: String, agents: Int) { (self.path, self.agents) = (path, agents) }
+
+  static func create(agents: Int = 0) throws(DemoFailure) -> DemoDirectory {
     var template = Array("/tmp/grapevine-demo-XXXXXX".utf8CString)
     let made = template.withUnsafeMutableBufferPointer { buffer in
       buffer.baseAddress.flatMap { mkdtemp($0) } != nil
     }
     guard made else { throw .system(call: "mkdtemp", error: errno) }
-    path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    let path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    return DemoDirectory(path: path, agents: agents)
   }
 
   deinit {
@@ -32,15 +34,17 @@ final class DemoDirectory {
 final class DemoKeys {
   private let directory: DemoDirectory
   /// The file of the key.
-  let file: String
+  var file: String { directory.path + "/keys" }
 
-  init() throws(DemoFailure) {
-    directory = try DemoDirectory()
-    file = directory.path + "/keys"
+  private init(in directory: DemoDirectory) { self.directory = directory }
+
+  static func create() throws(DemoFailure) -> DemoKeys {
+    let keys = DemoKeys(in: try .create())
     do throws(SecurityError) {
       var keyring = try Keyring()
       try keyring.install(ClusterKey.generate())
-      try KeyFile.create(keyring, at: file)
+      try KeyFile.create(keyring, at: keys.file)
+      return keys
     } catch {
       throw .keys(error)
     }

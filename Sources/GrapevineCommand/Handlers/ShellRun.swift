@@ -46,7 +46,7 @@ struct ShellRun {
   func run(_ input: [UInt8], take: ([UInt8]) -> Void) -> End {
     let start = MonotonicClock.now()
     guard
-      let child = try? ChildProcess(
+      let child = try? ChildProcess.start(
         path: "/bin/sh", arguments: ["-c", Self.limit + command], leadsGroup: true, environment: environment,
         joinsErrors: joinsErrors)
     else { return End(fault: "it cannot be started") }

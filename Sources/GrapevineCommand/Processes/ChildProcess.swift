@@ -1,8 +1,16 @@
-// One agent of a demo: a process and the pipes to it.
+// A child process and the pipes to it: an agent of a demo, a handler, or the program of the web page.
 
 import GrapevineConsole
 import GrapevinePlatform
 import GrapevineTransport
+
+/// A system call that failed.
+struct SystemFailure: Error, CustomStringConvertible {
+  var call: String
+  var error: Int32
+
+  var description: String { "\(call) failed: \(String(cString: strerror(error))) (error \(error))" }
+}
 
 /// A child process with pipes for its standard input and output, both non-blocking at this end.
 final class ChildProcess {
@@ -32,11 +40,10 @@ final class ChildProcess {
   ///     terminal not.
   ///   - environment: Variables besides those of this process.
   ///   - joinsErrors: Whether its standard error goes where its output does.
-  init(
+  static func start(
     path: String, arguments: [String], leadsGroup: Bool = false, environment: [String: String] = [:],
     joinsErrors: Bool = false
-  ) throws(DemoFailure) {
-    self.leadsGroup = leadsGroup
+  ) throws(SystemFailure) -> ChildProcess {
     let toChild = try Self.makePipe()
     let fromChild: (read: Int32, write: Int32)
     do {
@@ -56,13 +63,15 @@ final class ChildProcess {
     guard error == 0 else {
       close(toChild.write)
       close(fromChild.read)
-      throw .system(call: "starting \(path)", error: error)
+      throw SystemFailure(call: "starting \(path)", error: error)
     }
-    self.pid = pid
-    input = toChild.write
-    output = fromChild.read
-    _ = fcntl(input, F_SETFL, O_NONBLOCK)
-    _ = fcntl(output, F_SETFL, O_NONBLOCK)
+    _ = fcntl(toChild.write, F_SETFL, O_NONBLOCK)
+    _ = fcntl(fromChild.read, F_SETFL, O_NONBLOCK)
+    return ChildProcess(pid: pid, input: toChild.write, output: fromChild.read, leadsGroup: leadsGroup)
+  }
+
+  private init(pid: pid_t, input: Int32, output: Int32, leadsGroup: Bool) {
+    (self.pid, self.input, self.output, self.leadsGroup) = (pid, input, output, leadsGroup)
   }
 
   deinit {
@@ -98,7 +107,8 @@ final class ChildProcess {
   /// Reads what is there, once, and calls `body` with every complete line.
   ///
   /// - Returns: False when a line is longer than any that an agent writes.
-  func readLines(_ body: (ArraySlice<UInt8>) throws(DemoFailure) -> Void) throws(DemoFailure) -> Bool {
+  func readLines<Failure: Error>(_ body: (ArraySlice<UInt8>) throws(Failure) -> Void) throws(Failure) -> Bool
+  {
     let kept = incoming.count
     incoming += [UInt8](repeating: 0, count: Self.bufferLimit)
     let count = incoming.withUnsafeMutableBytes { bytes in
@@ -175,10 +185,10 @@ private func systemWrite(_ descriptor: Int32, _ bytes: UnsafeRawPointer?, _ coun
 // Starting it.
 extension ChildProcess {
   /// A pipe that no other child inherits.
-  private static func makePipe() throws(DemoFailure) -> (read: Int32, write: Int32) {
+  private static func makePipe() throws(SystemFailure) -> (read: Int32, write: Int32) {
     var ends: [Int32] = [-1, -1]
     let error = OpenDescriptor.pipe(&ends)
-    guard error == 0 else { throw .system(call: "pipe", error: -error) }
+    guard error == 0 else { throw SystemFailure(call: "pipe", error: -error) }
     return (ends[0], ends[1])
   }
 

@@ -60,12 +60,12 @@ struct WebPage: Sendable {
 
   private func serve() throws(ControlFailure) -> ServedPage {
     let arguments = ["--agent", control, "--http", address, "--exit-at-end", "--json"]
-    return try ServedPage(arguments + (tokenFile.map { ["--http-token", $0] } ?? []))
+    return try ServedPage.start(arguments + (tokenFile.map { ["--http-token", $0] } ?? []))
   }
 }
 
 /// A running `grapevine-web`.
-final class ServedPage {
+struct ServedPage {
   let process: ChildProcess
   /// Where the page is.
   let url: String
@@ -75,20 +75,20 @@ final class ServedPage {
   private static let patience: Int32 = 20_000
 
   /// Starts it with these arguments, among them `--json`, and waits until it listens.
-  init(_ arguments: [String]) throws(ControlFailure) {
+  static func start(_ arguments: [String]) throws(ControlFailure) -> ServedPage {
     let path = try WebCommand.program.path()
-    do throws(DemoFailure) {
+    let process: ChildProcess
+    do {
       // In a group of its own, so that a Ctrl-C reaches it no earlier than the agent has left.
-      process = try ChildProcess(path: path, arguments: arguments, leadsGroup: true)
+      process = try .start(path: path, arguments: arguments, leadsGroup: true)
     } catch {
-      throw ControlFailure(error.text ?? "\(path) cannot be started")
+      throw ControlFailure(error.description)
     }
     var first: JSONValue?
     while first == nil, process.output >= 0 {
       var wait = pollfd(fd: process.output, events: Int16(POLLIN), revents: 0)
       guard poll(&wait, 1, Self.patience) != 0 else { break }
-      _ = try? process.readLines { (line) throws(DemoFailure) in first = first ?? (try? JSONReader.read(line))
-      }
+      _ = process.readLines { line in first = first ?? (try? JSONReader.read(line)) }
     }
     guard let url = first?["url"]?.text else {
       process.signal(SIGKILL)
@@ -97,7 +97,7 @@ final class ServedPage {
         first?["error"]?.text ?? "\(path) does not begin: \(process.statusText)",
         reason: first?["reason"]?.text)
     }
-    (self.url, port) = (url, first?["port"]?.count ?? 0)
+    return ServedPage(process: process, url: url, port: first?["port"]?.count ?? 0)
   }
 
   /// Waits until it ends; returns how.

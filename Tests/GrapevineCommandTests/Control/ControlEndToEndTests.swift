@@ -153,7 +153,7 @@ struct ControlEndToEndTests {
     signal(SIGPIPE, SIG_IGN)
     let directory = try TemporaryDirectory()
     let path = directory.file("x.sock")
-    let socket = try ControlSocket(path: path)
+    let socket = try ControlSocket.create(at: path)
     for (answer, reason) in [
       ("hello\n", "what answers is no agent"), ("{\"error\":\"no\\u001b\"}\n", "the agent says: no\\x1b"),
       ("", "has gone away"), (String(repeating: "x", count: 200_000), "a line without end"),

@@ -24,7 +24,7 @@ struct ControlServerTests {
       directory = try TemporaryDirectory()
       path = directory.file("7946.sock")
       server = try ControlServer(
-        try ControlSocket(path: path), requests: requests, patience: patience, longLimit: longLimit)
+        try ControlSocket.create(at: path), requests: requests, patience: patience, longLimit: longLimit)
       try await server.start()
     }
 
@@ -75,7 +75,7 @@ struct ControlServerTests {
       }
       try await answer.post { $0.object { $0.field("count", now) } }
     }
-    let server = try ControlServer(try ControlSocket(path: path), requests: [request])
+    let server = try ControlServer(try ControlSocket.create(at: path), requests: [request])
     // As with an agent that is stopped for a while.
     do { try TestClient(path).write(Array("count\n".utf8)) }
     let patient = try TestClient(path)
@@ -225,7 +225,7 @@ struct ControlServerTests {
     let path = directory.file("place/7946.sock")
     let make: @Sendable () -> ControlSocket? = {
       mkdir((path as NSString).deletingLastPathComponent, 0o700)
-      return try? ControlSocket(path: path)
+      return try? ControlSocket.create(at: path)
     }
     let server = try ControlServer(try #require(make()), requests: [Self.echo], renew: make)
     try await server.start()
@@ -241,7 +241,7 @@ struct ControlServerTests {
   @Test("a stopped agent is told of in time, also when its queue is full")
   func stoppedAgent() throws {
     let directory = try TemporaryDirectory()
-    let socket = try ControlSocket(path: directory.file("7946.sock"))
+    let socket = try ControlSocket.create(at: directory.file("7946.sock"))
     defer { close(socket.descriptor) }
     // Nobody accepts: a queue of 128 and one more is full. Those that gave up stay in it.
     var failures: [String] = []

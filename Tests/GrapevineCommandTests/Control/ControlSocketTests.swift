@@ -22,7 +22,7 @@ struct ControlSocketTests {
 
     /// Leaves a socket behind as a process does that was killed.
     func leaveDead(_ path: String) throws {
-      close(try ControlSocket(path: path).descriptor)
+      close(try ControlSocket.create(at: path).descriptor)
     }
   }
 
@@ -52,7 +52,7 @@ struct ControlSocketTests {
     let place = ControlPlace(directory: folder.path + "/new")
     try place.prepare()
     #expect(try folder.directory.mode(of: "new") == 0o700)
-    let socket = try ControlSocket(path: place.path(port: 1))
+    let socket = try ControlSocket.create(at: place.path(port: 1))
     #expect(try folder.directory.mode(of: "new/1.sock") == 0o600)
     close(socket.descriptor)
   }
@@ -81,18 +81,18 @@ struct ControlSocketTests {
     let folder = try Folder()
     let path = folder.path + "/1.sock"
     try folder.leaveDead(path)
-    let socket = try ControlSocket(path: path)
-    #expect(failure { _ = try ControlSocket(path: path) }.contains("another process listens at \(path)"))
+    let socket = try ControlSocket.create(at: path)
+    #expect(failure { _ = try ControlSocket.create(at: path) }.contains("another process listens at \(path)"))
     #expect(!UnixSocket.isDead(path))
     socket.remove()
     #expect(!FileManager.default.fileExists(atPath: path))
     // Once another's, it is not removed.
-    let next = try ControlSocket(path: path)
+    let next = try ControlSocket.create(at: path)
     socket.remove()
     #expect(FileManager.default.fileExists(atPath: path))
     for socket in [socket, next] { close(socket.descriptor) }
     try Data("text".utf8).write(to: URL(filePath: folder.path + "/2.sock"))
-    #expect(failure { _ = try ControlSocket(path: folder.path + "/2.sock") }.contains("is no socket"))
+    #expect(failure { _ = try ControlSocket.create(at: folder.path + "/2.sock") }.contains("is no socket"))
     #expect(try Data(contentsOf: URL(filePath: folder.path + "/2.sock")) == Data("text".utf8))
   }
 
@@ -100,14 +100,14 @@ struct ControlSocketTests {
   func badPaths() throws {
     let long = "/tmp/" + String(repeating: "x", count: UnixSocket.pathLimit - 4)
     #expect(
-      failure { _ = try ControlSocket(path: long) }.hasSuffix(
+      failure { _ = try ControlSocket.create(at: long) }.hasSuffix(
         "has \(UnixSocket.pathLimit + 1) bytes; a socket's path has at most \(UnixSocket.pathLimit)"))
-    #expect(failure { _ = try ControlSocket(path: "") } == "\"\" is no name of a file")
-    #expect(failure { _ = try ControlSocket(path: "/no/such/1.sock") }.contains("No such file"))
+    #expect(failure { _ = try ControlSocket.create(at: "") } == "\"\" is no name of a file")
+    #expect(failure { _ = try ControlSocket.create(at: "/no/such/1.sock") }.contains("No such file"))
     let folder = try Folder()
     let longest =
       folder.path + "/" + String(repeating: "x", count: UnixSocket.pathLimit - 1 - folder.path.utf8.count)
-    close(try ControlSocket(path: longest).descriptor)
+    close(try ControlSocket.create(at: longest).descriptor)
     #expect(FileManager.default.fileExists(atPath: longest))
   }
 
@@ -118,12 +118,12 @@ struct ControlSocketTests {
     try folder.leaveDead(place.path(port: 1))
     try Data().write(to: URL(filePath: folder.path + "/other.sock"))
     #expect(failure { _ = try place.onlySocket() }.contains("start one with 'grapevine agent'"))
-    let first = try ControlSocket(path: place.path(port: 20))
+    let first = try ControlSocket.create(at: place.path(port: 20))
     #expect(try place.onlySocket() == first.path)
     #expect(try MembersCommand.path(of: "", in: place) == first.path)
     #expect(try MembersCommand.path(of: "20", in: place) == first.path)
     #expect(try MembersCommand.path(of: "./20", in: place) == "./20")
-    let second = try ControlSocket(path: place.path(port: 3))
+    let second = try ControlSocket.create(at: place.path(port: 3))
     let text = failure { _ = try place.onlySocket() }
     #expect(text == "2 agents run here: choose one with --agent\n  --agent 3\n  --agent 20")
     for socket in [first, second] { close(socket.descriptor) }
@@ -134,7 +134,7 @@ struct ControlSocketTests {
     let (login, service) = (try Folder(), try Folder())
     let search = AgentSearch(places: [login.place, service.place], usual: nil)
     try login.leaveDead(login.place.path(port: 7))
-    let socket = try ControlSocket(path: service.place.path(port: 7))
+    let socket = try ControlSocket.create(at: service.place.path(port: 7))
     defer { close(socket.descriptor) }
     #expect(try search.path(of: "") == socket.path)
     #expect(try search.path(of: "7") == socket.path)
@@ -148,7 +148,7 @@ struct ControlSocketTests {
   @Test("an agent of another user is asked nothing, and the failure says what to do")
   func strangers() throws {
     let folder = try Folder()
-    let socket = try ControlSocket(path: folder.place.path(number: 1))
+    let socket = try ControlSocket.create(at: folder.place.path(number: 1))
     defer { close(socket.descriptor) }
     func ask(_ trusted: [uid_t]) -> String {
       failure { _ = try ControlConnection(path: socket.path, request: "members", trusted: trusted) }
@@ -171,14 +171,14 @@ struct ControlSocketTests {
   @Test("what is put where a control socket was is neither changed nor removed")
   func replaced() throws {
     let folder = try Folder()
-    let socket = try ControlSocket(path: folder.path + "/1.sock")
+    let socket = try ControlSocket.create(at: folder.path + "/1.sock")
     defer { close(socket.descriptor) }
     let (files, file) = (FileManager.default, folder.path + "/file")
     try Data("text".utf8).write(to: URL(filePath: file))
     try files.setAttributes([.posixPermissions: 0o640], ofItemAtPath: file)
     try files.removeItem(atPath: socket.path)
     try files.createSymbolicLink(atPath: socket.path, withDestinationPath: file)
-    #expect(failure { _ = try ControlSocket(path: socket.path) }.contains("is no socket"))
+    #expect(failure { _ = try ControlSocket.create(at: socket.path) }.contains("is no socket"))
     socket.remove()
     #expect(try files.destinationOfSymbolicLink(atPath: socket.path) == file)
     #expect(try folder.directory.mode(of: "file") == 0o640)

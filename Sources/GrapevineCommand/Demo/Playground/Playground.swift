@@ -23,11 +23,11 @@ final class Playground {
   private var chat = PlaygroundChat()
   private var news = PlaygroundNews()
 
-  init(address: String, rate: Double, loss: Double) throws(DemoFailure) {
+  init(address: String, rate: Double, loss: Double, directory: DemoDirectory) throws(DemoFailure) {
     guard let program = Executable.path else { throw .system(call: "finding this program", error: ENOENT) }
     self.program = program
     (self.address, self.rate, self.loss) = (address, rate, loss)
-    directory = try DemoDirectory(agents: DemoCommand.playgroundLimit)
+    self.directory = directory
   }
 
   /// Runs until Ctrl-C. No process is left, whatever happens.
@@ -55,7 +55,9 @@ final class Playground {
 
   private func openPage() throws(DemoFailure) -> ServedPage {
     do throws(ControlFailure) {
-      let page = try ServedPage(["--agent", agents[0].control, "--http", address, "--playground", "--json"])
+      let page = try ServedPage.start([
+        "--agent", agents[0].control, "--http", address, "--playground", "--json",
+      ])
       self.page = page
       return page
     } catch {
@@ -76,7 +78,7 @@ final class Playground {
     guard let page else { return }
     for line in news.lines(of: agents) { page.process.send(line) }
     guard list[0].revents != 0 else { return }
-    _ = try page.process.readLines { (line) throws(DemoFailure) in page.process.send(answer(line)) }
+    _ = page.process.readLines { page.process.send(answer($0)) }
   }
 
   private func end() {

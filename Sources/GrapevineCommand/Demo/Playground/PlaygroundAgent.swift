@@ -50,15 +50,19 @@ final class PlaygroundAgent {
   /// Starts it; `contact` is nil for the first one.
   func start(_ path: String, join contact: String?) throws(DemoFailure) {
     // In a group of its own: the system wakes and ends it then, should it be stopped when this process dies (setpgid(2)).
-    process = try ChildProcess(
-      path: path, arguments: arguments + (contact.map { ["--join", $0] } ?? []), leadsGroup: true,
-      environment: [Playground.variable: "1"])
+    do {
+      process = try .start(
+        path: path, arguments: arguments + (contact.map { ["--join", $0] } ?? []), leadsGroup: true,
+        environment: [Playground.variable: "1"])
+    } catch {
+      throw .system(error)
+    }
   }
 
   /// Takes what it has printed: its address, once, and other lines for `take`.
   func read(_ take: ((JSONValue) -> Void)? = nil) {
     guard let process else { return }
-    _ = try? process.readLines { (line) throws(DemoFailure) in
+    _ = process.readLines { line in
       guard address == nil || take != nil, let value = try? JSONReader.read(line) else { return }
       take?(value)
       guard address == nil, value["event"]?.text == "listening" else { return }
