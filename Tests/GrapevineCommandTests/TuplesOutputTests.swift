@@ -155,9 +155,9 @@ struct TuplesOutputTests {
     #expect(TupleReport.failure(.valueTooLong(limit: 9)).reason == "valueTooLong")
     #expect(Report.text(TupleRecovery.none, count: 0) == nil)
     var findings = TupleStoreFindings()
-    #expect(Report.texts(findings) == [])
+    #expect(Report.warnings(about: findings) == [])
     (findings.damaged, findings.damagedKeys) = (12, (0..<12).map { [UInt8(ascii: "a") + $0] })
-    #expect(Report.texts(findings).first?.hasSuffix("\"i\", \"j\" and 2 more") == true)
+    #expect(Report.warnings(about: findings).first?.hasSuffix("\"i\", \"j\" and 2 more") == true)
     #expect(
       Report.text(.loaded(tuples: 4, refused: 0), count: 3) == "3 tuples of the last run are remembered")
     #expect(Report.text(.loaded(tuples: 3, refused: 2), count: 3)?.contains("2 were set aside") == true)

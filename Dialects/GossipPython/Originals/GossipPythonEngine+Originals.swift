@@ -10,7 +10,7 @@ extension GossipPythonEngine {
     if !rivals.isEmpty { leaveOriginals(now: now) }
     tellOfStrays(now: now)
     for index in peers.indices where peers[index].kind == .original && peers[index].isReady {
-      recall(index, now: now)
+      greetAgain(index, now: now)
       guard rivals[peers[index].endpoint] == nil, !peers[index].isMarked,
         now.since(peers[index].metAt) >= Self.namingTime
       else { continue }
@@ -20,7 +20,7 @@ extension GossipPythonEngine {
   }
 
   /// Greets an original that has fallen silent: it has dropped all its members, or another peer has greeted it.
-  private mutating func recall(_ index: Int, now: Instant) {
+  private mutating func greetAgain(_ index: Int, now: Instant) {
     guard peers[index].vainHellos == 0,
       now.since(peers[index].spokeAt) >= 3 * configuration.tickInterval.asNanoseconds
     else { return }

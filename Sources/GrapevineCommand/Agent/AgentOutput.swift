@@ -84,7 +84,7 @@ extension Agent {
     guard options.node.tupleStorage != nil else { return }
     let (recovery, findings) = (node.tupleRecovery, node.tupleStoreFindings)
     if options.isJSON { write { Report.tuples(recovery, findings, count: count, &$0) } }
-    for text in Report.texts(findings) { log.write(.warning, text) }
+    for text in Report.warnings(about: findings) { log.write(.warning, text) }
     guard let text = Report.text(recovery, count: count) else { return }
     if case .loaded(_, 0) = recovery, options.isJSON { return }
     log.write(text.hasPrefix(AgentLog.prefix) ? .warning : .info, text)

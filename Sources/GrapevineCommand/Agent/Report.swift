@@ -70,7 +70,7 @@ enum Report {
   }
 
   /// The findings of a store when it was opened, for people.
-  static func texts(_ findings: TupleStoreFindings) -> [String] {
+  static func warnings(about findings: TupleStoreFindings) -> [String] {
     var texts = findings.logEntries { quoted(TupleRecord.shown(key: $0, isHex: false)) }.map(\.message)
     if findings.damaged > 0 { texts[texts.count - 1] = AgentLog.prefix + texts[texts.count - 1] }
     return texts

@@ -76,7 +76,7 @@ struct InquiryAnswers: Sendable {
       writer.object { $0.field("holds", holds) }
     case .keys(let frame)?:
       // A change is written to the file of the keys.
-      let result = await blocking("grapevine-keys") { change(frame, of: question.run) }
+      let result = await blocking("grapevine-keys") { changeKeys(frame, of: question.run) }
       writer.object { object in
         switch result {
         case .success(let state): state.write(to: &object)
@@ -88,7 +88,7 @@ struct InquiryAnswers: Sendable {
     return writer.bytes
   }
 
-  private func change(_ frame: [UInt8], of run: MemberID) -> Result<KeysState, ControlFailure> {
+  private func changeKeys(_ frame: [UInt8], of run: MemberID) -> Result<KeysState, ControlFailure> {
     guard let keys else { return .failure(ControlFailure("it has no keys: start it with --keys FILE")) }
     do throws(SecurityError) {
       try keys.carryOut(frame, of: run, isNew: sealers.add)

@@ -9,21 +9,23 @@ extension GossipNode {
 
   /// Those of some members that are not known to have a message of this node's.
   func members(_ members: [Member], without sequence: UInt64) async throws -> [Member] {
-    let holders = try await senders(of: .holds(sequence)) { $0.hasPrefix(#"{"holds":true"#) }
+    let holders = try await pollMembers(with: .holds(sequence)) { $0.hasPrefix(#"{"holds":true"#) }
     return members.filter { !holders.contains($0.id) }
   }
 
   /// The living members that answer no agent. Those of commit 1868684 are among them.
-  func silentMembers() async throws -> [Member] {
+  func pollForSilentMembers() async throws -> [Member] {
     let others = await members.all.filter { $0.isLiving && $0.run != identity }
     guard !others.isEmpty else { return [] }
-    let present = try await senders(of: .holds(0)) { _ in true }
+    let present = try await pollMembers(with: .holds(0)) { _ in true }
     return others.filter { !present.contains($0.id) }
   }
 
-  private func senders(of inquiry: Inquiry, where counts: (String) -> Bool) async throws -> Set<StableID> {
+  private func pollMembers(with inquiry: Inquiry, whereJSON matches: (String) -> Bool) async throws -> Set<
+    StableID
+  > {
     var senders: Set<StableID> = []
-    for await answer in try await inquire(inquiry.bytes, within: Self.answerTime) where counts(answer.text) {
+    for await answer in try await inquire(inquiry.bytes, within: Self.answerTime) where matches(answer.text) {
       senders.insert(answer.sender)
     }
     return senders

@@ -19,7 +19,8 @@ extension ControlRequest {
       + [Self.keys(keys), clusterKeys(keys, of: node), links(of: node)]
       + info(of: node, configuration, listeners)
       + distances(of: node)
-      + membership(of: node, tags: tags, part: part, end: end) + (configuration.cut.map { [deaf($0)] } ?? [])
+      + memberChanges(of: node, tags: tags, part: part, end: end)
+      + (configuration.cut.map { [deaf($0)] } ?? [])
   }
 
   private static func health(_ node: GossipNode) -> ControlRequest {

@@ -7,7 +7,7 @@ import GrapevineTransport
 
 extension ControlRequest {
   /// The requests that change the cluster. Docs/control.md describes them.
-  static func membership(
+  static func memberChanges(
     of node: GossipNode, tags: AgentTags, part: @escaping @Sendable () async -> Farewell,
     end: @escaping @Sendable () -> Void
   ) -> [ControlRequest] {
@@ -52,7 +52,7 @@ extension ControlRequest {
       var members: [Member] = []
       for word in words { members.append(try await Self.gone(word, of: node)) }
       for member in members { try await Self.forget(member, of: node) }
-      let silent = try await node.silentMembers()
+      let silent = try await node.pollForSilentMembers()
       try await answer.post { writer in
         writer.object { object in
           object.field("end", true)
