@@ -2,7 +2,7 @@
 
 import GrapevineTransport
 
-/// Does something on a thread of its own, which ends with it; on the caller's where the system gives none.
+/// Runs a closure on a thread of its own, which ends with it; on the caller's where the system provides none.
 func blocking<Result: Sendable>(_ name: String, _ body: @escaping @Sendable () -> Result) async -> Result {
   await withCheckedContinuation { continuation in
     // The stack has room for modules of the name service, and for the longest answer of a name server.
@@ -11,7 +11,7 @@ func blocking<Result: Sendable>(_ name: String, _ body: @escaping @Sendable () -
   }
 }
 
-/// The same for at most a time; nil when it was not enough. Then nobody waits for the work any more.
+/// The same for at most a time; nil when it was not enough. Then the work continues unobserved.
 func blocking<Result: Sendable>(
   _ name: String, atMost limit: Duration, _ body: @escaping @Sendable () -> Result
 ) async -> Result? {

@@ -21,7 +21,7 @@ struct ControlRequest: Sendable {
   ///
   /// An error is sent to the client before it has sent these bytes.
   var valueLength: (@Sendable (_ words: [[UInt8]]) throws -> Int)?
-  /// Whether its answer may take long, as that of a watch or a question. Then it keeps no short request out.
+  /// Whether its answer may be long-running, as that of a watch or a question. Then it keeps no short request out.
   var isLong = false
   /// Whether the client may stop reading for any time. Set for answers that need no memory while it does.
   var mayPause = false
@@ -63,10 +63,10 @@ struct ControlAnswer: Sendable {
   /// Lines of one page of a list. Chosen here: some 16 KiB of members.
   static let pageLines = 64
 
-  /// Sends a line for each of the items, made when the client is ready to take it; once, before anything else.
+  /// Sends a line for each of the items, made when the client is ready to read it; once, before anything else.
   ///
   /// - Parameter pageLines: Lines that are made at once.
-  /// - Throws: `CancellationError` when the client is gone.
+  /// - Throws: `CancellationError` when the client has disconnected.
   func list<Item: Sendable>(
     _ items: [Item], pageLines: Int = Self.pageLines,
     _ line: @escaping @Sendable (Item, inout JSONWriter) -> Void
@@ -80,16 +80,16 @@ struct ControlAnswer: Sendable {
     }
   }
 
-  /// Waits until the client has taken nearly all that was sent.
+  /// Waits until the client has read nearly all that was sent.
   ///
   /// A writer that reads the next event after this needs no queue here: events wait at their source.
   ///
-  /// - Throws: `CancellationError` when the client is gone.
+  /// - Throws: `CancellationError` when the client has disconnected.
   func room() async throws { try await server.room(for: client) }
 
   /// Sends lines of any length once there is room for them; see `room`.
   ///
-  /// - Throws: `CancellationError` when the client is gone.
+  /// - Throws: `CancellationError` when the client has disconnected.
   func send(_ body: (inout JSONWriter) -> Void) async throws {
     try await room()
     var writer = JSONWriter()
@@ -99,14 +99,14 @@ struct ControlAnswer: Sendable {
 
   /// Sends the results of `next` until it returns nil, at the client's pace.
   ///
-  /// - Throws: `CancellationError` when the client is gone.
+  /// - Throws: `CancellationError` when the client has disconnected.
   func follow(_ next: nonisolated(nonsending) @Sendable () async -> [UInt8]?) async throws {
     try await server.follow(next, for: client)
   }
 
   /// Sends lines.
   ///
-  /// - Throws: `CancellationError` when the client is gone or too far behind; then it is dropped.
+  /// - Throws: `CancellationError` when the client has disconnected or is too far behind; then it is dropped.
   func post(_ body: (inout JSONWriter) -> Void) async throws {
     var writer = JSONWriter()
     body(&writer)

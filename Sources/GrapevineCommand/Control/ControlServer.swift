@@ -16,7 +16,7 @@ actor ControlServer {
   static let newcomerLimit = 256
   /// Bytes that wait for a client at most; beyond, it is dropped. Chosen here: a few thousand events.
   static let outputLimit = 256 << 10
-  /// Bytes of a list that are made ahead. Chosen here: as many as a socket takes at once.
+  /// Bytes of a list that are made ahead. Chosen here: as many as a socket accepts at once.
   static let outputMark = 64 << 10
 
   /// Files of the process that clients leave to others. Chosen here.
@@ -32,7 +32,7 @@ actor ControlServer {
   private let requests: [ControlRequest]
   /// Clients with long answers at once.
   private let longLimit: Int
-  /// Time to send a request with its value, and to take some of the waiting bytes.
+  /// Time to send a request with its value, and to read some of the waiting bytes.
   private let patience: Nanoseconds
   private let loop: EventLoop
   private var clients: [Int: ControlClient] = [:]
@@ -54,7 +54,7 @@ actor ControlServer {
   /// Creates a server, which begins with `start`.
   ///
   /// - Parameters:
-  ///   - patience: Time for a client to go on. Chosen here: 10 s; a program that pauses for a moment needs far less.
+  ///   - patience: The timeout of a client that makes no progress. Chosen here: 10 s; a program that pauses for a moment needs far less.
   ///   - longLimit: Clients with long answers at once. Chosen here: half of the files that the process may open.
   ///   - renew: Creates the socket again after it was removed; returns nil when that is not possible now.
   init(
@@ -162,7 +162,7 @@ extension ControlServer: EventLoopClient {
   }
 }
 
-// Clients come and go.
+// Connections and requests.
 extension ControlServer {
   private func acceptAll() {
     // A limited number at once, so that connected clients get their answers.
@@ -209,7 +209,7 @@ extension ControlServer {
     scheduleReview()
   }
 
-  /// Says why there is no answer, as far as the client takes it now.
+  /// Sends an error instead of an answer, as far as the socket accepts it now.
   private func refuse(_ id: Int, _ error: String, reason: String? = nil) {
     var writer = JSONWriter()
     writer.object { object in
@@ -236,7 +236,7 @@ extension ControlServer {
     takeBytes(id, scratch[..<count])
   }
 
-  /// Takes a client's bytes.
+  /// Handles bytes that were received from a client.
   private func takeBytes(_ id: Int, _ bytes: ArraySlice<UInt8>) {
     var part = bytes
     if clients[id]?.announced == nil {
@@ -267,7 +267,7 @@ extension ControlServer {
     return requests.contains { $0.isLong && $0.valueLength == nil && $0.name.utf8.elementsEqual(name) }
   }
 
-  /// Goes on with requests that waited for others, in the order in which their clients came.
+  /// Continues requests that waited for others, in the order in which their clients connected.
   private func takeHeld() {
     for id in clients.filter({ $0.value.held != nil }).keys.sorted() {
       guard hasRoom, let bytes = clients[id]?.held else { return }
@@ -276,9 +276,9 @@ extension ControlServer {
     }
   }
 
-  /// Finds the request, and has it answered unless a value is to come.
+  /// Finds the request, and starts its answer unless a value follows.
   ///
-  /// A client that has gone told its user that the agent does not answer. Its request is not carried out later.
+  /// A client that has disconnected has reported to its user that the agent does not answer. Its request is not carried out later.
   private func take(_ id: Int, _ line: [UInt8]) {
     guard let descriptor = clients[id]?.descriptor, !UnixSocket.hasHungUp(descriptor) else { return drop(id) }
     guard var words = ControlLine.words(of: line.last == UInt8(ascii: "\r") ? line.dropLast() : line[...])
@@ -304,10 +304,10 @@ extension ControlServer {
   /// Bytes of a value after which there is time for more. Chosen here: the most that a value of a tuple has by default.
   private static let renewal = 64 << 10
 
-  /// Takes a part of a value, and has the request answered when it is whole.
+  /// Receives a part of a value, and starts the answer when it is complete.
   ///
   /// The time limit starts with the connection, and again with every so many bytes. Programs on this machine send at
-  /// once, but a large message may take longer on a busy one.
+  /// once, but a large message may need longer on a busy one.
   private func takeValue(_ id: Int, _ part: ArraySlice<UInt8>) {
     guard let (request, words, length) = clients[id]?.announced else { return }
     let before = clients[id]?.incoming.count ?? 0
@@ -325,7 +325,7 @@ extension ControlServer {
     begin(id, request, ControlCall(words: words, value: client.incoming))
   }
 
-  /// Has a request answered.
+  /// Starts the task that answers a request.
   private func begin(_ id: Int, _ request: ControlRequest, _ call: ControlCall) {
     guard !request.isLong || clients.values.count(where: { $0.isLong }) < longLimit else {
       refuse(id, "\(longLimit) others are watching or waiting, half as many as the agent may open files")
@@ -356,7 +356,7 @@ extension ControlServer {
 
 // Answers.
 extension ControlServer {
-  /// Sends a list, page by page as the client takes it; later posts follow it.
+  /// Sends a list, page by page as the client reads it; later posts follow it.
   func list(for id: Int, pages: @escaping @Sendable (Int) -> [UInt8]?) throws {
     clients[id]?.pages = pages
     try kick(id)
@@ -374,12 +374,12 @@ extension ControlServer {
     try kick(id)
   }
 
-  /// Bytes that may wait for a client that pauses. Chosen here: more than many short messages take together.
+  /// Bytes that may wait for a client that pauses. Chosen here: more than many short messages need together.
   private static let pauseLimit = 1 << 20
 
   /// Sends the results of `next` until it returns nil, at the client's pace.
   ///
-  /// All of it runs on this actor: for short messages, changes between executors would take longer than the rest.
+  /// All of it runs on this actor: for short messages, changes between executors would cost more than the rest.
   func follow(_ next: nonisolated(nonsending) @Sendable () async -> [UInt8]?, for id: Int) async throws {
     while let bytes = await next() {
       guard bytes.count > Self.pauseLimit else {
@@ -398,7 +398,7 @@ extension ControlServer {
     }
   }
 
-  /// Waits until little is left for the client to take. Only its answer may wait, so at most one does.
+  /// Waits until little is left for the client to read. Only its answer may wait, so at most one does.
   func room(for id: Int) async throws {
     guard let client = clients[id] else { throw CancellationError() }
     guard client.pages != nil || client.backlog >= Self.outputMark else { return }
@@ -406,7 +406,7 @@ extension ControlServer {
     guard isThere else { throw CancellationError() }
   }
 
-  /// Writes unless the client is known to take nothing now.
+  /// Writes unless the socket is known to be full.
   private func kick(_ id: Int) throws {
     if clients[id]?.isBlocked == false { writeOutgoing(id) }
     guard clients[id] != nil else { throw CancellationError() }
@@ -418,7 +418,7 @@ extension ControlServer {
     if clients[id]?.isIdle == true { drop(id) }
   }
 
-  /// Writes as much as the client takes now.
+  /// Writes as much as the socket accepts now.
   private func writeOutgoing(_ id: Int) {
     clients[id]?.fill(upTo: Self.outputMark)
     guard let client = clients[id], client.backlog > 0 else { return }

@@ -1,4 +1,4 @@
-// The socket at which an agent can be asked: made, defended against the dead and the living, removed.
+// The control socket: created, reclaimed from dead processes, removed.
 
 import GrapevineConsole
 import GrapevinePlatform
@@ -10,7 +10,7 @@ struct ControlSocket: Sendable {
   let descriptor: Int32
   private let identity: FileIdentity
 
-  /// Connections that wait to be accepted. Chosen here: more than come at once.
+  /// Connections that wait to be accepted. Chosen here: more than arrive at once.
   private static let backlog: Int32 = 128
 
   /// Listens at the path. The socket of a dead process is replaced.
@@ -28,7 +28,7 @@ struct ControlSocket: Sendable {
       guard error == 0 else {
         throw ControlFailure("no control socket can be made at \(path)", error: -error)
       }
-      // Before anybody can connect, which takes `listen`.
+      // Before any client can connect, which needs `listen`.
       let (identity, refusal) = UnixRights.give(toSocket: path, mode: 0o600, group: nil)
       guard identity != nil || refusal == EPERM || refusal == ENOENT else {
         throw ControlFailure("the control socket \(path) cannot be looked at", error: refusal)
@@ -75,7 +75,7 @@ struct ControlSocket: Sendable {
     }
   }
 
-  /// Holds off other agents that find the same dead socket now; -1 when somebody keeps the lock for long.
+  /// Holds off other agents that find the same dead socket now; -1 when another process keeps the lock for long.
   private static func lockDirectory(of path: String) -> Int32 {
     let directory = path.lastIndex(of: "/").map { path[...$0] } ?? "."
     let descriptor = open(String(directory), O_RDONLY | O_DIRECTORY | O_CLOEXEC)

@@ -41,7 +41,7 @@ extension ControlRequest {
     }
   }
 
-  /// Refuses words that the request has no use for.
+  /// Refuses arguments that the request has no use for.
   static func check(_ words: [String], of name: String) throws(ControlFailure) {
     guard let first = words.first else { return }
     throw ControlFailure("found \(quoted(first)) behind \(name), which stands alone")
@@ -49,7 +49,7 @@ extension ControlRequest {
 }
 
 extension JSONWriter {
-  /// Adds how many tuples have come, while some are missing.
+  /// Adds how many tuples were received, while some are missing.
   mutating func field(of progress: TupleProgress?) {
     guard let progress else { return }
     field("tupleProgress") { object in

@@ -150,7 +150,7 @@ final class Demo {
     }
   }
 
-  /// Goes on until `isDone` or the time is over.
+  /// Continues until `isDone` or the time is over.
   private func wait(seconds: Double, _ isDone: @autoclosure () -> Bool) throws(DemoFailure) {
     let deadline = now + UInt64(seconds * 1e9)
     while !isDone(), now < deadline {
@@ -166,7 +166,7 @@ final class Demo {
 
   // MARK: Ending
 
-  /// Tells every agent to leave and reads until all have.
+  /// Asks every agent to leave and reads until all have.
   private func leave() throws(DemoFailure) {
     isLeaving = true
     for agent in agents { agent.process.signal(SIGTERM) }
@@ -194,7 +194,7 @@ final class Demo {
     }
   }
 
-  /// Takes what agents still print, so that none waits for room in its pipe.
+  /// Reads what agents still print, so that none waits for room in its pipe.
   private func drain() {
     for agent in agents where agent.process.output >= 0 {
       _ = agent.process.readLines { _ in }
@@ -229,7 +229,7 @@ extension Demo {
     guard process.output < 0, !isLeaving, !agents[index].isKilled else { return }
     process.closeInput()
     process.reap(waiting: true)
-    // Ctrl-C at a terminal goes to the agents too.
+    // Ctrl-C at a terminal is sent to the agents too.
     if let signal = Signals.pending() { throw .interrupted(signal) }
     throw .agentEnded(index, status: process.statusText)
   }

@@ -162,7 +162,7 @@ struct DemoOptions: Sendable {
   }
 }
 
-/// Why a demo came to no result.
+/// Why a demo failed.
 enum DemoFailure: Error {
   case interrupted(Int32)
   case notConnected(connected: Int, of: Int, seconds: Double)

@@ -3,7 +3,7 @@
 import GrapevinePlatform
 import GrapevineSecurity
 
-/// A directory that nobody else can use, which goes with the value once it is empty.
+/// A directory that no other user can use, which is removed with the value once it is empty.
 final class DemoDirectory {
   let path: String
   /// Agents whose sockets are in it; those that are killed leave theirs.
@@ -30,7 +30,7 @@ final class DemoDirectory {
   }
 }
 
-/// A key in a directory that nobody else can read, both of which go with the value.
+/// A key in a directory that no other user can read, both of which are removed with the value.
 final class DemoKeys {
   private let directory: DemoDirectory
   /// The file of the key.

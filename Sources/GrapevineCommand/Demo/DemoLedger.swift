@@ -10,7 +10,7 @@ struct DemoLedger {
   private let size: Int
   /// When message m was delivered by node n, at `m * nodes + n`; 0 when it was not.
   private var times: [UInt64]
-  /// The node that took message m; -1 before.
+  /// The node that broadcast message m; -1 before.
   private var origins: [Int]
   private var excluded: Int?
 
@@ -18,7 +18,7 @@ struct DemoLedger {
   private(set) var delivered = 0
   /// Messages delivered by a node that had delivered them before.
   private(set) var duplicates = 0
-  /// Deliveries whose bytes nobody sent, or whose sender is wrong.
+  /// Deliveries whose bytes no agent sent, or whose sender is wrong.
   private(set) var damaged = 0
 
   init(nodes: Int, messages: Int, size: Int) {
@@ -29,7 +29,7 @@ struct DemoLedger {
     origins = [Int](repeating: -1, count: messages)
   }
 
-  /// The deliveries that must take place.
+  /// The deliveries that are expected.
   var expected: Int { messages * (nodes - (excluded == nil ? 0 : 1)) }
   /// Whether all of them have.
   var isComplete: Bool { delivered == expected }
@@ -44,7 +44,7 @@ struct DemoLedger {
     return bytes
   }
 
-  /// Notes that a node has a message: its origin by taking it, another by delivery.
+  /// Notes that a node has a message: its origin by accepting it, another by delivery.
   mutating func deliver(_ text: String?, at node: Int, from origin: Int?, time: UInt64) {
     guard let text, let space = text.firstIndex(of: " "), let message = Int(text[..<space]),
       (0..<messages).contains(message), Array(text.utf8) == payload(message), let origin,
@@ -63,7 +63,7 @@ struct DemoLedger {
     if node != excluded { delivered += 1 }
   }
 
-  /// Milliseconds from the origin's taking a message to its delivery at a share of the nodes, for every
+  /// Milliseconds from the origin's accepting a message to its delivery at a share of the nodes, for every
   /// message that got so far.
   func millisecondsTo(share: Double) -> [Double] {
     (0..<messages).compactMap { message in

@@ -1,4 +1,4 @@
-// The outcome of a demo, for people and for programs.
+// The outcome of a demo, as text and as JSON.
 
 import GrapevineConsole
 
@@ -65,7 +65,7 @@ struct DemoReport {
   }
   private var bytesPerDelivery: Double? { deliveries > 0 ? Double(bytesSent) / Double(deliveries) : nil }
 
-  /// The number of the message, from 0, that took longest to reach all; nil when not all did.
+  /// The number of the message, from 0, that needed longest to reach all; nil when not all did.
   private var slowestMessage: Int? {
     guard toAll.count == options.messages else { return nil }
     return toAll.indices.max { toAll[$0] < toAll[$1] }

@@ -45,7 +45,7 @@ final class AgentTags: Sendable {
   /// The tags once the options have others: those count where they differ from what they were.
   func merged(given new: [String: String]) -> [String: String] { state.withLock { $0.merged(given: new) } }
 
-  /// Takes over the tags of options that were read again.
+  /// Applies the tags of options that were read again.
   ///
   /// - Returns: Why they are not kept; nil when they are, or need not be.
   func replace(given new: [String: String]) -> String? {
@@ -55,7 +55,7 @@ final class AgentTags: Sendable {
     }
   }
 
-  /// Takes over other tags, and keeps them for the next start.
+  /// Replaces the tags, and stores them for the next start.
   ///
   /// - Returns: Why they are not kept; nil when they are, or need not be.
   func replace(with tags: [String: String]) -> String? {

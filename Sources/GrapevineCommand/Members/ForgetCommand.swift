@@ -1,8 +1,8 @@
-// `grapevine forget`: takes members that do not come back off the lists of all members.
+// `grapevine forget`: removes members that do not return from the lists of all members.
 
 import GrapevineConsole
 
-/// Has all members forget some that are gone.
+/// Removes members that have failed or left from all lists.
 enum ForgetCommand {
   static let table = CommandLineTable(
     name: "forget",

@@ -2,7 +2,7 @@
 
 import GrapevineConsole
 
-/// Has a running agent join another member.
+/// Makes a running agent join another member.
 enum JoinCommand {
   static let table = CommandLineTable(
     name: "join",
@@ -39,7 +39,7 @@ enum JoinCommand {
   }
 }
 
-/// Has a running agent leave its cluster and end.
+/// Makes a running agent leave its cluster and end.
 enum LeaveCommand {
   static let table = CommandLineTable(
     name: "leave",

@@ -12,7 +12,7 @@ enum MemberLine {
   case change(String, MemberRecord)
   case error(String, reason: String?)
 
-  /// Reads a line; nil for one that says something else.
+  /// Reads a line; nil for one of another kind.
   init?(_ value: JSONValue) {
     if let error = value["error"]?.text {
       self = .error(error, reason: value["reason"]?.text)
@@ -32,9 +32,9 @@ enum MemberLine {
   }
 }
 
-/// A member as an agent tells of it.
+/// A member as an agent reports it.
 struct MemberRecord: Equatable {
-  /// The same in all its runs; nil from agents that do not say it.
+  /// The same in all its runs; nil from agents that do not send it.
   var id: String?
   var name: String?
   var address: String

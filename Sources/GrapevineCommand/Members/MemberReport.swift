@@ -1,4 +1,4 @@
-// A member in JSON, for the agent's output and its control socket alike, and in a line for people.
+// A member in JSON, for the agent's output and its control socket alike, and as a line of text.
 
 import Grapevine
 import GrapevineConsole
@@ -33,7 +33,7 @@ enum MemberReport {
     }
   }
 
-  /// A change of a member, for people.
+  /// A change of a member, as text.
   static func text(_ event: MemberEvent) -> String {
     let member = event.member
     return text(

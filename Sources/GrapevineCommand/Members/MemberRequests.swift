@@ -27,7 +27,7 @@ extension ControlRequest {
     }
   }
 
-  /// Leaves the cluster, says so, and has the process end.
+  /// Leaves the cluster, answers, and ends the process.
   private static func leave(
     _ part: @escaping @Sendable () async -> Farewell, _ end: @escaping @Sendable () -> Void
   ) -> ControlRequest {
@@ -63,7 +63,7 @@ extension ControlRequest {
     }
   }
 
-  /// The member of a name, an address or an id, if it is gone.
+  /// Returns the member of a name, an address or an id, if it has failed or left.
   private static func gone(_ word: String, of node: GossipNode) async throws -> Member {
     var found = await node.members.member(named: word)
     if found == nil { found = await node.members.all.first { $0.id.description == word } }
@@ -149,7 +149,7 @@ extension ControlRequest {
   }
 }
 
-/// Looks for members that this agent is told of while it runs.
+/// Looks for members that are named to this agent while it runs.
 struct Meeting: Sendable {
   let node: GossipNode
   let contacts: [String]

@@ -123,7 +123,7 @@ enum MembersCommand {
     return filter
   }
 
-  /// Milliseconds for the agent to go on with its list. Chosen here: a running agent needs far less.
+  /// Milliseconds for the agent to continue its list. Chosen here: a running agent needs far less.
   private static let patience: Int32 = 10_000
 
   private static func run(_ agent: String, _ output: MembersOutput, request: String) -> Int32 {

@@ -1,4 +1,4 @@
-// The output of `grapevine members`: the table, then changes; or the lines as they come.
+// The output of `grapevine members`: the table, then changes; or the lines as they are received.
 
 import GrapevineConsole
 import GrapevineCore
@@ -13,7 +13,7 @@ final class MembersOutput {
   /// Whether it has distances.
   private let showsDistances: Bool
   private var members: [MemberRecord] = []
-  /// Whether the list has come to its end.
+  /// Whether the list is complete.
   private(set) var hasList = false
   /// Whether no member passed the filter.
   private(set) var isEmpty: Bool
@@ -28,7 +28,7 @@ final class MembersOutput {
 
   /// Prints the content of a line, if it is to be shown.
   ///
-  /// - Returns: False when the reader of the output is gone.
+  /// - Returns: False when the reader of the output has closed it.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   func take(_ line: [UInt8]) throws(ControlFailure) -> Bool {
     let value: JSONValue
@@ -59,7 +59,7 @@ final class MembersOutput {
       guard !isJSON else { return write(line) }
       return write(WallClock.text() + "  " + Self.text(change, member) + "\n")
     case nil:
-      // A later agent may say more.
+      // A later agent may send other lines.
       return isJSON ? write(line) : true
     }
   }
@@ -76,7 +76,7 @@ final class MembersOutput {
       header: ["", "NAME", "ADDRESS", "STATUS", "INCARNATION", "TAGS", "SINCE"]
         + (showsTimes ? ["ROUND TRIP"] : []) + (showsDistances ? ["DISTANCE"] : []),
       widths: [1, 64, 64, 8, 11, 48, 8] + (showsTimes ? [12] : []) + (showsDistances ? [40] : []))
-    // The nearest come first where distances were asked for.
+    // The nearest are listed first where distances were asked for.
     let sorted = showsDistances ? members : members.sorted(by: MemberRecord.isBefore)
     let rows = sorted.map { member -> [String] in
       [

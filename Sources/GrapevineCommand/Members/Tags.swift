@@ -1,4 +1,4 @@
-// Tags as people write and read them: KEY=VALUE.
+// Tags as text: KEY=VALUE.
 
 import GrapevineConsole
 import GrapevineCore

@@ -36,10 +36,10 @@ final class ChildProcess {
   /// Starts `path`; its other descriptors are standard error and nothing else.
   ///
   /// - Parameters:
-  ///   - leadsGroup: Whether it gets a process group of its own: then signals go to what it starts as well, those of the
+  ///   - leadsGroup: Whether it gets a process group of its own: then signals are sent to what it starts as well, those of the
   ///     terminal not.
   ///   - environment: Variables besides those of this process.
-  ///   - joinsErrors: Whether its standard error goes where its output does.
+  ///   - joinsErrors: Whether its standard error is redirected to its output.
   static func start(
     path: String, arguments: [String], leadsGroup: Bool = false, environment: [String: String] = [:],
     joinsErrors: Bool = false
@@ -84,16 +84,16 @@ final class ChildProcess {
   /// Whether another line can be queued.
   var takesLines: Bool { outgoing.count < Self.bufferLimit }
 
-  /// Queues a line for its standard input and writes what the pipe takes.
+  /// Queues a line for its standard input and writes what the pipe accepts.
   func send(_ line: [UInt8]) { write(line + [UInt8(ascii: "\n")]) }
 
-  /// Queues bytes for its standard input and writes what the pipe takes.
+  /// Queues bytes for its standard input and writes what the pipe accepts.
   func write(_ bytes: [UInt8]) {
     outgoing += bytes
     writeOutgoing()
   }
 
-  /// Writes what the pipe takes now.
+  /// Writes what the pipe accepts now.
   func writeOutgoing() {
     guard hasOutgoing else { return }
     let count = outgoing.withUnsafeBytes { systemWrite(input, $0.baseAddress, $0.count) }
@@ -153,7 +153,7 @@ final class ChildProcess {
     kill(leadsGroup ? -pid : pid, number)
   }
 
-  /// Takes notice of its end; returns whether it has ended.
+  /// Collects its exit status; returns whether it has ended.
   @discardableResult
   func reap(waiting: Bool = false) -> Bool {
     guard status == nil else { return true }
@@ -169,7 +169,7 @@ final class ChildProcess {
     }
   }
 
-  /// How it ended, in words.
+  /// How it ended, as text.
   var statusText: String {
     guard let status else { return "it is still running" }
     let signal = status & 0x7f
@@ -234,7 +234,7 @@ extension ChildProcess {
   }
 
   /// This process's variables with others in front of them or in their place, each to be freed. What stands behind a
-  /// zero byte in a value cannot be told.
+  /// zero byte in a value cannot be passed.
   private static func variables(_ more: [String: String]) -> [UnsafeMutablePointer<CChar>?] {
     var list = more.map { variable in RawText.withCString("\(variable.key)=\(variable.value)") { strdup($0) }
     }

@@ -16,7 +16,7 @@ enum TupleLine {
   case damaged(TupleRecord)
   case error(String)
 
-  /// Reads a line; nil for one that says something else.
+  /// Reads a line; nil for one of another kind.
   init?(_ value: JSONValue) {
     if let error = value["error"]?.text {
       self = value["reason"]?.text == "condition" ? .condition(error) : .error(error)
@@ -70,10 +70,10 @@ struct TuplesRestored: Equatable {
   }
 }
 
-/// A tuple as an agent tells of it.
+/// A tuple as an agent reports it.
 struct TupleRecord: Equatable {
   var key: [UInt8]
-  /// Nil where only the key was asked for, or the tuple is gone.
+  /// Nil where only the key was asked for, or the tuple was removed.
   var value: [UInt8]?
 
   /// The longest part of a value that is shown in text. Chosen here: three lines of a terminal.
@@ -92,7 +92,7 @@ struct TupleRecord: Equatable {
       ?? line["valueBase64"]?.text.flatMap { Base64.decode($0.utf8) }
   }
 
-  /// Key and value for people.
+  /// Key and value as text.
   func text(isHex: Bool) -> String {
     let shownKey = Self.shown(key: key, isHex: isHex)
     guard let value else { return shownKey }

@@ -1,4 +1,4 @@
-// Tuples in the agent's JSON, and their errors in words.
+// Tuples in the agent's JSON, and their errors as text.
 
 import Grapevine
 import GrapevineConsole
@@ -36,7 +36,7 @@ enum TupleReport {
     }
   }
 
-  /// A record that did not match its checksum, as fields. Its key is given as read from the disk.
+  /// A record that did not match its checksum, as fields. Its key is written as read from the disk.
   static func damaged(_ key: [UInt8], _ object: inout JSONWriter) {
     object.field("event", "damagedTuple")
     field(ofKey: key, &object)
@@ -66,7 +66,7 @@ enum TupleReport {
 
   /// A write that was refused, as a line; `reason` is for programs.
   ///
-  /// - Parameter removals: The removals that take places of the full map.
+  /// - Parameter removals: The removals that occupy slots of the full map.
   static func error(
     _ error: TupleError, _ output: inout JSONWriter, removals: TupleRemovals? = nil
   ) {
@@ -80,7 +80,7 @@ enum TupleReport {
     }
   }
 
-  /// A write that is refused before its value has come.
+  /// A write that is refused before its value was received.
   static func failure(_ error: TupleError) -> ControlFailure {
     ControlFailure(text(of: error), reason: reason(of: error))
   }

@@ -112,7 +112,7 @@ extension ControlRequest {
     return (found, all)
   }
 
-  /// Tuples, bytes of a value, and beginnings of keys that people are shown. Chosen here.
+  /// Tuples, bytes of a value, and beginnings of keys that a brief answer shows. Chosen here.
   private static let (briefTuples, briefBytes, foldersShown) = (1_000, 1_024, 12)
 
   private static func tupleWatch(_ node: GossipNode) -> ControlRequest {
@@ -133,7 +133,7 @@ extension ControlRequest {
             TupleReport.change(change, at: at, valueLimit: isBrief ? briefBytes : .max, &$0)
           }
         }
-        // The next change is taken when the client has room for it. Until then, changes of one key are merged at
+        // The next change is read when the client has room for it. Until then, changes of one key are merged at
         // their source.
         try await answer.room()
       }
@@ -154,7 +154,7 @@ extension ControlRequest {
     }
   }
 
-  /// Waits while the cluster's tuples are arriving, and refuses the request when that takes long.
+  /// Waits while the cluster's tuples are arriving, and refuses the request when that lasts too long.
   static func awaitWholeMap(_ node: GossipNode, for purpose: String) async throws {
     let end = ContinuousClock.now + syncWait
     while let progress = await node.tupleProgress,
@@ -183,7 +183,7 @@ extension ControlRequest {
     }
   }
 
-  /// Answers with an error that programs can tell from others, when the body throws one.
+  /// Answers with an error that programs can distinguish from others, when the body throws one.
   static func reporting(
     _ answer: ControlAnswer, _ node: GossipNode, _ body: () async throws -> Void
   ) async throws {

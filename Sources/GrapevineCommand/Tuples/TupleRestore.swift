@@ -1,7 +1,7 @@
 // Writing the tuples of a backup back.
 //
 // They are written as new versions, so they win over the present ones. Tuples that equal the backup are left alone,
-// so a second attempt after an error goes on where the first one stopped.
+// so a second attempt after an error continues where the first one stopped.
 
 import Grapevine
 import GrapevineCore
@@ -39,7 +39,7 @@ struct TupleRestore {
     guard let (has, had) = present.expiresAt.flatMap({ has in tuple.expiresAt.map { (has, $0) } }) else {
       return present.expiresAt == tuple.expiresAt
     }
-    // A restored tuple ends when it did, to within the time that its writing took.
+    // A restored tuple ends when it did, to within the time needed to write it.
     return has + 1_000 >= had
   }
 

@@ -28,7 +28,7 @@ struct TuplesCall: Sendable, Equatable {
   var renewals = false
   /// The file of a backup.
   var file = ""
-  /// Whether that may take the place of another one.
+  /// Whether that may replace another one.
   var replaces = false
   /// Whether nothing is written.
   var isTrial = false
@@ -96,7 +96,7 @@ struct TuplesCall: Sendable, Equatable {
     }
   }
 
-  /// The bytes of the value; of one that is too long, more than any agent takes, which refuses it with its own limit.
+  /// The bytes of the value; of one that is too long, more than any agent accepts, which refuses it with its own limit.
   private func value() throws(ControlFailure) -> [UInt8] {
     do throws(FileFailure) {
       switch source {

@@ -123,7 +123,7 @@ enum TuplesCommand {
       while true {
         guard let line = try connection.next(within: output.hasEnd ? nil : patience) else {
           if connection.isUnread { return ExitCode.success }
-          // It also lets go of a watch that takes nothing for its patience.
+          // It also drops a watch that reads nothing until its timeout.
           throw ControlFailure(
             "the agent at \(path) has gone away"
               + (output.hasEnd ? ", or waited too long for this output to be read" : ""))

@@ -9,9 +9,9 @@ import GrapevineTransport
 /// Prints the lines of an answer.
 struct TuplesOutput {
   private let call: TuplesCall
-  /// Whether the end of the answer has come; in a watch, the end of the present tuples.
+  /// Whether the end of the answer was received; in a watch, the end of the present tuples.
   private(set) var hasEnd = false
-  /// Writes the output; returns false when its reader is gone.
+  /// Writes the output; returns false when its reader has closed it.
   var write: ([UInt8]) -> Bool = { Standard.write($0, to: 1) }
   /// Where to complain.
   var complain: (String) -> Void = { Standard.error($0) }
@@ -24,7 +24,7 @@ struct TuplesOutput {
 
   /// Prints a line.
   ///
-  /// - Returns: The exit code once all is done; nil while more is to come.
+  /// - Returns: The exit code once all is done; nil while more is expected.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   mutating func take(_ line: [UInt8]) throws(ControlFailure) -> Int32? {
     let value: JSONValue
@@ -59,7 +59,7 @@ struct TuplesOutput {
       return print(
         line, orText: "\(WallClock.text())  \(padded(change, 9))  \(tuple.text(isHex: call.isHex))")
     case nil:
-      // A later agent may say more.
+      // A later agent may send other lines.
       return print(line, orText: nil)
     }
   }
@@ -99,9 +99,9 @@ struct TuplesOutput {
     return Code.failed
   }
 
-  /// Prints the line as it came, or the text for people.
+  /// Prints the line as it was received, or its text.
   ///
-  /// - Returns: The code to end with when the reader of the output is gone.
+  /// - Returns: The code to end with when the reader of the output has closed it.
   private func print(_ line: [UInt8], orText text: String?) -> Int32? {
     guard let bytes = call.isJSON ? line : text.map({ Array($0.utf8) }) else { return nil }
     return write(bytes + [UInt8(ascii: "\n")]) ? nil : Code.done

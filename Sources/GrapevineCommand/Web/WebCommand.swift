@@ -9,7 +9,7 @@ enum WebCommand {
     remedy:
       "install the package grapevine-web, or build it with 'make web'")
 
-  /// Where the page is unless somebody says otherwise.
+  /// The default address of the page.
   static let address = "127.0.0.1:7980"
 
   /// Returns only when that program cannot be started.

@@ -80,7 +80,7 @@ final class LoopThread: @unchecked Sendable {
   /// Whether the last turn began with a look at the descriptor.
   private var hasLooked = true
 
-  /// Jobs that an emptied array keeps room for. Chosen here: a burst beyond it gives its memory back.
+  /// Jobs that an emptied array keeps room for. Chosen here: a burst beyond it frees its memory.
   private static let capacityLimit = 4_096
 
   init(state: LoopState, loop: EventLoop) {
@@ -136,7 +136,7 @@ final class LoopThread: @unchecked Sendable {
   }
 
   /// Rounds of jobs in a turn. A task that changes its executor makes a job of each change, which is not worth a step of the
-  /// client. Chosen here: several changes for a message, and the client's turn still comes soon.
+  /// client. Chosen here: several changes for a message, and the client's turn is still soon.
   private static let roundLimit = 16
 
   /// Empties the queue, and runs its jobs.
@@ -193,7 +193,7 @@ extension EventLoop {
         queue.client = nil
         swap(&queue.jobs, &jobs)
         guard jobs.isEmpty else { return false }
-        // Before the lock is given up: the next thread to finish writes itself here.
+        // Before the lock is released: the next thread to finish writes itself here.
         state.owner.store(0, ordering: .relaxed)
         queue.phase = .ended
         return true

@@ -21,7 +21,7 @@ public protocol EventLoopClient: AnyObject, Sendable {
   ///
   /// - Parameters:
   ///   - readable: The watched descriptor has something to receive or an error to report.
-  ///   - writable: The watched descriptor takes bytes again; only true after `wantsWritable` was asked for.
+  ///   - writable: The watched descriptor accepts bytes again; only true after `wantsWritable` was asked for.
   func step(readable: Bool, writable: Bool) -> EventLoopWait
 }
 
@@ -69,8 +69,8 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   ///
   /// - Parameters:
   ///   - name: The thread's name for debuggers; the first 15 bytes count.
-  ///   - stackBytes: The thread's stack. Chosen here: 256 KiB, of which only pages in use take memory; the jobs of a
-  ///     node's actor are shallow. Give more when code of unknown depth runs on the loop.
+  ///   - stackBytes: The thread's stack. Chosen here: 256 KiB, of which only pages in use occupy memory; the jobs of a
+  ///     node's actor are shallow. Use more when code of unknown depth runs on the loop.
   /// - Throws: `TransportError.system` when the process may have no more descriptors or threads.
   public init(name: String = "grapevine", stackBytes: Int = 256 << 10) throws(TransportError) {
     state = try LoopState(name: name, stackBytes: stackBytes)
@@ -109,10 +109,10 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
     state.wake()
   }
 
-  /// Has the client stepped soon. From any thread, cheap, and many calls make one step.
+  /// Schedules a step of the client. From any thread, cheap, and many calls make one step.
   public func wake() { state.wake() }
 
-  /// Ends the loop after its current turn and gives back its thread and descriptors. From any thread, also
+  /// Ends the loop after its current turn and releases its thread and descriptors. From any thread, also
   /// the loop's own; returns at once, and calling it again does nothing.
   public func stop() { state.requestStop() }
 

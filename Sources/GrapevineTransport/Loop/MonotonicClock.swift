@@ -3,7 +3,7 @@
 import GrapevineCore
 import GrapevinePlatform
 
-/// The system's monotonic clock: it never goes back and does not follow corrections of the wall clock.
+/// The system's monotonic clock: it never decreases and does not follow corrections of the wall clock.
 public enum MonotonicClock {
   /// The time since an origin that stays the same while the machine runs, usually its start.
   public static func now() -> Instant {

@@ -1,6 +1,6 @@
 // Waiting for one descriptor, a doorbell and a time limit, on Linux: epoll.
 //
-// The doorbell is an eventfd watched edge-triggered: every ring is one event, and nobody ever has to read it.
+// The doorbell is an eventfd watched edge-triggered: every ring is one event, and it never has to be read.
 
 #if os(Linux)
   import CGrapevineLinux
@@ -110,7 +110,7 @@
       for index in 0..<max(0, Int(waitForEvents(nanoseconds))) where events[index].data.u64 == Self.watchedTag
       {
         let flags = events[index].events
-        // An error shows when the descriptor is read, which also takes it away.
+        // An error shows when the descriptor is read, which also clears it.
         ready.readable = flags & ~EPOLLOUT.rawValue != 0
         ready.writable = flags & EPOLLOUT.rawValue != 0
       }

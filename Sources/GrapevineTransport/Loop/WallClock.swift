@@ -2,7 +2,7 @@
 
 import GrapevinePlatform
 
-/// The system's time of day: it follows corrections, and may go back.
+/// The system's time of day: it follows corrections, and may jump back.
 public enum WallClock {
   /// Milliseconds since 1970 (UTC); 0 for a clock that is set to a time before.
   public static func milliseconds() -> UInt64 {

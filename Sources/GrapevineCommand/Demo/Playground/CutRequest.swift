@@ -5,7 +5,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Has the agent hear nothing that comes from these addresses, in place of those before.
+  /// Drops all that the agent receives from these addresses, which replace the earlier ones.
   static func deaf(_ cut: NetworkCut) -> ControlRequest {
     ControlRequest(name: "deaf", usage: "deaf [ADDRESS]...") { words, answer in
       cut.endpoints = Set(try words.map { try Endpoint($0) })

@@ -2,7 +2,7 @@
 
 import GrapevineConsole
 
-/// A message that somebody sent with the page's button.
+/// A message that a user sent with the page's button.
 struct MessageCount {
   /// The id of the member that sent it.
   let sender: String
@@ -14,7 +14,7 @@ struct MessageCount {
   /// The number that deliveries have. The cluster also counts what a member sends on its own behalf, such as tuples.
   private var delivered: UInt64?
   private var sentAt: UInt64 = 0
-  /// The members that have it, by id, with the nanoseconds that it took.
+  /// The members that have it, by id, with the nanoseconds until it arrived.
   private var reached: [String: UInt64] = [:]
   /// Deliveries that were read before the sender's own line, which has the time.
   private var early: [(agent: String, at: UInt64)] = []
@@ -25,7 +25,7 @@ struct MessageCount {
     (self.text, sender, run) = (text, agent.id, agent.run ?? "")
   }
 
-  /// Takes a line that an agent printed; returns whether it is about this message.
+  /// Handles a line that an agent printed; returns whether it is about this message.
   mutating func take(_ line: JSONValue, from agent: String) -> Bool {
     guard let number = line["sequence"]?.count, let at = line["at"]?.count else { return false }
     switch line["event"]?.text {

@@ -1,6 +1,6 @@
 // `grapevine demo --http`: a cluster of real processes, and a web page with buttons that do something to them.
 //
-// One thread waits for the page's program and for the agents. What a button asks for comes as a line of that program, and is
+// One thread waits for the page's program and for the agents. A button's request arrives as a line of that program, and is
 // answered with a line.
 
 import GrapevineConsole
@@ -10,7 +10,7 @@ import GrapevineTransport
 
 /// A cluster to play with.
 final class Playground {
-  /// The variable that has agents take the requests that only a playground has.
+  /// The variable that makes agents accept the requests that only a playground has.
   static let variable = "GRAPEVINE_PLAYGROUND"
 
   private let directory: DemoDirectory
@@ -174,7 +174,7 @@ extension Playground {
     agents.append(agent)
   }
 
-  /// Has some members hear nothing of the others, and these nothing of them.
+  /// Partitions some members from the others, in both directions.
   private func cut(_ members: JSONValue?) -> String? {
     guard case .array(let ids)? = members else { return "The request names no members." }
     let away = Set(ids.compactMap(\.text))
@@ -182,7 +182,7 @@ extension Playground {
     return tellCut()
   }
 
-  /// Tells each agent the addresses that it does not hear. A paused agent is told when it goes on. A new one is on the side
+  /// Sends each agent the addresses to ignore. A paused agent receives them when it resumes. A new one is on the side
   /// of the page.
   private func tellCut() -> String? {
     let living = agents.filter(\.answers)
@@ -204,7 +204,7 @@ private struct PlaygroundChat {
 
   private var nextAt = MonotonicClock.now()
 
-  /// The next words, when their time has come.
+  /// Returns the next text when it is due.
   mutating func next(_ rate: Double) -> String? {
     let now = MonotonicClock.now()
     guard nextAt <= now else { return nil }

@@ -32,7 +32,7 @@ final class PlaygroundAgent {
     name = number < Self.names.count ? Self.names[number] : "vine-\(number + 1)"
     id = StableID(name: name).description
     control = "\(directory)/\(number + 1).sock"
-    // Probes are fast, so that people see soon what they have done.
+    // Probes are fast, so that users see soon what they have done.
     arguments =
       ["agent", "--json", "--no-member-events", "--exit-at-end", "--bind", "127.0.0.1:0", "--name", name]
       + ["--control", control, "--probe-interval", "0.5", "--join-timeout", "forever"]
@@ -40,7 +40,7 @@ final class PlaygroundAgent {
   }
 
   var isRunning: Bool { process != nil }
-  /// The page's word for the state of its process.
+  /// The page's name for the state of its process.
   var state: String { isPaused ? "paused" : isRunning ? "running" : "ended" }
   /// Whether it can be asked something.
   var answers: Bool { isRunning && !isPaused && address != nil }
@@ -59,7 +59,7 @@ final class PlaygroundAgent {
     }
   }
 
-  /// Takes what it has printed: its address, once, and other lines for `take`.
+  /// Reads its output: its address, once, and other lines for `take`.
   func read(_ take: ((JSONValue) -> Void)? = nil) {
     guard let process else { return }
     _ = process.readLines { line in
@@ -102,7 +102,7 @@ final class PlaygroundAgent {
     process?.closeInput()
   }
 
-  /// Has it do something; returns what is wrong, in a sentence.
+  /// Sends it a request; returns what is wrong, in a sentence.
   func ask(_ request: String, value: [UInt8] = []) -> String? {
     do throws(ControlFailure) {
       let connection = try ControlConnection(

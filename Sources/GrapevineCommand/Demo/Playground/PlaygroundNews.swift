@@ -1,4 +1,4 @@
-// Events for the page of a playground: processes that start and end, how far messages have come, and how the members
+// Events for the page of a playground: processes that start and end, how far messages have spread, and how the members
 // beyond a cut see the cluster.
 
 import GrapevineConsole
@@ -7,14 +7,14 @@ import GrapevineTransport
 
 /// The lines for the page, made when there is something new.
 struct PlaygroundNews {
-  /// Messages that are counted at once. Chosen here: more than somebody sends while members are cut off.
+  /// Messages that are counted at once. Chosen here: more than a user sends while members are cut off.
   private static let limit = 16
 
   private var messages: [(count: MessageCount, isNew: Bool)] = []
   private var state: [UInt8] = []
   private var side = Self.line { $0.field("event", "side") }
   private var sideDue = Instant()
-  /// Time between two questions to the other side of a cut. Chosen here: as often as people look.
+  /// Time between two questions to the other side of a cut. Chosen here: as often as users look.
   private static let sidePause: Nanoseconds = 500_000_000
 
   /// Whether lines of agents matter.
@@ -26,7 +26,7 @@ struct PlaygroundNews {
     if messages.count > Self.limit { messages.removeFirst() }
   }
 
-  /// Takes a line that an agent printed. Of messages with the same text, it is about the first that it fits.
+  /// Handles a line that an agent printed. Of messages with the same text, it is about the first that it fits.
   mutating func take(_ line: JSONValue, from agent: String) {
     for index in messages.indices where messages[index].count.take(line, from: agent) {
       messages[index].isNew = messages[index].count.wasSent
@@ -34,7 +34,7 @@ struct PlaygroundNews {
     }
   }
 
-  /// The lines that are due: the processes if one has changed, and each message that came further.
+  /// The lines that are due: the processes if one has changed, and each message that spread further.
   mutating func lines(of agents: [PlaygroundAgent]) -> [[UInt8]] {
     let members = agents.filter(\.isRunning).map(\.id)
     var lines = messages.filter(\.isNew).map { message in

@@ -1,6 +1,6 @@
 // A set's symbols, ready to be sent at any moment.
 //
-// A member compares its map with a neighbour's every few seconds. Computing the symbols then would mean going
+// A member compares its map with a neighbour's every few seconds. Computing the symbols then would mean iterating
 // through the whole map; so they are kept, and a change of the set costs a step for each symbol that it
 // touches. Few differences need few symbols, so only a short prefix is kept, and made longer when a neighbour
 // asks for more.
@@ -11,7 +11,7 @@
 /// knows the place of each. The symbols [0, `size`) can be read; `size` starts at 256, which suffices for 170
 /// differences; a change then touches 10.3 symbols on average.
 ///
-/// Growth goes through the caller's table in slices: `grow` begins it, `continueGrowth` is called until it is
+/// Growth iterates over the caller's table in slices: `grow` begins it, `continueGrowth` is called until it is
 /// done. While frozen, the readable symbols do not change, so that a neighbour that asks for one batch after another
 /// gets symbols of one set. Changes wait in a list of bounded length.
 package struct Sketch: ~Copyable {
@@ -56,7 +56,7 @@ package struct Sketch: ~Copyable {
     pending = FixedTable(count: max(0, pendingLimit))
   }
 
-  /// The bytes that a sketch takes when all of it is in use.
+  /// The bytes that a sketch occupies when all of it is in use.
   package static func bytes(limit: Int, pendingLimit: Int) -> Int {
     limit * MemoryLayout<SketchSymbol>.stride + pendingLimit * MemoryLayout<SketchToggle>.stride
   }
@@ -78,7 +78,7 @@ package struct Sketch: ~Copyable {
     toggle(item, sign: 1, at: place)
   }
 
-  /// Takes away an item that the set has.
+  /// Removes an item that the set has.
   ///
   /// - Parameter place: Where the caller's table had it, and has it no more.
   package mutating func remove(_ item: UInt64, at place: Int) {
@@ -103,7 +103,7 @@ package struct Sketch: ~Copyable {
     apply(item, sign: sign, to: 0..<(isPassed ? target : size))
   }
 
-  /// Adds or takes away an item in the symbols of `range`.
+  /// Adds or removes an item in the symbols of `range`.
   @inline(__always)
   private func apply(_ item: UInt64, sign: Int32, to range: Range<Int>) {
     let check = SketchSymbol.check(of: item, key: key)
@@ -117,7 +117,7 @@ package struct Sketch: ~Copyable {
 
   // MARK: Freezing
 
-  /// Keeps the readable symbols unchanged until `thaw`, or until more changes come than can wait.
+  /// Keeps the readable symbols unchanged until `thaw`, or until more changes arrive than can wait.
   package mutating func freeze() {
     isFrozen = true
   }
@@ -127,7 +127,7 @@ package struct Sketch: ~Copyable {
     isFrozen = false
     guard pendingCount > 0 else { return }
     version &+= 1
-    // Symbols that are still growing have followed, or will when growth comes to the place.
+    // Symbols that are still growing have followed, or will when growth reaches the index.
     for index in 0..<pendingCount { apply(pending[index].item, sign: pending[index].sign, to: 0..<size) }
     pendingCount = 0
   }
@@ -150,7 +150,7 @@ package struct Sketch: ~Copyable {
     return true
   }
 
-  /// Goes on with the growth for some places of the caller's table; the new symbols can be read when it is
+  /// Continues the growth for some slots of the caller's table; the new symbols can be read when it is
   /// done.
   ///
   /// - Parameters:
@@ -178,7 +178,7 @@ package struct Sketch: ~Copyable {
     return true
   }
 
-  /// Forgets all symbols but the first `wanted`, rounded up to a power of two, 64 at least; gives up a
+  /// Forgets all symbols but the first `wanted`, rounded up to a power of two, 64 at least; abandons a
   /// growth.
   package mutating func shrink(to wanted: Int) {
     let used = max(size, target)
@@ -194,6 +194,6 @@ package struct Sketch: ~Copyable {
 /// A change that waits.
 struct SketchToggle: BitwiseCopyable {
   var item: UInt64
-  /// 1 for an item that came, -1 for one that went.
+  /// 1 for an item that was added, -1 for one that was removed.
   var sign: Int32
 }

@@ -3,14 +3,14 @@
 //   SYMBOL   count(v)  sum(8)  check(4)
 //
 // The count is written as its distance from the expected count at that index, for the number of items that the
-// message tells once. That takes one or two bytes instead of four. Distances are zigzag numbers, 0 -1 1 -2 2 as 0 1 2
+// message carries once. That needs one or two bytes instead of four. Distances are zigzag numbers, 0 -1 1 -2 2 as 0 1 2
 // 3 4.
 
 /// Writes and reads the symbols of a set of `items` items.
 package struct SketchCoding {
   private let items: UInt64
 
-  /// The bytes of a symbol at most: the distance of two 32-bit numbers takes five.
+  /// The bytes of a symbol at most: the distance of two 32-bit numbers needs five.
   package static let symbolLimit = 5 + 8 + 4
 
   /// - Parameter items: The size of the set of these symbols, as claimed by the peer.

@@ -1,25 +1,25 @@
 // From a neighbour's symbols to the differences of two sets.
 
-/// Subtracts our symbols from theirs and takes the items out one by one.
+/// Subtracts our symbols from theirs and extracts the items one by one.
 ///
-/// A symbol with a single item gives that item away; without it, other symbols come down to a single item.
+/// A symbol with a single item reveals that item; without it, other symbols are reduced to a single item.
 /// Peeling of Yang, Gilad, Alizadeh, SIGCOMM 2024, section 4. About 1.35 symbols are needed for each
 /// difference when there are many, 1.76 at most on average when there are few.
 ///
-/// Symbols may come in any order, and some never. The symbols of a liar end like all others: no more items
-/// are taken out than there may be symbols, and each costs a walk along its indexes.
+/// Symbols may arrive in any order, and some never. The symbols of a liar end like all others: no more items
+/// are extracted than there may be symbols, and each costs a walk along its indexes.
 package struct SketchDecoder: ~Copyable {
-  /// Symbols taken at most, and differences found at most.
+  /// Symbols accepted at most, and differences found at most.
   package let limit: Int
-  /// Symbols from this index on are not taken; see `extend`.
+  /// Symbols from this index on are not accepted; see `extend`.
   package private(set) var bound = 0
-  /// The symbols of theirs that were taken.
+  /// The symbols of theirs that were received.
   package private(set) var received = 0
   /// The first index without a symbol of theirs.
   package private(set) var firstMissing = 0
   /// The differences found.
   package private(set) var count = 0
-  /// Whether more items came out than there can be: the symbols are not those of any two sets.
+  /// Whether more items were extracted than there can be: the symbols are not those of any two sets.
   package private(set) var isStuck = false
 
   private var key: UInt64 = 0
@@ -41,7 +41,7 @@ package struct SketchDecoder: ~Copyable {
     work = FixedTable(count: self.limit)
   }
 
-  /// The bytes that a decoder takes when all of it is in use.
+  /// The bytes that a decoder occupies when all of it is in use.
   package static func bytes(limit: Int) -> Int {
     limit
       * (MemoryLayout<SketchSymbol>.stride + MemoryLayout<SketchFlags>.stride
@@ -61,7 +61,7 @@ package struct SketchDecoder: ~Copyable {
     isStuck = false
   }
 
-  /// Lets symbols up to `wanted` come, as far as there are own ones and as `limit` allows.
+  /// Accepts symbols up to `wanted` from now on, as far as there are own ones and as `limit` allows.
   ///
   /// It costs a step for each difference found so far, so extend by much, such as to twice as many. `own` must be the
   /// sketch of the same set at each call: freeze it.
@@ -72,7 +72,7 @@ package struct SketchDecoder: ~Copyable {
     bound = end
     for index in 0..<count {
       var difference = found[index]
-      // Nothing of the new part was received, so nothing of it can be taken out yet.
+      // Nothing of the new part was received, so nothing of it can be extracted yet.
       let check = SketchSymbol.check(of: difference.item, key: key)
       while difference.mapping.index < end {
         cells[difference.mapping.index].add(difference.item, check: check, sign: 0 &- difference.sign)
@@ -82,10 +82,10 @@ package struct SketchDecoder: ~Copyable {
     }
   }
 
-  /// Takes a symbol of theirs, and finds the differences that follow from it.
+  /// Adds a received symbol of theirs, and finds the differences that follow from it.
   ///
   /// - Parameter budget: Cells looked at in this call; the next `add` or `peel` does the rest.
-  /// - Returns: False when it is out of bounds, was here before, or comes too late because we are stuck.
+  /// - Returns: False when it is out of bounds, was here before, or arrives too late because we are stuck.
   @discardableResult
   package mutating func add(_ theirs: SketchSymbol, at index: Int, budget: Int = .max) -> Bool {
     guard index >= 0, index < bound, !isStuck, !flags[index].contains(.received) else { return false }
@@ -98,9 +98,9 @@ package struct SketchDecoder: ~Copyable {
     return true
   }
 
-  /// Goes on taking items out.
+  /// Continues to extract items.
   ///
-  /// - Returns: Whether nothing is left to do until further symbols come.
+  /// - Returns: Whether nothing is left to do until further symbols arrive.
   @discardableResult
   package mutating func peel(budget: Int = .max) -> Bool {
     var left = budget
@@ -110,7 +110,7 @@ package struct SketchDecoder: ~Copyable {
       let index = Int(work[workCount])
       flags[index].remove(.queued)
       let cell = cells[index]
-      // The item may have been taken out by another cell meanwhile.
+      // The item may have been extracted by another cell meanwhile.
       if cell.isPure(key: key) { take(cell.sum, sign: cell.count, from: index) }
     }
     return workCount == 0 || isStuck
@@ -129,7 +129,7 @@ package struct SketchDecoder: ~Copyable {
     index >= 0 && index < count && found[index].sign > 0
   }
 
-  /// Takes an item out of all its cells and writes it down.
+  /// Removes an item from all its cells and records it.
   private mutating func take(_ item: UInt64, sign: Int32, from index: Int) {
     guard count < limit else {
       isStuck = true
@@ -139,7 +139,7 @@ package struct SketchDecoder: ~Copyable {
     let mapping = walk(item, sign: 0 &- sign) { isPartOfIt = isPartOfIt || $0 == index }
     guard isPartOfIt else {
       // The item has no business in that cell: chance, once in 2^32, or a lie. It is not asked a second time,
-      // or two such cells could go on for ever.
+      // or two such cells could loop for ever.
       flags[index].insert(.refused)
       _ = walk(item, sign: sign) { _ in }
       return
@@ -148,7 +148,7 @@ package struct SketchDecoder: ~Copyable {
     count += 1
   }
 
-  /// Adds an item to all its cells, notes those with a single item, and returns where the way goes on.
+  /// Adds an item to all its cells, notes those with a single item, and returns the mapping at its next index.
   @inline(__always)
   private mutating func walk(_ item: UInt64, sign: Int32, visit: (Int) -> Void) -> SketchMapping {
     let check = SketchSymbol.check(of: item, key: key)

@@ -5,7 +5,7 @@
 ///
 /// Yang, Gilad, Alizadeh, SIGCOMM 2024, section 4: the gap behind index `i` is drawn by the inverse of its
 /// distribution, (i + 3/2) (1 / sqrt(u) - 1) rounded up, so an item costs a step for each of its indexes,
-/// about 2 ln n - 1 of the first `n`, and none for the others. The closed form takes a square, (i + 3/2)^2,
+/// about 2 ln n - 1 of the first `n`, and none for the others. The closed form uses a square, (i + 3/2)^2,
 /// for (i + 1) (i + 2): index 1 is hit with 0.64 instead of 0.67, index 2 with 0.49 instead of 0.50, those
 /// behind as they should be.
 ///
@@ -14,7 +14,7 @@
 package struct SketchMapping: BitwiseCopyable, Sendable {
   private var state: UInt64
   /// The index and 3/2. From it the next one is this times 1 / sqrt(u), rounded, and 1/2: rounding to the
-  /// nearest takes the place of rounding up, and the long chain from index to index is three short
+  /// nearest replaces rounding up, and the long chain from index to index is three short
   /// operations.
   private var position = 1.5
 
@@ -33,7 +33,7 @@ package struct SketchMapping: BitwiseCopyable, Sendable {
   @inline(__always)
   package var index: Int { Int(position) &- 1 }
 
-  /// Goes on to the next index, which is at least one further; stays when that is beyond every sketch.
+  /// Advances to the next index, which is at least one further; stays when that is beyond every sketch.
   @inline(__always)
   package mutating func advance() {
     guard position < Self.end else { return }

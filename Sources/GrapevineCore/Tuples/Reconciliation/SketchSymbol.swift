@@ -6,7 +6,7 @@
 /// Reconciliation", SIGCOMM 2024, section 4. The difference of two sets' symbols is the symbol of the sets'
 /// difference, because common items cancel. A symbol of a single item shows that item.
 ///
-/// Nothing here traps: symbols come from peers, and sums wrap.
+/// Nothing here traps: symbols are received from peers, and sums wrap.
 package struct SketchSymbol: BitwiseCopyable, Equatable, Sendable {
   /// The exclusive or of the items.
   package var sum: UInt64 = 0
@@ -34,7 +34,7 @@ package struct SketchSymbol: BitwiseCopyable, Equatable, Sendable {
     (count == 1 || count == -1) && sum != 0 && check == Self.check(of: sum, key: key)
   }
 
-  /// Adds an item with `sign` 1 and takes it away with -1.
+  /// Adds an item with `sign` 1 and removes it with -1.
   @inline(__always)
   mutating func add(_ item: UInt64, check: UInt32, sign: Int32) {
     sum ^= item
@@ -50,7 +50,7 @@ package struct SketchSymbol: BitwiseCopyable, Equatable, Sendable {
     count &+= other.count
   }
 
-  /// Takes all items of another symbol away.
+  /// Removes all items of another symbol.
   @inline(__always)
   mutating func subtract(_ other: SketchSymbol) {
     sum ^= other.sum
@@ -60,7 +60,7 @@ package struct SketchSymbol: BitwiseCopyable, Equatable, Sendable {
 
   /// The check of an item: the finaliser of MurmurHash3 (Appleby), keyed, 32 bits of it.
   ///
-  /// It tells a single item from a sum of several. With the key, an attacker can find items with checks that cancel,
+  /// It distinguishes a single item from a sum of several. With the key, an attacker can find items with checks that cancel,
   /// and so stop a comparison from succeeding. Callers must limit its length.
   @inline(__always)
   static func check(of item: UInt64, key: UInt64) -> UInt32 {
