@@ -164,10 +164,10 @@ struct MemberOutputTests {
       (["--name", "\(long)"], "--name has 300 bytes; it must have 1 to 64"),
       (["--tag", "x"], "--tag: found \"x\"; a tag is KEY=VALUE"),
       (["--tag", "=x"], "--tag: found \"=x\"; a tag is KEY=VALUE"),
-      (["--tag", "x=", "--tag", "x=1"], "--tag: found \"x\" twice; each key stands once"),
+      (["--tag", "x=", "--tag", "x=1"], "--tag: found \"x\" twice; each key is allowed once"),
       (
         ["--tag", "x=\(long)"],
-        "--tag: the tags take 303 bytes, two for each besides its own; a member has at most 256"
+        "--tag: the tags need 303 bytes, including two for each tag; a member has at most 256"
       ),
       (
         ["--control", "/\(long)"],

@@ -64,7 +64,7 @@ struct ControlClient {
   /// The missing part of the value, as text; nil when no value is awaited.
   var missing: String? {
     announced.map {
-      "the value was announced with \($0.length) bytes, and \(incoming.count) came: nothing was done"
+      "the value was announced with \($0.length) bytes, and \(incoming.count) were received: nothing was done"
     }
   }
 

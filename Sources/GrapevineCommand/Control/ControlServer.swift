@@ -143,7 +143,9 @@ extension ControlServer: EventLoopClient {
       let isHeld = client.held != nil
       if client.isAsking {
         refuse(
-          id, client.missing ?? (isHeld ? "\(Self.clientLimit) others are being answered" : "no request came")
+          id,
+          client.missing
+            ?? (isHeld ? "\(Self.clientLimit) others are being answered" : "no request was received")
         )
       }
       drop(id)
@@ -184,7 +186,7 @@ extension ControlServer {
         return drop(nextClient)
       }
       guard clients.values.count(where: { $0.isNewcomer }) > Self.newcomerLimit else { continue }
-      refuse(nextClient, "\(Self.newcomerLimit) others have asked nothing yet: try again later")
+      refuse(nextClient, "\(Self.newcomerLimit) other clients have sent no request yet: try again later")
       drop(nextClient)
     }
   }
@@ -317,7 +319,7 @@ extension ControlServer {
     }
     guard let client = clients[id], client.incoming.count >= length else { return }
     guard client.incoming.count == length else {
-      refuse(id, "the value was announced with \(length) bytes, and more came: nothing was done")
+      refuse(id, "the value was announced with \(length) bytes, and more were received: nothing was done")
       return drop(id)
     }
     clients[id]?.announced = nil

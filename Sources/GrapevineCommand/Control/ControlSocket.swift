@@ -31,11 +31,11 @@ struct ControlSocket: Sendable {
       // Before any client can connect, which needs `listen`.
       let (identity, refusal) = UnixRights.give(toSocket: path, mode: 0o600, group: nil)
       guard identity != nil || refusal == EPERM || refusal == ENOENT else {
-        throw ControlFailure("the control socket \(path) cannot be looked at", error: refusal)
+        throw ControlFailure("the control socket \(path) cannot be inspected", error: refusal)
       }
       guard let identity else {
         throw ControlFailure(
-          "somebody replaced the control socket \(path) while it was made: choose a directory of this user with "
+          "another process replaced the control socket \(path) while it was created: choose a directory of this user with "
             + "--control")
       }
       guard refusal == 0 else {

@@ -30,7 +30,7 @@ enum DemoCommand {
         help: "The share of arriving datagrams that every agent drops, 0 to 0.95"),
       Option(
         name: "--senders", placeholder: "WHO", value: .choice(["one", "all"], default: "one"),
-        help: "Who broadcasts: one agent, or all in turn"),
+        help: "The senders: one agent, or all in turn"),
       Option(
         name: "--kill", value: .flag,
         help: "Kill one agent that is no sender when half of the messages are sent; only the others count"),
@@ -54,7 +54,7 @@ enum DemoCommand {
       Option(name: "--json", value: .flag, help: "Print one JSON object instead of the table"),
     ],
     notes: """
-      A message counts as delivered at its origin too, once the origin has taken it: messages x agents deliveries
+      A message counts as delivered at its origin too, once the origin has accepted it: messages x agents deliveries
       are expected, or messages x survivors with --kill. Times run from the moment that the origin took the message
       to its delivery at the first half, 99 % and all of the agents. Datagrams and bytes are those of the agents'
       whole lives, with joining and leaving, without headers of UDP and IP. A duplicate is a message that one agent
@@ -89,7 +89,7 @@ enum DemoCommand {
     }
     guard !options.kills || options.nodes >= 3 else {
       throw table.failure(
-        "--nodes is 2; with --kill it must be at least 3, so that somebody is left to listen")
+        "--nodes is 2; with --kill it must be at least 3, so that a receiver is left")
     }
     let sizeLimit = Configuration().payloadLimit - SealedFrame.overhead
     guard !options.isSealed || options.size <= sizeLimit else {
@@ -113,7 +113,7 @@ extension DemoCommand {
   private static func playground(_ arguments: Arguments) throws(UsageError) -> Int32 {
     for option in table.options
     where arguments.has(option.name) && !["--http", "--nodes", "--rate", "--loss"].contains(option.name) {
-      throw table.failure("\(option.name) means nothing with --http")
+      throw table.failure("\(option.name) has no effect with --http")
     }
     let nodes = arguments.integer("--nodes")
     guard nodes <= playgroundLimit else {
@@ -192,7 +192,7 @@ enum DemoFailure: Error {
     case .keys(let error): "\(error)"
     case .page(let error): "\(error)"
     case .agentEnded(let index, let status): "agent \(index) ended early: \(status)"
-    case .agentOutput(let index, let reason): "agent \(index) printed what cannot be understood: \(reason)"
+    case .agentOutput(let index, let reason): "agent \(index) printed invalid output: \(reason)"
     case .system(let failure): failure.description
     case .descriptors(let needed, let limit):
       "\(needed) open files are needed and \(limit) are allowed: raise the limit with ulimit -n, or use fewer --nodes"

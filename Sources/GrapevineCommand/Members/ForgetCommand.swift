@@ -6,20 +6,20 @@ import GrapevineConsole
 enum ForgetCommand {
   static let table = CommandLineTable(
     name: "forget",
-    summary: "Takes members that have failed or left off the lists of all members.",
+    summary: "Removes members that have failed or left from the lists of all members.",
     options: [
       Option(name: "--failed", value: .flag, help: "Forget all members that have failed"),
       .agent, .agentJSON,
     ],
     operands: [Operand(name: "MEMBER", help: "Its name, address or id", isRepeated: true)],
     notes: """
-      For machines that were given away. Others are remembered for three days and asked now and then whether they are
+      For machines that were retired. Others are remembered for three days and asked now and then whether they are
       back. A forgotten member that lives after all is listed again as soon as it is heard. Older agents do not know this
       command; standard error names the members that do not answer.
       """,
     exitCodes: [
       (ExitCode.success, "the members are forgotten"),
-      (ExitCode.failure, "one of them lives, or no agent answers; nobody was forgotten"),
+      (ExitCode.failure, "one of them lives, or no agent answers; no member was forgotten"),
       (ExitCode.nothing, "there is no such member, or with --failed none that has failed"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
@@ -38,7 +38,7 @@ enum ForgetCommand {
     let call = DirectCall("forget", arguments)
     guard arguments.has("--failed") else {
       guard !arguments.operands.isEmpty else {
-        throw table.failure("MEMBER is missing; name one, or give --failed")
+        throw table.failure("MEMBER is missing; name one, or pass --failed")
       }
       return forget(arguments.operands, call)
     }

@@ -7,7 +7,7 @@ enum JoinCommand {
   static let table = CommandLineTable(
     name: "join",
     summary:
-      "Has an agent that runs on this machine join other members. Their cluster and its own become one.",
+      "Makes an agent that runs on this machine join other members. Their cluster and its own become one.",
     options: [.agent, .agentJSON],
     operands: [
       Operand(
@@ -43,7 +43,7 @@ enum JoinCommand {
 enum LeaveCommand {
   static let table = CommandLineTable(
     name: "leave",
-    summary: "Has an agent that runs on this machine say goodbye to its cluster, and end.",
+    summary: "Makes an agent that runs on this machine leave its cluster and exit.",
     options: [.agent, .agentJSON],
     notes: """
       As SIGTERM does, without the need to know its process. A service manager may start it again. An agent with limits

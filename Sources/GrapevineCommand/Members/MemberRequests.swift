@@ -16,7 +16,7 @@ extension ControlRequest {
 
   private static func join(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "join", usage: "join CONTACT...") { words, answer in
-      guard !words.isEmpty else { throw ControlFailure("found no contact; it is join CONTACT...") }
+      guard !words.isEmpty else { throw ControlFailure("a contact is missing; usage: join CONTACT...") }
       let member = try await Meeting(node: node, contacts: words).member()
       try await answer.post { writer in
         writer.object { object in
@@ -48,7 +48,7 @@ extension ControlRequest {
 
   private static func forget(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "forget", usage: "forget MEMBER...") { words, answer in
-      guard !words.isEmpty else { throw ControlFailure("found no member; it is forget MEMBER...") }
+      guard !words.isEmpty else { throw ControlFailure("a member is missing; usage: forget MEMBER...") }
       var members: [Member] = []
       for word in words { members.append(try await Self.gone(word, of: node)) }
       for member in members { try await Self.forget(member, of: node) }

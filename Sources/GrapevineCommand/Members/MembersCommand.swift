@@ -9,7 +9,7 @@ import GrapevineTransport
 enum MembersCommand {
   static let table = CommandLineTable(
     name: "members",
-    summary: "Asks an agent that runs on this machine who is in its cluster.",
+    summary: "Lists the cluster's members, as an agent on this machine knows them.",
     options: [
       .agent,
       Option(
@@ -20,7 +20,7 @@ enum MembersCommand {
       Option(
         name: "--tag", placeholder: "KEY[=VALUE]", value: .list,
         help:
-          "Only members that have the tag, with that value or one like it if there is one; given several times, all of them"
+          "Only members that have the tag, with that value or one like it if there is one; if repeated, all of the tags"
       ),
       Option(
         name: "--status", placeholder: "LIST", value: .text(default: ""),
@@ -35,11 +35,11 @@ enum MembersCommand {
         name: "--near", placeholder: "[MEMBER]", value: .text(default: ""),
         help: "Show the distance from this member, by name, address or id, and list the nearest first",
         defaultText: "the agent, if no member follows", alone: ""),
-      Option(name: "--watch", value: .flag, help: "Then print what becomes of members, until Ctrl-C"),
+      Option(name: "--watch", value: .flag, help: "Then print changes of members, until Ctrl-C"),
       .agentJSON,
     ],
     notes: """
-      The table has a line for each member that the agent knows, and says how many there are of all, shown or not. An
+      The table has a line for each member that the agent knows, and reports the total, shown or not. An
       asterisk stands before the agent itself. INCARNATION is how often a member has announced itself, SINCE how long its
       status is what it is. Control characters in what others chose are shown as \\xNN. Local health is 0 for an agent that
       trusts its own view and grows to 8 while its own probes fail or it is accused wrongly.
@@ -48,9 +48,9 @@ enum MembersCommand {
       "localHealth": ...}, and with --watch a line {"event": "member", "change": ..., ...} for each change.
       """,
     exitCodes: [
-      (ExitCode.success, "the list was printed; with --watch, SIGINT or SIGTERM came"),
-      (ExitCode.failure, "no agent, several agents, no answer, or the agent went away during --watch"),
-      (ExitCode.nothing, "no member is as asked for; with --watch that is no failure"),
+      (ExitCode.success, "the list was printed; with --watch, SIGINT or SIGTERM was received"),
+      (ExitCode.failure, "no agent, several agents, no answer, or the agent disconnected during --watch"),
+      (ExitCode.nothing, "no member matches; with --watch that is no failure"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: """
@@ -133,7 +133,7 @@ enum MembersCommand {
       while true {
         guard let line = try connection.next(within: output.hasList ? nil : patience) else {
           if connection.isUnread { return ExitCode.success }
-          throw ControlFailure("the agent at \(path) has gone away")
+          throw ControlFailure("the agent at \(path) has disconnected")
         }
         guard try output.take(line) else { return ExitCode.success }
         if output.hasList, request != "watch" { return output.isEmpty ? ExitCode.nothing : ExitCode.success }

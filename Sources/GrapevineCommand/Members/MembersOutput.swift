@@ -35,7 +35,7 @@ final class MembersOutput {
     do {
       value = try JSONReader.read(line[...])
     } catch {
-      throw ControlFailure("what answers is no agent: it sent what is \(error)")
+      throw ControlFailure("the process at the socket is not an agent: its answer is \(error)")
     }
     switch MemberLine(value) {
     case .error(let error, let reason):

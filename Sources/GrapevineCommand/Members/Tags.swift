@@ -21,7 +21,7 @@ enum Tags {
       }
       let key = String(text[..<sign])
       guard tags.updateValue(String(text[text.index(after: sign)...]), forKey: key) == nil else {
-        throw TagError(description: "found \(quoted(key)) twice; each key stands once")
+        throw TagError(description: "found \(quoted(key)) twice; each key is allowed once")
       }
     }
     try check(tags)
@@ -34,7 +34,7 @@ enum Tags {
     guard size <= Member.tagLimit else {
       throw TagError(
         description:
-          "the tags take \(size) bytes, two for each besides its own; a member has at most \(Member.tagLimit)"
+          "the tags need \(size) bytes, including two for each tag; a member has at most \(Member.tagLimit)"
       )
     }
   }

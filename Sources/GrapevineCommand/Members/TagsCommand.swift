@@ -6,18 +6,18 @@ import GrapevineConsole
 enum TagsCommand {
   static let table = CommandLineTable(
     name: "tags",
-    summary: "Shows and changes the tags of an agent that runs on this machine. All members hear of it.",
+    summary: "Shows and changes the tags of an agent that runs on this machine. All members are notified.",
     options: [.agent, .agentJSON],
     operands: [
-      Operand(name: "VERB", help: "set, remove, or list, which is usual"),
+      Operand(name: "VERB", help: "set, remove, or list, the default"),
       Operand(name: "TAG", help: "KEY=VALUE to set, KEY to remove", isRepeated: true),
     ],
     notes: """
-      An agent with --data keeps the changes for its next start. Where its --tag says something else then, that counts.
+      An agent with --data keeps the changes for its next start. Where its --tag differs then, --tag applies.
       """,
     exitCodes: [
       (ExitCode.success, "done; the tags of the agent were printed"),
-      (ExitCode.failure, "no agent answers, the tags take too much room, or they could not be kept"),
+      (ExitCode.failure, "no agent answers, the tags are too large, or they could not be stored"),
       (ExitCode.nothing, "there is no such tag to remove; nothing changed"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
@@ -37,7 +37,7 @@ enum TagsCommand {
       let text = Tags.text(tags.compactMapValues(\.text), separator: "\n")
       if let reason = line["notKept"]?.text {
         Standard.error(
-          "grapevine tags: they count until the agent ends, and are not kept: \(Terminal.printable(reason))\n"
+          "grapevine tags: they apply until the agent ends, and are not stored: \(Terminal.printable(reason))\n"
         )
       }
       return (text.isEmpty ? nil : text + "\n", line["notKept"] == nil ? ExitCode.success : ExitCode.failure)
@@ -47,7 +47,7 @@ enum TagsCommand {
   private static func request(_ verb: String, _ tags: [String]) throws(UsageError) -> String {
     switch verb {
     case "list" where tags.isEmpty: return "tag-set"
-    case "list": throw table.failure("list stands alone")
+    case "list": throw table.failure("list takes no arguments")
     case "set", "remove":
       guard !tags.isEmpty else { throw table.failure("TAG is missing") }
       if verb == "set" {

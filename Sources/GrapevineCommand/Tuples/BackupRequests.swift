@@ -54,7 +54,7 @@ extension ControlRequest {
     _ words: [String], option: String, _ usage: String
   ) throws(ControlFailure) -> (path: String, isOn: Bool) {
     guard let path = words.first, words.count == 1 || words == [path, option] else {
-      throw ControlFailure("found \(quoted(words.joined(separator: " "))); it is \(usage)")
+      throw ControlFailure("found \(quoted(words.joined(separator: " "))); usage: \(usage)")
     }
     guard path.hasPrefix("/") else {
       throw ControlFailure("FILE is \(quoted(path)); it must begin with /, since the agent may run elsewhere")

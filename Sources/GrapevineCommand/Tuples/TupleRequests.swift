@@ -18,7 +18,7 @@ extension ControlRequest {
     let usage = "tuple-get KEY"
     return .ofBytes("tuple-get", usage: usage) { call, answer in
       guard call.words.count == 1 else {
-        throw ControlFailure("found \(call.words.count) words; it is \(usage)")
+        throw ControlFailure("found \(call.words.count) arguments; usage: \(usage)")
       }
       let tuple = await node.tuples.tuple(TupleKey(call.words[0]))
       // As a list, since a value may be longer than the limit for other answers.
@@ -72,7 +72,7 @@ extension ControlRequest {
       let onlyKeys = call.words.count == 2 && call.words[1].elementsEqual("keys".utf8)
       let isBrief = call.words.count == 2 && call.words[1].elementsEqual("brief".utf8)
       guard call.words.count < 2 || onlyKeys || isBrief else {
-        throw ControlFailure("found \(quoted(call.words[1])) behind the prefix; it is \(usage)")
+        throw ControlFailure("found \(quoted(call.words[1])) after the prefix; usage: \(usage)")
       }
       let tuples = await node.tuples.all(prefix: TupleKey(call.words.first ?? []))
       // A page with values may be as long as one of them.

@@ -21,10 +21,12 @@ struct TupleWrite: Equatable {
 
   /// Reads the words behind `tuple-put`.
   init(put words: [[UInt8]]) throws(ControlFailure) {
-    guard words.count >= 2 else { throw ControlFailure("found \(words.count) words; it is \(Self.usage)") }
+    guard words.count >= 2 else {
+      throw ControlFailure("found \(words.count) arguments; usage: \(Self.usage)")
+    }
     key = TupleKey(words[0])
     guard let length = Self.number(words[1]), length <= 1 << 32 else {
-      throw ControlFailure("found \(quoted(words[1])) for the length of the value; it is \(Self.usage)")
+      throw ControlFailure("found \(quoted(words[1])) for the length of the value; usage: \(Self.usage)")
     }
     self.length = Int(length)
     var (lifetimes, conditions) = (0, 0)
@@ -47,7 +49,7 @@ struct TupleWrite: Equatable {
         condition = .ifVersion(try Self.version(value))
         conditions += 1
       case ("no-wait", nil): acknowledgement = .taken
-      default: throw ControlFailure("found \(quoted(word)); it is \(Self.usage)")
+      default: throw ControlFailure("found \(quoted(word)); usage: \(Self.usage)")
       }
     }
     guard lifetimes <= 1, conditions <= 1 else {
@@ -58,13 +60,13 @@ struct TupleWrite: Equatable {
 
   /// Reads the words behind `tuple-remove`.
   init(remove words: [[UInt8]]) throws(ControlFailure) {
-    guard let first = words.first else { throw ControlFailure("found no key; it is \(Self.removeUsage)") }
+    guard let first = words.first else { throw ControlFailure("found no key; usage: \(Self.removeUsage)") }
     key = TupleKey(first)
     for word in words.dropFirst() {
       switch Self.parts(word) {
       case ("if-version", let value?) where condition == nil: condition = .ifVersion(try Self.version(value))
       case ("no-wait", nil): acknowledgement = .taken
-      default: throw ControlFailure("found \(quoted(word)); it is \(Self.removeUsage)")
+      default: throw ControlFailure("found \(quoted(word)); usage: \(Self.removeUsage)")
       }
     }
   }
@@ -138,13 +140,13 @@ extension TupleScope {
       switch String(decoding: rest[0], as: UTF8.self) {
       case "prefix": scope = .prefix(TupleKey(rest[1]))
       case "key": scope = .key(TupleKey(rest[1]))
-      default: throw ControlFailure("found \(quoted(rest[0])); it is \(usage)")
+      default: throw ControlFailure("found \(quoted(rest[0])); usage: \(usage)")
       }
       rest = rest.dropFirst(2)
     }
     let renewals = rest.first?.elementsEqual("renewals".utf8) == true
     if let first = rest.dropFirst(renewals ? 1 : 0).first {
-      throw ControlFailure("found \(quoted(first)); it is \(usage)")
+      throw ControlFailure("found \(quoted(first)); usage: \(usage)")
     }
     return (scope, renewals)
   }

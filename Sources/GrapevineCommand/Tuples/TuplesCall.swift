@@ -105,7 +105,7 @@ struct TuplesCall: Sendable, Equatable {
       case .standardInput: return try readAll(0, limit: Self.valueLimit)
       }
     } catch {
-      throw ControlFailure("the value cannot be had from \(sourceName), \(error.reason)")
+      throw ControlFailure("the value cannot be read from \(sourceName), \(error.reason)")
     }
   }
 

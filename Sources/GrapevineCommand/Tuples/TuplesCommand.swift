@@ -81,7 +81,7 @@ enum TuplesCommand {
     (Code.done, "done"),
     (
       Code.failed,
-      "failed: no agent answers, it refused, or it could not write to its disk; standard error says which"
+      "failed: no agent answers, it refused, or it could not write to its disk; see standard error"
     ),
     (Code.noSuchTuple, "there is no such tuple (get, remove)"),
     (Code.conditionNotMet, "the condition does not hold (--if-absent, --if-version); nothing was written"),
@@ -125,7 +125,7 @@ enum TuplesCommand {
           if connection.isUnread { return ExitCode.success }
           // It also drops a watch that reads nothing until its timeout.
           throw ControlFailure(
-            "the agent at \(path) has gone away"
+            "the agent at \(path) has disconnected"
               + (output.hasEnd ? ", or waited too long for this output to be read" : ""))
         }
         if let code = try output.take(line) { return code }

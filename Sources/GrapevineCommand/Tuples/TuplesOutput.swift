@@ -31,7 +31,7 @@ struct TuplesOutput {
     do {
       value = try JSONReader.read(line[...])
     } catch {
-      throw ControlFailure("what answers is no agent: it sent what is \(error)")
+      throw ControlFailure("the process at the socket is not an agent: its answer is \(error)")
     }
     switch TupleLine(value) {
     case .error(let reason): throw ControlFailure(saidByAgent: reason)
@@ -47,7 +47,7 @@ struct TuplesOutput {
         return print(line, orText: tuple.text(isHex: call.isHex))
       }
       guard let bytes = tuple.value else {
-        throw ControlFailure("what answers is no agent: it sent no value")
+        throw ControlFailure("the process at the socket is not an agent: it sent no value")
       }
       let mustBreak = isTerminal && bytes.last != UInt8(ascii: "\n")
       // Some of a value is no value.

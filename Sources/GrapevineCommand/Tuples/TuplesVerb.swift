@@ -14,7 +14,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     case .put: "Write a value to a key"
     case .remove: "Remove the tuple of a key"
     case .list: "Show keys and values"
-    case .watch: "Show keys and values, then what becomes of them"
+    case .watch: "Show keys and values, then their changes"
     case .count: "Count tuples"
     case .backup: "Write all tuples into a file"
     case .restore: "Write the tuples of a backup back"
@@ -44,7 +44,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     name: "--no-wait", value: .flag,
     help: "Do not wait until it is on the agent's disk; an agent without --data has none to wait for")
   private static let prefix = Operand(
-    name: "PREFIX", help: "What the keys begin with; all of them without it", takesBytes: true)
+    name: "PREFIX", help: "The prefix of the keys; all keys without it", takesBytes: true)
   private static let key = Operand(
     name: "KEY", help: "The key, at most 255 bytes", isRequired: true, takesBytes: true)
 
@@ -113,7 +113,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
       Operand(name: "VALUE", help: "The value as text; - for the bytes of standard input", takesBytes: true),
     ],
     notes: """
-      A value has at most as many bytes as the cluster's agents allow, 64 KiB unless --value-limit says otherwise.
+      A value has at most as many bytes as the cluster's agents allow, 64 KiB unless --value-limit changes that.
       -- stands before a key or value that begins with a dash.
 
       \(conditionNote)
@@ -152,7 +152,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let watchTable = CommandLineTable(
     name: "tuples watch",
-    summary: "Shows the tuples that the agent knows, then a mark, then what becomes of them until Ctrl-C.",
+    summary: "Shows the tuples that the agent knows, then a mark, then their changes until Ctrl-C.",
     options: [
       .agent, hex,
       Option(
@@ -174,7 +174,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
       """,
     exitCodes: codes().map {
       $0.code == TuplesCommand.Code.done
-        ? ($0.code, "SIGINT or SIGTERM came, or nobody reads the output") : $0
+        ? ($0.code, "SIGINT or SIGTERM was received, or the output was closed") : $0
     },
     example: """
       grapevine tuples watch service/
@@ -186,7 +186,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     options: [
       .agent,
       Option(
-        name: "--json", value: .flag, help: "Print one JSON object, with what the agent's disk has done"),
+        name: "--json", value: .flag, help: "Print one JSON object, with the counters of the agent's store"),
     ],
     exitCodes: codes(), example: "grapevine tuples count")
 
@@ -201,7 +201,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
       The file appears when it is whole and on the disk, for the agent's user only (mode 0600). An agent without --data
       can be backed up, too. Do not copy the data directory of a running agent instead: such a copy may be damaged.
 
-      'grapevine tuples restore --help' says how to use the file.
+      'grapevine tuples restore --help' explains how to use the file.
       """,
     exitCodes: codes(),
     example: """
@@ -216,7 +216,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     ],
     operands: [
       Operand(
-        name: "FILE", help: "What 'grapevine tuples backup' wrote; the agent reads it", isRequired: true)
+        name: "FILE", help: "A file from 'grapevine tuples backup'; the agent reads it", isRequired: true)
     ],
     notes: """
       Removed and changed tuples are as in the backup again. Tuples with other keys stay. Left out are tuples whose time
@@ -227,7 +227,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
       """,
     exitCodes: codes().map {
       $0.code == TuplesCommand.Code.failed
-        ? ($0.code, "failed, or some tuples of the backup are damaged; standard error says which") : $0
+        ? ($0.code, "failed, or some tuples of the backup are damaged; see standard error") : $0
     },
     example: """
       grapevine tuples restore tuples.backup --dry-run

@@ -94,7 +94,7 @@ struct ServedPage {
       process.signal(SIGKILL)
       process.reap(waiting: true)
       throw ControlFailure(
-        first?["error"]?.text ?? "\(path) does not begin: \(process.statusText)",
+        first?["error"]?.text ?? "\(path) does not start: \(process.statusText)",
         reason: first?["reason"]?.text)
     }
     return ServedPage(process: process, url: url, port: first?["port"]?.count ?? 0)

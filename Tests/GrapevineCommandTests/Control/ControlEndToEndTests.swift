@@ -59,7 +59,8 @@ struct ControlEndToEndTests {
       try asked.ask("tuples").last?["error"]?.text?.hasPrefix(
         "unknown request \"tuples\"; allowed are members, watch, tags KEY=VALUE..., health, tuple-get KEY")
         == true)
-    #expect(try asked.ask("members all").last?["error"]?.text?.hasPrefix("found \"all\"") == true)
+    #expect(
+      try asked.ask("members all").last?["error"]?.text?.hasPrefix("members takes no arguments") == true)
     try asked.end()
   }
 
@@ -145,7 +146,7 @@ struct ControlEndToEndTests {
     try asked.end()
     let result = left.finish()
     #expect(result.code == 1)
-    #expect(result.error == "grapevine members: the agent at \(asked.path) has gone away\n")
+    #expect(result.error == "grapevine members: the agent at \(asked.path) has disconnected\n")
   }
 
   @Test("whatever answers in an agent's place is an error in words")
@@ -155,8 +156,9 @@ struct ControlEndToEndTests {
     let path = directory.file("x.sock")
     let socket = try ControlSocket.create(at: path)
     for (answer, reason) in [
-      ("hello\n", "what answers is no agent"), ("{\"error\":\"no\\u001b\"}\n", "the agent says: no\\x1b"),
-      ("", "has gone away"), (String(repeating: "x", count: 200_000), "a line without end"),
+      ("hello\n", "the process at the socket is not an agent"),
+      ("{\"error\":\"no\\u001b\"}\n", "the agent says: no\\x1b"),
+      ("", "has disconnected"), (String(repeating: "x", count: 200_000), "a line without end"),
     ] {
       let command = try RunningProgram(["members", "--agent", path])
       var wait = pollfd(fd: socket.descriptor, events: Int16(POLLIN), revents: 0)

@@ -161,8 +161,8 @@ struct ControlServerTests {
   @Test("one who says nothing is told so and dropped")
   func saysNothing() async throws {
     let served = try await Served([Self.echo], patience: 50_000_000)
-    #expect(try served.ask("") == "{\"error\":\"no request came\"}\n")
-    #expect(try served.ask("ech") == "{\"error\":\"no request came\"}\n")
+    #expect(try served.ask("") == "{\"error\":\"no request was received\"}\n")
+    #expect(try served.ask("ech") == "{\"error\":\"no request was received\"}\n")
     await served.end()
   }
 

@@ -82,7 +82,7 @@ struct ControlValueTests {
     }
     let endless = try TestClient(served.path)
     endless.write(Array("put 10\n".utf8) + [UInt8](repeating: 0x61, count: 4 << 20))
-    #expect(endless.readToEnd().contains("announced with 10 bytes, and more came: nothing was done"))
+    #expect(endless.readToEnd().contains("announced with 10 bytes, and more were received: nothing was done"))
     let mebibytes = try TestClient(served.path)
     mebibytes.write(Array("put 2000000\n".utf8) + [UInt8](repeating: 0x61, count: 2_000_000))
     #expect(mebibytes.readToEnd().contains("at most a mebibyte"))
@@ -97,7 +97,7 @@ struct ControlValueTests {
     let half = try TestClient(served.path)
     half.write(Array("put 10\nabcd".utf8))
     half.endWriting()
-    #expect(half.readToEnd().contains("announced with 10 bytes, and 4 came: nothing was done"))
+    #expect(half.readToEnd().contains("announced with 10 bytes, and 4 were received: nothing was done"))
     for _ in 0..<ControlServer.clientLimit * 2 {
       let gone = try TestClient(served.path)
       gone.write(Array("put 10\nabcd".utf8))
@@ -112,8 +112,8 @@ struct ControlValueTests {
   @Test("who stops in the middle of a value is told so and dropped")
   func stops() async throws {
     let served = try await Served([Self.put()], patience: 50_000_000)
-    #expect(try served.ask("put 10\nabc").contains("announced with 10 bytes, and 3 came"))
-    #expect(try served.ask("put 1").contains("no request came"))
+    #expect(try served.ask("put 10\nabc").contains("announced with 10 bytes, and 3 were received"))
+    #expect(try served.ask("put 1").contains("no request was received"))
     await served.end()
   }
 

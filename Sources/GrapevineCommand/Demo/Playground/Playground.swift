@@ -37,7 +37,7 @@ final class Playground {
     let deadline = MonotonicClock.now() + 10_000_000_000
     while agents[0].address == nil {
       guard agents[0].isRunning, MonotonicClock.now() < deadline else {
-        throw .agentEnded(0, status: "it did not begin")
+        throw .agentEnded(0, status: "it did not start")
       }
       try turn()
     }
@@ -122,10 +122,10 @@ extension Playground {
       return agents[0].ask("tuple-put \(ControlLine.escaped(key)) \(value.count)", value: value)
     case let verb?:
       guard let agent = agents.first(where: { $0.id == request["member"]?.text }) else {
-        return "This member is none of the playground's."
+        return "This member is not part of the playground."
       }
       return act(verb, on: agent, request["text"]?.text ?? "")
-    case nil: return "The request says nothing to do."
+    case nil: return "The request names no action."
     }
   }
 
