@@ -101,6 +101,8 @@ web-readers:
 
 bench: all-packages $(if $(LINUX),libpittacus zgossip-peers brokers)  ## Measure, beside C programs and brokers (BENCH_ARGUMENTS="...")
 	$(RELEASE)
+	$(if $(LINUX),-@Scripts/need valgrind binutils)
+	$(MAKE) functions
 	$(if $(LINUX),$(MAKE) -C Laboratory/Benchmarks/floor)
 	$(if $(LINUX),$(MAKE) .build/pittacus/rate)
 	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS)
@@ -193,10 +195,10 @@ compression: agent-packages  ## Measure --compress
 	$(RELEASE) --product grapevine
 	Scripts/compression $(RELEASE_BIN)/grapevine
 
-functions: agent-packages  ## List for the linker the functions that a waiting agent calls (Scripts/functions.txt)
-	Scripts/need valgrind binutils
+functions: agent-packages  ## Build an agent that needs less memory, if valgrind is installed; part of bench, deb, install
 	$(RELEASE) --product grapevine
 	Scripts/functions $(RELEASE_BIN)/grapevine
+	$(RELEASE) --product grapevine
 
 format: toolchain  ## Format the sources in place
 	swift format format --in-place --parallel --recursive .
@@ -219,7 +221,9 @@ lib: toolchain  ## Build the libraries, for Swift with their modules and libpitt
 
 deb: agent-packages  ## Build Debian packages into out (BUILT=1 takes the program that is there)
 	@Scripts/need dpkg-dev lintian $(WEB_PACKAGES)
-	$(if $(BUILT),,$(RELEASE) --product grapevine && $(RELEASE) --product grapevine-web)
+	$(if $(BUILT),,-@Scripts/need valgrind binutils)
+	$(if $(BUILT),,$(MAKE) functions)
+	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
 	Scripts/deb $(RELEASE_BIN)/grapevine out
 	lintian --fail-on error,warning out/*.deb
 
@@ -230,6 +234,7 @@ install: toolchain $(filter libpittacus,$(PARTS))  ## Install below PREFIX (/usr
 	$(if $(filter-out $(COMMANDS) libpittacus,$(PARTS)),$(error PARTS may have: $(COMMANDS) libpittacus))
 	@Scripts/need $(sort $(foreach part,$(PARTS),$(NEEDS_$(part))))
 	for name in $(PROGRAMS); do $(RELEASE) --product $$name || exit 1; done
+	$(if $(filter grapevine,$(PARTS)),$(MAKE) functions)
 	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
 	$(if $(PROGRAMS),install -m 755 $(PROGRAMS:%=$(RELEASE_BIN)/%) "$(DESTDIR)$(PREFIX)/bin")
 	$(if $(filter grapevine,$(PARTS)),Scripts/install-help $(RELEASE_BIN)/grapevine "$(DESTDIR)$(PREFIX)/share" \
