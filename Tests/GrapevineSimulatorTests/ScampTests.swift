@@ -41,31 +41,26 @@ struct ScampTests {
   /// of a newcomer's contact always take it in.
   private static let evenness = 0.35...0.8
 
-  @Test("views have about ln n members")
+  @Test("views have about ln n members, also after half of the members left, and none is cut off")
   func views() throws {
-    let cluster = ScampCluster(nodes: 500, rules: ScampCluster.plain)
-    let figures = ViewFigures(try cluster.grow(seed: 1) { _ in })
-    #expect((0.8...1.25).contains(figures.mean / logarithm(500)), "\(figures.mean)")
-    #expect(Self.evenness.contains(figures.deviation / figures.mean), "\(figures.deviation)")
-    #expect(figures.isolated == 0)
+    let simulation = try ScampCluster(nodes: 400, rules: ScampCluster.plain).grow(seed: 7) { _ in }
+    let grown = ViewFigures(simulation)
+    #expect((0.8...1.25).contains(grown.mean / logarithm(400)), "\(grown.mean)")
+    #expect(Self.evenness.contains(grown.deviation / grown.mean), "\(grown.deviation)")
+    #expect(grown.isolated == 0)
+    ScampCluster.halve(simulation, seed: 7)
+    let halved = ViewFigures(simulation)
+    #expect(halved.members == 200 && halved.isolated == 0 && Self.isWhole(simulation))
+    #expect((0.75...1.3).contains(halved.mean / logarithm(200)), "\(halved.mean)")
   }
 
   @Test("a rule that is broken on purpose shows in the figures: copies always kept make other views")
   func broken() throws {
     var rules = ScampCluster.plain
     rules.keepsAlways = true
-    let figures = ViewFigures(try ScampCluster(nodes: 500, rules: rules).grow(seed: 1) { _ in })
+    let figures = ViewFigures(try ScampCluster(nodes: 400, rules: rules).grow(seed: 7) { _ in })
     // Copies are kept either way; only their even distribution suffers.
     #expect(!Self.evenness.contains(figures.deviation / figures.mean), "\(figures.deviation)")
-  }
-
-  @Test("half of the members leave: nobody is cut off, and the views fit the smaller cluster")
-  func leaving() throws {
-    let simulation = try ScampCluster(nodes: 400, rules: ScampCluster.plain).grow(seed: 7) { _ in }
-    ScampCluster.halve(simulation, seed: 7)
-    let figures = ViewFigures(simulation)
-    #expect(figures.members == 200 && figures.isolated == 0 && Self.isWhole(simulation))
-    #expect((0.75...1.3).contains(figures.mean / logarithm(200)), "\(figures.mean)")
   }
 
   @Test("all join through one: with indirection the founder is like everybody else")
@@ -141,7 +136,7 @@ struct ScampTests {
       _ = simulation.broadcast([UInt8(number)], from: number * 2)
       simulation.run(until: simulation.now + 50_000_000)
     }
-    simulation.run(until: Self.seconds(15))
+    simulation.run(until: Self.seconds(10))
     #expect(deliveries == 20 * 39)
     #expect(Self.isWhole(simulation))
   }
