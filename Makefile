@@ -147,6 +147,9 @@ released:
 	  git cat-file -e "$$commit^{commit}" 2>/dev/null || git fetch --quiet --unshallow || { \
 	    echo "This clone lacks the released commit $$commit, and could not fetch it." >&2; exit 1; }; done
 
+race: all-packages  ## Run the tests of nodes, transport and agent with ThreadSanitizer
+	Scripts/race $(TEST_SECONDS)
+
 fuzz: agent-packages  ## Fuzz what nodes and peers of other systems read (RUNS=10000000)
 	$(FUZZ_BUILD) -c release
 	for target in $(FUZZ_TARGETS); do \
@@ -268,4 +271,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: help run web examples test picture bench check lint api upgrade released deb release fuzz fuzz-short campaign tuples order model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: help run web examples test picture bench check lint api upgrade released deb release race fuzz fuzz-short campaign tuples order model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages

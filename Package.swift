@@ -338,3 +338,11 @@ if Context.environment["GRAPEVINE_FUZZ"] != nil {
       // GNU's gold crashes on what AddressSanitizer adds.
       linkerSettings: [.unsafeFlags(["-use-ld=lld"], .when(platforms: [.linux]))]))
 }
+
+/// `make race` builds the tests of code with threads alone: the others have no races to find.
+if Context.environment["GRAPEVINE_RACE"] != nil {
+  let threaded = [
+    "GrapevineTransportTests", "GrapevineTests", "GrapevineActorsTests", "GrapevineCommandTests",
+  ]
+  package.targets.removeAll { $0.isTest && !threaded.contains($0.name) }
+}
