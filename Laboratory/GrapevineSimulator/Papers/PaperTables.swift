@@ -15,6 +15,7 @@ public enum PaperTables {
     ] + EnduranceTables.all + [
       ScaleTables.cost,
       ScaleTables.scale,
+    ] + GrowthTables.all + [
       ReconciliationTable.all,
       LargeTable.all,
     ]

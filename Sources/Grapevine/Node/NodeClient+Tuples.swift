@@ -3,8 +3,8 @@
 import GrapevineCore
 
 extension NodeClient {
-  /// Writes taken between two steps at most, so that a task on the node's thread which does nothing but write
-  /// leaves it time for the network. Chosen here: some hundred microseconds.
+  /// The most writes between two steps, so that a task that only writes on the node's thread leaves time for
+  /// the network. Chosen here: some hundred microseconds.
   static var writesPerStep: Int { 512 }
 
   /// Runs a write of the driver if there is room for it, and reports its changes.
@@ -39,7 +39,7 @@ extension NodeClient {
     return all.result.isEmpty ? .mustWait(since: room.epoch) : .done(all)
   }
 
-  /// Tells readers about changes of tuples.
+  /// Notifies readers of changes of tuples.
   func reportChanges() {
     guard driver.effects.changes.count > 0 else { return }
     let queues = tuples.queues
@@ -48,9 +48,9 @@ extension NodeClient {
     }
   }
 
-  /// The tuples now and all later changes.
+  /// Returns the present tuples and all later changes.
   func watchTuples(_ scope: TupleScope, renewals: Bool) -> TupleWatch {
-    // Earlier changes are part of the tuples already; reported now, they do not come again.
+    // The present tuples include earlier changes. Reporting those now keeps them out of the new watch.
     reportChanges()
     var present: [Tuple]
     if case .key(let key) = scope {

@@ -1,20 +1,20 @@
-// Comparing tables with a neighbour, which repairs news that did not reach a member.
+// Anti-entropy: comparing tables with a neighbour repairs updates that did not reach a member.
 //
-// A newcomer gets its table like this, and every member compares now and then. Each end hashes the living members of
-// its table in parts, by the first bits of their ids; parts that differ are sent. The asker keeps the state and asks
-// again when no answer comes. The other end keeps nothing, and may ask in its turn.
+// A newcomer receives its table this way, and every member compares periodically. Each end hashes the living members of
+// its table in parts, by the first bits of their ids. Parts that differ are sent. The requester keeps the state, and
+// retries when no reply arrives. The responder is stateless, and may start a comparison of its own.
 
-/// A comparison under way.
+/// The state of a comparison.
 struct SyncState {
   /// When the next one begins.
   var at = Instant.never
   /// When this node became a member.
   var since = Instant()
-  /// When the present question is asked again; never when there is none.
+  /// When the pending request is retried; never when there is none.
   var deadline = Instant.never
   var slot = 0
   var attempts = 0
-  /// The bits of an id that say which part it is in; 0 while the whole tables are compared.
+  /// The number of bits of an id that select its part; 0 while whole tables are compared.
   var bits: UInt8 = 0
   /// The first part that was not compared.
   var next: UInt32 = 0
@@ -30,23 +30,22 @@ struct SyncState {
 }
 
 extension Membership {
-  /// The time from a new link to the comparison. Chosen here: newcomers are told of by then.
+  /// The delay from a new link to the comparison. Chosen here: newcomers have been announced by then.
   static var syncDelay: Nanoseconds { 1_000_000_000 }
-  /// The first pause of a new member. Chosen here: where many start at once, links come and go while news travel.
+  /// The first pause of a new member. Chosen here: when many start at once, links change while updates are in transit.
   static var firstPause: Nanoseconds { 25_000_000 }
   private static var attemptLimit: Int { 5 }
   private static var retryTime: Nanoseconds { 250_000_000 }
-  /// Parts compared at once, members in each on average, and the bits of the greatest number of parts.
+  /// The number of parts in one request: one for each bit of a `UInt64`.
   private static var partsAtOnce: Int { 64 }
-  private static var membersPerPart: Int { 8 }
-  private static var bitsLimit: UInt8 { 16 }
-  /// Datagrams in one answer. Chosen here: as many as the smallest receive buffer holds for one neighbour.
+  /// The maximum number of datagrams in one reply. Chosen here: as many as the smallest receive buffer holds
+  /// for one neighbour.
   private static var framesPerAnswer: Int { 12 }
-  /// Comparisons that a neighbour may ask for. Chosen here: each takes some ten microseconds for 1,000 members.
+  /// The rate limit for a neighbour's requests. Chosen here: each costs some microseconds.
   private static var comparisonInterval: Nanoseconds { 2_000_000 }
   private static var comparisonBurst: UInt64 { 256 }
-  /// Time for which neighbours are told of members that are gone. Chosen here: a member without the news has asked
-  /// the gone one itself by then.
+  /// How long members that failed or left are sent to neighbours. Chosen here: a member that missed the
+  /// update has probed them itself by then.
   private static var tombstoneTime: Nanoseconds { 600_000_000_000 }
 
   mutating func advanceSync(
@@ -61,22 +60,22 @@ extension Membership {
     }
     guard now >= sync.deadline else { return }
     guard sync.attempts < Self.attemptLimit else { return sync.stop() }
-    // A neighbour that is a newcomer itself does not answer yet.
+    // A neighbour that is a newcomer itself does not reply yet.
     if sync.attempts > 0, sync.bits == 0, let slot = generator.slot(of: links.up) { sync.slot = slot }
     sync.attempts += 1
     sync.deadline = now + answerTime(links[sync.slot].path, now: now)
     compare(&links, now: now, counters: &counters, into: &effects)
   }
 
-  /// How long a neighbour has to answer; longer each time, but for a newcomer that knows the path.
+  /// Returns the timeout for a reply. It doubles with each retry, except for a newcomer that has measured the path.
   private func answerTime(_ path: PathTime, now: Instant) -> Nanoseconds {
     let pause = newPause(now: now)
     let isHasty = isNewcomer && pause < Self.syncDelay && path.patience > 0
     return max(min(Self.retryTime, pause), path.patience) << UInt64(isHasty ? 0 : sync.attempts - 1)
   }
 
-  /// The time to a comparison that is due soon: at most half the time that this node has been a member, so that the
-  /// members of a new cluster find at once what links that came and went have not told them.
+  /// Returns the delay of an early comparison: at most half the time that this node has been a member. So the
+  /// members of a new cluster quickly recover updates that they missed while links changed.
   func newPause(now: Instant) -> Nanoseconds {
     min(Self.syncDelay, max(Self.firstPause, now.since(sync.since) / 2))
   }
@@ -86,7 +85,7 @@ extension Membership {
     return jittered(pause < Self.syncDelay ? pause : syncPace.next())
   }
 
-  /// COMPARE: asks whether parts of the table are the same there.
+  /// Sends COMPARE, with the hashes of the next parts of the table.
   private mutating func compare(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -102,28 +101,18 @@ extension Membership {
     }
   }
 
-  private static func part(of id: UInt64, bits: UInt8) -> Int {
-    bits == 0 ? 0 : Int(truncatingIfNeeded: id >> (64 - UInt64(bits)))
-  }
-
-  /// The hashes of `count` parts of the table from `first` on, at most 64.
+  /// Returns the hashes of `count` parts of the table from `first` on, at most 64.
   private func hashes(bits: UInt8, first: Int, count: Int) -> InlineArray<64, UInt32> {
-    var hashes = InlineArray<64, UInt32>(repeating: 0)
-    for place in 0..<table.placesUsed where table[place].isLiving {
-      let part = Self.part(of: table[place].id, bits: bits) - first
-      guard part >= 0, part < count else { continue }
-      hashes[part] ^= UInt32(truncatingIfNeeded: MemberTable.print(of: table[place]) >> 16)
-    }
-    return hashes
+    InlineArray { $0 < count ? table.hash(of: MemberPart(bits: bits, number: first + $0)) : 0 }
   }
 
-  /// COMPARE of a neighbour: sends the parts that differ, and says how far that went.
+  /// Handles COMPARE: sends the parts that differ, then COMPARED with the progress.
   mutating func onCompare(
     _ cursor: inout Cursor, from slot: Int, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) {
     let bits = try cursor.read(UInt8.self)
-    guard bits <= Self.bitsLimit else { throw .outOfRange }
+    guard bits <= MemberPart.bitsLimit else { throw .outOfRange }
     let first = Int(truncatingIfNeeded: try cursor.readVariable(in: 0...(1 << UInt64(bits)) - 1))
     let count = Int(
       truncatingIfNeeded: try cursor.readVariable(
@@ -146,7 +135,7 @@ extension Membership {
     var next = first + count
     if bits == 0 {
       next = differs == 0 ? 0 : 1
-      // A difference here may be news for us.
+      // The neighbour may have updates that this node lacks.
       if differs != 0, !isNewcomer { sync.at = min(sync.at, now + jittered(newPause(now: now))) }
     } else {
       if differs != 0 { counters.syncs &+= 1 }
@@ -171,7 +160,7 @@ extension Membership {
     now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Int {
     var part = 0
-    var place = 0
+    var previous: Int?
     for _ in 0..<Self.framesPerAnswer {
       while part < count, differs & 1 << UInt64(part) == 0 { part += 1 }
       guard part < count, effects.datagrams.hasRoom else { break }
@@ -180,18 +169,13 @@ extension Membership {
       links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
         writer.write(MessageKind.contents)
         while part < count {
-          if differs & 1 << UInt64(part) != 0 {
-            while place < table.placesUsed {
-              guard isTold(place, bits: bits, part: first + part, now: now) else {
-                place += 1
-                continue
-              }
-              guard table.writeNews(place, to: &writer, counters: &sent) else { return }
-              place += 1
-            }
+          let members = MemberPart(bits: bits, number: first + part)
+          while differs & 1 << UInt64(part) != 0, let place = table.place(in: members, after: previous) {
+            guard !isCompared(table[place], now: now) || table.writeNews(place, to: &writer, counters: &sent)
+            else { return }
+            previous = place
           }
-          place = 0
-          part += 1
+          (previous, part) = (nil, part + 1)
         }
       }
       counters.newsSent &+= sent.newsSent
@@ -201,14 +185,12 @@ extension Membership {
     return first + part
   }
 
-  /// Whether a place is sent to a neighbour with a differing part.
-  private func isTold(_ place: Int, bits: UInt8, part: Int, now: Instant) -> Bool {
-    let entry = table[place]
-    guard !entry.isFree, Self.part(of: entry.id, bits: bits) == part else { return false }
-    return entry.isLiving || now.since(entry.since) < Self.tombstoneTime
+  /// Returns whether a member is sent to a neighbour whose part differs.
+  private func isCompared(_ entry: MemberEntry, now: Instant) -> Bool {
+    entry.isLiving || now.since(entry.since) < Self.tombstoneTime
   }
 
-  /// COMPARED: continues or ends the comparison.
+  /// Handles COMPARED: continues or ends the comparison.
   mutating func onCompared(
     _ cursor: inout Cursor, from slot: Int, now: Instant, counters: inout Counters
   ) throws(DecodeError) {
@@ -222,9 +204,7 @@ extension Membership {
         syncPace.rest()
         return endSync()
       }
-      let most = max(table.livingCount, Int(clamping: members))
-      let parts = UInt64(min(most, 1 << 20) / Self.membersPerPart + 1)
-      sync.bits = min(Self.bitsLimit, max(1, UInt8(64 - parts.leadingZeroBitCount)))
+      sync.bits = MemberPart.bits(members: max(table.livingCount, Int(clamping: members)))
       sync.next = 0
     } else {
       guard next > UInt64(sync.next), next < 1 << UInt64(bits) else { return endSync() }
