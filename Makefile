@@ -69,7 +69,7 @@ web: toolchain  ## Build the web page of agents beside `grapevine`
 examples: toolchain  ## Build the programs of Examples into .build/release
 	for name in $(EXAMPLES); do $(RELEASE) --product $$name || exit 1; done
 
-test: all-packages $(if $(LINUX),libpittacus zgossip-peers web-readers)  ## Run all tests
+test: all-packages $(if $(LINUX),libpittacus zgossip-peers web-readers)  ## Run all tests (SERIAL=1: one by one, to time them)
 	$(if $(LINUX),.build/pittacus/api && .build/pittacus/api-static && .build/pittacus/beside)
 	Scripts/run-tests $(TEST_SECONDS)
 
@@ -101,6 +101,8 @@ web-readers:
 
 bench: all-packages $(if $(LINUX),libpittacus zgossip-peers brokers)  ## Measure, beside C programs and brokers (BENCH_ARGUMENTS="...")
 	$(RELEASE)
+	$(if $(LINUX),-@Scripts/need valgrind binutils)
+	$(MAKE) functions
 	$(if $(LINUX),$(MAKE) -C Laboratory/Benchmarks/floor)
 	$(if $(LINUX),$(MAKE) .build/pittacus/rate)
 	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS)
@@ -144,6 +146,9 @@ released:
 	@for commit in $(RELEASED); do \
 	  git cat-file -e "$$commit^{commit}" 2>/dev/null || git fetch --quiet --unshallow || { \
 	    echo "This clone lacks the released commit $$commit, and could not fetch it." >&2; exit 1; }; done
+
+race: all-packages  ## Run the tests of nodes, transport and agent with ThreadSanitizer
+	Scripts/race $(TEST_SECONDS)
 
 fuzz: agent-packages  ## Fuzz what nodes and peers of other systems read (RUNS=10000000)
 	$(FUZZ_BUILD) -c release
@@ -193,10 +198,10 @@ compression: agent-packages  ## Measure --compress
 	$(RELEASE) --product grapevine
 	Scripts/compression $(RELEASE_BIN)/grapevine
 
-functions: agent-packages  ## List for the linker the functions that a waiting agent calls (Scripts/functions.txt)
-	Scripts/need valgrind binutils
+functions: agent-packages  ## Build an agent that needs less memory, if valgrind is installed; part of bench, deb, install
 	$(RELEASE) --product grapevine
 	Scripts/functions $(RELEASE_BIN)/grapevine
+	$(RELEASE) --product grapevine
 
 format: toolchain  ## Format the sources in place
 	swift format format --in-place --parallel --recursive .
@@ -219,7 +224,9 @@ lib: toolchain  ## Build the libraries, for Swift with their modules and libpitt
 
 deb: agent-packages  ## Build Debian packages into out (BUILT=1 takes the program that is there)
 	@Scripts/need dpkg-dev lintian $(WEB_PACKAGES)
-	$(if $(BUILT),,$(RELEASE) --product grapevine && $(RELEASE) --product grapevine-web)
+	$(if $(BUILT),,-@Scripts/need valgrind binutils)
+	$(if $(BUILT),,$(MAKE) functions)
+	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
 	Scripts/deb $(RELEASE_BIN)/grapevine out
 	lintian --fail-on error,warning out/*.deb
 
@@ -230,6 +237,7 @@ install: toolchain $(filter libpittacus,$(PARTS))  ## Install below PREFIX (/usr
 	$(if $(filter-out $(COMMANDS) libpittacus,$(PARTS)),$(error PARTS may have: $(COMMANDS) libpittacus))
 	@Scripts/need $(sort $(foreach part,$(PARTS),$(NEEDS_$(part))))
 	for name in $(PROGRAMS); do $(RELEASE) --product $$name || exit 1; done
+	$(if $(filter grapevine,$(PARTS)),$(MAKE) functions)
 	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
 	$(if $(PROGRAMS),install -m 755 $(PROGRAMS:%=$(RELEASE_BIN)/%) "$(DESTDIR)$(PREFIX)/bin")
 	$(if $(filter grapevine,$(PARTS)),Scripts/install-help $(RELEASE_BIN)/grapevine "$(DESTDIR)$(PREFIX)/share" \
@@ -263,4 +271,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: help run web examples test picture bench check lint api upgrade released deb release fuzz fuzz-short campaign tuples order model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: help run web examples test picture bench check lint api upgrade released deb release race fuzz fuzz-short campaign tuples order model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages

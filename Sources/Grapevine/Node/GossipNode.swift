@@ -183,9 +183,6 @@ public actor GossipNode {
   /// Do not block or compute for long there: the node does nothing else meanwhile.
   public nonisolated var executor: any TaskExecutor { loop }
 
-  /// Whether the caller is on the node's thread and may call the client as the actor does.
-  nonisolated var isDirect: Bool { loop.isCurrent && !client.isStepping }
-
   /// The node's thread.
   public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
@@ -271,7 +268,7 @@ public actor GossipNode {
 
   /// Reports disk errors, and wakes the event loop to retry.
   private nonisolated func watchDisk(_ keeper: SnapshotKeeper?) {
-    let watch = DiskWatch { [notices = client.notices] in notices.tell($0) }
+    let watch = DiskWatch { [notices = client.notices] in notices.send($0) }
     keeper?.place.watch = watch
     guard let tupleWriter else { return }
     let writer = ObjectIdentifier(tupleWriter)
@@ -428,7 +425,7 @@ extension GossipNode {
       core: client.driver.node.counters, transport: client.driver.transport.counters,
       unread: client.inbox.unreadCount &+ client.directInbox.unread, missed: client.missedCount,
       undecodable: client.inbox.undecodableCount &+ client.directInbox.undecodable,
-      eventsLost: client.eventsLost &+ client.members.lostCount &+ client.transfers.lostCount
+      eventsLost: client.events.lostCount &+ client.members.lostCount &+ client.transfers.lostCount
         &+ (client.log?.lostCount ?? 0),
       snapshotsWritten: snapshots.written,
       snapshotFailures: snapshots.failures, snapshotFailure: snapshots.lastFailure,
@@ -440,17 +437,12 @@ extension GossipNode {
   ///
   /// A reader that falls 1,024 behind loses the oldest, which `Statistics.eventsLost` counts.
   public func events() -> AsyncStream<Event> {
-    let (stream, continuation) = AsyncStream.makeStream(
-      of: Event.self, bufferingPolicy: .bufferingNewest(1_024))
-    let id = client.addEventReader(continuation)
-    // On the node's thread: the usual pool of threads would be started for this alone, when the node leaves.
-    continuation.onTermination = { [weak self, loop] _ in
-      Task(executorPreference: loop) { [weak self] in await self?.removeEventReader(id) }
+    guard lifecycle == .destroyed else { return client.events.subscribe() }
+    return AsyncStream { continuation in
+      continuation.yield(.lifecycle(.destroyed))
+      continuation.finish()
     }
-    return stream
   }
-
-  private func removeEventReader(_ id: Int) { client.removeEventReader(id) }
 }
 
 // Messages.

@@ -18,6 +18,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   var keepsRoomForUrgent = false
   /// The deadline that the last step returned.
   private var lastDeadline = Instant.never
+  /// Whether the last step ended before sending; see `yieldsToAskers`.
+  private var hasYielded = false
   private var wasFull = false
   private var patience: ReaderPatience
   /// Missed messages that are not yet reported to readers, and the number of those that were.
@@ -28,19 +30,18 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   private(set) var hasLeft = false
   /// The deadline for sending staged messages before leaving.
   private var leaveLatest = Instant.never
-  /// Events that readers lost by falling behind.
-  private(set) var eventsLost: UInt64 = 0
-  private var eventReaders: [(id: Int, continuation: AsyncStream<Event>.Continuation)] = []
+  /// The readers of events.
+  let events = Feed<Event>()
   /// The readers of changes of members.
-  let members = MemberFeed()
+  let members = Feed<MemberEvent>()
   /// The readers of changes of tuples.
   let tuples = TupleFeed()
   /// Direct messages and their readers.
   let directInbox = DirectInbox()
   /// The readers of updates about large messages.
-  let transfers = TransferFeed()
+  let transfers = Feed<TransferUpdate>()
   /// The readers of notices.
-  let notices: NoticeFeed
+  let notices: Feed<Notice>
   /// The queue of the application's logger; nil without one.
   let log: NodeLog?
   /// The reasons for which contacts refused this node: one for each of at most 16 addresses.
@@ -64,7 +65,6 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   var search: ContactSearch?
   /// The member that was found to have this node's name since the last call of `join`.
   private(set) var nameHolder: Endpoint?
-  private var nextReader = 0
   /// Whether the driver's buffer for deliveries holds fewer messages than usual, because readers are slow.
   private var hasSmallBuffer = false
   /// Called for every delivery; see `GossipNode.overhear`.
@@ -81,7 +81,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     configuration: Configuration, transport: any DatagramTransport, advertised: Endpoint?,
     keeper: SnapshotKeeper?, tupleKeeper: TupleKeeper?, signer: (any FactAuthority)?, log: NodeLog?
   ) throws(ConfigurationError) {
-    (self.log, notices) = (log, NoticeFeed(log: log))
+    (self.log, notices) = (log, Feed(log: log))
     driver = try NodeDriver(
       configuration: configuration, transport: transport, advertised: advertised, keeper: keeper,
       tupleKeeper: tupleKeeper, signer: signer)
@@ -93,7 +93,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     patience = ReaderPatience(core)
     driver.unreadHandedOver = { [inbox] in inbox.unread(atWork: true) }
     driver.withdrawHandedOver = { [inbox] in inbox.withdraw() }
-    if let name = keeper?.taken.setAside { notices.tell(Notice(.messagesDamaged, name: name)) }
+    if let name = keeper?.taken.setAside { notices.send(Notice(.messagesDamaged, name: name)) }
   }
 
   /// Messages that the application missed because it had stopped reading.
@@ -101,7 +101,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
   deinit {
     driver.destroy()
-    tellEvents()
+    reportEvents()
     finishEvents()
   }
 
@@ -112,23 +112,12 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let mustHold = holdsBack()
     let isDue = lastDeadline <= MonotonicClock.now()
     // Whether writers that found no room may find some now. A step that only follows their own attempts makes none.
-    var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue
+    var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue || hasYielded
     driver.wantChanges(tuples.isRead)
     // Other steps find nothing to receive. Deadlines count because streams close old connections while they receive.
-    if !mustHold, readable || isDue || driver.hasArrived {
-      for _ in 0..<Self.batchesPerStep {
-        let count = driver.receive()
-        guard count > 0 else { break }
-        hasProgress = true
-        if driver.effects.changes.fill > 0.5 { tellChanges() }
-        // Waking a reader costs more than a batch does, so messages that arrive together are handed over together.
-        if driver.effects.deliveries.fill > 0.5 {
-          deliver()
-          if inbox.isFull, !patience.isOver { break }
-        }
-        // A single datagram is usually the last, so another look at the socket would find nothing.
-        if count == 1, !driver.hasArrived { break }
-      }
+    if !mustHold, readable || isDue || driver.hasArrived, receiveBatches() { hasProgress = true }
+    if yieldsToAskers() {
+      return EventLoopWait(deadline: Instant(), wantsWritable: isBlocked, wantsReadable: !mustHold)
     }
     followContacts()
     // After receiving: acknowledgements may have made room for staged messages.
@@ -136,9 +125,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     keepsRoomForUrgent = false
     directInbox.step(&driver.node)
     wait.wantsWritable = !driver.advance()
-    tellChanges()
+    reportChanges()
     driver.keepTuples()
-    directInbox.handOut(&driver.effects, now: MonotonicClock.now())
+    deliverDirect()
     if hasProgress { room.open() }
     writesSinceStep = 0
     isBlocked = wait.wantsWritable
@@ -157,6 +146,31 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     return wait
   }
 
+  /// Receives some batches of datagrams; returns whether there were any.
+  private func receiveBatches() -> Bool {
+    for round in 0..<Self.batchesPerStep {
+      let count = driver.receive()
+      guard count > 0 else { return round > 0 }
+      if driver.effects.changes.fill > 0.5 { reportChanges() }
+      // Waking a reader costs more than a batch does, so messages that arrive together are handed over together.
+      if driver.effects.deliveries.fill > 0.5 {
+        deliver()
+        if inbox.isFull, !patience.isOver { break }
+      }
+      // A single datagram is usually the last, so another look at the socket would find nothing.
+      if count == 1, !driver.hasArrived { break }
+    }
+    return true
+  }
+
+  /// Delivers answers to askers on this thread, and returns whether they run before the node sends. Their next question
+  /// then carries the confirmation, which saves a datagram. The step after it always sends.
+  private func yieldsToAskers() -> Bool {
+    hasYielded = !hasYielded && directInbox.hasOnlyAnswersForLoop(driver.effects.direct)
+    if hasYielded { deliverDirect() }
+    return hasYielded
+  }
+
   /// Whether datagrams are to wait in the system's buffer because readers are behind.
   private func holdsBack() -> Bool {
     let isFull = inbox.isFull
@@ -164,7 +178,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let holds = patience.holdsBack(
       isFull: isFull, isEmpty: inbox.isEmpty, unread: inbox.waitingCount, now: MonotonicClock.now())
     if wasFull && !isFull || patience.isOver && !wasOver { driver.resumeDelivery() }
-    if patience.isOver, !wasOver { notices.tell(Notice(.notReading)) }
+    if patience.isOver, !wasOver { notices.send(Notice(.notReading)) }
     wasFull = isFull
     return holds
   }
@@ -197,7 +211,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Hands delivered messages to the readers.
   private func deliver() {
     let isFull = inbox.isFull
-    if !isFull { tellMissed() }
+    if !isFull { reportMissed() }
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
     // Without a reader, messages stay where they are: a batch for each would only cost memory.
@@ -216,55 +230,52 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   /// Notifies readers of the messages that they missed, before they receive later ones.
-  private func tellMissed() {
+  private func reportMissed() {
     guard let gaps = missed.take() else { return }
     missedBefore &+= gaps.count
-    for event in gaps.events { tell(event) }
+    for event in gaps.events { report(event) }
   }
 
   /// Sends updates, notices and events to their readers.
-  private func report() {
-    tellTransfers()
-    tellNotices()
-    tellEvents()
+  func report() {
+    reportTransfers()
+    reportNotices()
+    reportEvents()
     settleJoin()
     if driver.node.isReady || hasLeft { wakeReadinessWaiters() }
     if hasLeft, driver.node.lifecycle == .disconnected || driver.node.lifecycle == .initialized {
       // Its sequences have ended, so it will not join again.
-      tellChanges()
+      reportChanges()
       // Before the end, which is the last that readers of events wait for.
-      tellMissed()
+      reportMissed()
       driver.destroy()
-      tellEvents()
+      reportEvents()
       finishEvents()
     }
   }
 
-  private func tellEvents() {
+  private func reportEvents() {
     for event in driver.takeEvents() {
       switch event {
       case .lifecycle(let lifecycle): didEnter(lifecycle)
       case .nameConflict(let holder): nameHolder = holder
       case .member where members.isRead:
-        if let event = driver.memberEvent(of: event) { members.tell(event) }
+        if let event = driver.memberEvent(of: event) { members.send(event) }
       default: break
       }
       directInbox.note(event)
-      tell(event)
+      report(event)
     }
   }
 
-  private func tell(_ event: Event) {
+  private func report(_ event: Event) {
     log?.add(entry(for: event))
-    for reader in eventReaders {
-      if case .dropped = reader.continuation.yield(event) { eventsLost += 1 }
-    }
+    events.send(event)
   }
 
   private func finishEvents() {
-    tellMissed()
-    for reader in eventReaders { reader.continuation.finish() }
-    eventReaders = []
+    reportMissed()
+    events.finish()
     members.finish()
     tuples.finish()
     room.finish()
@@ -329,12 +340,6 @@ extension NodeClient {
     // The present members include earlier changes. Reporting those now keeps them out of the new watch.
     report()
     return MemberWatch(present: Member.sorted(driver.node.members), events: members.subscribe())
-  }
-
-  /// Replaces this node's tags.
-  func setTags(_ tags: [String: String]) throws(MemberDataError) {
-    try driver.setTags(tags)
-    report()
   }
 
   /// Removes a member that has failed or left from all members' lists.
@@ -421,26 +426,10 @@ extension NodeClient {
   /// machine stalls.
   private static var pausesOfReaders: Int { 25 }
 
-  /// Adds a reader of events. After the end of the node, it only receives the last one.
-  func addEventReader(_ continuation: AsyncStream<Event>.Continuation) -> Int {
-    nextReader += 1
-    if driver.node.lifecycle == .destroyed {
-      continuation.yield(.lifecycle(.destroyed))
-      continuation.finish()
-    } else {
-      eventReaders.append((nextReader, continuation))
-    }
-    return nextReader
-  }
-
   /// Closes the descriptors of the transport. Call it after the loop has stopped watching them.
   func closeTransport() {
     (socket, search) = (nil, nil)
     driver.closeTransport()
-  }
-
-  func removeEventReader(_ id: Int) {
-    eventReaders.removeAll { $0.id == id }
   }
 
   /// Ends the mailboxes from any thread, since the node is being freed. Events end when the loop releases

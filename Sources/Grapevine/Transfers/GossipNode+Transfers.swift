@@ -96,18 +96,7 @@ extension GossipNode {
     guard let content = payload.withUnsafeBytes({ LargeContent(copying: $0) }) else {
       throw BroadcastError.wouldBlock
     }
-    while true {
-      switch try await startTransfer(content, handling) {
-      case .done(let id): return id
-      case .mustWait(let epoch): try await waitForRoom(epoch)
-      }
-    }
-  }
-
-  private func startTransfer(_ content: LargeContent, _ handling: LargeHandling) throws(BroadcastError)
-    -> Attempt<TransferID>
-  {
-    try client.startTransfer(content, handling)
+    return try await retry { try $0.startTransfer(content, handling) }
   }
 }
 
@@ -125,15 +114,15 @@ extension NodeClient {
   }
 
   func cancelTransfer(_ id: TransferID) -> Bool {
-    defer { tellTransfers() }
+    defer { reportTransfers() }
     return driver.cancelTransfer(id)
   }
 
   /// Sends updates about large messages to their readers.
-  func tellTransfers() {
+  func reportTransfers() {
     for update in driver.takeTransferUpdates() {
       log?.add(update.logEntry)
-      transfers.tell(update)
+      transfers.send(update)
     }
   }
 }

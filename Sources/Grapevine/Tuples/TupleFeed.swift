@@ -15,11 +15,6 @@ final class TupleFeed: Sendable {
   /// The queues of all present readers.
   var queues: [TupleQueue] { readers.all }
 
-  /// Sends a change to every reader that watches its key.
-  func tell(_ change: TupleChange) {
-    for queue in queues where change.tuple.key.withUnsafeBytes(queue.scope.contains) { queue.put(change)?() }
-  }
-
   /// Returns a new reader's subscription, which ends at once when the feed has ended.
   ///
   /// - Parameter present: The present tuples, which are returned first; nil for changes only.

@@ -47,8 +47,7 @@ public struct Tuples: Sendable {
 
   /// Returns the tuple of a key, as far as this node knows; nil when there is none.
   public nonisolated(nonsending) func tuple(_ key: TupleKey) async -> Tuple? {
-    if node.isDirect { return node.client.driver.tuple(at: key) }
-    return await node.tuple(at: key)
+    await node.withClient { $0.driver.tuple(at: key) }
   }
 
   /// Returns the tuple of a key or its tombstone, as far as this node knows; nil when there is neither.

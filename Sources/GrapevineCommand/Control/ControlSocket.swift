@@ -1,4 +1,4 @@
-// The socket at which an agent can be asked: made, defended against the dead and the living, removed.
+// The control socket: created, reclaimed from dead processes, removed.
 
 import GrapevineConsole
 import GrapevinePlatform
@@ -10,13 +10,13 @@ struct ControlSocket: Sendable {
   let descriptor: Int32
   private let identity: FileIdentity
 
-  /// Connections that wait to be accepted. Chosen here: more than come at once.
+  /// Connections that wait to be accepted. Chosen here: more than arrive at once.
   private static let backlog: Int32 = 128
 
   /// Listens at the path. The socket of a dead process is replaced.
   ///
   /// - Throws: `ControlFailure` when a living process listens there, or the system refuses.
-  init(path: String) throws(ControlFailure) {
+  static func create(at path: String) throws(ControlFailure) -> ControlSocket {
     try UnixSocket.check(path: path)
     let lock = Self.lockDirectory(of: path)
     defer { if lock >= 0 { close(lock) } }
@@ -28,14 +28,14 @@ struct ControlSocket: Sendable {
       guard error == 0 else {
         throw ControlFailure("no control socket can be made at \(path)", error: -error)
       }
-      // Before anybody can connect, which takes `listen`.
+      // Before any client can connect, which needs `listen`.
       let (identity, refusal) = UnixRights.give(toSocket: path, mode: 0o600, group: nil)
       guard identity != nil || refusal == EPERM || refusal == ENOENT else {
-        throw ControlFailure("the control socket \(path) cannot be looked at", error: refusal)
+        throw ControlFailure("the control socket \(path) cannot be inspected", error: refusal)
       }
       guard let identity else {
         throw ControlFailure(
-          "somebody replaced the control socket \(path) while it was made: choose a directory of this user with "
+          "another process replaced the control socket \(path) while it was created: choose a directory of this user with "
             + "--control")
       }
       guard refusal == 0 else {
@@ -45,13 +45,11 @@ struct ControlSocket: Sendable {
         throw ControlFailure("the control socket \(path) cannot be used", error: errno)
       }
       UnixSocket.makeNonBlocking(descriptor)
-      self.identity = identity
+      return ControlSocket(path: path, descriptor: descriptor, identity: identity)
     } catch {
       close(descriptor)
       throw error
     }
-    self.path = path
-    self.descriptor = descriptor
   }
 
   /// Whether there is a file at its path: the socket, or another file in its place.
@@ -77,7 +75,7 @@ struct ControlSocket: Sendable {
     }
   }
 
-  /// Holds off other agents that find the same dead socket now; -1 when somebody keeps the lock for long.
+  /// Holds off other agents that find the same dead socket now; -1 when another process keeps the lock for long.
   private static func lockDirectory(of path: String) -> Int32 {
     let directory = path.lastIndex(of: "/").map { path[...$0] } ?? "."
     let descriptor = open(String(directory), O_RDONLY | O_DIRECTORY | O_CLOEXEC)

@@ -47,8 +47,8 @@ final class Demo {
   /// Runs the demo and prints its outcome; returns the exit code. No agent is left, whatever happens.
   func run() throws(DemoFailure) -> Int32 {
     if !options.isJSON { Standard.output(DemoReport.opening(options)) }
-    if options.isSealed { keys = try DemoKeys() }
-    if options.transport == "unix" { sockets = try DemoDirectory(agents: options.nodes) }
+    if options.isSealed { keys = try DemoKeys.create() }
+    if options.transport == "unix" { sockets = try DemoDirectory.create(agents: options.nodes) }
     defer { endAgents() }
     try startAgents()
     try broadcastAll()
@@ -88,7 +88,11 @@ final class Demo {
     if let keys { arguments += ["--keys", keys.file] }
     if let contact { arguments += ["--join", contact] }
     let startedAt = now
-    agents.append(Agent(process: try ChildProcess(path: path, arguments: arguments), startedAt: startedAt))
+    do {
+      agents.append(Agent(process: try .start(path: path, arguments: arguments), startedAt: startedAt))
+    } catch {
+      throw .system(error)
+    }
   }
 
   private func untilConnected(_ deadline: UInt64, _ isDone: () -> Bool) throws(DemoFailure) {
@@ -146,7 +150,7 @@ final class Demo {
     }
   }
 
-  /// Goes on until `isDone` or the time is over.
+  /// Continues until `isDone` or the time is over.
   private func wait(seconds: Double, _ isDone: @autoclosure () -> Bool) throws(DemoFailure) {
     let deadline = now + UInt64(seconds * 1e9)
     while !isDone(), now < deadline {
@@ -162,7 +166,7 @@ final class Demo {
 
   // MARK: Ending
 
-  /// Tells every agent to leave and reads until all have.
+  /// Asks every agent to leave and reads until all have.
   private func leave() throws(DemoFailure) {
     isLeaving = true
     for agent in agents { agent.process.signal(SIGTERM) }
@@ -190,10 +194,10 @@ final class Demo {
     }
   }
 
-  /// Takes what agents still print, so that none waits for room in its pipe.
+  /// Reads what agents still print, so that none waits for room in its pipe.
   private func drain() {
     for agent in agents where agent.process.output >= 0 {
-      _ = try? agent.process.readLines { (_) throws(DemoFailure) in }
+      _ = agent.process.readLines { _ in }
     }
     poll(nil, 0, 10)
   }
@@ -225,7 +229,7 @@ extension Demo {
     guard process.output < 0, !isLeaving, !agents[index].isKilled else { return }
     process.closeInput()
     process.reap(waiting: true)
-    // Ctrl-C at a terminal goes to the agents too.
+    // Ctrl-C at a terminal is sent to the agents too.
     if let signal = Signals.pending() { throw .interrupted(signal) }
     throw .agentEnded(index, status: process.statusText)
   }

@@ -62,7 +62,7 @@ struct DirectCall {
         path: path, request: request.line, value: request.value, patience: min(patience, 10_000))
       while true {
         guard let line = try connection.next(within: patience) else {
-          throw ControlFailure("the agent at \(path) has gone away")
+          throw ControlFailure("the agent at \(path) has disconnected")
         }
         guard let value = try? JSONReader.read(line[...]) else {
           throw ControlFailure("the process at the socket is not an agent: it sent no JSON")

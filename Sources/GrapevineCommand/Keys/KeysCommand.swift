@@ -94,7 +94,7 @@ enum KeysCommand {
     let connection = try ControlConnection(
       path: path, request: words.map { ControlLine.escaped($0) }.joined(separator: " "))
     guard let line = try connection.next(within: patience) else {
-      throw ControlFailure("the agent at \(path) has gone away")
+      throw ControlFailure("the agent at \(path) has disconnected")
     }
     guard let value = try? JSONReader.read(line[...]) else {
       throw ControlFailure("the process at the socket is not an agent: it sent no JSON")

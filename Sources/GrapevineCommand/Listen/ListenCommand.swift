@@ -102,7 +102,7 @@ enum ListenCommand {
       while true {
         guard let line = try connection.next(within: output.hasBegun ? nil : patience) else {
           if connection.isUnread { return ExitCode.success }
-          throw ControlFailure("the agent at \(path) has gone away")
+          throw ControlFailure("the agent at \(path) has disconnected")
         }
         guard try output.take(line) else { return ExitCode.success }
       }

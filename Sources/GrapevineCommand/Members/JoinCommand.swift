@@ -2,12 +2,12 @@
 
 import GrapevineConsole
 
-/// Has a running agent join another member.
+/// Makes a running agent join another member.
 enum JoinCommand {
   static let table = CommandLineTable(
     name: "join",
     summary:
-      "Has an agent that runs on this machine join other members. Their cluster and its own become one.",
+      "Makes an agent that runs on this machine join other members. Their cluster and its own become one.",
     options: [.agent, .agentJSON],
     operands: [
       Operand(
@@ -39,11 +39,11 @@ enum JoinCommand {
   }
 }
 
-/// Has a running agent leave its cluster and end.
+/// Makes a running agent leave its cluster and end.
 enum LeaveCommand {
   static let table = CommandLineTable(
     name: "leave",
-    summary: "Has an agent that runs on this machine say goodbye to its cluster, and end.",
+    summary: "Makes an agent that runs on this machine leave its cluster and exit.",
     options: [.agent, .agentJSON],
     notes: """
       As SIGTERM does, without the need to know its process. A service manager may start it again. An agent with limits

@@ -7,7 +7,7 @@ import GrapevineTransport
 
 extension ControlRequest {
   /// The requests that change the cluster. Docs/control.md describes them.
-  static func membership(
+  static func memberChanges(
     of node: GossipNode, tags: AgentTags, part: @escaping @Sendable () async -> Farewell,
     end: @escaping @Sendable () -> Void
   ) -> [ControlRequest] {
@@ -16,7 +16,7 @@ extension ControlRequest {
 
   private static func join(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "join", usage: "join CONTACT...") { words, answer in
-      guard !words.isEmpty else { throw ControlFailure("found no contact; it is join CONTACT...") }
+      guard !words.isEmpty else { throw ControlFailure("a contact is missing; usage: join CONTACT...") }
       let member = try await Meeting(node: node, contacts: words).member()
       try await answer.post { writer in
         writer.object { object in
@@ -27,7 +27,7 @@ extension ControlRequest {
     }
   }
 
-  /// Leaves the cluster, says so, and has the process end.
+  /// Leaves the cluster, answers, and ends the process.
   private static func leave(
     _ part: @escaping @Sendable () async -> Farewell, _ end: @escaping @Sendable () -> Void
   ) -> ControlRequest {
@@ -48,11 +48,11 @@ extension ControlRequest {
 
   private static func forget(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "forget", usage: "forget MEMBER...") { words, answer in
-      guard !words.isEmpty else { throw ControlFailure("found no member; it is forget MEMBER...") }
+      guard !words.isEmpty else { throw ControlFailure("a member is missing; usage: forget MEMBER...") }
       var members: [Member] = []
       for word in words { members.append(try await Self.gone(word, of: node)) }
       for member in members { try await Self.forget(member, of: node) }
-      let silent = try await node.silentMembers()
+      let silent = try await node.pollForSilentMembers()
       try await answer.post { writer in
         writer.object { object in
           object.field("end", true)
@@ -63,7 +63,7 @@ extension ControlRequest {
     }
   }
 
-  /// The member of a name, an address or an id, if it is gone.
+  /// Returns the member of a name, an address or an id, if it has failed or left.
   private static func gone(_ word: String, of node: GossipNode) async throws -> Member {
     var found = await node.members.member(named: word)
     if found == nil { found = await node.members.all.first { $0.id.description == word } }
@@ -94,18 +94,25 @@ extension ControlRequest {
     }
   }
 
+  static func tags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
+    ControlRequest(name: "tags", usage: "tags KEY=VALUE...") { words, answer in
+      let new = try Tags.parse(words)
+      try await changeTags(node, tags, answer) { $0 = new }
+    }
+  }
+
   private static func setTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
     ControlRequest(name: "tag-set", usage: "tag-set [KEY=VALUE...]") { words, answer in
       let new = try Tags.parse(words)
       try refuseRegion(in: new.keys)
-      try await change(node, tags, answer) { $0.merge(new) { $1 } }
+      try await changeTags(node, tags, answer) { $0.merge(new) { $1 } }
     }
   }
 
   private static func removeTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
     ControlRequest(name: "tag-remove", usage: "tag-remove KEY...") { words, answer in
       try refuseRegion(in: words)
-      try await change(node, tags, answer) { present in
+      try await changeTags(node, tags, answer) { present in
         for word in words {
           guard present.removeValue(forKey: word) != nil else {
             throw ControlFailure("there is no tag \(quoted(word))", reason: "unknown")
@@ -122,7 +129,7 @@ extension ControlRequest {
       "the tag \"region\" shows where the agent is: to change that, start it again with --region NAME")
   }
 
-  static func change(
+  private static func changeTags(
     _ node: GossipNode, _ tags: AgentTags, _ answer: ControlAnswer,
     _ body: (inout [String: String]) throws -> Void
   ) async throws {
@@ -142,7 +149,7 @@ extension ControlRequest {
   }
 }
 
-/// Looks for members that this agent is told of while it runs.
+/// Looks for members that are named to this agent while it runs.
 struct Meeting: Sendable {
   let node: GossipNode
   let contacts: [String]

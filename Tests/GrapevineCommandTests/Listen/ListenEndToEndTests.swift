@@ -134,6 +134,6 @@ struct ListenEndToEndTests {
     let left = try pair.listen()
     pair.end()
     let end = left.finish()
-    #expect(end.code == 1 && end.error.contains("has gone away"), "\(end)")
+    #expect(end.code == 1 && end.error.contains("has disconnected"), "\(end)")
   }
 }

@@ -1,6 +1,6 @@
 // `grapevine demo --http`: a cluster of real processes, and a web page with buttons that do something to them.
 //
-// One thread waits for the page's program and for the agents. What a button asks for comes as a line of that program, and is
+// One thread waits for the page's program and for the agents. A button's request arrives as a line of that program, and is
 // answered with a line.
 
 import GrapevineConsole
@@ -10,7 +10,7 @@ import GrapevineTransport
 
 /// A cluster to play with.
 final class Playground {
-  /// The variable that has agents take the requests that only a playground has.
+  /// The variable that makes agents accept the requests that only a playground has.
   static let variable = "GRAPEVINE_PLAYGROUND"
 
   private let directory: DemoDirectory
@@ -23,11 +23,11 @@ final class Playground {
   private var chat = PlaygroundChat()
   private var news = PlaygroundNews()
 
-  init(address: String, rate: Double, loss: Double) throws(DemoFailure) {
+  init(address: String, rate: Double, loss: Double, directory: DemoDirectory) throws(DemoFailure) {
     guard let program = Executable.path else { throw .system(call: "finding this program", error: ENOENT) }
     self.program = program
     (self.address, self.rate, self.loss) = (address, rate, loss)
-    directory = try DemoDirectory(agents: DemoCommand.playgroundLimit)
+    self.directory = directory
   }
 
   /// Runs until Ctrl-C. No process is left, whatever happens.
@@ -37,7 +37,7 @@ final class Playground {
     let deadline = MonotonicClock.now() + 10_000_000_000
     while agents[0].address == nil {
       guard agents[0].isRunning, MonotonicClock.now() < deadline else {
-        throw .agentEnded(0, status: "it did not begin")
+        throw .agentEnded(0, status: "it did not start")
       }
       try turn()
     }
@@ -55,7 +55,9 @@ final class Playground {
 
   private func openPage() throws(DemoFailure) -> ServedPage {
     do throws(ControlFailure) {
-      let page = try ServedPage(["--agent", agents[0].control, "--http", address, "--playground", "--json"])
+      let page = try ServedPage.start([
+        "--agent", agents[0].control, "--http", address, "--playground", "--json",
+      ])
       self.page = page
       return page
     } catch {
@@ -76,7 +78,7 @@ final class Playground {
     guard let page else { return }
     for line in news.lines(of: agents) { page.process.send(line) }
     guard list[0].revents != 0 else { return }
-    _ = try page.process.readLines { (line) throws(DemoFailure) in page.process.send(answer(line)) }
+    _ = page.process.readLines { page.process.send(answer($0)) }
   }
 
   private func end() {
@@ -120,10 +122,10 @@ extension Playground {
       return agents[0].ask("tuple-put \(ControlLine.escaped(key)) \(value.count)", value: value)
     case let verb?:
       guard let agent = agents.first(where: { $0.id == request["member"]?.text }) else {
-        return "This member is none of the playground's."
+        return "This member is not part of the playground."
       }
       return act(verb, on: agent, request["text"]?.text ?? "")
-    case nil: return "The request says nothing to do."
+    case nil: return "The request names no action."
     }
   }
 
@@ -172,7 +174,7 @@ extension Playground {
     agents.append(agent)
   }
 
-  /// Has some members hear nothing of the others, and these nothing of them.
+  /// Partitions some members from the others, in both directions.
   private func cut(_ members: JSONValue?) -> String? {
     guard case .array(let ids)? = members else { return "The request names no members." }
     let away = Set(ids.compactMap(\.text))
@@ -180,7 +182,7 @@ extension Playground {
     return tellCut()
   }
 
-  /// Tells each agent the addresses that it does not hear. A paused agent is told when it goes on. A new one is on the side
+  /// Sends each agent the addresses to ignore. A paused agent receives them when it resumes. A new one is on the side
   /// of the page.
   private func tellCut() -> String? {
     let living = agents.filter(\.answers)
@@ -202,7 +204,7 @@ private struct PlaygroundChat {
 
   private var nextAt = MonotonicClock.now()
 
-  /// The next words, when their time has come.
+  /// Returns the next text when it is due.
   mutating func next(_ rate: Double) -> String? {
     let now = MonotonicClock.now()
     guard nextAt <= now else { return nil }

@@ -32,7 +32,7 @@ final class PlaygroundAgent {
     name = number < Self.names.count ? Self.names[number] : "vine-\(number + 1)"
     id = StableID(name: name).description
     control = "\(directory)/\(number + 1).sock"
-    // Probes are fast, so that people see soon what they have done.
+    // Probes are fast, so that users see soon what they have done.
     arguments =
       ["agent", "--json", "--no-member-events", "--exit-at-end", "--bind", "127.0.0.1:0", "--name", name]
       + ["--control", control, "--probe-interval", "0.5", "--join-timeout", "forever"]
@@ -40,7 +40,7 @@ final class PlaygroundAgent {
   }
 
   var isRunning: Bool { process != nil }
-  /// The page's word for the state of its process.
+  /// The page's name for the state of its process.
   var state: String { isPaused ? "paused" : isRunning ? "running" : "ended" }
   /// Whether it can be asked something.
   var answers: Bool { isRunning && !isPaused && address != nil }
@@ -50,15 +50,19 @@ final class PlaygroundAgent {
   /// Starts it; `contact` is nil for the first one.
   func start(_ path: String, join contact: String?) throws(DemoFailure) {
     // In a group of its own: the system wakes and ends it then, should it be stopped when this process dies (setpgid(2)).
-    process = try ChildProcess(
-      path: path, arguments: arguments + (contact.map { ["--join", $0] } ?? []), leadsGroup: true,
-      environment: [Playground.variable: "1"])
+    do {
+      process = try .start(
+        path: path, arguments: arguments + (contact.map { ["--join", $0] } ?? []), leadsGroup: true,
+        environment: [Playground.variable: "1"])
+    } catch {
+      throw .system(error)
+    }
   }
 
-  /// Takes what it has printed: its address, once, and other lines for `take`.
+  /// Reads its output: its address, once, and other lines for `take`.
   func read(_ take: ((JSONValue) -> Void)? = nil) {
     guard let process else { return }
-    _ = try? process.readLines { (line) throws(DemoFailure) in
+    _ = process.readLines { line in
       guard address == nil || take != nil, let value = try? JSONReader.read(line) else { return }
       take?(value)
       guard address == nil, value["event"]?.text == "listening" else { return }
@@ -98,7 +102,7 @@ final class PlaygroundAgent {
     process?.closeInput()
   }
 
-  /// Has it do something; returns what is wrong, in a sentence.
+  /// Sends it a request; returns what is wrong, in a sentence.
   func ask(_ request: String, value: [UInt8] = []) -> String? {
     do throws(ControlFailure) {
       let connection = try ControlConnection(

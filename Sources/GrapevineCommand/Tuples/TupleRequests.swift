@@ -18,7 +18,7 @@ extension ControlRequest {
     let usage = "tuple-get KEY"
     return .ofBytes("tuple-get", usage: usage) { call, answer in
       guard call.words.count == 1 else {
-        throw ControlFailure("found \(call.words.count) words; it is \(usage)")
+        throw ControlFailure("found \(call.words.count) arguments; usage: \(usage)")
       }
       let tuple = await node.tuples.tuple(TupleKey(call.words[0]))
       // As a list, since a value may be longer than the limit for other answers.
@@ -72,7 +72,7 @@ extension ControlRequest {
       let onlyKeys = call.words.count == 2 && call.words[1].elementsEqual("keys".utf8)
       let isBrief = call.words.count == 2 && call.words[1].elementsEqual("brief".utf8)
       guard call.words.count < 2 || onlyKeys || isBrief else {
-        throw ControlFailure("found \(quoted(call.words[1])) behind the prefix; it is \(usage)")
+        throw ControlFailure("found \(quoted(call.words[1])) after the prefix; usage: \(usage)")
       }
       let tuples = await node.tuples.all(prefix: TupleKey(call.words.first ?? []))
       // A page with values may be as long as one of them.
@@ -112,7 +112,7 @@ extension ControlRequest {
     return (found, all)
   }
 
-  /// Tuples, bytes of a value, and beginnings of keys that people are shown. Chosen here.
+  /// Tuples, bytes of a value, and beginnings of keys that a brief answer shows. Chosen here.
   private static let (briefTuples, briefBytes, foldersShown) = (1_000, 1_024, 12)
 
   private static func tupleWatch(_ node: GossipNode) -> ControlRequest {
@@ -133,7 +133,7 @@ extension ControlRequest {
             TupleReport.change(change, at: at, valueLimit: isBrief ? briefBytes : .max, &$0)
           }
         }
-        // The next change is taken when the client has room for it. Until then, changes of one key are merged at
+        // The next change is read when the client has room for it. Until then, changes of one key are merged at
         // their source.
         try await answer.room()
       }
@@ -154,7 +154,7 @@ extension ControlRequest {
     }
   }
 
-  /// Waits while the cluster's tuples are arriving, and refuses the request when that takes long.
+  /// Waits while the cluster's tuples are arriving, and refuses the request when that lasts too long.
   static func awaitWholeMap(_ node: GossipNode, for purpose: String) async throws {
     let end = ContinuousClock.now + syncWait
     while let progress = await node.tupleProgress,
@@ -183,7 +183,7 @@ extension ControlRequest {
     }
   }
 
-  /// Answers with an error that programs can tell from others, when the body throws one.
+  /// Answers with an error that programs can distinguish from others, when the body throws one.
   static func reporting(
     _ answer: ControlAnswer, _ node: GossipNode, _ body: () async throws -> Void
   ) async throws {
