@@ -74,8 +74,17 @@ extension Simulation {
       }
       effects.removeDatagrams()
     }
+    if checksInvariants { checkInvariants(process, now: now) }
     report(process)
     arm(process)
+  }
+
+  private func checkInvariants(_ process: Int, now: Instant) {
+    do throws(BrokenInvariant) {
+      try processes[process].node?.pointee.checkInvariants(now: now)
+    } catch {
+      fatalError("seed \(seed), process \(process) at \(now.nanoseconds) ns: \(error)")
+    }
   }
 
   private func report(_ process: Int) {

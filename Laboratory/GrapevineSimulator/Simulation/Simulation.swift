@@ -4,6 +4,7 @@
 // and all order from one queue, so a run is a function of its seed and can be repeated to the byte.
 
 import GrapevineCore
+import GrapevinePlatform
 
 /// A discrete-event simulation of a cluster.
 ///
@@ -115,6 +116,9 @@ public final class Simulation {
   package var adjustment: ((Int, inout Configuration) -> Void)?
   /// The time of day at the beginning, in milliseconds since 1970; nil while nodes are not told.
   @exclusivity(unchecked) public var epoch: UInt64?
+  /// Whether each step ends with `Node.checkInvariants`; a broken one stops the program. On where the environment has
+  /// `GRAPEVINE_INVARIANTS`.
+  @exclusivity(unchecked) package var checksInvariants = getenv("GRAPEVINE_INVARIANTS") != nil
 
   let seed: UInt64
   /// Decides, with the two ends of a link, its delay.

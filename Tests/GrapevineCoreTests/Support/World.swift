@@ -69,6 +69,8 @@ final class Member {
   var flushes = 0
   /// Steps in a row that were overdue.
   private var haste = 0
+  /// Whether a broken invariant was reported; later ones would only repeat it.
+  private var isBroken = false
 
   init(
     _ id: UInt64, at endpoint: Endpoint, configuration: Configuration, seed: UInt64, deliveryMessages: Int,
@@ -83,10 +85,20 @@ final class Member {
       deliveries: DeliveryBuffer(messages: deliveryMessages), changes: ChangeBuffer())
   }
 
-  /// Reports a node that asks for steps again and again without getting anywhere: it would take all of a processor.
-  func noteHaste(now: Instant) {
+  /// Steps in a row that a member may ask for at once. Work in slices needs far fewer in these small clusters.
+  private static let hasteLimit = 1_000
+
+  /// Reports a broken invariant, and a node that stays overdue: it would use all of a processor. Call after each step.
+  func check(now: Instant) {
     haste = node.nextDeadline <= now ? haste + 1 : 0
-    if haste == 20_000 { Issue.record("member \(id) never rests") }
+    if haste == Self.hasteLimit { Issue.record("member \(id) stays overdue at \(now.nanoseconds) ns") }
+    guard !isBroken else { return }
+    do throws(BrokenInvariant) {
+      try node.checkInvariants(now: now)
+    } catch {
+      isBroken = true
+      Issue.record("member \(id) at \(now.nanoseconds) ns: \(error)")
+    }
   }
 
   var id: MemberID { node.identity }
@@ -278,7 +290,6 @@ final class World {
         if deadline < next { (next, due) = (deadline, member) }
       }
       guard next <= end else { break }
-      due?.noteHaste(now: now)
       now = next
       if let due { settle(due) } else { deliverFirst() }
     }
@@ -312,6 +323,7 @@ final class World {
       member.flushes += 1
       transmit(member)
     }
+    member.check(now: now)
     member.events += member.effects.events
     member.effects.removeEvents()
     member.notices += member.effects.notices

@@ -1,0 +1,83 @@
+// Facts that hold after every step. Tests and the simulator check them; a node never does so itself.
+
+/// A fact about a node's state that does not hold: a bug.
+package struct BrokenInvariant: Error, CustomStringConvertible {
+  package let description: String
+}
+
+/// Throws unless a fact holds.
+private func require(_ holds: Bool, _ fact: StaticString) throws(BrokenInvariant) {
+  guard holds else { throw BrokenInvariant(description: "expected: \(fact)") }
+}
+
+extension Node {
+  /// Checks the node's state after `advance` and a `flush` that returned false, both at `now`.
+  ///
+  /// Works in every kind of build, and does not change what the node sends.
+  package func checkInvariants(now: Instant) throws(BrokenInvariant) {
+    guard lifecycle != .destroyed else { return }
+    try checkDeadlines(now: now)
+    try checkLinkSets()
+    try checkBroadcastSums()
+    try checkTransferSums()
+  }
+
+  /// A deadline that stays in the past is a busy loop.
+  ///
+  /// Tuples, order and repair may ask for another step at once: they work in slices. Drivers that check invariants limit
+  /// such steps in a row.
+  private func checkDeadlines(now: Instant) throws(BrokenInvariant) {
+    try require(links.nextDeadline > now, "no handshake or probe is overdue")
+    try require(broadcasts.cycleAt > now, "no cycle of rumours is overdue")
+    try require(phaseDeadline > now, "joining and leaving end in time")
+    for slot in links.up {
+      try require(broadcasts.states[slot].resendAt > now, "no resend of a digest is overdue")
+      guard !limits.heldControl.contains(slot) else { continue }
+      try require(
+        min(links[slot].acknowledgeAt, broadcasts.states[slot].digestAt) > now, "no frame is overdue")
+    }
+  }
+
+  private func checkLinkSets() throws(BrokenInvariant) {
+    try require(!links.hasChanges, "all engines know which links are up")
+    try require((links.up - links.occupied).isEmpty, "links that are up have a slot")
+    for slot in links.occupied {
+      try require(links.up.contains(slot) == (links[slot].phase == .up), "a link's phase matches `up`")
+    }
+    let down = ~links.up
+    let tree = broadcasts.tree
+    try require(((tree.eager | tree.owesPrune | tree.owesGraft) & down).isEmpty, "tree links are up")
+    try require(((links.outArcs | links.inArcs) & down).isEmpty, "arcs are up")
+    try require((membership.table.ways.up & down).isEmpty, "the links of members are up")
+    try require((transfers.refusing & down).isEmpty, "links with a pending refusal are up")
+    try require((compression.links & down).isEmpty, "links with compression are up")
+  }
+
+  private func checkBroadcastSums() throws(BrokenInvariant) {
+    var (logged, needed, incomplete, count): (UInt64, UInt64, Int, Int) = (0, 0, 0, 0)
+    for place in 0..<broadcasts.streams.placesUsed {
+      let stream = broadcasts.streams[place]
+      logged += UInt64(stream.logged)
+      needed += UInt64(stream.needed)
+      if stream.isIncomplete { incomplete += 1 }
+      if stream.origin != 0 { count += 1 }
+    }
+    try require(logged == broadcasts.log.head - broadcasts.log.tail, "the log holds the sum of the streams")
+    try require(needed == broadcasts.log.head - broadcasts.log.needed, "the log needs the sum of the streams")
+    try require(incomplete == broadcasts.streams.incompleteCount, "all incomplete streams are listed")
+    try require(count == broadcasts.streams.count, "all streams are counted")
+    try require(counters.linksUp - counters.linksDown == links.up.count, "the counters of links match `up`")
+  }
+
+  private func checkTransferSums() throws(BrokenInvariant) {
+    var bytes = 0
+    for place in transfers.occupied {
+      guard let transfer = transfers.places[place] else {
+        return try require(false, "occupied indices have a transfer")
+      }
+      if transfer.store != nil { bytes += TransferStore.bytes(transfer.head) }
+      try require(transfer.checkAt >= transfers.nextCheck, "no transfer is due before the engine")
+    }
+    try require(bytes == transfers.used, "transfers use the sum of their stores")
+  }
+}
