@@ -36,9 +36,9 @@ extension Node {
         if limits.isOn { payFrame(slot, agenda, now: now) }
         // An empty frame may come from requests for messages that are gone. The next requested ones may still be
         // there.
-        guard hasWritten || agenda.payload && broadcasts.states[slot].repairCount > 0 else { break }
+        guard hasWritten || agenda.payload && !broadcasts.repairs.isEmpty(slot) else { break }
         inVain = hasWritten ? 0 : inVain + 1
-        if inVain == Self.lookupsInVain { broadcasts.forgetRepairs(slot) }
+        if inVain == Self.lookupsInVain { broadcasts.repairs.removeAll(on: slot) }
       }
     }
     return false

@@ -322,7 +322,7 @@ extension Node {
     agenda.acknowledgement = links[slot].acknowledgeAt <= now
     agenda.digest = broadcasts.states[slot].digestAt <= now
     agenda.payload =
-      (broadcasts.states[slot].repairCount > 0 || broadcasts.hasPush(slot)
+      (!broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot)
         || broadcasts.hasRumours(slot) || tuples.records) && links[slot].mayPush
     agenda.fragments =
       transfers.hasFragments(slot) && links[slot].mayPushFragment(now: now)

@@ -103,9 +103,8 @@ extension Broadcasts {
   ) -> Int {
     var written = 0
     var looked = 0
-    while states[slot].repairCount > 0, written < messagesPerDatagram, looked < Self.lookupsPerDatagram {
-      let position = slot * repairsPerLink + Int(states[slot].repairFirst)
-      let repair = repairs[position]
+    while !repairs.isEmpty(slot), written < messagesPerDatagram, looked < Self.lookupsPerDatagram {
+      let repair = repairs[first: slot]
       looked += 1
       if let index = log.find(stream: Int(repair.stream), sequence: repair.next), !isPending(index, on: slot)
       {
@@ -113,19 +112,15 @@ extension Broadcasts {
         written += 1
       }
       if repair.next < repair.last {
-        repairs[position].next = repair.next &+ 1
+        repairs[first: slot].next = repair.next &+ 1
       } else {
-        states[slot].repairFirst = UInt8((Int(states[slot].repairFirst) + 1) % repairsPerLink)
-        states[slot].repairCount -= 1
+        repairs.removeFirst(on: slot)
       }
     }
     counters.copiesSent &+= UInt64(written)
     counters.repairs &+= UInt64(written)
     return written
   }
-
-  /// Forgets a neighbour's requests.
-  func forgetRepairs(_ slot: Int) { states[slot].repairCount = 0 }
 
   /// Whether an entry will be pushed on a link anyway.
   private func isPending(_ index: UInt64, on slot: Int) -> Bool {

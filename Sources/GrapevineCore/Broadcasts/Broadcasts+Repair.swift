@@ -427,15 +427,11 @@ extension Broadcasts {
     return place(origin, .reliable, now: now, counters: &counters)
   }
 
+  /// Queues requested messages, unless an earlier request covers them.
   func queueRepair(_ repair: Repair, on slot: Int) {
-    let base = slot * repairsPerLink
-    let count = Int(states[slot].repairCount)
-    for step in 0..<count {
-      let known = repairs[base + (Int(states[slot].repairFirst) + step) % repairsPerLink]
-      if known.stream == repair.stream, known.next <= repair.next, known.last >= repair.last { return }
+    let isCovered = repairs.contains(on: slot) { known in
+      known.stream == repair.stream && known.next <= repair.next && known.last >= repair.last
     }
-    guard count < repairsPerLink else { return }
-    repairs[base + (Int(states[slot].repairFirst) + count) % repairsPerLink] = repair
-    states[slot].repairCount += 1
+    if !isCovered { repairs.append(repair, on: slot) }
   }
 }

@@ -19,9 +19,6 @@ struct LinkState: BitwiseCopyable {
   var resendAt = Instant.never
   /// The link is too far behind to be waited for.
   var isLagging = false
-  /// Repairs asked for: a ring.
-  var repairFirst: UInt8 = 0
-  var repairCount: UInt8 = 0
   /// Whether the next digest asks for one in return.
   var asks = false
   var resendWait: Nanoseconds = 0
@@ -101,14 +98,13 @@ struct Broadcasts: ~Copyable {
   let graftTimeout: Nanoseconds
   let optimisationThreshold: UInt8
   let ablations: Ablations
-  let repairsPerLink: Int
   let deliversHistory: Bool
 
   var streams: StreamTable
   var refused = RefusedSenders()
   var log: MessageLog
   let states: FixedTable<LinkState>
-  let repairs: FixedTable<Repair>
+  let repairs: RequestRing<Repair>
   /// One bit per link and stream: to be told, and told but not confirmed.
   let dirty: FixedTable<UInt64>
   let unsettled: FixedTable<UInt64>
@@ -189,8 +185,7 @@ struct Broadcasts: ~Copyable {
     log = MessageLog(messages: configuration.logMessages, bytes: configuration.logBytes)
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
-    repairsPerLink = Self.repairsPerLink(configuration)
-    repairs = FixedTable(count: slots * repairsPerLink)
+    repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
     dirty = FixedTable(count: slots * wordsPerLink)
     unsettled = FixedTable(count: slots * wordsPerLink)
     _ = streams.add(self.identity, .reliable, now: Instant())
@@ -200,7 +195,8 @@ struct Broadcasts: ~Copyable {
   /// Bytes that the tables take when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     let link =
-      MemoryLayout<LinkState>.stride + repairsPerLink(configuration) * MemoryLayout<Repair>.stride
+      MemoryLayout<LinkState>.stride
+      + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
       + (configuration.streamCapacity + 63) / 64 * 2 * MemoryLayout<UInt64>.stride
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageLog.bytes(messages: configuration.logMessages, bytes: configuration.logBytes)
@@ -232,6 +228,7 @@ extension Broadcasts {
     state.resendWait = digestDelay
     state.asks = true
     states[slot] = state
+    repairs.removeAll(on: slot)
     let used = streams.placesUsed
     for word in 0..<wordsUsed {
       dirty[slot * wordsPerLink + word] = 0
@@ -249,6 +246,7 @@ extension Broadcasts {
     loseFromTree(slot)
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
+    repairs.removeAll(on: slot)
     streams.forget(slot)
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])

@@ -270,12 +270,11 @@ extension Transfers {
       let length = try cursor.readVariable(in: 1...UInt64(UInt32.max))
       guard first + length <= UInt64(head.count) else { throw .outOfRange }
       position = first + length
-      guard isPaid, let place, Int(peers[slot].wantCount) < Self.wantsPerLink else { continue }
-      let at = (Int(peers[slot].wantFirst) + Int(peers[slot].wantCount)) % Self.wantsPerLink
-      wants.ranges[slot * Self.wantsPerLink + at] = WantedRange(
+      guard isPaid, let place else { continue }
+      let range = WantedRange(
         place: UInt32(place), next: UInt32(truncatingIfNeeded: first),
         end: UInt32(truncatingIfNeeded: position))
-      peers[slot].wantCount += 1
+      wants.ranges.append(range, on: slot)
     }
     if let place, isPaid { mark(place, ready: bit) }
   }

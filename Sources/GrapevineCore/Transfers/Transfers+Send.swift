@@ -22,7 +22,7 @@ extension Transfers {
   /// Whether fragments may be owed on a link.
   @inline(__always)
   func hasFragments(_ slot: Int) -> Bool {
-    !occupied.isEmpty && (!peers[slot].ready.isEmpty || peers[slot].wantCount > 0)
+    !occupied.isEmpty && (!peers[slot].ready.isEmpty || wants?.ranges.isEmpty(slot) == false)
   }
 
   /// Writes the words that are owed on a link, as many as fit.
@@ -111,7 +111,7 @@ extension Transfers {
     switch writeWanted(slot, to: &writer, now: now, counters: &counters) {
     case .written: return true
     case .full:
-      if isEmpty { peers[slot].wantCount = 0 }
+      if isEmpty { wants?.ranges.removeAll(on: slot) }
       return false
     case .none: break
     }
@@ -140,11 +140,10 @@ extension Transfers {
   private func writeWanted(
     _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
   ) -> Outcome {
-    guard peers[slot].wantCount > 0, let wants else { return .none }
+    guard let wants else { return .none }
     var looked = 0
-    while peers[slot].wantCount > 0, looked < Self.lookupsPerDatagram {
-      let at = slot * Self.wantsPerLink + Int(peers[slot].wantFirst)
-      let range = wants.ranges[at]
+    while !wants.ranges.isEmpty(slot), looked < Self.lookupsPerDatagram {
+      let range = wants.ranges[first: slot]
       looked += 1
       if range.next < range.end, let transfer = places[Int(range.place)], let store = transfer.store {
         let index = Int(range.next)
@@ -152,16 +151,15 @@ extension Transfers {
         // Fragments that are not here, or not pushed yet, are pushed when their turn comes.
         if position != 0, position <= transfer.links[slot].cursor {
           guard write(transfer, store, index, to: &writer) else { return .full }
-          wants.ranges[at].next += 1
+          wants.ranges[first: slot].next += 1
           noteServed(transfer, now: now)
           counters.fragmentsSent &+= 1
           counters.fragmentsRepaired &+= 1
           return .written
         }
-        wants.ranges[at].next += 1
+        wants.ranges[first: slot].next += 1
       } else {
-        peers[slot].wantFirst = UInt8((Int(peers[slot].wantFirst) + 1) % Self.wantsPerLink)
-        peers[slot].wantCount -= 1
+        wants.ranges.removeFirst(on: slot)
       }
     }
     return .none

@@ -11,9 +11,6 @@ struct TransferPeer: BitwiseCopyable {
   /// Transfers that may have something for it; those that have a word for it.
   var ready: SlotSet = []
   var controlDue: SlotSet = []
-  /// Ranges asked for: a ring.
-  var wantFirst: UInt8 = 0
-  var wantCount: UInt8 = 0
   /// The transfer to look at first.
   var turn: UInt8 = 0
   /// The unknown transfer that its other end is told to stop, and whether there is nothing to wait for.
@@ -36,9 +33,9 @@ struct WantedRange: BitwiseCopyable {
 
 /// The ranges that all links asked for: a ring for each.
 final class WantTable {
-  let ranges: FixedTable<WantedRange>
+  let ranges: RequestRing<WantedRange>
 
-  init(slots: Int) { ranges = FixedTable(count: slots * Transfers.wantsPerLink) }
+  init(slots: Int) { ranges = RequestRing(links: slots, capacity: Transfers.wantsPerLink) }
 }
 
 /// All large messages of a node.
@@ -105,7 +102,8 @@ struct Transfers: ~Copyable {
     let peers = configuration.linkSlots * MemoryLayout<TransferPeer>.stride
     guard let rules = configuration.transfers else { return peers }
     let link =
-      wantsPerLink * MemoryLayout<WantedRange>.stride + capacity * MemoryLayout<TransferLink>.stride
+      RequestRing<WantedRange>.bytes(links: 1, capacity: wantsPerLink) + capacity
+      * MemoryLayout<TransferLink>.stride
     return peers + rules.memory + capacity * LargeContent.margin + configuration.linkSlots * link
   }
 
@@ -308,6 +306,7 @@ extension Transfers {
   /// A link came up: its other end is told which messages are here.
   mutating func linkUp(_ slot: Int) {
     peers[slot] = TransferPeer()
+    wants?.ranges.removeAll(on: slot)
     up.insert(slot)
     for case let transfer? in places {
       transfer.forget(slot)
@@ -322,6 +321,7 @@ extension Transfers {
     up.remove(slot)
     eager &= up
     peers[slot] = TransferPeer()
+    wants?.ranges.removeAll(on: slot)
     refusing.remove(slot)
     for case let transfer? in places {
       let wasParent = transfer.parent == slot
@@ -374,17 +374,6 @@ extension Transfers {
 
   /// Forgets a link's requests for a transfer.
   func forgetWants(_ slot: Int, of place: Int) {
-    let count = Int(peers[slot].wantCount)
-    guard count > 0, let wants else { return }
-    let first = Int(peers[slot].wantFirst)
-    let base = slot * Self.wantsPerLink
-    var kept = 0
-    for step in 0..<count {
-      let range = wants.ranges[base + (first + step) % Self.wantsPerLink]
-      guard Int(range.place) != place else { continue }
-      wants.ranges[base + (first + kept) % Self.wantsPerLink] = range
-      kept += 1
-    }
-    peers[slot].wantCount = UInt8(kept)
+    wants?.ranges.removeAll(on: slot) { Int($0.place) == place }
   }
 }

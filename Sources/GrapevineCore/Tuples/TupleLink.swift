@@ -35,9 +35,6 @@ struct TupleLink: BitwiseCopyable {
   /// The fingerprint of the map when both last had the same; 0 for none, and for the empty one.
   var agreed: UInt64 = 0
 
-  /// The versions they asked for, in the link's part of the ring.
-  var wantedFirst: UInt16 = 0
-  var wantedCount: UInt16 = 0
   /// The symbols they asked for, and in which comparison.
   var symbolsNext: UInt32 = 0
   var symbolsEnd: UInt32 = 0

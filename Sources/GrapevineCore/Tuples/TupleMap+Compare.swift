@@ -289,7 +289,7 @@ extension TupleMap {
   /// sent again.
   func isBusy(with slot: Int, now: Instant) -> Bool {
     now < links[slot].sendsUntil || parts.isFetching(from: slot) || links[slot].sending != 0
-      || links[slot].wantedCount > 0
+      || !wanted.isEmpty(slot)
   }
 
   /// Whether a difference is a version of theirs that has not come, and is not coming. A node that leaves needs none.
@@ -368,10 +368,7 @@ extension TupleMap {
     let count = try cursor.read(UInt8.self)
     for _ in 0..<count {
       let hash = try cursor.read(UInt64.self)
-      guard links[slot].wantedCount < Self.wantedPerLink, !isDoubted(now) else { continue }
-      let position = (Int(links[slot].wantedFirst) + Int(links[slot].wantedCount)) & (Self.wantedPerLink - 1)
-      wanted[slot * Self.wantedPerLink + position] = hash
-      links[slot].wantedCount += 1
+      if !isDoubted(now) { wanted.append(hash, on: slot) }
     }
   }
 

@@ -14,6 +14,7 @@ extension TupleMap {
   mutating func linkUp(_ slot: Int, peer: UInt64, now: Instant) {
     touch()
     links[slot] = TupleLink()
+    wanted.removeAll(on: slot)
     guard isEnabled else { return }
     links[slot].isSenior = identity < peer
     links[slot].peer = peer
@@ -29,6 +30,7 @@ extension TupleMap {
   mutating func linkDown(_ slot: Int, now: Instant, up: SlotSet) {
     touch()
     links[slot] = TupleLink()
+    wanted.removeAll(on: slot)
     guard isEnabled else { return }
     parts.linkDown(slot)
     if session.phase != .idle, session.slot == slot { endSession() }

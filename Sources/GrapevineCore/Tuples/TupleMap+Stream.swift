@@ -53,7 +53,7 @@ extension TupleMap {
   func hasTuples(_ slot: Int) -> Bool {
     guard isEnabled else { return false }
     let link = links[slot]
-    return link.wantedCount > 0 || link.streamNext != 0 || link.sending != 0 || link.owesStreamEnd
+    return !wanted.isEmpty(slot) || link.streamNext != 0 || link.sending != 0 || link.owesStreamEnd
       || hasExchange(slot)
       || link.symbolsNext < min(link.symbolsEnd, UInt32(truncatingIfNeeded: sketch.size))
       || hasParts(slot)
@@ -79,7 +79,7 @@ extension TupleMap {
   private mutating func writeRecords(
     _ slot: Int, to writer: inout Writer, counters: inout Counters
   ) -> Bool {
-    guard links[slot].wantedCount > 0 || links[slot].streamNext != 0 || hasExchange(slot),
+    guard !wanted.isEmpty(slot) || links[slot].streamNext != 0 || hasExchange(slot),
       writer.remaining > 2
     else { return false }
     let head = writer.count
@@ -113,10 +113,9 @@ extension TupleMap {
 
   /// The next tuple to send on a link; nil when there is none.
   private mutating func nextPlace(_ slot: Int) -> Int? {
-    while links[slot].wantedCount > 0 {
-      let position = slot * Self.wantedPerLink + Int(links[slot].wantedFirst)
-      if let place = table.find(hash: wanted[position]) { return place }
-      takeWanted(slot)
+    while !wanted.isEmpty(slot) {
+      if let place = table.find(hash: wanted[first: slot]) { return place }
+      wanted.removeFirst(on: slot)
     }
     while hasExchange(slot) {
       if let place = exchangePlace { return place }
@@ -135,15 +134,10 @@ extension TupleMap {
     return nil
   }
 
-  private func takeWanted(_ slot: Int) {
-    links[slot].wantedFirst = (links[slot].wantedFirst + 1) & UInt16(Self.wantedPerLink - 1)
-    links[slot].wantedCount -= 1
-  }
-
   /// The tuple that `nextPlace` gave was written.
   private mutating func didSend(_ slot: Int) {
-    if links[slot].wantedCount > 0 {
-      takeWanted(slot)
+    if !wanted.isEmpty(slot) {
+      wanted.removeFirst(on: slot)
     } else if hasExchange(slot) {
       session.pushNext += 1
     } else {

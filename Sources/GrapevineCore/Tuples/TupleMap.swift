@@ -75,7 +75,7 @@ struct TupleMap: ~Copyable {
   var syncAt = Instant.never
   let links: FixedTable<TupleLink>
   /// Hashes of versions that neighbours asked for: a ring for each link.
-  let wanted: FixedTable<UInt64>
+  let wanted: RequestRing<UInt64>
   /// The neighbour that streams its map to this node, and when that stream times out.
   var source: Int?
   var sourceUntil = Instant()
@@ -88,7 +88,7 @@ struct TupleMap: ~Copyable {
 
   /// The key of the sketches: all members must have the same.
   static var sketchKey: UInt64 { 0x7475_706c_655f_6d61 }
-  /// Versions that a neighbour may have asked for and not yet have got. A power of two. Chosen here: 8 datagrams of
+  /// Versions that a neighbour may have asked for and not yet have got. Chosen here: 8 datagrams of
   /// questions.
   static var wantedPerLink: Int { 1_024 }
   /// Changes of a frozen sketch that wait. Chosen here: a second of 16,000 writes.
@@ -137,7 +137,7 @@ struct TupleMap: ~Copyable {
     decoder = SketchDecoder(limit: rules.symbolLimit)
     links = FixedTable(count: slots)
     for slot in 0..<slots { links[slot] = TupleLink() }
-    self.wanted = FixedTable(count: isEnabled ? slots * Self.wantedPerLink : 0)
+    self.wanted = RequestRing(links: slots, capacity: isEnabled ? Self.wantedPerLink : 0)
     parts = TupleParts(valueLimit: rules.valueLimit, links: isEnabled ? slots : 0)
     self.scratch = FixedTable(count: isEnabled ? scratch : 0)
     self.news = TupleNews(size: news, places: rules.capacity, links: slots)
@@ -170,7 +170,8 @@ struct TupleMap: ~Copyable {
   static func bytes(_ configuration: Configuration) -> Int {
     guard let rules = configuration.tuples else { return 0 }
     let links =
-      configuration.linkSlots * (MemoryLayout<TupleLink>.stride + wantedPerLink * MemoryLayout<UInt64>.stride)
+      configuration.linkSlots * MemoryLayout<TupleLink>.stride
+      + RequestRing<UInt64>.bytes(links: configuration.linkSlots, capacity: wantedPerLink)
     let members = configuration.membership?.capacity ?? 0
     return TupleTable.bytes(capacity: rules.capacity, bytes: rules.bytes)
       + TupleTimers.bytes(capacity: rules.capacity) + links

@@ -69,9 +69,8 @@ struct WithholdingTests {
     }
     stage.send(0, body: bytes(of: ranges))
     let slot = try #require(stage.member.node.links.up.first)
-    let left = stage.member.node.broadcasts.states[slot]
-      .repairCount
-    #expect(left == 0, "what was asked for in vain is forgotten")
+    let isEmpty = stage.member.node.broadcasts.repairs.isEmpty(slot)
+    #expect(isEmpty, "what was asked for in vain is forgotten")
   }
 
   @Test("a member of a full view that said goodbye is asked again")

@@ -1,0 +1,36 @@
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("RequestRing")
+struct RequestRingTests {
+  private func drain(_ ring: borrowing RequestRing<Int>, _ slot: Int) -> [Int] {
+    var requests: [Int] = []
+    while !ring.isEmpty(slot) {
+      requests.append(ring[first: slot])
+      ring.removeFirst(on: slot)
+    }
+    return requests
+  }
+
+  @Test("each link has its own queue, and a full one drops new requests")
+  func bounded() {
+    let ring = RequestRing<Int>(links: 2, capacity: 3)
+    for request in 1...5 { ring.append(request, on: 0) }
+    ring.append(9, on: 1)
+    let (first, second) = (drain(ring, 0), drain(ring, 1))
+    #expect(first == [1, 2, 3] && second == [9])
+  }
+
+  @Test("requests keep their order around the end of the ring, also when some are removed")
+  func wrapping() {
+    let ring = RequestRing<Int>(links: 1, capacity: 5)
+    for _ in 0..<6 {
+      for request in 1...5 { ring.append(request, on: 0) }
+      ring.removeAll(on: 0) { $0 % 2 == 0 }
+      let found = [4, 5].map { request in ring.contains(on: 0) { $0 == request } }
+      let rest = drain(ring, 0)
+      #expect(found == [false, true] && rest == [1, 3, 5])
+    }
+  }
+}
