@@ -47,7 +47,7 @@ extension Node {
     let down = ~links.up
     let tree = broadcasts.tree
     try require(((tree.eager | tree.owesPrune | tree.owesGraft) & down).isEmpty, "tree links are up")
-    try require(((links.outArcs | links.inArcs) & down).isEmpty, "arcs are up")
+    try require(((links.arcs.outgoing | links.arcs.incoming) & down).isEmpty, "arcs are up")
     try require((membership.table.ways.up & down).isEmpty, "the links of members are up")
     try require((transfers.refusing & down).isEmpty, "links with a pending refusal are up")
     try require((compression.links & down).isEmpty, "links with compression are up")

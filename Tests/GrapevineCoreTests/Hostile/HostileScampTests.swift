@@ -123,7 +123,7 @@ struct HostileScampTests {
     #expect(stage.copies(since: mark).count <= 129 * 10)
     #expect(stage.member.counters.droppedExcess > 1_500)
     #expect(stage.member.node.links.occupied.count <= 24)
-    #expect(stage.member.node.links.errands.count <= stage.member.node.configuration.errandCapacity)
+    #expect(stage.member.node.links.arcs.errands.count <= stage.member.node.configuration.errandCapacity)
     #expect(stage.member.node.neighbourCount <= 20)
   }
 
@@ -174,12 +174,12 @@ struct HostileScampTests {
     try stage.add(isHeld: true)
     try stage.add(isHeld: true)
     for _ in 0..<120 { stage.say(0, .subscription(stage.subscription(of: 0), hops: 1)) }
-    #expect(stage.member.node.links.errands.count > 100)
+    #expect(stage.member.node.links.arcs.errands.count > 100)
     for _ in 0..<60 {
       for neighbour in 0..<2 { stage.send(neighbour, .acknowledge(highest: 0, count: 0)) }
       stage.world.run(200)
     }
-    #expect(stage.member.node.links.errands.count == 0)
+    #expect(stage.member.node.links.arcs.errands.count == 0)
     #expect(stage.member.counters.subscriptionsDropped >= 100)
   }
 
@@ -216,27 +216,27 @@ struct HostileScampTests {
     }
     let view = stage.member.node.configuration
     #expect(stage.member.node.neighbourCount <= view.viewCapacity)
-    #expect(stage.member.node.links.errands.count <= view.errandCapacity)
-    let isBounded = (stage.member.node.links.outArcs - stage.member.node.links.up).isEmpty
+    #expect(stage.member.node.links.arcs.errands.count <= view.errandCapacity)
+    let isBounded = (stage.member.node.links.arcs.outgoing - stage.member.node.links.up).isEmpty
     #expect(isBounded)
   }
 
   @Test("an errand's number is new once, also across the wrap, and not when it is too old to tell")
   func numbers() {
     for start in [0, 65_500] {
-      var link = Link()
-      link.errandHighest = UInt16(start)
+      var arc = Arc()
+      arc.errandHighest = UInt16(start)
       for step in 1...100 {
         let number = UInt16(truncatingIfNeeded: start + step)
-        #expect(link.isNewErrand(number))
-        link.didReceiveErrand(number)
-        #expect(!link.isNewErrand(number))
+        #expect(arc.isNewErrand(number))
+        arc.didReceiveErrand(number)
+        #expect(!arc.isNewErrand(number))
       }
       let last = UInt16(truncatingIfNeeded: start + 100)
-      link.didReceiveErrand(last &+ 5)
-      #expect(link.isNewErrand(last &+ 4) && !link.isNewErrand(last) && !link.isNewErrand(last &- 70))
-      link.didReceiveErrand(last &+ 5 &+ 0x7000)
-      #expect(!link.isNewErrand(last &+ 4), "the other end is long past it")
+      arc.didReceiveErrand(last &+ 5)
+      #expect(arc.isNewErrand(last &+ 4) && !arc.isNewErrand(last) && !arc.isNewErrand(last &- 70))
+      arc.didReceiveErrand(last &+ 5 &+ 0x7000)
+      #expect(!arc.isNewErrand(last &+ 4), "the other end is long past it")
     }
   }
 }

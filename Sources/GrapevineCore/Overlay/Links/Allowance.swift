@@ -7,9 +7,14 @@ struct Allowance: BitwiseCopyable {
 
   init() {}
 
-  /// Whether one more may come now; then it is paid for.
+  /// Whether one more is allowed now.
+  func allows(interval: Nanoseconds, burst: UInt64, now: Instant) -> Bool {
+    paidUntil <= now + interval &* burst
+  }
+
+  /// Counts one more if it is allowed now, and returns whether it was.
   mutating func pay(interval: Nanoseconds, burst: UInt64, now: Instant) -> Bool {
-    guard paidUntil <= now + interval &* burst else { return false }
+    guard allows(interval: interval, burst: burst, now: now) else { return false }
     paidUntil = max(paidUntil, now) + interval
     return true
   }

@@ -110,7 +110,7 @@ extension Links {
     _ connect: Connect, from source: Endpoint, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
-    yielded = YieldedHandshake()
+    arcs.yielded = YieldedHandshake()
     let period = now.nanoseconds / Self.cookiePeriod
     guard connect.version == Frame.version,
       proves(connect, source, period) || period > 0 && proves(connect, source, period - 1)
@@ -128,12 +128,13 @@ extension Links {
       // Both ends began at once: the handshake of the greater id goes on, the other is let go.
       if link.phase != .up && link.phase != .free {
         guard connect.sender > identity else { return false }
-        yielded = YieldedHandshake(need: link.need, isOut: link.isOut, leaseUntil: link.leaseUntil)
+        arcs.yielded = YieldedHandshake(
+          need: link.need, isOut: link.arc.isOut, leaseUntil: link.arc.leaseUntil)
         links.free(slot)
       } else {
         // The same run of the member begins anew: whether we hold it is for us to say.
         if link.peer == connect.sender {
-          yielded = YieldedHandshake(isOut: link.isOut, leaseUntil: link.leaseUntil)
+          arcs.yielded = YieldedHandshake(isOut: link.arc.isOut, leaseUntil: link.arc.leaseUntil)
         }
         didReplace = true
         drop(slot, because: .replaced, now: now, counters: &counters, into: &effects)
@@ -335,7 +336,7 @@ extension Links {
     // With other candidates, fewer attempts are made: after a disaster most of them are dead. An arc is bound to one
     // peer, so it has no other candidate.
     let hasOthers =
-      link.isContact ? hasManyContacts : !link.isOut && passive.count > 1
+      link.isContact ? hasManyContacts : !link.arc.isOut && passive.count > 1
     // A node with nobody but a few contacts asks them more often: datagrams may get lost.
     let isInNeed = link.isContact && up.isEmpty && !hasOthers
     let usual = configuration.handshakeAttempts

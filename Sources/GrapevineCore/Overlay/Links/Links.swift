@@ -65,13 +65,8 @@ struct Links: ~Copyable {
   private(set) var up: SlotSet = []
   /// Of these, the ones on which an answer may be missing.
   var awaiting: SlotSet = []
-  /// Neighbours that are in our partial view, and neighbours that have us in theirs.
-  private(set) var outArcs: SlotSet = []
-  private(set) var inArcs: SlotSet = []
-  /// The purpose of our handshake that the last CONNECT displaced.
-  var yielded = YieldedHandshake()
-  /// Messages of the overlay that must arrive.
-  var errands: ErrandTable
+  /// Only SCAMP uses it.
+  var arcs: Arcs
   /// Slots that came up or went down since the last `takeChanges`.
   private var cameUp: SlotSet = []
   private var wentDown: SlotSet = []
@@ -88,7 +83,7 @@ struct Links: ~Copyable {
     viewSlots = configuration.viewSlots
     passive = PeerTable(capacity: configuration.passiveCapacity)
     lost = PeerTable(capacity: configuration.passiveCapacity)
-    errands = ErrandTable(capacity: configuration.errandCapacity)
+    arcs = Arcs(configuration)
     generator = Generator(seed: seed)
     secret = SecretKey(using: &generator)
     nonceKey = SecretKey(using: &generator)
@@ -164,21 +159,12 @@ struct Links: ~Copyable {
     up.insert(slot)
     cameUp.insert(slot)
     watchAt = min(watchAt, links[slot].upSince + jittered(keepalive))
-    markArcs(slot)
+    arcs.update(slot, links[slot].arc, up: up)
     counters.linksUp &+= 1
     let link = links[slot]
     passive.remove(link.endpoint)
     lost.remove(link.endpoint)
     effects.events.append(.neighbourUp(MemberID(link.peer), link.endpoint))
-  }
-
-  /// Keeps the masks of arcs in step with an established link.
-  mutating func markArcs(_ slot: Int) {
-    let bit = SlotSet(slot)
-    outArcs = links[slot].isOut ? outArcs | bit : outArcs - bit
-    inArcs = links[slot].isIn ? inArcs | bit : inArcs - bit
-    outArcs &= up
-    inArcs &= up
   }
 
   /// Frees the slot of an established link and remembers the member where it fits.
@@ -188,8 +174,7 @@ struct Links: ~Copyable {
     let link = links[slot]
     guard link.phase == .up else { return }
     up.remove(slot)
-    outArcs &= up
-    inArcs &= up
+    arcs.update(slot, Arc(), up: up)
     if cameUp.contains(slot) {
       cameUp.remove(slot)
     } else {
@@ -201,7 +186,7 @@ struct Links: ~Copyable {
     counters.linksDown &+= 1
     let record = PeerRecord(id: link.peer, endpoint: link.endpoint)
     switch loss {
-    case .timedOut where link.isIn && !link.isOut: break  // It is for the other end to find us again.
+    case .timedOut where link.arc.isIn && !link.arc.isOut: break  // It is for the other end to find us again.
     case .timedOut: lost.insert(record, notBefore: now, using: &generator)
     case .closedByPeer, .closedHere:
       passive.insert(record, notBefore: now + 2_000_000_000, using: &generator)

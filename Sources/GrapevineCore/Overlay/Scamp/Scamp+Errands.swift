@@ -19,9 +19,9 @@ extension Scamp {
     _ message: ScampMessage, on slot: Int, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) {
-    links[slot].errandNumber &+= 1
-    let number = links[slot].errandNumber
-    links.errands.add(
+    links[slot].arc.errandNumber &+= 1
+    let number = links[slot].arc.errandNumber
+    links.arcs.errands.add(
       Errand(
         message: message, slot: UInt8(truncatingIfNeeded: slot), tries: 1, number: number,
         link: links[slot].nonce, dueAt: now + links[slot].retryTime))
@@ -35,7 +35,7 @@ extension Scamp {
     links.send(on: slot, now: now, counters: &counters, into: &effects) { links, writer in
       if case .arc = message {
         // A repetition tells the present state of the arc, not the one at its first sending.
-        ScampMessage.arc(isHeld: links[slot].isOut).write(number: number, to: &writer)
+        ScampMessage.arc(isHeld: links[slot].arc.isOut).write(number: number, to: &writer)
       } else {
         message.write(number: number, to: &writer)
       }
@@ -46,18 +46,18 @@ extension Scamp {
   mutating func repeatErrands(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard now >= links.errands.firstDue else { return }
+    guard now >= links.arcs.errands.firstDue else { return }
     var index = 0
     // Those that are rerouted here are new at the end, and not due.
-    while index < links.errands.count {
-      let errand = links.errands[index]
+    while index < links.arcs.errands.count {
+      let errand = links.arcs.errands[index]
       let slot = Int(errand.slot)
       let isLinked = links.up.contains(slot) && links[slot].nonce == errand.link
       if isLinked, errand.dueAt > now {
         index += 1
       } else if isLinked, errand.tries < Self.triesLimit {
         let wait = links[slot].retryTime << UInt64(min(errand.tries, 4))
-        links.errands.repeated(index, dueAt: now + links.jittered(wait))
+        links.arcs.errands.repeated(index, dueAt: now + links.jittered(wait))
         // Perhaps the other end is gone, and its goodbye was lost.
         if errand.tries > 1 { links[slot].suspect(now: now) }
         send(
@@ -65,7 +65,7 @@ extension Scamp {
           into: &effects)
         index += 1
       } else {
-        links.errands.remove(index)
+        links.arcs.errands.remove(index)
         if isLinked {
           counters.subscriptionsDropped &+= 1
         } else {
@@ -73,7 +73,7 @@ extension Scamp {
         }
       }
     }
-    links.errands.schedule()
+    links.arcs.errands.schedule()
   }
 
   private mutating func reroute(
@@ -97,14 +97,14 @@ extension Scamp {
     switch kind {
     case MessageKind.taken:
       let number = try cursor.read(UInt16.self)
-      links.errands.confirm(number, slot: slot, link: links[slot].nonce)
+      links.arcs.errands.confirm(number, slot: slot, link: links[slot].nonce)
     case MessageKind.replace:
       let replace = try Replace(from: &cursor)
       onReplace(replace, from: slot, &links, now: now, counters: &counters, into: &effects)
     default:
       let number = try cursor.read(UInt16.self)
       let message = try ScampMessage(kind, from: &cursor)
-      guard Self.pay(&links[slot].errandsPaidUntil, Self.errandInterval, now: now) else {
+      guard links[slot].arc.errands.pay(interval: Self.errandInterval, burst: Self.burst, now: now) else {
         counters.droppedExcess &+= 1
         return
       }
@@ -116,8 +116,8 @@ extension Scamp {
         writer.write(MessageKind.taken)
         writer.write(number)
       }
-      guard links[slot].isNewErrand(number) else { return }
-      links[slot].didReceiveErrand(number)
+      guard links[slot].arc.isNewErrand(number) else { return }
+      links[slot].arc.didReceiveErrand(number)
       handle(message, number: number, from: slot, &links, now: now, counters: &counters, into: &effects)
     }
     review(links, now: now)
@@ -136,8 +136,8 @@ extension Scamp {
       take(subscription, hops: hops, &links, now: now, counters: &counters, into: &effects)
     case .arc(let isHeld):
       // An older message that arrives after a newer one is out of date.
-      guard Int16(bitPattern: number &- links[slot].arcNumber) > 0 else { return }
-      links[slot].arcNumber = number
+      guard Int16(bitPattern: number &- links[slot].arc.arcNumber) > 0 else { return }
+      links[slot].arc.arcNumber = number
       links.setIn(slot, isHeld)
     case .adopt:
       guard now < adoptableUntil else {
@@ -154,19 +154,13 @@ extension Scamp {
     -> Bool
   {
     let link = links[slot]
-    if !link.isNewErrand(number) { return true }
-    return now >= link.subscribableAt
-      && subscriptionsPaidUntil <= now + Self.subscriptionInterval &* Self.burst
+    if !link.arc.isNewErrand(number) { return true }
+    return now >= link.arc.subscribableAt
+      && subscriptions.allows(interval: Self.subscriptionInterval, burst: Self.burst, now: now)
   }
 
   /// Counts one more subscription treated here.
   mutating func paySubscription(now: Instant) -> Bool {
-    Self.pay(&subscriptionsPaidUntil, Self.subscriptionInterval, now: now)
-  }
-
-  private static func pay(_ paidUntil: inout Instant, _ interval: Nanoseconds, now: Instant) -> Bool {
-    guard paidUntil <= now + interval &* burst else { return false }
-    paidUntil = max(paidUntil, now) + interval
-    return true
+    subscriptions.pay(interval: Self.subscriptionInterval, burst: Self.burst, now: now)
   }
 }

@@ -14,7 +14,7 @@ extension Scamp {
   }
 
   func nextDeadline(_ links: borrowing Links) -> Instant {
-    var deadline = min(min(links.errands.firstDue, expiryAt), min(sweepAt, renewAt))
+    var deadline = min(min(links.arcs.errands.firstDue, expiryAt), min(sweepAt, renewAt))
     deadline = min(deadline, isolatedAt)
     if wantsContact(links) { deadline = min(deadline, nextSeek) }
     if links.lost.count > 0 { deadline = min(deadline, nextExplore) }
@@ -23,12 +23,12 @@ extension Scamp {
 
   /// After arcs came or went: whether we are isolated, and which links have become idle.
   mutating func review(_ links: borrowing Links, now: Instant) {
-    if !links.inArcs.isEmpty {
+    if !links.arcs.incoming.isEmpty {
       isolatedAt = .never
     } else if isolatedAt == .never {
       isolatedAt = now + isolationTime
     }
-    if sweepAt == .never, !(links.up - (links.outArcs | links.inArcs)).isEmpty {
+    if sweepAt == .never, !(links.up - (links.arcs.outgoing | links.arcs.incoming)).isEmpty {
       sweepAt = now + Self.sweepDelay
     }
   }
@@ -38,8 +38,8 @@ extension Scamp {
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     expiryAt = .never
-    for slot in links.outArcs {
-      let until = links[slot].leaseUntil
+    for slot in links.arcs.outgoing {
+      let until = links[slot].arc.leaseUntil
       guard until != Instant() else { continue }
       if until <= now {
         release(slot, &links, now: now, counters: &counters, into: &effects)
@@ -55,7 +55,7 @@ extension Scamp {
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     sweepAt = .never
-    for slot in links.up - (links.outArcs | links.inArcs) {
+    for slot in links.up - (links.arcs.outgoing | links.arcs.incoming) {
       if now >= links[slot].upSince + Self.sweepDelay {
         links.close(slot, now: now, counters: &counters, into: &effects)
       } else {
@@ -80,13 +80,13 @@ extension Scamp {
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     isolatedAt = now + links.jittered(isolationTime)
-    guard links.inArcs.isEmpty, let slot = links.randomOut() else { return }
+    guard links.arcs.incoming.isEmpty, let slot = links.randomOut() else { return }
     subscribe(at: slot, as: .isolated, &links, now: now, counters: &counters, into: &effects)
   }
 
   /// Whether our view is empty and there is somebody to turn to.
   private func wantsContact(_ links: borrowing Links) -> Bool {
-    guard links.outArcs.isEmpty, links.pendingCount < links.count - capacity else { return false }
+    guard links.arcs.outgoing.isEmpty, links.pendingCount < links.count - capacity else { return false }
     return !links.up.isEmpty || links.passive.count > 0 || links.lost.count > 0
       || links.contacts.contains { links.slot(of: $0) == nil }
   }

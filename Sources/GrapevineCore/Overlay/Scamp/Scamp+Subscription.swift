@@ -39,7 +39,7 @@ extension Scamp {
     let guide = provisional == links[slot].endpoint ? nil : links.slot(of: provisional)
     (adoptableUntil, provisional) = (Instant(), .zero)
     hold(slot, lease: leaseSeconds, &links, now: now)
-    if let guide, links.outArcs.contains(guide) {
+    if let guide, links.arcs.outgoing.contains(guide) {
       release(guide, &links, now: now, counters: &counters, into: &effects)
     }
   }
@@ -58,7 +58,7 @@ extension Scamp {
   }
 
   mutating func watchLease(of slot: Int, _ links: borrowing Links) {
-    let until = links[slot].leaseUntil
+    let until = links[slot].arc.leaseUntil
     if until != Instant() { expiryAt = min(expiryAt, until) }
   }
 
@@ -68,7 +68,7 @@ extension Scamp {
     into effects: inout Effects
   ) {
     links.setOut(slot, false)
-    if links[slot].isIn {
+    if links[slot].arc.isIn {
       tell(.arc(isHeld: false), on: slot, &links, now: now, counters: &counters, into: &effects)
     } else {
       links.close(slot, now: now, counters: &counters, into: &effects)
@@ -80,7 +80,7 @@ extension Scamp {
     _ replace: Replace, from slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
-    guard links[slot].isOut else {
+    guard links[slot].arc.isOut else {
       counters.droppedUnproven &+= 1
       return
     }
@@ -138,9 +138,9 @@ extension Scamp {
     let record = subscription.subscriber
     guard record.id != links.identity, record.endpoint.isUsable else { return false }
     if let slot = links.slot(of: record.endpoint) ?? links.slot(ofMember: record.id) {
-      guard !links[slot].isOut || record.endpoint == provisional else { return false }
+      guard !links[slot].arc.isOut || record.endpoint == provisional else { return false }
       if record.endpoint == provisional { provisional = .zero }
-      let isNew = !links[slot].isOut
+      let isNew = !links[slot].arc.isOut
       hold(slot, lease: subscription.lease, &links, now: now)
       if isNew, links[slot].phase == .up {
         tell(.arc(isHeld: true), on: slot, &links, now: now, counters: &counters, into: &effects)
@@ -173,7 +173,7 @@ extension Scamp {
     let link = links[slot]
     let subscription = Subscription(
       purpose: purpose, lease: lease, subscriber: PeerRecord(id: link.peer, endpoint: link.endpoint))
-    links[slot].subscribableAt = now + Self.resubscribeInterval
+    links[slot].arc.subscribableAt = now + Self.resubscribeInterval
     if walkLength > 0 { _ = paySubscription(now: now) }
     let walk = IndirectWalk(subscription: subscription, steps: walkLength, degree: 1, isBack: false)
     hold(walk, &links, now: now, counters: &counters, into: &effects)
@@ -238,7 +238,7 @@ extension Scamp {
     }
     let own = slotMask(of: subscription.subscriber, links)
     var rest = lasting(links, now: now) - own
-    if rest.isEmpty { rest = links.outArcs - own }
+    if rest.isEmpty { rest = links.arcs.outgoing - own }
     guard !rest.isEmpty else {
       _ = keep(subscription, &links, now: now, counters: &counters, into: &effects)
       return
@@ -257,10 +257,10 @@ extension Scamp {
   /// last eighth of a lease, on average, a member is held by old and new arcs; if both counted, each round of leases
   /// would make more arcs than it ends.
   private func lasting(_ links: borrowing Links, now: Instant) -> SlotSet {
-    guard lease > 0 else { return links.outArcs }
-    var mask = links.outArcs
+    guard lease > 0 else { return links.arcs.outgoing }
+    var mask = links.arcs.outgoing
     for slot in mask {
-      let until = links[slot].leaseUntil
+      let until = links[slot].arc.leaseUntil
       if until != Instant(), until <= now + lease / 8 { mask.remove(slot) }
     }
     return mask
@@ -279,7 +279,7 @@ extension Scamp {
     } else if links.neighbourCount + links.pendingCount < capacity, links.pendingCount < Self.pendingLimit,
       let slot = links.greet(newcomer.endpoint, peer: newcomer.id, need: .contact, now: now)
     {
-      links[slot].isIn = true
+      links[slot].arc.isIn = true
     }
   }
 }

@@ -40,8 +40,8 @@ struct Scamp: OverlayAlgorithm {
   /// When links without an arc are closed.
   var sweepAt = Instant.never
   var seekBackoff: Nanoseconds
-  /// The time up to which subscriptions have used the allowance of all members together.
-  var subscriptionsPaidUntil = Instant()
+  /// Limits the subscriptions of all members together.
+  var subscriptions = Allowance()
 
   /// How long a newcomer waits for its contact to show itself. Chosen here: a walk and a handshake, with
   /// losses.
@@ -64,16 +64,16 @@ struct Scamp: OverlayAlgorithm {
   }
 
   /// The partial view.
-  func targets(_ links: borrowing Links) -> SlotSet { links.outArcs }
+  func targets(_ links: borrowing Links) -> SlotSet { links.arcs.outgoing }
 
   /// The in-view.
-  func sources(_ links: borrowing Links) -> SlotSet { links.inArcs }
+  func sources(_ links: borrowing Links) -> SlotSet { links.arcs.incoming }
 
   /// Nothing: subscriptions go to contacts by themselves.
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {}
 
   mutating func open(_ links: inout Links, now: Instant) {
-    links.errands.removeAll()
+    links.arcs.errands.removeAll()
     (adoptableUntil, provisional) = (Instant(), .zero)
     (renewAt, expiryAt, sweepAt) = (.never, .never, .never)
     seekBackoff = handshakeTimeout
@@ -91,7 +91,7 @@ struct Scamp: OverlayAlgorithm {
     _ connect: Connect, from source: Endpoint, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) {
-    let yielded = links.yielded
+    let yielded = links.arcs.yielded
     guard links.neighbourCount < capacity, isWelcome(connect.need, now: now) else {
       links.refuse(connect, .full, to: source, counters: &counters, into: &effects)
       return
@@ -124,25 +124,25 @@ struct Scamp: OverlayAlgorithm {
     into effects: inout Effects
   ) {
     switch links[slot].need {
-    case .join where (links.outArcs - SlotSet(slot)).isEmpty:
+    case .join where (links.arcs.outgoing - SlotSet(slot)).isEmpty:
       subscribe(at: slot, as: .newcomer, &links, now: now, counters: &counters, into: &effects)
     case .arc:
       break  // The CONNECT said so.
     case .join, .contact, .low, .high, .rescue:
       // The other end does not know from the handshake that it is held.
-      if links[slot].isOut {
+      if links[slot].arc.isOut {
         tell(.arc(isHeld: true), on: slot, &links, now: now, counters: &counters, into: &effects)
       }
     }
-    if links[slot].isOut { watchLease(of: slot, links) }
+    if links[slot].arc.isOut { watchLease(of: slot, links) }
     // A new neighbour will probably subscribe in a moment.
-    if links.outArcs.isEmpty { nextSeek = max(nextSeek, now + links.jittered(Self.sweepDelay)) }
+    if links.arcs.outgoing.isEmpty { nextSeek = max(nextSeek, now + links.jittered(Self.sweepDelay)) }
     review(links, now: now)
   }
 
   mutating func linkLost(_ links: inout Links, now: Instant) {
-    if links.inArcs.isEmpty, isolatedAt == .never { isolatedAt = now + links.jittered(isolationTime) }
-    if links.outArcs.isEmpty { nextSeek = min(nextSeek, now + links.jittered(handshakeTimeout / 4)) }
+    if links.arcs.incoming.isEmpty, isolatedAt == .never { isolatedAt = now + links.jittered(isolationTime) }
+    if links.arcs.outgoing.isEmpty { nextSeek = min(nextSeek, now + links.jittered(handshakeTimeout / 4)) }
   }
 
   /// Unsubscribes: of those that hold us, all but c+1 are to hold members of our partial view instead, in
@@ -150,7 +150,7 @@ struct Scamp: OverlayAlgorithm {
   mutating func shut(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    var holders = links.inArcs
+    var holders = links.arcs.incoming
     var substitutes = substitutes(links, now: now)
     while holders.count > copies + 1, let holder = links.generator.slot(of: holders) {
       holders.remove(holder)
@@ -161,15 +161,15 @@ struct Scamp: OverlayAlgorithm {
       substitutes.append(replace)
       links.close(holder, now: now, counters: &counters, into: &effects) { replace.write(to: &$0) }
     }
-    links.errands.removeAll()
+    links.arcs.errands.removeAll()
   }
 
   private func substitutes(_ links: borrowing Links, now: Instant) -> [Replace] {
     var list: [Replace] = []
-    for slot in links.outArcs {
+    for slot in links.arcs.outgoing {
       let link = links[slot]
       let record = PeerRecord(id: link.peer, endpoint: link.endpoint)
-      list.append(Replace(lease: Self.secondsLeft(until: link.leaseUntil, now: now), substitute: record))
+      list.append(Replace(lease: Self.secondsLeft(until: link.arc.leaseUntil, now: now), substitute: record))
     }
     return list
   }

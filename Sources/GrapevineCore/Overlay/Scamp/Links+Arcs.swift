@@ -15,34 +15,34 @@ extension Links {
   ///
   /// - Parameter until: When the other end's subscription expires; zero when it does not.
   mutating func setOut(_ slot: Int, _ isOut: Bool, until: Instant = Instant()) {
-    links[slot].isOut = isOut
-    links[slot].leaseUntil = until
-    markArcs(slot)
+    links[slot].arc.isOut = isOut
+    links[slot].arc.leaseUntil = until
+    arcs.update(slot, links[slot].arc, up: up)
   }
 
   /// Notes whether the other end holds us in its partial view.
   mutating func setIn(_ slot: Int, _ isIn: Bool) {
-    links[slot].isIn = isIn
-    markArcs(slot)
+    links[slot].arc.isIn = isIn
+    arcs.update(slot, links[slot].arc, up: up)
   }
 
   /// Arcs of ours in both directions, on established links outside of `excluded`.
   func degree(except excluded: SlotSet = []) -> Int {
-    (outArcs - excluded).count + (inArcs - excluded).count
+    (arcs.outgoing - excluded).count + (arcs.incoming - excluded).count
   }
 
   /// The members of the partial view: out-arcs, and handshakes for more of them.
   var viewSize: Int {
-    var size = outArcs.count
+    var size = arcs.outgoing.count
     for slot in pending {
-      if links[slot].isOut { size += 1 }
+      if links[slot].arc.isOut { size += 1 }
     }
     return size
   }
 
   /// The link of a random arc, whichever way it runs: one with both has twice the chance.
   mutating func randomArc(except excluded: SlotSet) -> Int? {
-    let (out, into) = (outArcs - excluded, inArcs - excluded)
+    let (out, into) = (arcs.outgoing - excluded, arcs.incoming - excluded)
     let count = out.count
     let draw = generator.below(count + into.count)
     return draw < count ? out.slot(at: draw) : into.slot(at: draw - count)
@@ -50,6 +50,6 @@ extension Links {
 
   /// The link of a random member of the partial view.
   mutating func randomOut(except excluded: SlotSet = []) -> Int? {
-    generator.slot(of: outArcs - excluded)
+    generator.slot(of: arcs.outgoing - excluded)
   }
 }
