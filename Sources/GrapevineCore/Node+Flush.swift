@@ -60,7 +60,7 @@ extension Node {
   ) {
     Frame.finish(&writer, key: links[slot].sendKey)
     effects.datagrams.commit(length: writer.count, to: links[slot].endpoint)
-    links[slot].didSend(eliciting: eliciting, now: now)
+    links[slot].window.didSend(eliciting: eliciting, now: now)
     if eliciting { links.awaiting.insert(slot) }
     counters.datagramsSent &+= 1
     counters.bytesSent &+= UInt64(writer.count)
@@ -86,16 +86,14 @@ extension Node {
   ) {
     guard isProbe || elicits && writer.remaining > 0 && links[slot].path.isDue(now: now) else { return }
     if !isProbe { writer.write(MessageKind.probe) }
-    links[slot].path.didProbe(links[slot].nextNumber, now: now)
+    links[slot].path.didProbe(links[slot].window.nextNumber, now: now)
   }
 
   func writeAcknowledgement(_ slot: Int, to writer: inout Writer) {
     writer.write(MessageKind.acknowledge)
-    writer.write(links[slot].highestReceived)
-    writer.write(links[slot].receivedCount)
-    links[slot].framesOwed = 0
-    links[slot].framesUnreported = 0
-    links[slot].acknowledgeAt = .never
+    writer.write(links[slot].received.highest)
+    writer.write(links[slot].received.count)
+    links[slot].received.didAcknowledge()
   }
 
   /// The slot to flush first: each takes its turn.

@@ -34,7 +34,8 @@ extension Node {
       try require(broadcasts.states[slot].resendAt > now, "no resend of a digest is overdue")
       guard !limits.heldControl.contains(slot) else { continue }
       try require(
-        min(links[slot].acknowledgeAt, broadcasts.states[slot].digestAt) > now, "no frame is overdue")
+        min(links[slot].received.acknowledgeAt, broadcasts.states[slot].digestAt) > now, "no frame is overdue"
+      )
     }
   }
 

@@ -54,10 +54,10 @@ extension Node {
       _ = try cursor.readBytes(UInt64(Frame.openHeader))
       let number = try cursor.read(UInt16.self)
       links[slot].didReceive(number: number, now: now)
-      broadcasts.states[slot].patience = links[slot].retryTime
+      broadcasts.states[slot].patience = links[slot].window.retryTime
       broadcasts.states[slot].answerTime = links[slot].path.patience
-      broadcasts.states[slot].lateness = links[slot].lateness
-      broadcasts.states[slot].losesFrames = links[slot].losesFrames
+      broadcasts.states[slot].lateness = links[slot].window.lateness
+      broadcasts.states[slot].losesFrames = links[slot].window.losesFrames
       broadcasts.toldAge = 0
       broadcasts.toldUrgent = false
       while cursor.remaining > 0, links[slot].phase == .up {
@@ -72,9 +72,9 @@ extension Node {
     {
       membership.didMove(slot, &links, now: now, counters: &counters, into: &effects)
     }
-    if elicits { links[slot].owe(delay: acknowledgeDelay(slot, now: now), now: now) }
+    if elicits { links[slot].received.acknowledge(after: acknowledgeDelay(slot, now: now), now: now) }
     // A digest that is due anyway travels with an acknowledgement that is.
-    if links[slot].acknowledgeAt <= now, broadcasts.states[slot].digestAt != .never {
+    if links[slot].received.acknowledgeAt <= now, broadcasts.states[slot].digestAt != .never {
       broadcasts.hasten(slot, to: now)
     }
     applyViewChanges(now: now, into: &effects)

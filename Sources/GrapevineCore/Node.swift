@@ -167,9 +167,9 @@ extension Node {
     for slot in links.up {
       let state = broadcasts.states[slot]
       deadline = min(deadline, min(state.digestAt, state.resendAt))
-      deadline = min(deadline, min(links[slot].acknowledgeAt, coordinates.deadline(slot)))
+      deadline = min(deadline, min(links[slot].received.acknowledgeAt, coordinates.deadline(slot)))
       if transfers.hasFragments(slot), !limits.held.contains(slot) {
-        deadline = min(deadline, links[slot].pacedAt)
+        deadline = min(deadline, links[slot].fragmentTimes.batch)
       }
     }
     return limits.isHolding ? limitedDeadline(deadline) : deadline
@@ -243,9 +243,7 @@ extension Node {
       try broadcasts.onRequest(from: slot, cursor: &cursor, now: now, counters: &counters)
       return true
     case MessageKind.probe:
-      // Once, however many of them a frame holds.
-      links[slot].framesOwed = max(1, links[slot].framesOwed)
-      links[slot].acknowledgeAt = now
+      links[slot].received.acknowledgeProbe(now: now)
     case MessageKind.age:
       broadcasts.toldAge = UInt32(truncatingIfNeeded: try cursor.readVariable(in: 1...UInt64(UInt32.max)))
     case MessageKind.urgent:
@@ -319,16 +317,16 @@ extension Node {
   mutating func agenda(_ slot: Int, now: Instant) -> Agenda {
     var agenda = Agenda()
     let tuples = tupleAgenda(slot, now: now)
-    agenda.acknowledgement = links[slot].acknowledgeAt <= now
+    agenda.acknowledgement = links[slot].received.acknowledgeAt <= now
     agenda.digest = broadcasts.states[slot].digestAt <= now
     agenda.payload =
       (!broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot)
-        || broadcasts.hasRumours(slot) || tuples.records) && links[slot].mayPush
+        || broadcasts.hasRumours(slot) || tuples.records) && links[slot].window.mayPush
     agenda.fragments =
-      transfers.hasFragments(slot) && links[slot].mayPushFragment(now: now)
+      transfers.hasFragments(slot) && links[slot].fragmentTimes.one <= now
     agenda.news = membership.hasNews(for: slot, now: now)
     agenda.word =
-      links[slot].owesProbe || broadcasts.tree.owes(slot) || broadcasts.owesRumourControl(slot)
+      links[slot].probes.isPending || broadcasts.tree.owes(slot) || broadcasts.owesRumourControl(slot)
       || tuples.word || direct.receipts.owesControl(slot) || transfers.owesControl(slot)
       || coordinates.deadline(slot) <= now
     return agenda
@@ -342,9 +340,9 @@ extension Node {
   ) -> Bool {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].nextNumber)
-    if links[slot].owesAcknowledgement { writeAcknowledgement(slot, to: &writer) }
-    var elicits = links[slot].owesProbe
+    writer.write(links[slot].window.nextNumber)
+    if links[slot].received.needsAcknowledgement { writeAcknowledgement(slot, to: &writer) }
+    var elicits = links[slot].probes.isPending
     // For the probe, which comes behind words that may fill the rest.
     writer.reserve(MemoryLayout<UInt8>.size)
     if agenda.word, writeControl(slot, to: &writer, now: now) { elicits = true }
@@ -386,10 +384,10 @@ extension Node {
     }
     // Last, so that small messages go first.
     if agenda.fragments {
-      transfers.peers[slot].lossShare = links[slot].lossShare
+      transfers.peers[slot].lossShare = links[slot].window.lossShare
       if transfers.writeFragment(slot, to: &writer, now: now, counters: &counters) {
         (elicits, isBulky) = (true, true)
-        links[slot].didPace(now: now)
+        links[slot].didSendFragment(now: now)
       }
     }
     if coordinates.talkers.contains(slot),
@@ -400,7 +398,7 @@ extension Node {
     guard writer.count > Frame.linkHeader else { return false }
     measurePath(slot, isProbe: isProbe, elicits: elicits, in: &writer, now: now)
     if elicits {
-      links[slot].isPatient =
+      links[slot].window.expectsLateReports =
         links[slot].extensions.contains(.lateAcknowledgements) && broadcasts.pace.isSteady(now: now)
     }
     if isBulky { compression.compress(slot, &writer, counters: &counters) }

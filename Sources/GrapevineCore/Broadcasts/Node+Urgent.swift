@@ -31,7 +31,7 @@ extension Node {
   mutating func flushUrgent(now: Instant, into effects: inout Effects) -> Bool {
     if limits.isOn { _ = limits.settle(counters, now: now) }
     for slot in broadcasts.urgent.slots & links.up {
-      while broadcasts.urgent.slots.contains(slot), links[slot].mayHurry,
+      while broadcasts.urgent.slots.contains(slot), links[slot].window.mayHurry,
         !limits.isOn || hasRoom(slot, ahead: ByteBudget.slack, now: now)
       {
         guard effects.datagrams.hasRoom else { return true }
@@ -45,7 +45,7 @@ extension Node {
   private mutating func writeUrgentFrame(_ slot: Int, now: Instant, into effects: inout Effects) {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].nextNumber)
+    writer.write(links[slot].window.nextNumber)
     guard broadcasts.writeUrgent(slot, to: &writer, now: now, counters: &counters) > 0 else {
       broadcasts.urgent.slots.remove(slot)
       return

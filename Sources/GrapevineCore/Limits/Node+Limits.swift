@@ -11,7 +11,7 @@ extension Node {
   public mutating func setLimits(_ rules: SendingRules) throws(ConfigurationError) {
     try rules.validate()
     _ = limits.settle(counters, now: Instant())
-    for slot in links.up { links[slot].bytesUncounted = 0 }
+    for slot in links.up { links[slot].pacing.bytesUncounted = 0 }
     limits.set(rules)
   }
 
@@ -110,14 +110,14 @@ extension Node {
 
   func hasRoom(_ slot: Int, ahead slack: Nanoseconds, now: Instant) -> Bool {
     (limits.rate == 0 || limits.budget.hasRoom(ahead: slack, now: now))
-      && (limits.linkRate == 0 || links[slot].budget.hasRoom(ahead: slack, now: now))
+      && (limits.linkRate == 0 || links[slot].pacing.budget.hasRoom(ahead: slack, now: now))
   }
 
   /// Counts a frame that was written on a link.
   mutating func payFrame(_ slot: Int, _ agenda: Agenda, now: Instant) {
     let bytes = limits.settle(counters, now: now)
     guard bytes > 0 else { return }
-    if limits.linkRate > 0 { links[slot].budget.pay(bytes, rate: limits.linkRate, now: now) }
+    if limits.linkRate > 0 { links[slot].pacing.budget.pay(bytes, rate: limits.linkRate, now: now) }
     guard agenda.payload || agenda.fragments else { return }
     limits.note(limits.allowed)
     // One frame was overdue.
@@ -126,10 +126,10 @@ extension Node {
 
   /// Counts what the overlay said on a link.
   private mutating func payUncounted(_ slot: Int, now: Instant) {
-    guard links[slot].bytesUncounted > 0 else { return }
-    let bytes = UInt64(links[slot].bytesUncounted)
-    links[slot].bytesUncounted = 0
-    if limits.linkRate > 0 { links[slot].budget.pay(bytes, rate: limits.linkRate, now: now) }
+    guard links[slot].pacing.bytesUncounted > 0 else { return }
+    let bytes = UInt64(links[slot].pacing.bytesUncounted)
+    links[slot].pacing.bytesUncounted = 0
+    if limits.linkRate > 0 { links[slot].pacing.budget.pay(bytes, rate: limits.linkRate, now: now) }
   }
 
   /// Sends direct messages as far as there is room; confirmations always.
@@ -158,6 +158,6 @@ extension Node {
 
   private func opensAt(_ slot: Int, ahead slack: Nanoseconds) -> Instant {
     let node = limits.rate > 0 ? limits.budget.opensAt(ahead: slack) : Instant()
-    return limits.linkRate > 0 ? max(node, links[slot].budget.opensAt(ahead: slack)) : node
+    return limits.linkRate > 0 ? max(node, links[slot].pacing.budget.opensAt(ahead: slack)) : node
   }
 }

@@ -15,10 +15,10 @@ extension Node {
     _ challenge: Challenge, at source: Endpoint, now: Instant, into effects: inout Effects
   ) -> Bool {
     guard let slot = links.slot(of: source), links[slot].phase == .greeting,
-      links[slot].nonce == challenge.nonce
+      links[slot].handshake.nonce == challenge.nonce
     else { return true }
-    let isRemembered = links.areContactsRemembered && membership.isOpen && links[slot].isContact
-    guard isRemembered || membership.isAnnounced && !links[slot].isContact && links[slot].peer != 0,
+    let isRemembered = links.areContactsRemembered && membership.isOpen && links[slot].handshake.isContact
+    guard isRemembered || membership.isAnnounced && !links[slot].handshake.isContact && links[slot].peer != 0,
       links[slot].peer != challenge.sender, membership.table.place(ofRun: challenge.sender) == nil
     else { return true }
     links.free(slot)

@@ -77,8 +77,8 @@ extension Node {
     _ kind: UInt8, _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
     syncTransfers()
-    transfers.peers[slot].patience = links[slot].questionTime
-    transfers.peers[slot].lossShare = links[slot].lossShare
+    transfers.peers[slot].patience = links[slot].window.questionTime
+    transfers.peers[slot].lossShare = links[slot].window.lossShare
     let head = try TransferHead(from: &cursor)
     let isSettled =
       transfers.place(of: head.origin, head.number) == nil

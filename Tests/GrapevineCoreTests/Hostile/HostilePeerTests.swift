@@ -271,7 +271,7 @@ struct HostilePeerTests {
     }
     let slot = intruder.victim.node.links.slot(of: intruder.endpoint)
     let link = intruder.victim.node.links[try #require(slot)]
-    #expect(link.window <= link.peerWindow && link.window >= 16)
+    #expect(link.window.size <= link.window.peerLimit && link.window.size >= 16)
     try pair.expectHonestTraffic()
   }
 

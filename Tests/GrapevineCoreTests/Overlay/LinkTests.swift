@@ -19,42 +19,44 @@ struct LinkTests {
       as [(UInt64, Int32)])
   func peerWindow(claimed: UInt64, kept: Int32) {
     let link = Self.established(window: claimed)
-    #expect(link.peerWindow == kept)
-    #expect(link.window == min(32, kept))
+    #expect(link.window.peerLimit == kept)
+    #expect(link.window.size == min(32, kept))
   }
 
   @Test("frames under way close the window, and an acknowledgement opens it")
   func window() {
     var link = Self.established()
     for sent in 0..<32 {
-      #expect(link.mayPush && link.inFlight == sent)
-      link.didSend(eliciting: true, now: Self.start)
+      #expect(link.window.mayPush && link.window.inFlight == sent)
+      link.window.didSend(eliciting: true, now: Self.start)
     }
-    #expect(!link.mayPush)
+    #expect(!link.window.mayPush)
     link.onAcknowledge(highest: 10, count: 10, now: Self.start + Self.millisecond)
-    #expect(link.inFlight == 22 && link.mayPush)
-    #expect(link.window == 42, "slow start: a frame acknowledged, a frame more")
-    #expect(link.roundTrip == Self.millisecond)
+    #expect(link.window.inFlight == 22 && link.window.mayPush)
+    #expect(link.window.size == 42, "slow start: a frame acknowledged, a frame more")
+    #expect(link.window.roundTrip == Self.millisecond)
     link.onAcknowledge(highest: 32, count: 32, now: Self.start + 2 * Self.millisecond)
-    #expect(link.inFlight == 0)
+    #expect(link.window.inFlight == 0)
   }
 
   @Test("a round trip longer than the first patience is measured all the same")
   func longRoundTrip() {
     var link = Self.established()
-    link.didSend(eliciting: true, now: Self.start)
-    for step in 1...5 as ClosedRange<UInt64> { link.forgive(now: Self.start + step * 100 * Self.millisecond) }
+    link.window.didSend(eliciting: true, now: Self.start)
+    for step in 1...5 as ClosedRange<UInt64> {
+      link.expireFrames(now: Self.start + step * 100 * Self.millisecond)
+    }
     link.onAcknowledge(highest: 1, count: 1, now: Self.start + 540 * Self.millisecond)
-    #expect(link.roundTrip == 540 * Self.millisecond)
-    #expect(link.retryTime > 1_000 * Self.millisecond)
+    #expect(link.window.roundTrip == 540 * Self.millisecond)
+    #expect(link.window.retryTime > 1_000 * Self.millisecond)
   }
 
   /// Sends one frame, long after the last one. Its report comes after so many milliseconds.
   private static func exchange(_ link: inout Link, _ round: UInt64, milliseconds: UInt64) {
     let now = start + round * 10_000 * millisecond
-    link.didSend(eliciting: true, now: now)
-    link.forgive(now: now + min(milliseconds * millisecond, link.retryTime))
-    let number = link.nextNumber - 1
+    link.window.didSend(eliciting: true, now: now)
+    link.expireFrames(now: now + min(milliseconds * millisecond, link.window.retryTime))
+    let number = link.window.nextNumber - 1
     link.onAcknowledge(highest: number, count: number, now: now + milliseconds * millisecond)
   }
 
@@ -64,7 +66,7 @@ struct LinkTests {
     for round in 1...40 as ClosedRange<UInt64> {
       // Also the first one: the next ones put it right.
       Self.exchange(&link, round, milliseconds: round % 4 == 1 ? 4_000 : 90)
-      if round > 1 { #expect(link.retryTime < 300 * Self.millisecond, "\(round)") }
+      if round > 1 { #expect(link.window.retryTime < 300 * Self.millisecond, "\(round)") }
     }
   }
 
@@ -73,16 +75,16 @@ struct LinkTests {
     var link = Self.established()
     for round in 1...20 as ClosedRange<UInt64> { Self.exchange(&link, round, milliseconds: 10) }
     for round in 21...40 as ClosedRange<UInt64> { Self.exchange(&link, round, milliseconds: 900) }
-    #expect(link.roundTrip > 500 * Self.millisecond && link.retryTime > 900 * Self.millisecond)
+    #expect(link.window.roundTrip > 500 * Self.millisecond && link.window.retryTime > 900 * Self.millisecond)
   }
 
   @Test("frames that elicit nothing are not waited for")
   func silent() {
     var link = Self.established()
-    for _ in 0..<100 { link.didSend(eliciting: false, now: Self.start) }
-    #expect(link.inFlight == 0 && link.mayPush)
-    link.didSend(eliciting: true, now: Self.start)
-    #expect(link.inFlight == 1)
+    for _ in 0..<100 { link.window.didSend(eliciting: false, now: Self.start) }
+    #expect(link.window.inFlight == 0 && link.window.mayPush)
+    link.window.didSend(eliciting: true, now: Self.start)
+    #expect(link.window.inFlight == 1)
   }
 
   @Test("numbers wrap around at 2^16 without anything under way getting lost")
@@ -91,17 +93,17 @@ struct LinkTests {
     var now = Self.start
     var received: UInt16 = 0
     for round in 0..<9_000 {
-      for _ in 0..<8 { link.didSend(eliciting: true, now: now) }
+      for _ in 0..<8 { link.window.didSend(eliciting: true, now: now) }
       received &+= 8
-      #expect(link.inFlight == 8)
+      #expect(link.window.inFlight == 8)
       now = now + Self.millisecond
-      link.onAcknowledge(highest: link.nextNumber &- 1, count: received, now: now)
-      guard link.inFlight == 0, link.window >= 32 else {
-        Issue.record("round \(round): \(link.inFlight) under way, window \(link.window)")
+      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
+      guard link.window.inFlight == 0, link.window.size >= 32 else {
+        Issue.record("round \(round): \(link.window.inFlight) under way, window \(link.window.size)")
         return
       }
     }
-    #expect(link.window == 1_000, "nothing was lost, so the window grew to what the other end takes")
+    #expect(link.window.size == 1_000, "nothing was lost, so the window grew to what the other end takes")
   }
 
   @Test("a loss shrinks the window once a round trip, and not below its least")
@@ -110,49 +112,49 @@ struct LinkTests {
     var now = Self.start
     var received: UInt16 = 0
     for _ in 0..<40 {
-      for _ in 0..<20 { link.didSend(eliciting: true, now: now) }
+      for _ in 0..<20 { link.window.didSend(eliciting: true, now: now) }
       received &+= 20
       now = now + Self.millisecond
-      link.onAcknowledge(highest: link.nextNumber &- 1, count: received, now: now)
+      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
     }
-    let grown = link.window
+    let grown = link.window.size
     #expect(grown > 500)
-    for _ in 0..<20 { link.didSend(eliciting: true, now: now) }
+    for _ in 0..<20 { link.window.didSend(eliciting: true, now: now) }
     now = now + 10 * Self.millisecond
-    link.onAcknowledge(highest: link.nextNumber &- 11, count: received &+ 5, now: now)
-    #expect(link.window == grown * 7 / 10)
-    link.onAcknowledge(highest: link.nextNumber &- 1, count: received &+ 10, now: now)
-    #expect(link.window == grown * 7 / 10, "one cut a round trip")
+    link.onAcknowledge(highest: link.window.nextNumber &- 11, count: received &+ 5, now: now)
+    #expect(link.window.size == grown * 7 / 10)
+    link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received &+ 10, now: now)
+    #expect(link.window.size == grown * 7 / 10, "one cut a round trip")
     for _ in 0..<40 {
-      link.didSend(eliciting: true, now: now)
-      link.didSend(eliciting: true, now: now)
+      link.window.didSend(eliciting: true, now: now)
+      link.window.didSend(eliciting: true, now: now)
       now = now + 10 * Self.millisecond
       received &+= 1
-      link.onAcknowledge(highest: link.nextNumber &- 1, count: received, now: now)
+      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
     }
-    #expect(link.window == 32)
+    #expect(link.window.size == 32)
   }
 
   @Test("silence counts as loss, and lets sending go on")
   func forgiveness() {
     var link = Self.established()
-    for _ in 0..<32 { link.didSend(eliciting: true, now: Self.start) }
-    link.forgive(now: Self.start + (link.retryTime - 1))
-    #expect(!link.mayPush)
-    link.forgive(now: Self.start + link.retryTime)
-    #expect(link.mayPush && link.inFlight == 0)
+    for _ in 0..<32 { link.window.didSend(eliciting: true, now: Self.start) }
+    link.expireFrames(now: Self.start + (link.window.retryTime - 1))
+    #expect(!link.window.mayPush)
+    link.expireFrames(now: Self.start + link.window.retryTime)
+    #expect(link.window.mayPush && link.window.inFlight == 0)
   }
 
   @Test("reports that cannot be are ignored")
   func implausible() {
     var link = Self.established()
-    for _ in 0..<20 { link.didSend(eliciting: true, now: Self.start) }
+    for _ in 0..<20 { link.window.didSend(eliciting: true, now: Self.start) }
     link.onAcknowledge(highest: 10, count: 10, now: Self.start + 1)
-    let (window, roundTrip) = (link.window, link.roundTrip)
+    let (window, roundTrip) = (link.window.size, link.window.roundTrip)
     // Beyond the last frame sent; older than the last report.
     for highest in [21, 22, 1_000, 0x7fff, 9, 0, 0xffff, 0x8014] as [UInt16] {
       link.onAcknowledge(highest: highest, count: 500, now: Self.start + 2)
-      #expect(link.inFlight == 10 && link.window == window && link.roundTrip == roundTrip)
+      #expect(link.window.inFlight == 10 && link.window.size == window && link.window.roundTrip == roundTrip)
     }
   }
 
@@ -164,19 +166,20 @@ struct LinkTests {
     for step in 0..<50_000 {
       now = now + UInt64(generator.below(3_000_000))
       switch generator.below(4) {
-      case 0: link.didSend(eliciting: generator.chance(0.7), now: now)
-      case 1: link.forgive(now: now)
+      case 0: link.window.didSend(eliciting: generator.chance(0.7), now: now)
+      case 1: link.expireFrames(now: now)
       case 2:
         link.onAcknowledge(
-          highest: link.nextNumber &- UInt16(generator.below(40)), count: UInt16(generator.below(65_536)),
+          highest: link.window.nextNumber &- UInt16(generator.below(40)),
+          count: UInt16(generator.below(65_536)),
           now: now)
       default:
         link.onAcknowledge(
           highest: UInt16(generator.below(65_536)), count: UInt16(generator.below(65_536)), now: now)
       }
-      let isSane = (16...1_000).contains(link.window) && (0...65_535).contains(link.inFlight)
+      let isSane = (16...1_000).contains(link.window.size) && (0...65_535).contains(link.window.inFlight)
       guard isSane else {
-        Issue.record("step \(step): window \(link.window), \(link.inFlight) under way")
+        Issue.record("step \(step): window \(link.window.size), \(link.window.inFlight) under way")
         return
       }
     }
@@ -185,12 +188,12 @@ struct LinkTests {
   @Test("acknowledgements are delayed, but not for more than sixteen frames")
   func owing() {
     var link = Self.established()
-    link.owe(delay: 40, now: Self.start)
-    #expect(link.acknowledgeAt == Self.start + 40)
-    for _ in 0..<14 { link.owe(delay: 40, now: Self.start + 10) }
-    #expect(link.acknowledgeAt == Self.start + 40)
-    link.owe(delay: 40, now: Self.start + 11)
-    #expect(link.acknowledgeAt == Self.start + 11)
+    link.received.acknowledge(after: 40, now: Self.start)
+    #expect(link.received.acknowledgeAt == Self.start + 40)
+    for _ in 0..<14 { link.received.acknowledge(after: 40, now: Self.start + 10) }
+    #expect(link.received.acknowledgeAt == Self.start + 40)
+    link.received.acknowledge(after: 40, now: Self.start + 11)
+    #expect(link.received.acknowledgeAt == Self.start + 11)
   }
 
   @Test("the highest number received is kept in the order of the circle")
@@ -199,7 +202,7 @@ struct LinkTests {
     for number in [65_530, 65_535, 2, 65_534, 1] as [UInt16] {
       link.didReceive(number: number, now: Self.start)
     }
-    #expect(link.highestReceived == 2)
-    #expect(link.receivedCount == 5)
+    #expect(link.received.highest == 2)
+    #expect(link.received.count == 5)
   }
 }

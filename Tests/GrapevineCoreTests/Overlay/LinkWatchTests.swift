@@ -19,11 +19,11 @@ struct LinkWatchTests {
     var now = start
     var received: UInt16 = 0
     for frame in 1...2_000 {
-      link.didSend(eliciting: true, now: now)
+      link.window.didSend(eliciting: true, now: now)
       now = now + millisecond
       if every == 0 || frame % every != 0 { received &+= 1 }
       guard frame % 10 == 0 else { continue }
-      link.onAcknowledge(highest: link.nextNumber &- 1, count: received, now: now)
+      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
     }
     return link
   }
@@ -46,33 +46,35 @@ struct LinkWatchTests {
   @Test("whatever share is said to be lost, the limit is bounded")
   func extremeLoss() {
     var link = Self.established()
-    link.lossShare = .max
+    link.window.lossShare = .max
     #expect(link.probeLimit >= 5)
-    link.lossShare = 65_536
+    link.window.lossShare = 65_536
     #expect(link.probeLimit == 105)
   }
 
   @Test("the wait for an answer follows the measured round trip and its deviation, with a floor")
   func retryTime() {
     var link = Self.established()
-    #expect(link.retryTime == 100 * Self.millisecond)
+    #expect(link.window.retryTime == 100 * Self.millisecond)
     var now = Self.start
     var count: UInt16 = 0
     func roundTrip(_ milliseconds: UInt64) {
-      link.didSend(eliciting: true, now: now)
+      link.window.didSend(eliciting: true, now: now)
       now = now + milliseconds * Self.millisecond
       count &+= 1
-      link.onAcknowledge(highest: link.nextNumber &- 1, count: count, now: now)
+      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: count, now: now)
     }
     roundTrip(200)
-    #expect(link.roundTrip == 200 * Self.millisecond && link.deviation == 100 * Self.millisecond)
-    #expect(link.retryTime == 600 * Self.millisecond, "RFC 6298 §2.2: R + 4 R/2")
+    #expect(
+      link.window.roundTrip == 200 * Self.millisecond && link.window.deviation == 100 * Self.millisecond)
+    #expect(link.window.retryTime == 600 * Self.millisecond, "RFC 6298 §2.2: R + 4 R/2")
     for _ in 0..<100 { roundTrip(200) }
-    #expect((200 * Self.millisecond...210 * Self.millisecond).contains(link.retryTime), "no deviation left")
+    #expect(
+      (200 * Self.millisecond...210 * Self.millisecond).contains(link.window.retryTime), "no deviation left")
     for number in 0..<100 { roundTrip(number % 2 == 0 ? 100 : 300) }
-    #expect(link.retryTime > 500 * Self.millisecond, "a round trip that varies is waited for longer")
+    #expect(link.window.retryTime > 500 * Self.millisecond, "a round trip that varies is waited for longer")
     for _ in 0..<200 { roundTrip(1) }
-    #expect(link.retryTime == 100 * Self.millisecond)
+    #expect(link.window.retryTime == 100 * Self.millisecond)
   }
 
   @Test("a frame from the other end ends the probing")
@@ -82,15 +84,15 @@ struct LinkWatchTests {
     for _ in 0..<4 {
       link.suspect(now: now)
       link.didProbe(now: now)
-      now = link.nextProbe
+      now = link.probes.nextAt
       #expect(!link.isGone(now: now))
     }
     link.didReceive(number: 1, now: now)
-    #expect(link.probes == 0 && !link.owesProbe && link.nextProbe == .never)
+    #expect(link.probes.count == 0 && !link.probes.isPending && link.probes.nextAt == .never)
     for _ in 0..<5 {
       link.didProbe(now: now)
       #expect(!link.isGone(now: now), "the last probe has its time too")
-      now = link.nextProbe
+      now = link.probes.nextAt
     }
     #expect(link.isGone(now: now))
   }
@@ -137,7 +139,7 @@ struct LinkWatchTests {
       drops += members[0].counters.linksDown
       let slot = members[0].node.links.slot(of: members[1].endpoint)
       let link = members[0].node.links[try #require(slot)]
-      #expect(link.phase == .up && (0.1...0.55).contains(Double(link.lossShare) / 65_536))
+      #expect(link.phase == .up && (0.1...0.55).contains(Double(link.window.lossShare) / 65_536))
     }
     #expect(drops <= 4, "\(drops) in 150 minutes")
   }

@@ -73,7 +73,7 @@ extension HyParView {
       return
     }
     let slot = links.greet(newcomer.endpoint, peer: newcomer.id, need: walk.isRescue ? .high : .low, now: now)
-    if let slot { links[slot].isAdopted = true }
+    if let slot { links[slot].handshake.isAdopted = true }
   }
 
   /// Sends a sample of both views on a walk (DSN 2007 §4.4).

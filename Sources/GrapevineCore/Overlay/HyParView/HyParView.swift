@@ -203,7 +203,7 @@ struct HyParView: OverlayAlgorithm {
     nextConnect = min(nextConnect, now + Self.connectPause)
     guard viewed(links).count > capacity, let victim = leastWanted(links, except: SlotSet(slot))
     else { return }
-    if links[slot].isAdopted { nextAdoption = now + Self.adoptionPause }
+    if links[slot].handshake.isAdopted { nextAdoption = now + Self.adoptionPause }
     links.close(victim, now: now, counters: &counters, into: &effects)
   }
 

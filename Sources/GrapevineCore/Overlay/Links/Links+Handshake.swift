@@ -71,7 +71,8 @@ extension Links {
 
   /// Our own HELLO came back: one of the addresses we know is ours. Forgets it.
   mutating func onOwnHello(_ hello: Hello) {
-    for slot in 0..<links.count where links[slot].phase == .greeting && links[slot].nonce == hello.nonce {
+    for slot in 0..<links.count
+    where links[slot].phase == .greeting && links[slot].handshake.nonce == hello.nonce {
       let endpoint = links[slot].endpoint
       links.free(slot)
       contacts.removeAll { $0 == endpoint }
@@ -85,7 +86,8 @@ extension Links {
     _ challenge: Challenge, from source: Endpoint, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
-    guard let slot = slot(of: source), links[slot].phase == .greeting, links[slot].nonce == challenge.nonce
+    guard let slot = slot(of: source), links[slot].phase == .greeting,
+      links[slot].handshake.nonce == challenge.nonce
     else {
       counters.droppedUnproven &+= 1
       return
@@ -96,10 +98,10 @@ extension Links {
       return
     }
     links[slot].phase = .connecting
-    links[slot].cookie = challenge.cookie
+    links[slot].handshake.cookie = challenge.cookie
     links[slot].peer = challenge.sender
-    links[slot].attempts = 0
-    links[slot].nextAttempt = now
+    links[slot].handshake.attempts = 0
+    links[slot].handshake.nextAttempt = now
     attempt(slot, now: now, counters: &counters, into: &effects)
   }
 
@@ -121,7 +123,7 @@ extension Links {
     didReplace = false
     if let slot = slot(of: source) {
       let link = links[slot]
-      if link.phase == .up, link.nonce == connect.nonce, link.cookie == connect.cookie {
+      if link.phase == .up, link.handshake.nonce == connect.nonce, link.handshake.cookie == connect.cookie {
         accept(slot, counters: &counters, into: &effects)  // Our first ACCEPT was lost.
         return false
       }
@@ -129,7 +131,7 @@ extension Links {
       if link.phase != .up && link.phase != .free {
         guard connect.sender > identity else { return false }
         arcs.yielded = YieldedHandshake(
-          need: link.need, isOut: link.arc.isOut, leaseUntil: link.arc.leaseUntil)
+          need: link.handshake.need, isOut: link.arc.isOut, leaseUntil: link.arc.leaseUntil)
         links.free(slot)
       } else {
         // The same run of the member begins anew: whether we hold it is for us to say.
@@ -167,8 +169,8 @@ extension Links {
     var link = Link()
     link.endpoint = source
     link.peer = connect.sender
-    link.nonce = connect.nonce
-    link.cookie = connect.cookie
+    link.handshake.nonce = connect.nonce
+    link.handshake.cookie = connect.cookie
     link.sendKey = keys.fromResponder
     link.receiveKey = keys.fromInitiator
     link.extensions = connect.extensions
@@ -192,7 +194,7 @@ extension Links {
       counters.droppedAnswers &+= 1
       return
     }
-    let answer = Answer(nonce: link.nonce, sender: identity, detail: windowShare)
+    let answer = Answer(nonce: link.handshake.nonce, sender: identity, detail: windowShare)
     // Those that said nothing of extensions read nothing of them either.
     sendAnswer(
       answer, MessageKind.accept, link.extensions.isEmpty ? [] : extensions, to: link.endpoint,
@@ -235,18 +237,20 @@ extension Links {
     _ answer: Answer, from source: Endpoint, now: Instant, sample cursor: inout Cursor,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Int? {
-    guard let slot = slot(of: source), links[slot].nonce == answer.nonce, links[slot].peer == answer.sender,
+    guard let slot = slot(of: source), links[slot].handshake.nonce == answer.nonce,
+      links[slot].peer == answer.sender,
       links[slot].phase == .connecting
     else {
       counters.droppedUnproven &+= 1
       return nil
     }
     let keys = Self.linkKeys(
-      nonce: answer.nonce, cookie: links[slot].cookie, initiator: identity, responder: answer.sender)
+      nonce: answer.nonce, cookie: links[slot].handshake.cookie, initiator: identity, responder: answer.sender
+    )
     links[slot].sendKey = keys.fromInitiator
     links[slot].receiveKey = keys.fromResponder
     // The answer to one of several questions would not say which one it is to.
-    if links[slot].attempts == 1 { links[slot].path.take(now.since(links[slot].lastSent)) }
+    if links[slot].handshake.attempts == 1 { links[slot].path.take(now.since(links[slot].handshake.sentAt)) }
     links[slot].establish(peerWindow: answer.detail, now: now)
     didComeUp(slot, counters: &counters, into: &effects)
     closeSecondLink(than: slot, now: now, counters: &counters, into: &effects)
@@ -273,7 +277,7 @@ extension Links {
     _ answer: Answer, from source: Endpoint, now: Instant, sample cursor: inout Cursor,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
-    guard let slot = slot(of: source), links[slot].nonce == answer.nonce,
+    guard let slot = slot(of: source), links[slot].handshake.nonce == answer.nonce,
       links[slot].phase == .connecting || links[slot].phase == .greeting
     else {
       counters.droppedUnproven &+= 1
@@ -320,10 +324,10 @@ extension Links {
     link.phase = .greeting
     link.endpoint = endpoint
     link.peer = peer
-    link.nonce = nextNonce()
-    link.need = need
-    link.isContact = contacts.contains(endpoint)
-    link.nextAttempt = now
+    link.handshake.nonce = nextNonce()
+    link.handshake.need = need
+    link.handshake.isContact = contacts.contains(endpoint)
+    link.handshake.nextAttempt = now
     links.occupy(slot, with: link)
     passive.delay(endpoint, until: now + 2_000_000_000)
     lost.delay(endpoint, until: now + 2_000_000_000)
@@ -336,15 +340,15 @@ extension Links {
     // With other candidates, fewer attempts are made: after a disaster most of them are dead. An arc is bound to one
     // peer, so it has no other candidate.
     let hasOthers =
-      link.isContact ? hasManyContacts : !link.arc.isOut && passive.count > 1
+      link.handshake.isContact ? hasManyContacts : !link.arc.isOut && passive.count > 1
     // A node with nobody but a few contacts asks them more often: datagrams may get lost.
-    let isInNeed = link.isContact && up.isEmpty && !hasOthers
+    let isInNeed = link.handshake.isContact && up.isEmpty && !hasOthers
     let usual = configuration.handshakeAttempts
     let limit = hasOthers ? (usual + 1) / 2 : isInNeed ? 2 * usual : usual
-    guard Int(link.attempts) < limit else {
+    guard Int(link.handshake.attempts) < limit else {
       links.free(slot)
       passive.remove(link.endpoint)
-      if !link.isContact, link.peer != 0 {
+      if !link.handshake.isContact, link.peer != 0 {
         let record = PeerRecord(id: link.peer, endpoint: link.endpoint)
         lost.insert(record, notBefore: now, using: &generator)
         lost.fail(link.endpoint, now: now)
@@ -353,18 +357,20 @@ extension Links {
     }
     let sent = sendOpen(to: link.endpoint, counters: &counters, into: &effects) { writer in
       if link.phase == .greeting {
-        Hello(nonce: link.nonce, sender: identity).write(to: &writer)
+        Hello(nonce: link.handshake.nonce, sender: identity).write(to: &writer)
       } else {
         Connect(
-          nonce: link.nonce, cookie: link.cookie, sender: identity, need: link.need, window: windowShare,
+          nonce: link.handshake.nonce, cookie: link.handshake.cookie, sender: identity,
+          need: link.handshake.need, window: windowShare,
           extensions: extensions
         ).write(to: &writer)
       }
     }
-    let wait = configuration.handshakeTimeout.asNanoseconds << UInt64(min(link.attempts, isInNeed ? 1 : 3))
-    links[slot].nextAttempt = now + jittered(wait)
+    let wait =
+      configuration.handshakeTimeout.asNanoseconds << UInt64(min(link.handshake.attempts, isInNeed ? 1 : 3))
+    links[slot].handshake.nextAttempt = now + jittered(wait)
     guard sent else { return }
-    links[slot].attempts += 1
-    links[slot].lastSent = now
+    links[slot].handshake.attempts += 1
+    links[slot].handshake.sentAt = now
   }
 }

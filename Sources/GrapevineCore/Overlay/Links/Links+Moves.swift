@@ -16,7 +16,7 @@ extension Links {
     let number = UInt16(
       bigEndian: datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: Frame.openHeader, as: UInt16.self))
     return up.first { slot in
-      Int16(bitPattern: number &- links[slot].highestReceived) > 0
+      Int16(bitPattern: number &- links[slot].received.highest) > 0
         && Frame.isIntact(datagram, key: links[slot].receiveKey)
     }
   }
@@ -29,12 +29,12 @@ extension Links {
     _ slot: Int, to source: Endpoint, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     let link = links[slot]
-    if link.nextEndpoint == source, Int16(bitPattern: link.reportedHighest &- link.firstAtNext) >= 0 {
+    if link.nextEndpoint == source, Int16(bitPattern: link.window.reportedHighest &- link.firstAtNext) >= 0 {
       links[slot].endpoint = source
       links[slot].nextEndpoint = Endpoint(high: 0, low: 0, port: 0)
       return true
     }
-    if link.nextEndpoint != source { links[slot].firstAtNext = link.nextNumber }
+    if link.nextEndpoint != source { links[slot].firstAtNext = link.window.nextNumber }
     links[slot].nextEndpoint = source
     send(on: slot, to: source, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.probe)

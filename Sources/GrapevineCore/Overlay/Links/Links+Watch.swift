@@ -16,10 +16,12 @@ extension Links {
       switch links[slot].phase {
       case .free: continue
       case .greeting, .connecting:
-        if links[slot].nextAttempt <= now { attempt(slot, now: now, counters: &counters, into: &effects) }
+        if links[slot].handshake.nextAttempt <= now {
+          attempt(slot, now: now, counters: &counters, into: &effects)
+        }
       case .up:
         watch(slot, now: now, counters: &counters, into: &effects)
-        if !links[slot].isWaiting, links[slot].probes == 0 { awaiting.remove(slot) }
+        if !links[slot].window.isWaiting, links[slot].probes.count == 0 { awaiting.remove(slot) }
       }
     }
   }
@@ -30,12 +32,14 @@ extension Links {
   private mutating func watch(
     _ slot: Int, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    if links[slot].isGone(now: now) || links[slot].probes > 0 && now >= links[slot].probedAt + linkTimeout {
+    if links[slot].isGone(now: now)
+      || links[slot].probes.count > 0 && now >= links[slot].probes.firstAt + linkTimeout
+    {
       drop(slot, because: .timedOut, now: now, counters: &counters, into: &effects)
       return
     }
-    if now >= links[slot].nextProbe { links[slot].owesProbe = true }
-    links[slot].forgive(now: now)
+    if now >= links[slot].probes.nextAt { links[slot].probes.isPending = true }
+    links[slot].expireFrames(now: now)
   }
 
   /// The earliest time at which `advance` has work.
@@ -44,14 +48,12 @@ extension Links {
     for slot in timed {
       switch links[slot].phase {
       case .free: continue
-      case .greeting, .connecting: deadline = min(deadline, links[slot].nextAttempt)
+      case .greeting, .connecting: deadline = min(deadline, links[slot].handshake.nextAttempt)
       case .up:
-        if links[slot].probes > 0 {
-          deadline = min(deadline, min(links[slot].nextProbe, links[slot].probedAt + linkTimeout))
+        if links[slot].probes.count > 0 {
+          deadline = min(deadline, min(links[slot].probes.nextAt, links[slot].probes.firstAt + linkTimeout))
         }
-        if links[slot].isWaiting {
-          deadline = min(deadline, links[slot].forgivenAt)
-        }
+        deadline = min(deadline, links[slot].window.expiresAt)
       }
     }
     return deadline
@@ -95,7 +97,9 @@ extension Links {
     let isDue = now >= nextCheck
     if isDue { nextCheck = now + checkPace.next() }
     for slot in up {
-      guard links[slot].probes > 0 || isDue && now >= links[slot].lastHeard + keepalive / 4 else { continue }
+      guard links[slot].probes.count > 0 || isDue && now >= links[slot].lastHeard + keepalive / 4 else {
+        continue
+      }
       links[slot].suspect(now: now)
       isAnySilent = true
     }
@@ -147,12 +151,12 @@ extension Links {
     }
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].nextNumber)
+    writer.write(links[slot].window.nextNumber)
     body(&self, &writer)
     Frame.finish(&writer, key: links[slot].sendKey)
     effects.datagrams.commit(length: writer.count, to: destination ?? links[slot].endpoint)
-    links[slot].didSend(eliciting: false, now: now)
-    links[slot].bytesUncounted &+= UInt32(truncatingIfNeeded: writer.count + SendingRules.headers)
+    links[slot].window.didSend(eliciting: false, now: now)
+    links[slot].pacing.bytesUncounted &+= UInt32(truncatingIfNeeded: writer.count + SendingRules.headers)
     counters.datagramsSent &+= 1
     counters.bytesSent &+= UInt64(writer.count)
   }

@@ -211,7 +211,7 @@ extension Links {
   var adoptedCount: Int {
     var count = 0
     for slot in pending {
-      if links[slot].isAdopted { count += 1 }
+      if links[slot].handshake.isAdopted { count += 1 }
     }
     return count
   }
@@ -234,7 +234,7 @@ extension Links {
   }
 
   /// Whether there is a link with a member, at whatever address, and nothing speaks against it.
-  func isNeighbour(_ id: UInt64) -> Bool { slot(ofMember: id).map { links[$0].probes == 0 } ?? false }
+  func isNeighbour(_ id: UInt64) -> Bool { slot(ofMember: id).map { links[$0].probes.count == 0 } ?? false }
 
   /// The newest neighbour. It is displaced first, so that newcomers in numbers displace each other, and not the older
   /// neighbours.

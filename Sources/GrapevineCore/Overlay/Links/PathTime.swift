@@ -1,7 +1,7 @@
 // The round trip of a path, without the time that the other end keeps an acknowledgement.
 //
 // An ordinary frame is acknowledged up to 40 ms later, and the report does not say how long it waited. A frame with a
-// PROBE is answered at once, so only such frames are timed. Flow control uses the longer times: see `Link.roundTrip`.
+// PROBE is answered at once, so only such frames are timed. Flow control uses the longer times: see `SendWindow.roundTrip`.
 
 /// The round trip to a neighbour and back, and the probe that measures it.
 struct PathTime: BitwiseCopyable {

@@ -24,7 +24,7 @@ extension Scamp {
     links.arcs.errands.add(
       Errand(
         message: message, slot: UInt8(truncatingIfNeeded: slot), tries: 1, number: number,
-        link: links[slot].nonce, dueAt: now + links[slot].retryTime))
+        link: links[slot].handshake.nonce, dueAt: now + links[slot].window.retryTime))
     send(message, number: number, on: slot, &links, now: now, counters: &counters, into: &effects)
   }
 
@@ -52,11 +52,11 @@ extension Scamp {
     while index < links.arcs.errands.count {
       let errand = links.arcs.errands[index]
       let slot = Int(errand.slot)
-      let isLinked = links.up.contains(slot) && links[slot].nonce == errand.link
+      let isLinked = links.up.contains(slot) && links[slot].handshake.nonce == errand.link
       if isLinked, errand.dueAt > now {
         index += 1
       } else if isLinked, errand.tries < Self.triesLimit {
-        let wait = links[slot].retryTime << UInt64(min(errand.tries, 4))
+        let wait = links[slot].window.retryTime << UInt64(min(errand.tries, 4))
         links.arcs.errands.repeated(index, dueAt: now + links.jittered(wait))
         // Perhaps the other end is gone, and its goodbye was lost.
         if errand.tries > 1 { links[slot].suspect(now: now) }
@@ -97,7 +97,7 @@ extension Scamp {
     switch kind {
     case MessageKind.taken:
       let number = try cursor.read(UInt16.self)
-      links.arcs.errands.confirm(number, slot: slot, link: links[slot].nonce)
+      links.arcs.errands.confirm(number, slot: slot, link: links[slot].handshake.nonce)
     case MessageKind.replace:
       let replace = try Replace(from: &cursor)
       onReplace(replace, from: slot, &links, now: now, counters: &counters, into: &effects)

@@ -13,7 +13,7 @@ extension Scamp {
       seekBackoff = handshakeTimeout
       hold(slot, lease: leaseSeconds, &links, now: now)
       // A CONNECT that says `join` says also that its sender holds the receiver.
-      if links[slot].need != .join {
+      if links[slot].handshake.need != .join {
         tell(.arc(isHeld: true), on: slot, &links, now: now, counters: &counters, into: &effects)
       }
     }

@@ -123,7 +123,7 @@ struct Scamp: OverlayAlgorithm {
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
-    switch links[slot].need {
+    switch links[slot].handshake.need {
     case .join where (links.arcs.outgoing - SlotSet(slot)).isEmpty:
       subscribe(at: slot, as: .newcomer, &links, now: now, counters: &counters, into: &effects)
     case .arc:
