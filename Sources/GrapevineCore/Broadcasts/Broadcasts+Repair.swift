@@ -10,25 +10,17 @@ extension Broadcasts {
     writer.write(states[slot].asks ? MessageKind.digestAsking : MessageKind.digest)
     writer.write(UInt8(0))
     var count: UInt8 = 0
-    var isComplete = true
-    scan: for word in 0..<wordsUsed {
-      while dirty[slot * wordsPerLink + word] != 0 {
-        let bits = dirty[slot * wordsPerLink + word]
-        guard count < .max, writer.remaining >= DigestEntry.headLimit + DigestEntry.rangeLimit else {
-          isComplete = false
-          break scan
-        }
-        let bit = bits.trailingZeroBitCount
-        dirty[slot * wordsPerLink + word] &= bits &- 1
-        let place = word * 64 + bit
-        writeEntry(place, below: backlog?.place == place ? backlog?.sequence : nil, to: &writer)
-        count += 1
-        let isConfirmed = streams[place, on: slot].floor >= streams[place].floor || isPast(place, now: now)
-        if !isConfirmed { unsettled[slot * wordsPerLink + word] |= 1 << UInt64(bit) }
-      }
+    var next = dirty.first(on: slot, below: streams.placesUsed)
+    while let place = next, count < .max, writer.remaining >= DigestEntry.headLimit + DigestEntry.rangeLimit {
+      dirty.remove(place, on: slot)
+      writeEntry(place, below: backlog?.place == place ? backlog?.sequence : nil, to: &writer)
+      count += 1
+      let isConfirmed = streams[place, on: slot].floor >= streams[place].floor || isPast(place, now: now)
+      if !isConfirmed { unsettled.insert(place, on: slot) }
+      next = dirty.first(on: slot, from: place + 1, below: streams.placesUsed)
     }
     if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
-    didWriteDigest(slot, isComplete: isComplete, now: now)
+    didWriteDigest(slot, isComplete: next == nil, now: now)
   }
 
   private mutating func didWriteDigest(_ slot: Int, isComplete: Bool, now: Instant) {
@@ -45,8 +37,7 @@ extension Broadcasts {
   }
 
   private func hasUnsettled(_ slot: Int) -> Bool {
-    for word in 0..<wordsUsed where unsettled[slot * wordsPerLink + word] != 0 { return true }
-    return false
+    unsettled.first(on: slot, below: streams.placesUsed) != nil
   }
 
   /// The message that the link will push next, when it cannot push all at once.
@@ -94,15 +85,8 @@ extension Broadcasts {
   mutating func resend(_ slot: Int, now: Instant) {
     guard now >= states[slot].resendAt else { return }
     states[slot].resendAt = .never
-    var found = false
-    for word in 0..<wordsUsed {
-      let bits = unsettled[slot * wordsPerLink + word]
-      guard bits != 0 else { continue }
-      dirty[slot * wordsPerLink + word] |= bits
-      unsettled[slot * wordsPerLink + word] = 0
-      found = true
-    }
-    guard found else { return }
+    guard hasUnsettled(slot) else { return }
+    unsettled.move(to: dirty, on: slot, below: streams.placesUsed)
     states[slot].asks = true
     hasten(slot, to: now)
     states[slot].resendWait = min(states[slot].resendWait * 2, 1_000_000_000)
@@ -142,7 +126,7 @@ extension Broadcasts {
     let isOwn = place < 2
     if !isOwn { streams[place].show(high) }
     if streams[place, on: slot].floor >= streams[place].floor {
-      unsettled[slot * wordsPerLink + place >> 6] &= ~(1 << UInt64(place & 63))
+      unsettled.remove(place, on: slot)
     } else {
       markDirty(place, on: slot)
       // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.

@@ -105,13 +105,10 @@ struct Broadcasts: ~Copyable {
   var log: MessageLog
   let states: FixedTable<LinkState>
   let repairs: RequestRing<Repair>
-  /// One bit per link and stream: to be told, and told but not confirmed.
-  let dirty: FixedTable<UInt64>
-  let unsettled: FixedTable<UInt64>
-  let capacity: Int
-  let wordsPerLink: Int
-  /// Of these, the ones with streams.
-  var wordsUsed: Int { (streams.placesUsed + 63) / 64 }
+  /// The streams to announce on each link, and those that were announced and are not confirmed.
+  let dirty: StreamSets
+  let unsettled: StreamSets
+  var capacity: Int { streams.streams.count }
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
   var up: SlotSet = []
@@ -177,8 +174,7 @@ struct Broadcasts: ~Copyable {
     generator = Generator(seed: seed)
     // A seed beside the generator, which draws the same with and without rumours.
     rumours = RumourMongering(configuration, seed: seed ^ 0x7275_6d6f_7572)
-    capacity = configuration.streamCapacity
-    wordsPerLink = (capacity + 63) / 64
+    let capacity = configuration.streamCapacity
     streams = StreamTable(
       capacity: capacity, window: configuration.sequenceWindow, slots: configuration.linkSlots,
       seed: generator.next())
@@ -186,8 +182,8 @@ struct Broadcasts: ~Copyable {
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
     repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
-    dirty = FixedTable(count: slots * wordsPerLink)
-    unsettled = FixedTable(count: slots * wordsPerLink)
+    dirty = StreamSets(streams: capacity, links: slots)
+    unsettled = StreamSets(streams: capacity, links: slots)
     _ = streams.add(self.identity, .reliable, now: Instant())
     _ = streams.add(self.identity, .bestEffort, now: Instant())
   }
@@ -197,7 +193,7 @@ struct Broadcasts: ~Copyable {
     let link =
       MemoryLayout<LinkState>.stride
       + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
-      + (configuration.streamCapacity + 63) / 64 * 2 * MemoryLayout<UInt64>.stride
+      + 2 * StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageLog.bytes(messages: configuration.logMessages, bytes: configuration.logBytes)
       + configuration.rumourBytes + UrgentMessages.bytes
@@ -230,10 +226,8 @@ extension Broadcasts {
     states[slot] = state
     repairs.removeAll(on: slot)
     let used = streams.placesUsed
-    for word in 0..<wordsUsed {
-      dirty[slot * wordsPerLink + word] = 0
-      unsettled[slot * wordsPerLink + word] = 0
-    }
+    dirty.removeAll(on: slot, below: used)
+    unsettled.removeAll(on: slot, below: used)
     for place in 0..<used where streams[place].floor > 0 || streams[place].ahead > 0 {
       markDirty(place, on: slot)
     }
@@ -257,7 +251,7 @@ extension Broadcasts {
   @inline(__always)
   func markDirty(_ place: Int, on slot: Int) {
     guard streams[place].level == .reliable else { return }
-    dirty[slot &* wordsPerLink &+ place >> 6] |= 1 << UInt64(place & 63)
+    dirty.insert(place, on: slot)
   }
 
   /// Notes that our state of a stream changed: every neighbour is told after a while.
@@ -390,15 +384,13 @@ extension Broadcasts {
   /// that have long been idle.
   private func isUntold(_ place: Int, now: Instant) -> Bool {
     guard now < streams[place].lastActive + 2 * DigestPace.longest else { return false }
-    return up.contains { dirty[$0 * wordsPerLink + place >> 6] & 1 << UInt64(place & 63) != 0 }
+    return up.contains { dirty.contains(place, on: $0) }
   }
 
   private mutating func forget(_ place: Int) {
     marked = -1
-    for slot in 0..<states.count {
-      dirty[slot * wordsPerLink + place >> 6] &= ~(1 << UInt64(place & 63))
-      unsettled[slot * wordsPerLink + place >> 6] &= ~(1 << UInt64(place & 63))
-    }
+    dirty.remove(place)
+    unsettled.remove(place)
     streams.remove(place)
   }
 }

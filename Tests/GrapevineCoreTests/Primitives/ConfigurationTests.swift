@@ -120,7 +120,7 @@ struct ConfigurationTests {
     bytes += capacity * slots * MemoryLayout<LinkProgress>.stride
     bytes += member.node.broadcasts.states.count * MemoryLayout<LinkState>.stride
     bytes += RequestRing<Repair>.bytes(links: slots, capacity: Broadcasts.repairsPerLink(configuration))
-    bytes += (member.node.broadcasts.dirty.count + member.node.broadcasts.unsettled.count) * 8
+    bytes += 2 * slots * ((capacity + 63) / 64) * 8
     bytes += capacity * 4
     // Those that it hides: windows, the index of streams with at most half of its places used, and the log.
     bytes += capacity * configuration.sequenceWindow / 8
