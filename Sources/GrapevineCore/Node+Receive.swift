@@ -58,10 +58,9 @@ extension Node {
       broadcasts.states[slot].answerTime = links[slot].path.patience
       broadcasts.states[slot].lateness = links[slot].window.lateness
       broadcasts.states[slot].losesFrames = links[slot].window.losesFrames
-      broadcasts.toldAge = 0
-      broadcasts.toldUrgent = false
+      var prefix = GossipPrefix()
       while cursor.remaining > 0, links[slot].phase == .up {
-        if try onMessage(slot, from: &cursor, now: now, into: &effects) { elicits = true }
+        if try onMessage(slot, &prefix, from: &cursor, now: now, into: &effects) { elicits = true }
       }
     } catch {
       counters.droppedInvalid &+= 1
@@ -108,14 +107,17 @@ extension Node {
   /// - Returns: Whether it calls for an acknowledgement.
   @inline(__always)
   mutating func onMessage(
-    _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
+    _ slot: Int, _ prefix: inout GossipPrefix, from cursor: inout Cursor, now: Instant,
+    into effects: inout Effects
   ) throws(DecodeError) -> Bool {
     let kind = try cursor.read(UInt8.self)
     guard kind & MessageKind.gossip != 0 else {
+      if try prefix.read(kind, from: &cursor) { return false }
       return try onControl(kind, slot, from: &cursor, now: now, into: &effects)
     }
     let header = try GossipHeader(kind: kind, sender: links[slot].peer, from: &cursor)
-    try receiveGossip(header, from: slot, payloads: &cursor, now: now, into: &effects)
+    try receiveGossip(header, prefix, from: slot, payloads: &cursor, now: now, into: &effects)
+    prefix = GossipPrefix()
     return true
   }
 

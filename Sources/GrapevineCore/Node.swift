@@ -244,10 +244,6 @@ extension Node {
       return true
     case MessageKind.probe:
       links[slot].received.acknowledgeProbe(now: now)
-    case MessageKind.age:
-      broadcasts.toldAge = UInt32(truncatingIfNeeded: try cursor.readVariable(in: 1...UInt64(UInt32.max)))
-    case MessageKind.urgent:
-      broadcasts.toldUrgent = true
     case MessageKind.coordinates:
       try onCoordinates(slot, from: &cursor)
     case MessageKind.prune:
@@ -304,7 +300,7 @@ extension Node {
     default:
       tuples.writers.fill(membership.table)
       return tuples.onBroadcast(
-        payload, origin: run.header.origin, age: broadcasts.arrival.sentAt.age(at: now), from: run.slot,
+        payload, origin: run.header.origin, age: run.arrival.sentAt.age(at: now), from: run.slot,
         now: now, counters: &counters, into: &effects.changes)
     }
   }

@@ -1,6 +1,25 @@
 // Taking messages in. `Node.receiveGossip` calls these steps for each message, and decides which part of the node
 // gets it.
 
+/// What a frame states about its next run of messages.
+struct GossipPrefix {
+  /// In units of `CoarseTime`; 0 for new messages.
+  private(set) var age: UInt32 = 0
+  private(set) var isUrgent = false
+
+  /// Reads a message if it is AGE or URGENT, and returns whether it was.
+  @inline(__always)
+  mutating func read(_ kind: UInt8, from cursor: inout Cursor) throws(DecodeError) -> Bool {
+    switch kind {
+    case MessageKind.age:
+      age = UInt32(truncatingIfNeeded: try cursor.readVariable(in: 1...UInt64(UInt32.max)))
+    case MessageKind.urgent: isUrgent = true
+    default: return false
+    }
+    return true
+  }
+}
+
 /// Consecutive messages of one origin that a neighbour sends, while they are read.
 struct GossipRun: ~Copyable {
   private let inPlace = InPlace()
@@ -20,10 +39,15 @@ struct GossipRun: ~Copyable {
   var hasNew = false
   /// Whether it is a message that passes by others.
   let isUrgent: Bool
+  /// When the messages were sent, and whether they are history.
+  let arrival: Arrival
 
   @inline(__always)
-  init(_ header: GossipHeader, from slot: Int, place: Int, isUrgent: Bool, stream: borrowing Stream) {
-    self.isUrgent = isUrgent
+  init(
+    _ header: GossipHeader, from slot: Int, place: Int, isUrgent: Bool, _ arrival: Arrival,
+    stream: borrowing Stream
+  ) {
+    (self.isUrgent, self.arrival) = (isUrgent, arrival)
     (self.header, self.slot, self.place) = (header, slot, place)
     (parent, floorBefore) = (stream.parent, stream.floor)
     hops = min(header.hops &+ 1, GossipHeader.hopsLimit)
@@ -38,18 +62,17 @@ extension Broadcasts {
   /// - Returns: Nil when none of them is to be taken: `skip` passes over them.
   @inline(__always)
   mutating func begin(
-    _ header: GossipHeader, from slot: Int, now: Instant, counters: inout Counters
+    _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, now: Instant, counters: inout Counters
   ) -> GossipRun? {
-    noteAge(now: now)
-    let isUrgent = toldUrgent
-    if isUrgent { toldUrgent = false }
     guard header.origin != identity,
       let place = place(header.origin, header.level, now: now, counters: &counters)
     else { return nil }
     streams[place].lastActive = now
     // An urgent message says nothing of those that it has passed by: they are not missing.
-    if !isUrgent { show(header, at: place, from: slot) }
-    return GossipRun(header, from: slot, place: place, isUrgent: isUrgent, stream: streams[place])
+    if !prefix.isUrgent { show(header, at: place, from: slot) }
+    return GossipRun(
+      header, from: slot, place: place, isUrgent: prefix.isUrgent, arrival(age: prefix.age, now: now),
+      stream: streams[place])
   }
 
   /// Notes that a neighbour has these messages of a stream.
@@ -100,14 +123,14 @@ extension Broadcasts {
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
-    guard isWanted(arrival) else {
+    guard isWanted(run.arrival) else {
       counters.messagesUnwanted &+= 1
       return true
     }
     guard effects.deliveries.hasRoom(for: payload.count) else { return false }
     effects.deliveries.append(
       origin: run.header.origin, sequence: run.sequence, level: run.header.level,
-      isTagged: run.header.isTagged, hops: run.hops, arrival, payload: payload)
+      isTagged: run.header.isTagged, hops: run.hops, run.arrival, payload: payload)
     counters.deliveries &+= 1
     return true
   }
@@ -122,7 +145,7 @@ extension Broadcasts {
       stream: place, sequence: run.sequence,
       targets: pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level), hops: run.hops,
       isTagged: header.isTagged,
-      isFindable: header.level == .reliable, sentAt: arrival.sentAt, payload: payload)
+      isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
     streams.windows.insert(run.sequence, in: &streams[place], at: place)
     streams[place].didLog(bytes: payload.count)
     run.hasNew = true
@@ -145,14 +168,14 @@ extension Broadcasts {
     }
   }
 
-  /// Notes the age that the frame tells for the next messages.
+  /// Returns the arrival data of messages of an age.
   @inline(__always)
-  private mutating func noteAge(now: Instant) {
-    arrival = Arrival(sentAt: CoarseTime(now, age: toldAge))
+  private func arrival(age: UInt32, now: Instant) -> Arrival {
+    var arrival = Arrival(sentAt: CoarseTime(now, age: age))
     // After a kill a message may be repeated however young it is.
-    guard toldAge > 0 || past.killedFor != nil else { return }
-    arrival.traits = past.traits(age: Nanoseconds(toldAge) << CoarseTime.shift, now: now)
-    toldAge = 0
+    guard age > 0 || past.killedFor != nil else { return arrival }
+    arrival.traits = past.traits(age: Nanoseconds(age) << CoarseTime.shift, now: now)
+    return arrival
   }
 
   /// Whether the application takes messages as old as this one.

@@ -8,12 +8,16 @@ extension Broadcasts {
   ///
   /// - Returns: False when a neighbour still needs the oldest message; try again later.
   @inline(__always)
-  mutating func makeRoom(for length: Int, _ sequence: UInt64, of place: Int, now: Instant) -> Bool {
+  mutating func makeRoom(
+    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool = false, now: Instant
+  ) -> Bool {
     guard share.covers(length, of: place), place < 2 || sequence == streams[place].floor &+ 1 else {
-      return findRoom(for: length, sequence, of: place, now: now)
+      return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, now: now)
     }
     while !log.hasRoom(for: length) {
-      guard log.tail < log.needed else { return findRoom(for: length, sequence, of: place, now: now) }
+      guard log.tail < log.needed else {
+        return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, now: now)
+      }
       evictOldest()
     }
     share.use(length)
@@ -22,9 +26,11 @@ extension Broadcasts {
 
   /// Looks whether the shares of the log leave room for a message, and for how many of its stream after it.
   @inline(never)
-  private mutating func findRoom(for length: Int, _ sequence: UInt64, of place: Int, now: Instant) -> Bool {
+  private mutating func findRoom(
+    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool, now: Instant
+  ) -> Bool {
     share = LogShare()
-    let part = part(sequence, of: place)
+    let part = part(sequence, of: place, isUrgent: isUrgent)
     while !hasRoom(for: length, of: place, part) {
       guard makeSomeRoom(for: length, now: now) else {
         return clearRoom(for: length, of: place, part, now: now)
@@ -69,8 +75,9 @@ extension Broadcasts {
   /// and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", IEEE/ACM ToN 1998. Messages behind a
   /// missing one have less, and those of our own a third of the log at most: others still have to take them.
   @inline(__always)
-  private func part(_ sequence: UInt64, of place: Int) -> LogPart {
-    if place < 2 { return isHurried ? .others : .own }
+  private func part(_ sequence: UInt64, of place: Int, isUrgent: Bool) -> LogPart {
+    // An urgent message need not wait until our own ones use less of the log.
+    if place < 2 { return isUrgent ? .others : .own }
     if sequence != streams[place].floor &+ 1 { return LogPart(halves: 2, reserve: 2) }
     // Whether all that the log has of the stream are later ones.
     let isAwaited = streams[place].needed <= streams[place].ahead

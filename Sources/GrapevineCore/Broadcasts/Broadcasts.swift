@@ -138,14 +138,7 @@ struct Broadcasts: ~Copyable {
   var searchRoomAt = Instant()
   /// Recognises old messages.
   var past = MemberPast()
-  /// The age of the next messages in the present frame, and the arrival data of the messages being read.
-  var toldAge: UInt32 = 0
-  var arrival = Arrival()
-  /// Whether the next message in the present frame is urgent.
-  var toldUrgent = false
   var urgent = UrgentMessages()
-  /// Whether the message that is broadcast is urgent: it need not wait until our own ones take less of the log.
-  var isHurried = false
 
   /// Repairs remembered for one link; more are asked for again. Chosen here: no more than there are streams.
   static func repairsPerLink(_ configuration: Configuration) -> Int { min(32, configuration.streamCapacity) }
@@ -299,14 +292,15 @@ extension Broadcasts {
   /// - Returns: Its number.
   /// - Throws: `wouldBlock` or `tooLarge`; nothing changed.
   mutating func broadcast(
-    _ payload: UnsafeRawBufferPointer, level: DeliveryLevel, isTagged: Bool, now: Instant,
+    _ payload: UnsafeRawBufferPointer, level: DeliveryLevel, isTagged: Bool, isUrgent: Bool = false,
+    now: Instant,
     counters: inout Counters
   ) throws(BroadcastError) -> UInt64 {
     guard payload.count <= payloadLimit else { throw .tooLarge(limit: payloadLimit) }
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
     guard level == .bestEffort || hasWindow(now: now),
-      makeRoom(for: payload.count, sequence, of: place, now: now)
+      makeRoom(for: payload.count, sequence, of: place, isUrgent: isUrgent, now: now)
     else { throw .wouldBlock }
     log.append(
       stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level), hops: 0,
@@ -317,6 +311,7 @@ extension Broadcasts {
     if level == .reliable { pace.didTake(now: now) }
     markDirty(place, now: now)
     if strategy == .rumour, level == .reliable { startRumour(sequence, now: now) }
+    if isUrgent { hurry(except: [], counters: &counters) }
     return sequence
   }
 

@@ -6,10 +6,11 @@ extension Node {
   /// - Throws: `DecodeError` when the run is cut short; the messages before that were taken.
   @inline(__always)
   mutating func receiveGossip(
-    _ header: GossipHeader, from slot: Int, payloads cursor: inout Cursor, now: Instant,
+    _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, payloads cursor: inout Cursor,
+    now: Instant,
     into effects: inout Effects
   ) throws(DecodeError) {
-    guard var run = broadcasts.begin(header, from: slot, now: now, counters: &counters) else {
+    guard var run = broadcasts.begin(header, prefix, from: slot, now: now, counters: &counters) else {
       return try broadcasts.skip(header, from: slot, payloads: &cursor, now: now, counters: &counters)
     }
     defer { broadcasts.settle(run, now: now) }

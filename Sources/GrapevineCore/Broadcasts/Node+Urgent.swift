@@ -18,11 +18,15 @@ extension Node {
     topic: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0), isTagged: Bool = false,
     now: Instant
   ) throws(BroadcastError) -> UInt64 {
-    broadcasts.isHurried = true
-    defer { broadcasts.isHurried = false }
-    let sequence = try broadcast(payload, topic: topic, order: .unordered, isTagged: isTagged, now: now)
-    broadcasts.hurry(counters: &counters)
-    return sequence
+    guard lifecycle == .connected else { throw .notConnected }
+    guard topic.count <= OrderedMessage.topicLimit else { throw .topicTooLong }
+    // An empty tag is that of the node itself.
+    let isTagged = isTagged && payload.first != 0
+    guard topic.isEmpty else {
+      return try send(payload, topic: topic, .unordered, isTagged: isTagged, isUrgent: true, now: now)
+    }
+    return try broadcasts.broadcast(
+      payload, level: .reliable, isTagged: isTagged, isUrgent: true, now: now, counters: &counters)
   }
 
   /// Writes the urgent messages that links have yet to send.

@@ -41,9 +41,6 @@ extension Broadcasts {
   private static var urgentBurst: UInt64 { 64 }
   private static var urgentInterval: Nanoseconds { 50_000_000 }
 
-  /// Has the newest message in the log, which is our own, pass by others.
-  mutating func hurry(counters: inout Counters) { hurry(except: [], counters: &counters) }
-
   /// Has the newest message in the log, which came as urgent, pass by others here too.
   mutating func passOnUrgent(from slot: Int, now: Instant, counters: inout Counters) {
     let mayHurry = states[slot].urgentPaid.pay(
@@ -51,7 +48,8 @@ extension Broadcasts {
     if mayHurry { hurry(except: SlotSet(slot), counters: &counters) } else { counters.urgentCrowded &+= 1 }
   }
 
-  private mutating func hurry(except source: SlotSet, counters: inout Counters) {
+  /// Marks the newest message in the log as urgent, on all links but those that it was received on.
+  mutating func hurry(except source: SlotSet, counters: inout Counters) {
     let index = log.head &- 1
     var targets = log[index].targets
     for slot in up - source where states[slot].hearsUrgency { targets.insert(slot) }

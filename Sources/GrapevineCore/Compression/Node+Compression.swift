@@ -23,9 +23,9 @@ extension Node {
     var messages = Cursor(RawSpan(_unsafeBytes: content))
     compression.isReading = true
     defer { compression.isReading = false }
-    var elicits = false
+    var (elicits, prefix) = (false, GossipPrefix())
     while messages.remaining > 0, links[slot].phase == .up {
-      if try onMessage(slot, from: &messages, now: now, into: &effects) { elicits = true }
+      if try onMessage(slot, &prefix, from: &messages, now: now, into: &effects) { elicits = true }
     }
     return elicits
   }

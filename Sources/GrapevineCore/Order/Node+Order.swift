@@ -51,7 +51,7 @@ extension Node {
   /// Sends a message with a topic or an order, after those that carry dependencies for which it has no room.
   mutating func send(
     _ body: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, _ wanted: MessageOrder,
-    _ level: DeliveryLevel = .reliable, isTagged: Bool, now: Instant
+    _ level: DeliveryLevel = .reliable, isTagged: Bool, isUrgent: Bool = false, now: Instant
   ) throws(BroadcastError) -> UInt64 {
     let limit = order.bodyLimit(topic)
     guard body.count <= limit else { throw .tooLarge(limit: limit) }
@@ -64,14 +64,14 @@ extension Node {
     }
     let message = order.write(
       body, topic: topic, wanted, isTagged: isTagged, as: broadcasts.nextSequence)
-    return try send(message, level, now: now)
+    return try send(message, level, isUrgent: isUrgent, now: now)
   }
 
   private mutating func send(
-    _ message: WrittenMessage, _ level: DeliveryLevel, now: Instant
+    _ message: WrittenMessage, _ level: DeliveryLevel, isUrgent: Bool = false, now: Instant
   ) throws(BroadcastError) -> UInt64 {
     let sequence = try broadcasts.broadcast(
-      message.payload, level: level, isTagged: true, now: now, counters: &counters)
+      message.payload, level: level, isTagged: true, isUrgent: isUrgent, now: now, counters: &counters)
     order.didSend(message, as: sequence)
     counters.orderBytesSent &+= UInt64(message.overhead)
     return sequence
@@ -85,14 +85,14 @@ extension Node {
   ) -> Bool {
     let source = MessageSource(
       name: (run.header.origin, run.sequence), level: run.header.level, hops: run.hops,
-      arrival: broadcasts.arrival)
+      arrival: run.arrival)
     guard let message = order.read(payload, source) else {
       counters.droppedInvalid &+= 1
       return true
     }
     var announcement: Announcement?
     if message.isLarge {
-      announcement = Announcement(message.body, run, broadcasts.arrival)
+      announcement = Announcement(message.body, run)
       guard announcement?.isWithdrawal == false else {
         counters.droppedInvalid &+= 1
         return true

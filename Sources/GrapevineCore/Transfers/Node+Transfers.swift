@@ -122,7 +122,7 @@ extension Node {
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
     guard transfers.canWait(run.header.origin) else { return false }
-    if let announcement = Announcement(payload, run, broadcasts.arrival) {
+    if let announcement = Announcement(payload, run) {
       takeAnnouncement(announcement, now: now, into: &effects)
     }
     return true
@@ -138,8 +138,8 @@ extension Node {
 
 extension Announcement {
   /// Reads the announcement of a large message from a message of a run; nil when it is malformed.
-  init?(_ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ arrival: Arrival) {
+  init?(_ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun) {
     self.init(payload, origin: run.header.origin, sequence: run.sequence, hops: run.hops)
-    self.arrival = arrival
+    arrival = run.arrival
   }
 }
