@@ -71,11 +71,13 @@ extension Node {
   /// - Returns: The number of messages written.
   @inline(__always)
   mutating func writeMessages(_ slot: Int, to writer: inout Writer, now: Instant) -> Int {
-    let repaired = broadcasts.writeRepairs(slot, to: &writer, now: now, counters: &counters)
+    let repaired = broadcasts.writeRepairs(slot, to: &writer, links, now: now, counters: &counters)
     let spread = broadcasts.writeRumours(
-      slot, limit: configuration.messagesPerDatagram - repaired, to: &writer, now: now, counters: &counters)
+      slot, limit: configuration.messagesPerDatagram - repaired, to: &writer, links, now: now,
+      counters: &counters)
     let limit = configuration.messagesPerDatagram - repaired - spread
-    let pushed = limit > 0 ? broadcasts.writePushes(slot, to: &writer, now: now, counters: &counters) : 0
+    let pushed =
+      limit > 0 ? broadcasts.writePushes(slot, to: &writer, links, now: now, counters: &counters) : 0
     return repaired + spread + pushed
   }
 

@@ -71,7 +71,7 @@ extension Node {
     guard lifecycle == .connected else { throw .notConnected }
     // An empty tag is that of the node itself.
     return try broadcasts.broadcast(
-      payload, level: level, isTagged: isTagged && payload.first != 0, now: now, counters: &counters)
+      payload, level: level, isTagged: isTagged && payload.first != 0, links, now: now, counters: &counters)
   }
 
   /// Leaves: sends neighbours the messages that they lack, says goodbye, and becomes disconnected within
@@ -81,8 +81,8 @@ extension Node {
     case .connected:
       enter(.leaving, into: &effects)
       links.isLeaving = true
-      broadcasts.handOverRumours()
-      broadcasts.askForConfirmation(now: now)
+      broadcasts.handOverRumours(links)
+      broadcasts.askForConfirmation(links, now: now)
       membership.leave(now: now, counters: &counters, into: &effects)
       phaseDeadline = now + configuration.leaveTimeout.asNanoseconds
       tuples.beginHandover(up: links.up, now: now)
@@ -142,7 +142,7 @@ extension Node {
 
   private mutating func finishLeaving(now: Instant, into effects: inout Effects) {
     let isHandedOver =
-      broadcasts.isHandedOver() && isInherited(now: now) && membership.hasTold(links.up)
+      broadcasts.isHandedOver(links) && isInherited(now: now) && membership.hasTold(links.up)
       && transfers.isHandedOver
     let isOver = now >= phaseDeadline || phaseDeadline == .never
     // First, so that a handover whose time is over ends, also while messages have more.

@@ -52,7 +52,7 @@ extension Node {
   /// The work that waits now.
   package var backlog: Backlog {
     var backlog = Backlog()
-    for slot in broadcasts.targets & links.up {
+    for slot in links.targets {
       let behind = broadcasts.log.head &- broadcasts.states[slot].cursor
       backlog.forNeighbours = max(backlog.forNeighbours, Int(clamping: behind))
     }
@@ -61,7 +61,7 @@ extension Node {
       $0.map { $0.phase != .complete && $0.phase != .ended } ?? false
     }
     backlog.heldBack = order.held.count
-    backlog.isHandedOver = broadcasts.isHandedOver() && transfers.isHandedOver
+    backlog.isHandedOver = broadcasts.isHandedOver(links) && transfers.isHandedOver
     backlog.linksAtLimit = limits.isOn ? ((limits.held | limits.heldControl) & links.up).count : 0
     return backlog
   }

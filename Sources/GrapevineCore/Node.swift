@@ -142,7 +142,7 @@ extension Node {
     advanceDirect(now: now, into: &effects)
     advanceTransfers(now: now, into: &effects)
     resend(now: now, into: &effects)
-    if now >= broadcasts.cycleAt { broadcasts.advanceRumours(now: now, counters: &counters) }
+    if now >= broadcasts.cycleAt { broadcasts.advanceRumours(links, now: now, counters: &counters) }
     if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
     if order.isAwake(now: now) {
       order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
@@ -181,9 +181,7 @@ extension Node {
   /// Tells all parts which links came and went.
   @inline(__always)
   mutating func applyViewChanges(now: Instant, into effects: inout Effects) {
-    guard
-      links.hasChanges || overlay.hasNewTargets || lifecycle == .joining || broadcasts.strategy == .rumour
-    else { return }
+    guard links.hasChanges || lifecycle == .joining || broadcasts.strategy == .rumour else { return }
     applyChanges(now: now, into: &effects)
   }
 
@@ -192,9 +190,11 @@ extension Node {
       // The overlay's reaction to one change can cause another.
       let changes = links.takeChanges()
       guard !(changes.down | changes.up).isEmpty else { break }
-      if regions.isOn { survey(now: now) }
+      var known = (links.up - changes.up) | changes.down
+      if regions.isOn { survey(known: known, now: now) }
       for slot in changes.down {
-        broadcasts.linkDown(slot, now: now)
+        known.remove(slot)
+        broadcasts.linkDown(slot, others: known, links, now: now)
         membership.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now, up: links.up)
         tuples.linkDown(slot, now: now, up: links.up)
         direct.receipts.linkDown(slot, now: now)
@@ -204,8 +204,7 @@ extension Node {
       }
       if !changes.down.isEmpty { overlay.algorithm.linkLost(&links, now: now) }
       for slot in changes.up {
-        broadcasts.linkUp(
-          slot, peer: links[slot].peer, extensions: links[slot].extensions, now: now)
+        broadcasts.linkUp(slot, links, now: now)
         if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
@@ -217,8 +216,7 @@ extension Node {
         compression.linkUp(slot, decompresses: links[slot].extensions.contains(.compression))
       }
     }
-    broadcasts.targets = overlay.takeTargets(links)
-    broadcasts.scheduleCycle(now: now)
+    broadcasts.scheduleCycle(links, now: now)
     if lifecycle == .joining && !links.up.isEmpty && membership.isReady {
       becomeConnected(now: now, into: &effects)
     }
@@ -238,9 +236,10 @@ extension Node {
       try onAcknowledge(slot, from: &cursor, now: now)
     case MessageKind.digest, MessageKind.digestAsking:
       try broadcasts.onDigest(
-        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now, counters: &counters)
+        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, links, now: now,
+        counters: &counters)
     case MessageKind.request:
-      try broadcasts.onRequest(from: slot, cursor: &cursor, now: now, counters: &counters)
+      try broadcasts.onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
       return true
     case MessageKind.probe:
       links[slot].received.acknowledgeProbe(now: now)
@@ -316,7 +315,7 @@ extension Node {
     agenda.acknowledgement = links[slot].received.acknowledgeAt <= now
     agenda.digest = broadcasts.states[slot].digestAt <= now
     agenda.payload =
-      (!broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot)
+      (!broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot, links)
         || broadcasts.hasRumours(slot) || tuples.records) && links[slot].window.mayPush
     agenda.fragments =
       transfers.hasFragments(slot) && links[slot].fragmentTimes.one <= now
@@ -350,9 +349,9 @@ extension Node {
     }
     if agenda.digest {
       let before = writer.count
-      broadcasts.writeRequests(slot, to: &writer, counters: &counters)
+      broadcasts.writeRequests(slot, to: &writer, links, counters: &counters)
       if writer.count > before { elicits = true }
-      broadcasts.writeDigest(slot, to: &writer, now: now)
+      broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     // Whether it holds tuples or a part of a large message.
     var isBulky = false
@@ -376,7 +375,7 @@ extension Node {
     }
     // A digest that is half due rides along when there is room.
     if !agenda.digest, broadcasts.isDigestHalfDue(slot, now: now) {
-      broadcasts.writeDigest(slot, to: &writer, now: now)
+      broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     // Last, so that small messages go first.
     if agenda.fragments {

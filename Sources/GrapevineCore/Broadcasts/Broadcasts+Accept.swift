@@ -62,10 +62,11 @@ extension Broadcasts {
   /// - Returns: Nil when none of them is to be taken: `skip` passes over them.
   @inline(__always)
   mutating func begin(
-    _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, now: Instant, counters: inout Counters
+    _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) -> GossipRun? {
     guard header.origin != identity,
-      let place = place(header.origin, header.level, now: now, counters: &counters)
+      let place = place(header.origin, header.level, links, now: now, counters: &counters)
     else { return nil }
     streams[place].lastActive = now
     // An urgent message says nothing of those that it has passed by: they are not missing.
@@ -85,19 +86,22 @@ extension Broadcasts {
   /// Whether the next message of a run is new here, and there is room for it in the log.
   @inline(always)
   mutating func isNew(
-    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, counters: inout Counters
+    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) -> Bool {
     counters.copiesReceived &+= 1
     switch streams.windows.judge(run.sequence, in: streams[run.place], at: run.place) {
     case .new:
-      if makeRoom(for: payload.count, run.sequence, of: run.place, now: now), payload.count <= payloadLimit {
+      if makeRoom(for: payload.count, run.sequence, of: run.place, links, now: now),
+        payload.count <= payloadLimit
+      {
         return true
       }
       counters.deferred &+= 1
     case .duplicate:
       counters.duplicates &+= 1
       if run.sequence <= streams[run.place].requestedThrough { noteLate(run, now: now) }
-      if strategy == .rumour { didHear(run, isNew: false, now: now) }
+      if strategy == .rumour { didHear(run, isNew: false, links, now: now) }
       if run.header.level == .reliable, let index = log.find(stream: run.place, sequence: run.sequence) {
         log[index].targets.remove(run.slot)
       }
@@ -120,10 +124,11 @@ extension Broadcasts {
   /// - Returns: Whether there was room for it; otherwise it is to come again.
   @inline(always)
   func deliver(
-    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, counters: inout Counters,
+    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ links: borrowing Links,
+    counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
-    guard isWanted(run.arrival) else {
+    guard isWanted(run.arrival, links) else {
       counters.messagesUnwanted &+= 1
       return true
     }
@@ -138,12 +143,14 @@ extension Broadcasts {
   /// A new message was handed on: it goes into the log, and from there to neighbours.
   @inline(always)
   mutating func accept(
-    _ payload: UnsafeRawBufferPointer, _ run: inout GossipRun, now: Instant, counters: inout Counters
+    _ payload: UnsafeRawBufferPointer, _ run: inout GossipRun, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) {
     let (header, place) = (run.header, run.place)
     log.append(
       stream: place, sequence: run.sequence,
-      targets: pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level), hops: run.hops,
+      targets: pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level, links),
+      hops: run.hops,
       isTagged: header.isTagged,
       isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
     streams.windows.insert(run.sequence, in: &streams[place], at: place)
@@ -151,20 +158,20 @@ extension Broadcasts {
     run.hasNew = true
     if run.isUrgent {
       streams[place].knownHigh = max(streams[place].knownHigh, streams[place].floor)
-      passOnUrgent(from: run.slot, now: now, counters: &counters)
+      passOnUrgent(from: run.slot, links, now: now, counters: &counters)
     }
-    if strategy == .rumour { didHear(run, isNew: true, now: now) }
+    if strategy == .rumour { didHear(run, isNew: true, links, now: now) }
   }
 
   /// A run was read to its end: the tree learns which neighbour brings messages first.
   @inline(always)
-  mutating func finish(_ run: borrowing GossipRun, now: Instant) {
+  mutating func finish(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     // An urgent one came on all links.
     guard !run.isUrgent else { return }
     if run.hasNew {
       didBringFirst(run.slot, run.place, now: now)
     } else {
-      didBringDuplicate(run.slot, run.header.level, parent: run.parent, now: now)
+      didBringDuplicate(run.slot, run.header.level, parent: run.parent, links, now: now)
     }
   }
 
@@ -180,18 +187,18 @@ extension Broadcasts {
 
   /// Whether the application takes messages as old as this one.
   @inline(__always)
-  func isWanted(_ arrival: Arrival) -> Bool {
-    deliversHistory || !arrival.traits.contains(.history)
+  func isWanted(_ arrival: Arrival, _ links: borrowing Links) -> Bool {
+    links.configuration.deliversHistory || !arrival.traits.contains(.history)
   }
 
   /// Ends a run, also one that was cut short: tells neighbours, and sees whether something is missing.
   @inline(always)
-  mutating func settle(_ run: borrowing GossipRun, now: Instant) {
+  mutating func settle(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     let (place, slot) = (run.place, run.slot)
     guard streams[place].level == .reliable else { return }
     if run.hasNew { pace.didTake(now: now) }
-    markDirty(place, now: now)
-    if volume.isFull(log) { announcePortion(now: now) }
+    announce(place, links, now: now)
+    if volume.isFull(log) { announcePortion(links, now: now) }
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !streams[place].isIncomplete {
       becomeIncomplete(place, seenBy: slot, now: now)
@@ -204,17 +211,18 @@ extension Broadcasts {
       scheduleRequest(
         place,
         at: isAnswered
-          ? now + max(requestGrace, states[slot].lateness) : now + answerTime(slot, now: now))
+          ? now + max(requestGrace, states[slot].lateness) : now + answerTime(slot, links, now: now))
     }
   }
 
   /// Passes over messages that are not taken, and counts those that are there.
   mutating func skip(
-    _ header: GossipHeader, from slot: Int, payloads cursor: inout Cursor, now: Instant,
+    _ header: GossipHeader, from slot: Int, payloads cursor: inout Cursor, _ links: borrowing Links,
+    now: Instant,
     counters: inout Counters
   ) throws(DecodeError) {
     if header.origin == identity {
-      didBringDuplicate(slot, header.level, parent: MessageLog.ownSource, now: now)
+      didBringDuplicate(slot, header.level, parent: MessageLog.ownSource, links, now: now)
     }
     for step in 0..<header.count {
       _ = try cursor.readBytes(try cursor.readVariable())

@@ -13,8 +13,8 @@ extension Broadcasts {
   private static var handoverCount: UInt64 { 8 }
 
   /// Asks neighbours that have not confirmed our own messages to do that now.
-  func askForConfirmation(now: Instant) {
-    for slot in up where streams[0, on: slot].floor < streams[0].floor {
+  func askForConfirmation(_ links: borrowing Links, now: Instant) {
+    for slot in links.up where streams[0, on: slot].floor < streams[0].floor {
       markDirty(0, on: slot)
       states[slot].asks = true
       hasten(slot, to: now)
@@ -22,8 +22,8 @@ extension Broadcasts {
   }
 
   /// Whether every neighbour was pushed and has confirmed all that we hold of our own reliable stream.
-  func isHandedOver() -> Bool {
-    for slot in up {
+  func isHandedOver(_ links: borrowing Links) -> Bool {
+    for slot in links.up {
       if states[slot].cursor < log.head || streams[0, on: slot].floor < streams[0].floor { return false }
     }
     return true

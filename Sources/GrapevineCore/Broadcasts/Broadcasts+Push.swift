@@ -3,13 +3,15 @@
 extension Broadcasts {
   /// Whether the link has something to push now; moves its cursor past messages that need no push.
   @inline(__always)
-  mutating func hasPush(_ slot: Int) -> Bool { states[slot].cursor < log.head && findPush(slot) }
+  mutating func hasPush(_ slot: Int, _ links: borrowing Links) -> Bool {
+    states[slot].cursor < log.head && findPush(slot, links)
+  }
 
-  private mutating func findPush(_ slot: Int) -> Bool {
+  private mutating func findPush(_ slot: Int, _ links: borrowing Links) -> Bool {
     var cursor = max(states[slot].cursor, log.tail)
     defer { states[slot].cursor = cursor }
     while cursor < log.head {
-      switch judgePush(log[cursor], on: slot) {
+      switch judgePush(log[cursor], on: slot, links) {
       case .wanted: return true
       case .blocked: return false
       case .unwanted: cursor &+= 1
@@ -23,10 +25,10 @@ extension Broadcasts {
   /// Whether an entry is to go out on a link: not when its other end has it or is its origin, not yet when it lies beyond
   /// the window that the other end can take.
   @inline(__always)
-  private func judgePush(_ entry: MessageLog.Entry, on slot: Int) -> PushVerdict {
+  private func judgePush(_ entry: MessageLog.Entry, on slot: Int, _ links: borrowing Links) -> PushVerdict {
     guard entry.targets.contains(slot) else { return .unwanted }
     let place = Int(entry.stream)
-    guard streams[place].origin != states[slot].peer else { return .unwanted }
+    guard streams[place].origin != links[slot].peer else { return .unwanted }
     guard streams[place].level == .reliable else { return .wanted }
     let floor = streams[place, on: slot].floor
     if entry.sequence <= floor { return .unwanted }
@@ -37,12 +39,13 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written.
   mutating func writePushes(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int {
     var written = 0
-    while written < messagesPerDatagram, hasPush(slot) {
+    while written < links.configuration.messagesPerDatagram, hasPush(slot, links) {
       let count = writeRun(
-        slot, from: states[slot].cursor, limit: messagesPerDatagram - written, to: &writer, now: now)
+        slot, from: states[slot].cursor, limit: links.configuration.messagesPerDatagram - written,
+        to: &writer, links, now: now)
       guard count > 0 else { break }
       states[slot].cursor &+= UInt64(count)
       written += count
@@ -55,11 +58,12 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written; 0 when not even one fits.
   private func writeRun(
-    _ slot: Int, from start: UInt64, limit: Int, to writer: inout Writer, now: Instant
+    _ slot: Int, from start: UInt64, limit: Int, to writer: inout Writer, _ links: borrowing Links,
+    now: Instant
   ) -> Int {
     let first = log[start]
     let head = (first.hops == 0 ? 1 : 9) + variableLength(first.sequence)
-    let age = age(of: first, for: slot, now: now)
+    let age = age(of: first, for: slot, links, now: now)
     var room = writer.remaining - head - Self.length(ofAge: age)
     var index = start
     var count = 0
@@ -99,16 +103,18 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written.
   mutating func writeRepairs(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int {
     var written = 0
     var looked = 0
-    while !repairs.isEmpty(slot), written < messagesPerDatagram, looked < Self.lookupsPerDatagram {
+    while !repairs.isEmpty(slot), written < links.configuration.messagesPerDatagram,
+      looked < Self.lookupsPerDatagram
+    {
       let repair = repairs[first: slot]
       looked += 1
       if let index = log.find(stream: Int(repair.stream), sequence: repair.next), !isPending(index, on: slot)
       {
-        guard writeSingle(index, hops: log[index].hops, on: slot, to: &writer, now: now) else { break }
+        guard writeSingle(index, hops: log[index].hops, on: slot, to: &writer, links, now: now) else { break }
         written += 1
       }
       if repair.next < repair.last {
@@ -132,12 +138,13 @@ extension Broadcasts {
 
   /// Writes one message as having come `hops` hops, or for a rumour, cycles.
   func writeSingle(
-    _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, now: Instant
+    _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, _ links: borrowing Links,
+    now: Instant
   ) -> Bool {
     let entry = log[index]
     let size = GossipHeader.lengthLimit + 3 + Int(entry.length)
     guard writer.remaining >= size else { return false }
-    write(age: age(of: entry, for: slot, now: now), to: &writer)
+    write(age: age(of: entry, for: slot, links, now: now), to: &writer)
     var head = header(of: entry, count: 1)
     head.hops = hops
     head.write(to: &writer)
@@ -147,9 +154,9 @@ extension Broadcasts {
   }
 
   /// Has our state of one stream told to one neighbour soon.
-  func tell(_ place: Int, _ slot: Int, now: Instant) {
+  func tell(_ place: Int, _ slot: Int, _ links: borrowing Links, now: Instant) {
     markDirty(place, on: slot)
-    hasten(slot, to: now + reorderGrace)
+    hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
   }
 }
 
@@ -160,9 +167,11 @@ extension Broadcasts {
   /// One unit less than was counted, so that the ages that several members add up are never too long. It takes six of
   /// the bytes that `GossipHeader.lengthLimit` leaves free before a number of up to 49 bits.
   @inline(__always)
-  private func age(of entry: MessageLog.Entry, for slot: Int, now: Instant) -> UInt32 {
+  private func age(of entry: MessageLog.Entry, for slot: Int, _ links: borrowing Links, now: Instant)
+    -> UInt32
+  {
     let units = entry.sentAt.units(until: now)
-    guard units > 1, states[slot].hearsAges, entry.sequence < 1 << 49 else { return 0 }
+    guard units > 1, links[slot].extensions.contains(.ages), entry.sequence < 1 << 49 else { return 0 }
     return units &- 1
   }
 

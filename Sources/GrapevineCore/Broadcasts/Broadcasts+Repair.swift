@@ -3,9 +3,9 @@
 // Telling.
 extension Broadcasts {
   /// Writes the entries of a digest that are due on a link, as many as fit.
-  mutating func writeDigest(_ slot: Int, to writer: inout Writer, now: Instant) {
+  mutating func writeDigest(_ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant) {
     let start = writer.count
-    let backlog = firstPending(slot)
+    let backlog = firstPending(slot, links)
     guard writer.remaining >= 2 + DigestEntry.headLimit + DigestEntry.rangeLimit else { return }
     writer.write(states[slot].asks ? MessageKind.digestAsking : MessageKind.digest)
     writer.write(UInt8(0))
@@ -41,8 +41,9 @@ extension Broadcasts {
   }
 
   /// The message that the link will push next, when it cannot push all at once.
-  private mutating func firstPending(_ slot: Int) -> (place: Int, sequence: UInt64)? {
-    guard hasPush(slot) || states[slot].cursor < log.head else { return nil }
+  private mutating func firstPending(_ slot: Int, _ links: borrowing Links) -> (place: Int, sequence: UInt64)?
+  {
+    guard hasPush(slot, links) || states[slot].cursor < log.head else { return nil }
     let entry = log[states[slot].cursor]
     return (Int(entry.stream), entry.sequence)
   }
@@ -94,22 +95,24 @@ extension Broadcasts {
 
   /// Takes a neighbour's digest.
   mutating func onDigest(
-    asking: Bool, from slot: Int, entries cursor: inout Cursor, now: Instant, counters: inout Counters
+    asking: Bool, from slot: Int, entries cursor: inout Cursor, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) throws(DecodeError) {
     let count = try cursor.read(UInt8.self)
     for _ in 0..<count {
       let entry = try DigestEntry(from: &cursor)
       var high = entry.floor
       for _ in 0..<entry.ranges { high = try SequenceRange(after: &high, from: &cursor).last }
-      onEntry(entry, high: high, asking: asking, from: slot, now: now, counters: &counters)
+      onEntry(entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
     }
   }
 
   private mutating func onEntry(
-    _ entry: DigestEntry, high: UInt64, asking: Bool, from slot: Int, now: Instant, counters: inout Counters
+    _ entry: DigestEntry, high: UInt64, asking: Bool, from slot: Int, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) {
     guard streams.find(entry.origin, .reliable) != nil || high > 0,
-      let place = place(entry.origin, .reliable, now: now, counters: &counters)
+      let place = place(entry.origin, .reliable, links, now: now, counters: &counters)
     else { return }
     if entry.floor > streams[place, on: slot].floor {
       streams[place, on: slot].raise(to: entry.floor)
@@ -122,7 +125,7 @@ extension Broadcasts {
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
     streams[place, on: slot].low = entry.floor - entry.available + 1
     states[slot].hops = entry.hops
-    considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, now: now)
+    considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, links, now: now)
     let isOwn = place < 2
     if !isOwn { streams[place].show(high) }
     if streams[place, on: slot].floor >= streams[place].floor {
@@ -132,7 +135,7 @@ extension Broadcasts {
       // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.
       hasten(slot, to: now + digestDelay)
     }
-    if asking { tell(place, slot, now: now) }
+    if asking { tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
       becomeIncomplete(place, seenBy: slot, now: now)
     }
@@ -145,7 +148,7 @@ extension Broadcasts {
   private static var fruitlessLimit: UInt8 { 4 }
   /// How many times longer a message is waited for that most neighbours lack too. Chosen here: the two sides of a healed
   /// partition exchange their messages in that time.
-  private static var partitionPatience: Nanoseconds { 4 }
+  private static var partitionFactor: Nanoseconds { 4 }
 
   /// Looks at a stream with something missing: when it is due, chooses a neighbour to ask, or gives messages up.
   ///
@@ -155,7 +158,7 @@ extension Broadcasts {
   ///     loss.
   /// - Returns: The messages that were given up.
   mutating func repair(
-    _ position: inout Int, isNewcomer: Bool, now: Instant, counters: inout Counters,
+    _ position: inout Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) -> GivenUpMessages? {
     let place = Int(streams.incomplete[position])
@@ -168,7 +171,7 @@ extension Broadcasts {
     position += 1
     let isDue = now >= streams[place].requestAt
     let lost =
-      isDue ? seek(place, isNewcomer: isNewcomer, now: now, counters: &counters, into: &effects) : nil
+      isDue ? seek(place, isNewcomer: isNewcomer, links, now: now, counters: &counters, into: &effects) : nil
     repairAt = min(repairAt, streams[place].floor < streams[place].knownHigh ? streams[place].requestAt : now)
     return lost
   }
@@ -192,12 +195,12 @@ extension Broadcasts {
     var isUnsent = false
   }
 
-  private func supply(of place: Int) -> Supply {
+  private func supply(of place: Int, _ links: borrowing Links) -> Supply {
     let wanted = streams[place].floor &+ 1
     var supply = Supply()
-    for slot in up {
+    for slot in links.up {
       let theirs = streams[place, on: slot]
-      let isOrigin = states[slot].peer == streams[place].origin
+      let isOrigin = links[slot].peer == streams[place].origin
       if theirs.high >= streams[place].floor &+ streams.windows.width {
         supply.ahead += 1
         if isOrigin { supply.isOriginAhead = true }
@@ -222,20 +225,21 @@ extension Broadcasts {
   }
 
   private mutating func seek(
-    _ place: Int, isNewcomer: Bool, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ place: Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) -> GivenUpMessages? {
-    let supply = supply(of: place)
+    let supply = supply(of: place, links)
     streams[place].isFirstOffered = !supply.holders.isEmpty
     let hasHope = !supply.hopefuls.isEmpty && streams[place].fruitlessRequests < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
       let suppliers = supply.holders.isEmpty ? supply.hopefuls : supply.holders
-      let end = treeEnd(place, suppliers, hopefuls: supply.hopefuls, now: now)
+      let end = treeEnd(place, suppliers, hopefuls: supply.hopefuls, links, now: now)
       if now < end {
         // It looks again before that: a near neighbour may have it by then.
-        streams[place].requestAt = min(end, now + graftTimeout)
+        streams[place].requestAt = min(end, now + links.configuration.graftTimeout.asNanoseconds)
       } else {
-        ask(suppliers, place, now: now)
+        ask(suppliers, place, links, now: now)
       }
       return nil
     }
@@ -247,16 +251,18 @@ extension Broadcasts {
     let mayBeHistory =
       isNewcomer && !streams[place].isRecalled && streams[place].floor < streams[place].firstHigh
     let lost = giveUp(
-      place, supply, isNewcomer: mayBeHistory, now: now, counters: &counters, into: &effects)
+      place, supply, isNewcomer: mayBeHistory, links, now: now, counters: &counters, into: &effects)
     let others = supply.hopefuls | supply.others
-    if !others.isEmpty, streams[place].floor < streams[place].knownHigh { ask(others, place, now: now) }
+    if !others.isEmpty, streams[place].floor < streams[place].knownHigh {
+      ask(others, place, links, now: now)
+    }
     return lost
   }
 
   /// Has a request written to one of `suppliers`; another than the last time when that was fruitless.
-  private mutating func ask(_ suppliers: SlotSet, _ place: Int, now: Instant) {
+  private mutating func ask(_ suppliers: SlotSet, _ place: Int, _ links: borrowing Links, now: Instant) {
     // Far links come last: what comes on them crosses an ocean, and others here may be asking too.
-    var choices = (suppliers - far).isEmpty ? suppliers : suppliers - far
+    var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
     let last = Int(streams[place].requestSlot)
     if streams[place].fruitlessRequests > 0 {
       // A neighbour that did not answer is not asked twice in a row, and its announcements count for less.
@@ -270,13 +276,13 @@ extension Broadcasts {
     guard let slot = isFirst ? nearest(of: choices) : generator.slot(of: choices) else { return }
     // No neighbour that pushes to us has it: the tree is broken here. An eager neighbour that has it and did not push
     // it may never have got our GRAFT, so it is sent again.
-    if strategy == .plumtree, !ablations.contains(.grafts) {
+    if strategy == .plumtree, !links.configuration.ablations.contains(.grafts) {
       tree.graft(slot)
     }
     streams[place].requestSlot = UInt8(slot)
     streams[place].fruitlessRequests = min(streams[place].fruitlessRequests + 1, Self.fruitlessLimit)
     pace.didMiss(losesFrames: states[slot].losesFrames, now: now)
-    let first = answerTime(slot, now: now)
+    let first = answerTime(slot, links, now: now)
     streams[place].requestAt = now + min(first << fruitless, max(first, 1_000_000_000))
     streams[place].isRequestDue = true
     hasten(slot, to: now)
@@ -285,25 +291,28 @@ extension Broadcasts {
 
   /// No neighbour offers the first missing message: waits for one that does, then reports a gap.
   private mutating func giveUp(
-    _ place: Int, _ supply: Supply, isNewcomer: Bool, now: Instant, counters: inout Counters,
+    _ place: Int, _ supply: Supply, isNewcomer: Bool, _ links: borrowing Links, now: Instant,
+    counters: inout Counters,
     into effects: inout Effects
   ) -> GivenUpMessages? {
-    streams[place].requestAt = now + 4 * repairTimeout
+    streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
     // One neighbour alone cannot make us believe that messages existed and are gone, unless they are its own.
-    let isForgotten = supply.isForgottenByOrigin || supply.forgetful * 2 > up.count
-    let isBlocked = supply.isOriginAhead || supply.ahead * 2 > up.count
+    let isForgotten = supply.isForgottenByOrigin || supply.forgetful * 2 > links.up.count
+    let isBlocked = supply.isOriginAhead || supply.ahead * 2 > links.up.count
     let isCrowded = streams.count == capacity && now >= streams[place].lastActive + StreamTable.retention
     let isCertain = isForgotten || isBlocked || isCrowded
     // Where most neighbours merely lack it too, it may still come from the other side of a partition. They would wait for
     // each other for ever.
-    let isLackedByMost = supply.forgetful > 0 && (supply.forgetful + supply.hopefuls.count) * 2 > up.count
+    let isLackedByMost =
+      supply.forgetful > 0 && (supply.forgetful + supply.hopefuls.count) * 2 > links.up.count
     guard !supply.isUnsent, isCertain || isLackedByMost else {
-      disbelieve(place, now: now)
+      disbelieve(place, links, now: now)
       return nil
     }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
-    let patience = !isCertain ? Self.partitionPatience * gapPatience : isNewcomer ? 0 : gapPatience
-    guard now >= streams[place].unsuppliedSince + patience else { return nil }
+    let usual = links.configuration.gapPatience.asNanoseconds
+    let timeout = !isCertain ? Self.partitionFactor * usual : isNewcomer ? 0 : usual
+    guard now >= streams[place].unsuppliedSince + timeout else { return nil }
     let first = streams[place].floor &+ 1
     let held = streams.windows.nextRange(
       held: true, after: streams[place].floor, through: streams[place].knownHigh, in: streams[place],
@@ -320,16 +329,17 @@ extension Broadcasts {
       effects.events.append(
         .gap(origin: MemberID(streams[place].origin), first: first, last: last, missing: missing))
     }
-    markDirty(place, now: now)
+    announce(place, links, now: now)
     return GivenUpMessages(place: place, range: first...max(first, last), isHistory: isNewcomer)
   }
 
   /// Stops waiting for messages that only few neighbours have heard of, and none has. That raises no floor, so the origin's
   /// messages are taken if they come after all.
-  private mutating func disbelieve(_ place: Int, now: Instant) {
+  private mutating func disbelieve(_ place: Int, _ links: borrowing Links, now: Instant) {
     guard streams[place].ahead == 0 else { return }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
-    guard now >= streams[place].unsuppliedSince + Self.partitionPatience * gapPatience else { return }
+    let timeout = Self.partitionFactor * links.configuration.gapPatience.asNanoseconds
+    guard now >= streams[place].unsuppliedSince + timeout else { return }
     streams[place].knownHigh = streams[place].floor
     streams[place].unsuppliedSince = Instant()
   }
@@ -342,13 +352,15 @@ extension Broadcasts {
   }
 
   /// Writes the requests due on a link, as many as fit.
-  mutating func writeRequests(_ slot: Int, to writer: inout Writer, counters: inout Counters) {
+  mutating func writeRequests(
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, counters: inout Counters
+  ) {
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
       guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
       guard writer.remaining >= 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit else { return }
       streams[place].isRequestDue = false
-      let limit = streams[place].isFirstOffered ? roomForMissing(of: place) : .max
+      let limit = streams[place].isFirstOffered ? roomForMissing(of: place, links) : .max
       writeRequest(place, limit: limit, to: &writer)
       counters.requestsSent &+= 1
     }
@@ -382,21 +394,21 @@ extension Broadcasts {
 
   /// Takes a neighbour's request, and queues the requested messages up to the limit.
   mutating func onRequest(
-    from slot: Int, cursor: inout Cursor, now: Instant, counters: inout Counters
+    from slot: Int, cursor: inout Cursor, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) throws(DecodeError) {
     let origin = try cursor.read(UInt64.self)
     guard origin != 0 else { throw .outOfRange }
     var position = try cursor.readVariable(in: 0...UInt64.max / 2)
     let ranges = try cursor.read(UInt8.self)
     guard ranges <= DigestEntry.rangesLimit else { throw .outOfRange }
-    let place = streams.find(origin, .reliable) ?? recollect(origin, now: now, counters: &counters)
+    let place = streams.find(origin, .reliable) ?? recollect(origin, links, now: now, counters: &counters)
     pace.didMiss(losesFrames: states[slot].losesFrames, now: now)
     for _ in 0..<ranges {
       let range = try SequenceRange(after: &position, from: &cursor)
       guard let place else { continue }
       // Messages that have left the log cannot be supplied. The other end learns from our digest where the log
       // begins.
-      if range.first <= streams[place].evictedHigh { tell(place, slot, now: now) }
+      if range.first <= streams[place].evictedHigh { tell(place, slot, links, now: now) }
       let first = max(range.first, streams[place].evictedHigh &+ 1)
       let last = min(range.last, streams[place].floor &+ streams.windows.width)
       guard first <= last else { continue }
@@ -406,9 +418,11 @@ extension Broadcasts {
 
   /// Finds a stream that was forgotten here. A neighbour that still asks for its messages learns that they are gone, and does
   /// not ask for ever.
-  private mutating func recollect(_ origin: UInt64, now: Instant, counters: inout Counters) -> Int? {
+  private mutating func recollect(
+    _ origin: UInt64, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) -> Int? {
     guard origin != identity, streams.rememberedFloor(origin, .reliable) > 0 else { return nil }
-    return place(origin, .reliable, now: now, counters: &counters)
+    return place(origin, .reliable, links, now: now, counters: &counters)
   }
 
   /// Queues requested messages, unless an earlier request covers them.

@@ -9,14 +9,15 @@ extension Broadcasts {
   /// - Returns: False when a neighbour still needs the oldest message; try again later.
   @inline(__always)
   mutating func makeRoom(
-    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool = false, now: Instant
+    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool = false, _ links: borrowing Links,
+    now: Instant
   ) -> Bool {
     guard share.covers(length, of: place), place < 2 || sequence == streams[place].floor &+ 1 else {
-      return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, now: now)
+      return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
     }
     while !log.hasRoom(for: length) {
       guard log.tail < log.needed else {
-        return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, now: now)
+        return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
       }
       evictOldest()
     }
@@ -27,16 +28,16 @@ extension Broadcasts {
   /// Looks whether the shares of the log leave room for a message, and for how many of its stream after it.
   @inline(never)
   private mutating func findRoom(
-    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool, now: Instant
+    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool, _ links: borrowing Links, now: Instant
   ) -> Bool {
     share = LogShare()
     let part = part(sequence, of: place, isUrgent: isUrgent)
     while !hasRoom(for: length, of: place, part) {
-      guard makeSomeRoom(for: length, now: now) else {
-        return clearRoom(for: length, of: place, part, now: now)
+      guard makeSomeRoom(for: length, links, now: now) else {
+        return clearRoom(for: length, of: place, part, links, now: now)
       }
     }
-    findHeld(place)
+    findHeld(place, links)
     releaseHeld()
     share = LogShare(
       of: place, place < 2 ? .own : .others, in: log, needed: streams[place].needed,
@@ -97,9 +98,9 @@ extension Broadcasts {
   }
 
   /// The number of missing messages of a stream that there is room for, at least one. More would be sent here in vain.
-  mutating func roomForMissing(of place: Int) -> UInt64 {
+  mutating func roomForMissing(of place: Int, _ links: borrowing Links) -> UInt64 {
     let (messages, bytes) = (UInt64(log.messageCount), UInt64(log.byteCount))
-    while log.needed < log.head, releaseNext(now: nil) {}
+    while log.needed < log.head, releaseNext(links, now: nil) {}
     let (free, stream) = (log.free, streams[place])
     let size = stream.needed > 0 ? UInt64(stream.neededBytes / stream.needed) + 1 : UInt64(payloadLimit)
     func room(_ free: UInt64, of all: UInt64, used: UInt32) -> UInt64 {
@@ -113,12 +114,15 @@ extension Broadcasts {
 
   /// Makes room behind the oldest message, when only that cannot go. Kept apart, so that room is made fast otherwise.
   @inline(never)
-  private mutating func clearRoom(for length: Int, of place: Int, _ part: LogPart, now: Instant) -> Bool {
+  private mutating func clearRoom(
+    for length: Int, of place: Int, _ part: LogPart, _ links: borrowing Links, now: Instant
+  ) -> Bool {
     var moves = 0
     while !hasRoom(for: length, of: place, part) {
-      if makeSomeRoom(for: length, now: now) { continue }
+      if makeSomeRoom(for: length, links, now: now) { continue }
       while log.tail < log.needed { evictOldest() }
-      guard moves < Self.movesPerMessage, isPushedToAll(log.tail), moves > 0 || hasMessageToForget(now: now)
+      guard moves < Self.movesPerMessage, isPushedToAll(log.tail, links),
+        moves > 0 || hasMessageToForget(links, now: now)
       else { return false }
       log.moveOldestToEnd()
       moves += 1
@@ -130,12 +134,12 @@ extension Broadcasts {
   ///
   /// - Returns: Whether there was one.
   @inline(__always)
-  private mutating func makeSomeRoom(for length: Int, now: Instant) -> Bool {
+  private mutating func makeSomeRoom(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
     if log.tail < log.needed, !log.hasRoom(for: length) {
       evictOldest()
       return true
     }
-    return log.needed < log.head && releaseNext(now: now)
+    return log.needed < log.head && releaseNext(links, now: now)
   }
 
   /// Forgets the messages of a stream, and all older ones.
@@ -144,11 +148,11 @@ extension Broadcasts {
   ///
   /// - Parameter isForced: Whether those go too that a neighbour lacks.
   /// - Returns: Whether none of the stream is left.
-  mutating func clearLog(of place: Int, isForced: Bool) -> Bool {
+  mutating func clearLog(of place: Int, isForced: Bool, _ links: borrowing Links) -> Bool {
     while streams[place].logged > 0 {
       if log.tail < log.needed {
         evictOldest()
-      } else if isForced || isHeldByThoseThere(log.needed) {
+      } else if isForced || isHeldByThoseThere(log.needed, links) {
         release(log[log.needed])
       } else {
         return false
@@ -158,11 +162,11 @@ extension Broadcasts {
   }
 
   /// Whether every neighbour has a message that was one when it came.
-  private func isHeldByThoseThere(_ index: UInt64) -> Bool {
+  private func isHeldByThoseThere(_ index: UInt64, _ links: borrowing Links) -> Bool {
     let entry = log[index]
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
-    return up.allSatisfy { slot in
+    return links.up.allSatisfy { slot in
       states[slot].isLagging || index < states[slot].logBase
         || isPushed(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
     }
@@ -186,9 +190,9 @@ extension Broadcasts {
   /// Finds out whether every neighbour has the first message that may be needed.
   ///
   /// - Parameter now: Nil to wait for each neighbour, however long that takes.
-  private mutating func releaseNext(now: Instant?) -> Bool {
+  private mutating func releaseNext(_ links: borrowing Links, now: Instant?) -> Bool {
     let entry = log[log.needed]
-    guard isKnownHeld(entry) || isHeldByAll(log.needed, now: now) else { return false }
+    guard isKnownHeld(entry) || isHeldByAll(log.needed, links, now: now) else { return false }
     release(entry)
     return true
   }
@@ -201,10 +205,10 @@ extension Broadcasts {
   }
 
   /// Finds out how far all neighbours have the messages of a stream.
-  private mutating func findHeld(_ place: Int) {
+  private mutating func findHeld(_ place: Int, _ links: borrowing Links) {
     (pushedUntil, streams[place].heldThrough) = (log.head, .max)
     let isReliable = streams[place].level == .reliable
-    for slot in up where !states[slot].isLagging {
+    for slot in links.up where !states[slot].isLagging {
       pushedUntil = min(pushedUntil, states[slot].cursor)
       guard isReliable else { continue }
       streams[place].heldThrough = min(
@@ -225,18 +229,18 @@ extension Broadcasts {
   }
 
   /// Whether every neighbour has a message, except those that are not worth waiting for.
-  private mutating func isHeldByAll(_ index: UInt64, now: Instant?) -> Bool {
+  private mutating func isHeldByAll(_ index: UInt64, _ links: borrowing Links, now: Instant?) -> Bool {
     let entry = log[index]
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
     var isFree = true
-    for slot in up {
+    for slot in links.up {
       guard !states[slot].isLagging else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
       guard !isHeld || !isPushed(index, on: slot) else { continue }
-      if now.map({ isWorthWaitingFor(slot, hops: entry.hops, now: $0) }) ?? true { isFree = false }
+      if now.map({ isWorthWaitingFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
     }
-    if isFree { findHeld(place) }
+    if isFree { findHeld(place, links) }
     return isFree
   }
 
@@ -245,8 +249,8 @@ extension Broadcasts {
     states[slot].cursor > index || !log[index].targets.contains(slot)
   }
 
-  private func isPushedToAll(_ index: UInt64) -> Bool {
-    for slot in up {
+  private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
+    for slot in links.up {
       guard states[slot].isLagging || isPushed(index, on: slot) else { return false }
     }
     return true
@@ -256,14 +260,14 @@ extension Broadcasts {
   ///
   /// Messages are logged as they come. One that came before others that were lost is needed for longer than those. Two
   /// members that each have such a one first, and lack the other's, would wait until one of them is given up.
-  private mutating func hasMessageToForget(now: Instant) -> Bool {
+  private mutating func hasMessageToForget(_ links: borrowing Links, now: Instant) -> Bool {
     guard now >= searchRoomAt else { return false }
     for place in 0..<streams.placesUsed where streams[place].logged > 0 {
       let first = streams[place].evictedHigh &+ 1
       guard first <= streams[place].floor, let index = log.find(stream: place, sequence: first),
         index > log.tail
       else { continue }
-      if isHeldByAll(index, now: now) { return true }
+      if isHeldByAll(index, links, now: now) { return true }
     }
     // Neighbours send digests this often.
     searchRoomAt = now + digestDelay
@@ -274,9 +278,10 @@ extension Broadcasts {
   ///
   /// Members that pass a message on wait an eighth less for each hop that it came, and half as long at least. The member
   /// before them, which waits meanwhile, then sees them go on in time.
-  func isWorthWaitingFor(_ slot: Int, hops: UInt8, now: Instant) -> Bool {
+  func isWorthWaitingFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
     if states[slot].blockingSince == Instant() { states[slot].blockingSince = now }
-    let limit = stallLimit - stallLimit / 8 * UInt64(min(hops, 4))
+    let longest = links.configuration.stallLimit.asNanoseconds
+    let limit = longest - longest / 8 * UInt64(min(hops, 4))
     guard now >= states[slot].blockingSince + limit else { return true }
     states[slot].isLagging = true
     return false

@@ -56,39 +56,41 @@ extension RumourMongering {
 
 // Cycles.
 extension Broadcasts {
+  private var cycle: Nanoseconds { rumours.rules.cycle.asNanoseconds }
+
   /// Has cycles begin when there is something to do in them.
-  mutating func scheduleCycle(now: Instant) {
-    guard strategy == .rumour, cycleAt == .never, !targets.isEmpty, rumours.hasWork else { return }
+  mutating func scheduleCycle(_ links: borrowing Links, now: Instant) {
+    guard strategy == .rumour, cycleAt == .never, !links.targets.isEmpty, rumours.hasWork else { return }
     // Not all at once: members that hear of a rumour at the same time do not spread it at the same time.
     cycleAt = now + 1 + UInt64(generator.below(Int(truncatingIfNeeded: cycle)))
   }
 
   /// Begins a cycle when it is time.
-  mutating func advanceRumours(now: Instant, counters: inout Counters) {
+  mutating func advanceRumours(_ links: borrowing Links, now: Instant, counters: inout Counters) {
     guard now >= cycleAt else { return }
     let due = cycleAt + cycle
     cycleAt = .never
-    guard let partner = generator.slot(of: targets) else { return }
+    guard let partner = generator.slot(of: links.targets) else { return }
     rumours.beginCycle(with: partner)
     counters.rumoursDisplaced = rumours.counts.displaced
     if rumours.hasWork { cycleAt = due > now ? due : now + cycle }
   }
 
   /// A message of our own is a rumour from now on.
-  mutating func startRumour(_ sequence: UInt64, now: Instant) {
+  mutating func startRumour(_ sequence: UInt64, _ links: borrowing Links, now: Instant) {
     rumours.start(origin: identity, sequence: sequence)
-    scheduleCycle(now: now)
+    scheduleCycle(links, now: now)
   }
 }
 
 // Arriving rumours.
 extension Broadcasts {
   /// A message came on a link.
-  mutating func didHear(_ run: borrowing GossipRun, isNew: Bool, now: Instant) {
+  mutating func didHear(_ run: borrowing GossipRun, isNew: Bool, _ links: borrowing Links, now: Instant) {
     guard run.header.level == .reliable else { return }
     rumours.heard(
       origin: run.header.origin, sequence: run.sequence, hops: run.header.hops, isNew: isNew, from: run.slot)
-    scheduleCycle(now: now)
+    scheduleCycle(links, now: now)
   }
 
   /// A message of our own came back.
@@ -133,7 +135,8 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written.
   mutating func writeRumours(
-    _ slot: Int, limit: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, limit: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) -> Int {
     guard hasRumours(slot) else { return 0 }
     var written = 0
@@ -156,7 +159,7 @@ extension Broadcasts {
         rumours.cannotSend(rumour, to: slot)
         continue
       }
-      guard writeSingle(index, hops: rumour.hops, on: slot, to: &writer, now: now) else { break }
+      guard writeSingle(index, hops: rumour.hops, on: slot, to: &writer, links, now: now) else { break }
       rumours.didSend(rumour, to: slot)
       written += 1
     }
@@ -166,9 +169,9 @@ extension Broadcasts {
 
   /// Sends every neighbour those of our own messages that it is not known to have: before leaving there is no time to
   /// gossip.
-  mutating func handOverRumours() {
+  mutating func handOverRumours(_ links: borrowing Links) {
     guard strategy == .rumour else { return }
-    for slot in up {
+    for slot in links.up {
       let first = max(streams[0, on: slot].floor, streams[0].evictedHigh) &+ 1
       guard first <= streams[0].floor else { continue }
       queueRepair(Repair(stream: 0, next: first, last: streams[0].floor), on: slot)

@@ -7,8 +7,6 @@
 
 /// The state of one link's dissemination.
 struct LinkState: BitwiseCopyable {
-  /// The member at its other end.
-  var peer: UInt64 = 0
   /// The index of the log entry to look at next for pushing.
   var cursor: UInt64 = 0
   /// When the digest is due; `never` while nothing changed.
@@ -37,10 +35,7 @@ struct LinkState: BitwiseCopyable {
   var patience: Nanoseconds = 0
   /// The time for a question and its answer, without a floor: `PathTime.patience`; 0 while it is not known.
   var answerTime: Nanoseconds = 0
-  /// Whether the other end understands how old messages are.
-  var hearsAges = false
-  /// Whether the other end understands that a message is urgent, and the urgent ones of it that were passed on as such.
-  var hearsUrgency = false
+  /// Limits the messages of the other end that are forwarded as urgent.
   var urgentPaid = Allowance()
   /// Whether frames get lost on the link: `Link.losesFrames`. Where none does, a missing message is only late: members
   /// may hold it back for a limit of theirs.
@@ -82,23 +77,11 @@ public enum BroadcastError: Error, Equatable, Sendable {
 /// The streams, the log, and every link's place in both.
 struct Broadcasts: ~Copyable {
   private let inPlace = InPlace()
-  let identity: UInt64
   let payloadLimit: Int
-  let fanout: Int
-  let rounds: UInt8
-  let messagesPerDatagram: Int
   let digestDelay: Nanoseconds
   var pace: DigestPace
   var volume: DigestVolume
-  let reorderGrace: Nanoseconds
-  let repairTimeout: Nanoseconds
-  let gapPatience: Nanoseconds
-  let stallLimit: Nanoseconds
   let strategy: Strategy
-  let graftTimeout: Nanoseconds
-  let optimisationThreshold: UInt8
-  let ablations: Ablations
-  let deliversHistory: Bool
 
   var streams: StreamTable
   var refused = RefusedSenders()
@@ -108,20 +91,13 @@ struct Broadcasts: ~Copyable {
   /// The streams to announce on each link, and those that were announced and are not confirmed.
   let dirty: StreamSets
   let unsettled: StreamSets
-  var capacity: Int { streams.streams.count }
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
-  var up: SlotSet = []
-  /// Of these, the links that messages are pushed to.
-  var targets: SlotSet = []
-  /// Plumtree's share of these.
+  /// The links of the tree.
   var tree = Plumtree()
-  /// Links between gateways.
-  var bridges: SlotSet = []
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
   var rumours: RumourMongering
   var cycleAt = Instant.never
-  let cycle: Nanoseconds
   /// Time to wait for a message that seems missing before asking for it.
   let requestGrace: Nanoseconds
   /// Our reliable messages up to this number may be sent without looking at the neighbours again.
@@ -144,26 +120,13 @@ struct Broadcasts: ~Copyable {
   static func repairsPerLink(_ configuration: Configuration) -> Int { min(32, configuration.streamCapacity) }
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
-    self.identity = identity.value
     payloadLimit = configuration.payloadLimit
-    fanout = configuration.fanout
-    rounds = UInt8(configuration.rounds)
-    messagesPerDatagram = configuration.messagesPerDatagram
     let settling = configuration.rumourSettling
     digestDelay = max(configuration.digestDelay.asNanoseconds, settling / 4)
     pace = DigestPace(usual: digestDelay, mayHasten: configuration.rumourRules == nil)
     volume = DigestVolume(configuration)
     requestGrace = max(configuration.reorderGrace.asNanoseconds, settling)
-    reorderGrace = configuration.reorderGrace.asNanoseconds
-    repairTimeout = configuration.repairTimeout.asNanoseconds
-    gapPatience = configuration.gapPatience.asNanoseconds
-    stallLimit = configuration.stallLimit.asNanoseconds
     strategy = Strategy(configuration.broadcast)
-    cycle = configuration.rumourRules?.cycle.asNanoseconds ?? 0
-    graftTimeout = configuration.graftTimeout.asNanoseconds
-    optimisationThreshold = UInt8(configuration.optimisationThreshold)
-    ablations = configuration.ablations
-    deliversHistory = configuration.deliversHistory
     generator = Generator(seed: seed)
     // A seed beside the generator, which draws the same with and without rumours.
     rumours = RumourMongering(configuration, seed: seed ^ 0x7275_6d6f_7572)
@@ -177,8 +140,8 @@ struct Broadcasts: ~Copyable {
     repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
     dirty = StreamSets(streams: capacity, links: slots)
     unsettled = StreamSets(streams: capacity, links: slots)
-    _ = streams.add(self.identity, .reliable, now: Instant())
-    _ = streams.add(self.identity, .bestEffort, now: Instant())
+    _ = streams.add(identity.value, .reliable, now: Instant())
+    _ = streams.add(identity.value, .bestEffort, now: Instant())
   }
 
   /// Bytes that the tables take when all are full.
@@ -192,6 +155,12 @@ struct Broadcasts: ~Copyable {
       + configuration.rumourBytes + UrgentMessages.bytes
   }
 
+  /// This run, which is the origin of the first stream.
+  var identity: UInt64 { streams[0].origin }
+
+  /// The most streams.
+  var capacity: Int { streams.streams.count }
+
   /// The place of our own stream of a level: the first two places are ours for good.
   static func ownPlace(_ level: DeliveryLevel) -> Int { level == .reliable ? 0 : 1 }
 }
@@ -199,17 +168,14 @@ struct Broadcasts: ~Copyable {
 // Links.
 extension Broadcasts {
   /// A link came up: its other end is told everything.
-  mutating func linkUp(_ slot: Int, peer: UInt64, extensions: Extensions = [], now: Instant) {
-    up.insert(slot)
+  mutating func linkUp(_ slot: Int, _ links: borrowing Links, now: Instant) {
     tree.linkUp(
-      slot, isShaped: hasMessages && !bridges.contains(slot), mayGraft: !ablations.contains(.grafts))
+      slot, isShaped: hasMessages && !links.surroundings.bridges.contains(slot),
+      mayGraft: !links.configuration.ablations.contains(.grafts))
     if strategy == .rumour { rumours.forget(partner: slot) }
     (windowEnd, marked) = (0, -1)
     forgetHeld()
     var state = LinkState()
-    state.peer = peer
-    state.hearsAges = extensions.contains(.ages)
-    state.hearsUrgency = extensions.contains(.urgency)
     (state.cursor, state.logBase) = (log.head, log.head)
     state.ownBase = streams[0].floor
     (state.digestAt, state.digestBy) = (now, now)
@@ -227,10 +193,10 @@ extension Broadcasts {
   }
 
   /// A link went down: its requests go to other neighbours.
-  mutating func linkDown(_ slot: Int, now: Instant) {
-    up.remove(slot)
-    targets &= up
-    loseFromTree(slot)
+  ///
+  /// - Parameter others: The links that may replace it in the tree.
+  mutating func linkDown(_ slot: Int, others: SlotSet, _ links: borrowing Links, now: Instant) {
+    loseFromTree(slot, others: others, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
     repairs.removeAll(on: slot)
@@ -249,11 +215,11 @@ extension Broadcasts {
 
   /// Notes that our state of a stream changed: every neighbour is told after a while.
   @inline(__always)
-  mutating func markDirty(_ place: Int, now: Instant) {
+  mutating func announce(_ place: Int, _ links: borrowing Links, now: Instant) {
     guard marked != place || markedAt != now, streams[place].level == .reliable else { return }
     (marked, markedAt) = (place, now)
     let delays = pace.delays(now: now)
-    for slot in up {
+    for slot in links.up {
       markDirty(place, on: slot)
       states[slot].digestBy = min(states[slot].digestBy, now + delays.all)
       states[slot].digestAt = min(states[slot].digestBy, now + delays.next)
@@ -269,13 +235,13 @@ extension Broadcasts {
 
   /// The neighbours that a new message is pushed to, of those in `eligible`.
   @inline(__always)
-  mutating func chooseTargets(_ eligible: SlotSet) -> SlotSet {
-    eligible.count <= fanout ? eligible : drawTargets(eligible)
+  mutating func chooseTargets(_ eligible: SlotSet, _ links: borrowing Links) -> SlotSet {
+    eligible.count <= links.configuration.fanout ? eligible : drawTargets(eligible, links)
   }
 
-  private mutating func drawTargets(_ eligible: SlotSet) -> SlotSet {
+  private mutating func drawTargets(_ eligible: SlotSet, _ links: borrowing Links) -> SlotSet {
     var chosen = eligible
-    for _ in 0..<eligible.count - fanout {
+    for _ in 0..<eligible.count - links.configuration.fanout {
       if let slot = generator.slot(of: chosen) { chosen.remove(slot) }
     }
     return chosen
@@ -293,40 +259,43 @@ extension Broadcasts {
   /// - Throws: `wouldBlock` or `tooLarge`; nothing changed.
   mutating func broadcast(
     _ payload: UnsafeRawBufferPointer, level: DeliveryLevel, isTagged: Bool, isUrgent: Bool = false,
-    now: Instant,
+    _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) throws(BroadcastError) -> UInt64 {
     guard payload.count <= payloadLimit else { throw .tooLarge(limit: payloadLimit) }
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
-    guard level == .bestEffort || hasWindow(now: now),
-      makeRoom(for: payload.count, sequence, of: place, isUrgent: isUrgent, now: now)
+    guard level == .bestEffort || hasWindow(links, now: now),
+      makeRoom(for: payload.count, sequence, of: place, isUrgent: isUrgent, links, now: now)
     else { throw .wouldBlock }
     log.append(
-      stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level), hops: 0,
+      stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level, links),
+      hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
       payload: payload)
     streams[place].didSend(sequence, bytes: payload.count)
     counters.broadcasts &+= 1
     if level == .reliable { pace.didTake(now: now) }
-    markDirty(place, now: now)
-    if strategy == .rumour, level == .reliable { startRumour(sequence, now: now) }
-    if isUrgent { hurry(except: [], counters: &counters) }
+    announce(place, links, now: now)
+    if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
+    if isUrgent { hurry(except: [], links, counters: &counters) }
     return sequence
   }
 
   /// Whether the slowest neighbour can take another reliable message of ours.
   @inline(__always)
-  private mutating func hasWindow(now: Instant) -> Bool {
-    streams[0].floor < windowEnd || findWindow(now: now)
+  private mutating func hasWindow(_ links: borrowing Links, now: Instant) -> Bool {
+    streams[0].floor < windowEnd || findWindow(links, now: now)
   }
 
-  private mutating func findWindow(now: Instant) -> Bool {
+  private mutating func findWindow(_ links: borrowing Links, now: Instant) -> Bool {
     var end = UInt64.max
-    for slot in up {
+    for slot in links.up {
       guard !states[slot].isLagging else { continue }
       let confirmed = max(streams[0, on: slot].floor, states[slot].ownBase)
-      if streams[0].floor >= confirmed &+ streams.windows.width, !isWorthWaitingFor(slot, hops: 0, now: now) {
+      if streams[0].floor >= confirmed &+ streams.windows.width,
+        !isWorthWaitingFor(slot, hops: 0, links, now: now)
+      {
         continue
       }
       end = min(end, confirmed &+ streams.windows.width)
@@ -338,18 +307,18 @@ extension Broadcasts {
   /// Finds or adds the stream of a peer's message.
   @inline(__always)
   mutating func place(
-    _ origin: UInt64, _ level: DeliveryLevel, now: Instant, counters: inout Counters
+    _ origin: UInt64, _ level: DeliveryLevel, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
-    streams.find(origin, level) ?? addStream(origin, level, now: now, counters: &counters)
+    streams.find(origin, level) ?? addStream(origin, level, links, now: now, counters: &counters)
   }
 
   private mutating func addStream(
-    _ origin: UInt64, _ level: DeliveryLevel, now: Instant, counters: inout Counters
+    _ origin: UInt64, _ level: DeliveryLevel, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
     // Numbers of ours that we do not know are a forgery or of a former run with our id; both are refused.
     guard origin != identity else { return nil }
     if streams.count == capacity {
-      guard let victim = forgettableStream(now: now) else {
+      guard let victim = forgettableStream(links, now: now) else {
         counters.droppedStreams &+= 1
         refused.refuse(origin, now: now)
         return nil
@@ -365,21 +334,22 @@ extension Broadcasts {
   }
 
   /// The stream to forget for a new one; nil while neighbours may need something of each.
-  private mutating func forgettableStream(now: Instant) -> Int? {
+  private mutating func forgettableStream(_ links: borrowing Links, now: Instant) -> Int? {
     let place = streams.forgettable(now: now, own: identity) { place in
-      isUntold(place, now: now) || ablations.contains(.streamRelease) && streams[place].logged > 0
+      isUntold(place, links, now: now)
+        || links.configuration.ablations.contains(.streamRelease) && streams[place].logged > 0
     }
     guard let place else { return nil }
     // A neighbour that lacks messages for that long reports them as lost.
     let isOld = now >= streams[place].lastActive + StreamTable.retention
-    return clearLog(of: place, isForced: isOld) ? place : nil
+    return clearLog(of: place, isForced: isOld, links) ? place : nil
   }
 
   /// Whether a neighbour is still to be told of new messages of a stream. New links are told of all streams, also of those
   /// that have long been idle.
-  private func isUntold(_ place: Int, now: Instant) -> Bool {
+  private func isUntold(_ place: Int, _ links: borrowing Links, now: Instant) -> Bool {
     guard now < streams[place].lastActive + 2 * DigestPace.longest else { return false }
-    return up.contains { dirty.contains(place, on: $0) }
+    return links.up.contains { dirty.contains(place, on: $0) }
   }
 
   private mutating func forget(_ place: Int) {

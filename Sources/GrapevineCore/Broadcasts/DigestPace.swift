@@ -94,14 +94,16 @@ extension Broadcasts {
   private static var leastAnswerTime: Nanoseconds { 15_000_000 }
 
   /// How long a neighbour has to answer a request, before another is asked.
-  func answerTime(_ slot: Int, now: Instant) -> Nanoseconds {
-    quickAnswerTime(SlotSet(slot), now: now) ?? max(repairTimeout, states[slot].patience)
+  func answerTime(_ slot: Int, _ links: borrowing Links, now: Instant) -> Nanoseconds {
+    quickAnswerTime(SlotSet(slot), links, now: now)
+      ?? max(links.configuration.repairTimeout.asNanoseconds, states[slot].patience)
   }
 
   /// The time that the slowest of some neighbours takes, where messages get lost and all round trips are known. Then the
   /// answer is more likely lost than late.
-  func quickAnswerTime(_ slots: SlotSet, now: Instant) -> Nanoseconds? {
-    guard pace.isLossy(now: now), repairTimeout > Self.leastAnswerTime else { return nil }
+  func quickAnswerTime(_ slots: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds? {
+    guard pace.isLossy(now: now), links.configuration.repairTimeout.asNanoseconds > Self.leastAnswerTime
+    else { return nil }
     var longest = Self.leastAnswerTime
     for slot in slots {
       guard states[slot].answerTime > 0 else { return nil }

@@ -39,8 +39,8 @@ struct DigestVolume: BitwiseCopyable {
 extension Broadcasts {
   /// Sends digests at once if a portion of the log has filled so fast that senders may wait for them.
   @inline(never)
-  mutating func announcePortion(now: Instant) {
+  mutating func announcePortion(_ links: borrowing Links, now: Instant) {
     guard volume.begin(log, now: now) < 2 * pace.delays(now: now).all else { return }
-    for slot in up where states[slot].digestAt != .never { hasten(slot, to: now) }
+    for slot in links.up where states[slot].digestAt != .never { hasten(slot, to: now) }
   }
 }

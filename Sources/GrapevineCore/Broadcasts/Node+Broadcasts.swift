@@ -10,15 +10,15 @@ extension Node {
     now: Instant,
     into effects: inout Effects
   ) throws(DecodeError) {
-    guard var run = broadcasts.begin(header, prefix, from: slot, now: now, counters: &counters) else {
-      return try broadcasts.skip(header, from: slot, payloads: &cursor, now: now, counters: &counters)
+    guard var run = broadcasts.begin(header, prefix, from: slot, links, now: now, counters: &counters) else {
+      return try broadcasts.skip(header, from: slot, payloads: &cursor, links, now: now, counters: &counters)
     }
-    defer { broadcasts.settle(run, now: now) }
+    defer { broadcasts.settle(run, links, now: now) }
     while run.sequence <= run.last {
       let payload = try cursor.readBytes(try cursor.readVariable())
-      if broadcasts.isNew(payload, run, now: now, counters: &counters) {
+      if broadcasts.isNew(payload, run, links, now: now, counters: &counters) {
         if handOn(payload, run, now: now, into: &effects) {
-          broadcasts.accept(payload, &run, now: now, counters: &counters)
+          broadcasts.accept(payload, &run, links, now: now, counters: &counters)
           if order.held.count > 0 { letFollow(run, into: &effects) }
         } else {
           counters.deferred &+= 1
@@ -26,7 +26,7 @@ extension Node {
       }
       run.sequence &+= 1
     }
-    broadcasts.finish(run, now: now)
+    broadcasts.finish(run, links, now: now)
   }
 
   /// Lets messages go on that waited for one that has come. Kept apart, so that messages without an order stay fast.
@@ -45,7 +45,7 @@ extension Node {
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
     guard run.header.isTagged, payload.first == 0 else {
-      return broadcasts.deliver(payload, run, counters: &counters, into: &effects)
+      return broadcasts.deliver(payload, run, links, counters: &counters, into: &effects)
     }
     return handOnSystemMessage(payload, run, now: now, into: &effects)
   }
@@ -60,7 +60,7 @@ extension Node {
     var position = 0
     while position < broadcasts.streams.incompleteCount {
       let lost = broadcasts.repair(
-        &position, isNewcomer: now < newcomerUntil, now: now, counters: &counters, into: &effects)
+        &position, isNewcomer: now < newcomerUntil, links, now: now, counters: &counters, into: &effects)
       guard let lost else { continue }
       order.didGiveUp(lost, broadcasts.streams, counters: &counters, into: &effects)
     }

@@ -26,7 +26,7 @@ extension Node {
       return try send(payload, topic: topic, .unordered, isTagged: isTagged, isUrgent: true, now: now)
     }
     return try broadcasts.broadcast(
-      payload, level: .reliable, isTagged: isTagged, isUrgent: true, now: now, counters: &counters)
+      payload, level: .reliable, isTagged: isTagged, isUrgent: true, links, now: now, counters: &counters)
   }
 
   /// Writes the urgent messages that links have yet to send.
@@ -42,7 +42,7 @@ extension Node {
         writeUrgentFrame(slot, now: now, into: &effects)
       }
     }
-    broadcasts.settleUrgent()
+    broadcasts.settleUrgent(links)
     return false
   }
 
@@ -50,7 +50,7 @@ extension Node {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
     writer.write(links[slot].window.nextNumber)
-    guard broadcasts.writeUrgent(slot, to: &writer, now: now, counters: &counters) > 0 else {
+    guard broadcasts.writeUrgent(slot, to: &writer, links, now: now, counters: &counters) > 0 else {
       broadcasts.urgent.slots.remove(slot)
       return
     }

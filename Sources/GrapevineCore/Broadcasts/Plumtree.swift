@@ -108,9 +108,9 @@ extension Broadcasts {
 
   /// How long a message that only `holders` announce may take on its way through the tree: ways differ by some
   /// hops, so one and a half times the patience of the most patient of these where that is longer.
-  private func treePatience(_ holders: SlotSet, now: Instant) -> Nanoseconds {
-    if let time = quickAnswerTime(holders, now: now) { return time }
-    var longest = graftTimeout
+  private func treePatience(_ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds {
+    if let time = quickAnswerTime(holders, links, now: now) { return time }
+    var longest = links.configuration.graftTimeout.asNanoseconds
     for slot in holders {
       let known = states[slot].answerTime
       longest = max(longest, (known > 0 ? known : states[slot].patience) * 3 / 2)
@@ -126,13 +126,16 @@ extension Broadcasts {
   ///
   /// - Parameter hops: How far it has come.
   @inline(__always)
-  mutating func pushTargets(except slot: SlotSet, hops: UInt8, level: DeliveryLevel) -> SlotSet {
+  mutating func pushTargets(except slot: SlotSet, hops: UInt8, level: DeliveryLevel, _ links: borrowing Links)
+    -> SlotSet
+  {
     switch strategy {
     // A tree has no direction, even when the overlay's links have one.
-    case .plumtree where level == .reliable: tree.eager & up - slot
+    case .plumtree where level == .reliable: tree.eager & links.up - slot
     case .rumour where level == .reliable: []
     // Messages that are not repaired need the redundancy that a tree saves.
-    case .plumtree, .eager, .rumour: hops < rounds ? chooseTargets(targets - slot) : []
+    case .plumtree, .eager, .rumour:
+      hops < links.configuration.rounds ? chooseTargets(links.targets - slot, links) : []
     }
   }
 
@@ -149,28 +152,27 @@ extension Broadcasts {
   }
 
   /// A link goes down. One that messages travelled on is replaced by a lazy one.
-  mutating func loseFromTree(_ slot: Int) {
+  mutating func loseFromTree(_ slot: Int, others: SlotSet, _ links: borrowing Links) {
     let wasEager = tree.isEager(slot)
     tree.linkDown(slot)
-    if wasEager { replaceEager() }
+    if wasEager { replaceEager(from: others, links) }
   }
 
-  private mutating func replaceEager() {
-    guard strategy == .plumtree, hasMessages, !ablations.contains(.grafts),
-      let next = nearest(of: up - tree.eager - tree.quiet)
+  private mutating func replaceEager(from others: SlotSet, _ links: borrowing Links) {
+    guard strategy == .plumtree, hasMessages, !links.configuration.ablations.contains(.grafts),
+      let next = nearest(of: others - tree.eager - tree.quiet)
     else { return }
     tree.graft(next)
   }
 
-  /// Has messages only announced on some links. Bridges that were not there before belong to the tree until duplicates say
-  /// otherwise.
-  mutating func setQuiet(_ slots: SlotSet, bridges: SlotSet) {
-    let lost = tree.eager & slots
-    let opened = bridges - self.bridges
-    self.bridges = bridges
-    tree.setQuiet(slots)
-    for _ in lost { replaceEager() }
-    for slot in opened & up { tree.graft(slot) }
+  /// Adapts the tree to new surroundings. Quiet links leave it; new bridges join it until they bring duplicates.
+  ///
+  /// - Parameter known: The links that the tree knows to be up.
+  mutating func didSurvey(newBridges: SlotSet, known: SlotSet, _ links: borrowing Links) {
+    let lost = tree.eager & links.surroundings.quiet
+    tree.setQuiet(links.surroundings.quiet)
+    for _ in lost { replaceEager(from: known, links) }
+    for slot in newBridges & known { tree.graft(slot) }
   }
 
   /// Of some neighbours, one that announces messages with the fewest hops; nil when there is none.
@@ -193,8 +195,11 @@ extension Broadcasts {
   private static var spareLinks: Int { 4 }
 
   /// Nothing but duplicates of a reliable stream came on a link.
-  mutating func didBringDuplicate(_ slot: Int, _ level: DeliveryLevel, parent: UInt8, now: Instant) {
-    guard strategy == .plumtree, level == .reliable, Int(parent) != slot, !ablations.contains(.prunes),
+  mutating func didBringDuplicate(
+    _ slot: Int, _ level: DeliveryLevel, parent: UInt8, _ links: borrowing Links, now: Instant
+  ) {
+    guard strategy == .plumtree, level == .reliable, Int(parent) != slot,
+      !links.configuration.ablations.contains(.prunes),
       now >= states[slot].askedAt + Self.requestSettles,
       now >= states[slot].prunedAt + pruneSettles(slot),
       parent == MessageLog.ownSource || tree.isEager(Int(parent)),
@@ -206,10 +211,12 @@ extension Broadcasts {
 
   /// A neighbour announces a message that came to us by a longer way: takes the shorter one
   /// (SRDS 2007 §3.8).
-  mutating func considerShorterWay(_ slot: Int, _ place: Int, floor: UInt64, hops: UInt8, now: Instant) {
+  mutating func considerShorterWay(
+    _ slot: Int, _ place: Int, floor: UInt64, hops: UInt8, _ links: borrowing Links, now: Instant
+  ) {
     guard strategy == .plumtree, !(tree.eager | tree.quiet).contains(slot),
       let index = log.find(stream: place, sequence: floor),
-      log[index].hops >= hops, log[index].hops - hops > optimisationThreshold,
+      log[index].hops >= hops, log[index].hops - hops > links.configuration.optimisationThreshold,
       now >= states[slot].prunedAt + Self.requestSettles
     else { return }
     let parent = Int(streams[place].parent)
@@ -220,29 +227,31 @@ extension Broadcasts {
   }
 
   /// Neighbours far away, where others are near.
-  var far: SlotSet { tree.quiet | bridges }
+  func far(_ links: borrowing Links) -> SlotSet { tree.quiet | links.surroundings.bridges }
 
   /// Until when the first missing message of a stream may come by the tree, because only lazy neighbours hold it.
   ///
   /// - Parameters:
   ///   - suppliers: The neighbours to ask for it then.
   ///   - hopefuls: Those that sent later messages.
-  func treeEnd(_ place: Int, _ suppliers: SlotSet, hopefuls: SlotSet, now: Instant) -> Instant {
+  func treeEnd(_ place: Int, _ suppliers: SlotSet, hopefuls: SlotSet, _ links: borrowing Links, now: Instant)
+    -> Instant
+  {
     guard strategy == .plumtree else { return now }
-    guard !(suppliers - far).isEmpty else { return farEnd(place, suppliers, now: now) }
+    guard !(suppliers - far(links)).isEmpty else { return farEnd(place, suppliers, links, now: now) }
     let holders = suppliers | hopefuls
     guard (holders & tree.eager).isEmpty else { return now }
-    return streams[place].missingSince + treePatience(holders, now: now)
+    return streams[place].missingSince + treePatience(holders, links, now: now)
   }
 
   /// The same for a message that would have to cross an ocean again. As long as others come, it may wait behind them for
   /// the limit of a member on the way.
-  private func farEnd(_ place: Int, _ suppliers: SlotSet, now: Instant) -> Instant {
+  private func farEnd(_ place: Int, _ suppliers: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
     for slot in suppliers & tree.eager where states[slot].losesFrames { return now }
     let missingSince = streams[place].missingSince
     let quietSince = min(max(missingSince, pace.lastMessage), missingSince + Self.farPatience)
     return quietSince
-      + ((suppliers - tree.quiet).isEmpty ? Self.farPatience : treePatience(suppliers, now: now))
+      + ((suppliers - tree.quiet).isEmpty ? Self.farPatience : treePatience(suppliers, links, now: now))
   }
 
   /// How long a message may take to come by a gateway before others here ask far neighbours for it, and how much longer

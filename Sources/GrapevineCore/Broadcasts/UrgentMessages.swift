@@ -42,17 +42,22 @@ extension Broadcasts {
   private static var urgentInterval: Nanoseconds { 50_000_000 }
 
   /// Has the newest message in the log, which came as urgent, pass by others here too.
-  mutating func passOnUrgent(from slot: Int, now: Instant, counters: inout Counters) {
+  mutating func passOnUrgent(from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters)
+  {
     let mayHurry = states[slot].urgentPaid.pay(
       interval: Self.urgentInterval, burst: Self.urgentBurst, now: now)
-    if mayHurry { hurry(except: SlotSet(slot), counters: &counters) } else { counters.urgentCrowded &+= 1 }
+    if mayHurry {
+      hurry(except: SlotSet(slot), links, counters: &counters)
+    } else {
+      counters.urgentCrowded &+= 1
+    }
   }
 
   /// Marks the newest message in the log as urgent, on all links but those that it was received on.
-  mutating func hurry(except source: SlotSet, counters: inout Counters) {
+  mutating func hurry(except source: SlotSet, _ links: borrowing Links, counters: inout Counters) {
     let index = log.head &- 1
     var targets = log[index].targets
-    for slot in up - source where states[slot].hearsUrgency { targets.insert(slot) }
+    for slot in links.up - source where links[slot].extensions.contains(.urgency) { targets.insert(slot) }
     if urgent.add(index, to: targets) {
       log[index].targets = targets
     } else {
@@ -64,17 +69,19 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written.
   mutating func writeUrgent(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int {
     var written = 0
     for index in urgent.indices
     where index >= max(log.tail, states[slot].cursor) && log[index].targets.contains(slot) {
       let start = writer.count
       // The number leaves room for the mark in what is reserved for a header.
-      if states[slot].hearsUrgency, log[index].sequence < 1 << 42 { writer.write(MessageKind.urgent) }
+      if links[slot].extensions.contains(.urgency), log[index].sequence < 1 << 42 {
+        writer.write(MessageKind.urgent)
+      }
       let marked = writer.count - start
       writer.release(marked)
-      let hasRoom = writeSingle(index, hops: log[index].hops, on: slot, to: &writer, now: now)
+      let hasRoom = writeSingle(index, hops: log[index].hops, on: slot, to: &writer, links, now: now)
       writer.reserve(marked)
       guard hasRoom else {
         writer.truncate(to: start)
@@ -89,7 +96,7 @@ extension Broadcasts {
   }
 
   /// Forgets urgent messages that no link has to send any more.
-  mutating func settleUrgent() {
-    if (urgent.slots & up).isEmpty { urgent.removeAll() }
+  mutating func settleUrgent(_ links: borrowing Links) {
+    if (urgent.slots & links.up).isEmpty { urgent.removeAll() }
   }
 }

@@ -293,7 +293,7 @@ extension Node {
         write(&writer)
         _ = try broadcasts.broadcast(
           UnsafeRawBufferPointer(rebasing: bytes[..<writer.count]), level: .reliable, isTagged: true,
-          now: now, counters: &counters)
+          links, now: now, counters: &counters)
       }
     } catch {
       // The message is never too long, and the node is a member, so this is the only error left.
@@ -380,7 +380,7 @@ extension Node {
       guard direct.writeLetter(ownID: membership.ownID, to: &writer, now: now) else { return false }
       counters.directLetters &+= 1
       let sequence = try? broadcasts.broadcast(
-        writer.written(from: 0), level: .reliable, isTagged: true, now: now, counters: &counters)
+        writer.written(from: 0), level: .reliable, isTagged: true, links, now: now, counters: &counters)
       return sequence != nil
     }
   }

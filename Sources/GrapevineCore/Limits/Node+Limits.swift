@@ -63,7 +63,7 @@ extension Node {
 
   private mutating func payloadKinds(_ slot: Int) -> PayloadKinds {
     let hasMessages =
-      !broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot)
+      !broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot, links)
       || broadcasts.hasRumours(slot)
     var kinds: PayloadKinds = hasMessages ? .messages : []
     if tuples.hasTuples(slot) { kinds.formUnion(.tuples) }

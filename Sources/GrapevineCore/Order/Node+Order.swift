@@ -71,7 +71,7 @@ extension Node {
     _ message: WrittenMessage, _ level: DeliveryLevel, isUrgent: Bool = false, now: Instant
   ) throws(BroadcastError) -> UInt64 {
     let sequence = try broadcasts.broadcast(
-      message.payload, level: level, isTagged: true, isUrgent: isUrgent, now: now, counters: &counters)
+      message.payload, level: level, isTagged: true, isUrgent: isUrgent, links, now: now, counters: &counters)
     order.didSend(message, as: sequence)
     counters.orderBytesSent &+= UInt64(message.overhead)
     return sequence

@@ -17,8 +17,6 @@ struct FullView: OverlayAlgorithm {
     contactBackoff = handshakeTimeout
   }
 
-  func targets(_ links: borrowing Links) -> SlotSet { links.up }
-
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {
     links.greet(contact, peer: 0, need: .arc, now: now)
   }

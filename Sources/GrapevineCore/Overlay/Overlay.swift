@@ -1,7 +1,7 @@
 // The protocol of all overlays.
 //
 // `Links` handles links; an overlay decides with which members. It gets the arriving messages and the time;
-// it greets, accepts, refuses and closes, and chooses the neighbours that messages are pushed to. Neighbours, a
+// it greets, accepts, refuses and closes. Neighbours, a
 // random sample of members, and links that came up or went down are the same for all overlays: they are in `Links`.
 
 /// The rules of an overlay.
@@ -49,19 +49,11 @@ protocol OverlayAlgorithm {
   /// The earliest time at which `advance` has work.
   func nextDeadline(_ links: borrowing Links) -> Instant
 
-  /// The slots that messages are pushed to.
-  func targets(_ links: borrowing Links) -> SlotSet
-
-  /// The slots of the members that push messages here: the same, unless links have a direction.
-  func sources(_ links: borrowing Links) -> SlotSet
-
   /// Asks the node at a contact's address for a link. It may belong to the other half of a split cluster.
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant)
 }
 
 extension OverlayAlgorithm {
-  func sources(_ links: borrowing Links) -> SlotSet { targets(links) }
-
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {
     links.greet(contact, peer: 0, need: .high, now: now)
   }

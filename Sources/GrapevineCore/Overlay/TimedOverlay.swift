@@ -4,13 +4,8 @@
 struct TimedOverlay {
   /// Each call that may change it gives it work.
   var algorithm: any OverlayAlgorithm {
-    didSet {
-      dueAt = Instant()
-      hasNewTargets = true
-    }
+    didSet { dueAt = Instant() }
   }
-  /// Whether the slots that messages are pushed to may have changed since `takeTargets`.
-  private(set) var hasNewTargets = true
   /// When there is something to do, unless links come or go; zero when that is not known.
   private var dueAt = Instant()
   private var seen = Links.Outline()
@@ -40,11 +35,5 @@ struct TimedOverlay {
   /// The earliest time at which `advance` has work.
   func nextDeadline(_ links: borrowing Links) -> Instant {
     dueAt != Instant() && seen == links.outline ? dueAt : algorithm.nextDeadline(links)
-  }
-
-  /// The slots that messages are pushed to.
-  mutating func takeTargets(_ links: borrowing Links) -> SlotSet {
-    hasNewTargets = false
-    return algorithm.targets(links)
   }
 }

@@ -10,7 +10,7 @@ extension Node {
   private mutating func advanceSurvey(now: Instant) {
     regions.note(membership.table, moves: coordinates.moves)
     if links.surroundings.areCandidatesUsedUp { regions.hasten() }
-    if now >= regions.dueAt { survey(now: now) }
+    if now >= regions.dueAt { survey(known: links.up, now: now) }
   }
 
   /// The member that passes messages on between this node's region and others; nil without regions.
@@ -19,12 +19,16 @@ extension Node {
     return MemberID(membership.table[place].run)
   }
 
-  mutating func survey(now: Instant) {
+  /// Updates the surroundings.
+  ///
+  /// - Parameter known: The links that the engines know to be up.
+  mutating func survey(known: SlotSet, now: Instant) {
+    let bridges = links.surroundings.bridges
     links.surroundings = regions.survey(
       membership.table, links, positions: coordinates.entries, moves: coordinates.moves, now: now)
     coordinates.isPressing = regions.isMeasured
     overlay.wake()
     transfers.quiet = links.surroundings.quiet
-    broadcasts.setQuiet(links.surroundings.quiet, bridges: links.surroundings.bridges)
+    broadcasts.didSurvey(newBridges: links.surroundings.bridges - bridges, known: known, links)
   }
 }

@@ -33,7 +33,7 @@ extension Node {
         return try send(payload, topic: topic, order, isTagged: true, now: now)
       }
       return try broadcasts.broadcast(
-        payload, level: .reliable, isTagged: true, now: now, counters: &counters)
+        payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
     }
     _ = transfers.start(content, announcement, now: now, counters: &counters, into: &effects)
     return TransferID(origin: identity, sequence: announcement.sequence)
@@ -55,7 +55,7 @@ extension Node {
     // When there is no room for it, the others give up in the end.
     withdrawal.withPayload { payload in
       _ = try? broadcasts.broadcast(
-        payload, level: .reliable, isTagged: true, now: now, counters: &counters)
+        payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
     }
     return true
   }

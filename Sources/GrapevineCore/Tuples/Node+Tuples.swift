@@ -161,7 +161,7 @@ extension Node {
     if lifecycle == .connected, isHeard {
       do throws(BroadcastError) {
         _ = try broadcasts.broadcast(
-          tuples.message(record), level: .reliable, isTagged: true, now: now, counters: &counters)
+          tuples.message(record), level: .reliable, isTagged: true, links, now: now, counters: &counters)
       } catch {
         throw .wouldBlock
       }
@@ -226,7 +226,7 @@ extension Node {
   private mutating func broadcastMark(now: Instant) {
     guard let mark = tuples.takeMark(membership.table, now: now) else { return }
     _ = try? broadcasts.broadcast(
-      tuples.message(mark), level: .reliable, isTagged: true, now: now, counters: &counters)
+      tuples.message(mark), level: .reliable, isTagged: true, links, now: now, counters: &counters)
   }
 }
 

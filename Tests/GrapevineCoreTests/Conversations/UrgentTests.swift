@@ -81,7 +81,7 @@ struct UrgentTests {
     let world = World()
     let members = try chain(3, Self.limited(50_000), in: world)
     // The second one hears nothing of it.
-    members[0].node.broadcasts.states[0].hearsUrgency = false
+    members[0].node.links[0].extensions.remove(.urgency)
     for number in 0..<500 {
       try world.broadcast("\(number) " + String(repeating: ".", count: 100), from: members[0])
     }

@@ -40,11 +40,9 @@ struct HoldShareTests {
     for _ in 0..<count {
       var payload: [UInt8] = [0, OrderedMessage.kind | 2 << 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 77, 1]
       payload += [UInt8](repeating: 7, count: bytes)
-      var counters = Counters()
       let now = world.now
       _ = try payload.withUnsafeBytes { bytes in
-        try member.node.broadcasts.broadcast(
-          bytes, level: .reliable, isTagged: true, now: now, counters: &counters)
+        try member.node.broadcastRaw(bytes, now: now)
       }
       world.settle(member)
       world.run(3)

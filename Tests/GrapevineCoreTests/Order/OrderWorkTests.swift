@@ -33,11 +33,9 @@ struct OrderWorkTests {
     var bytes: [UInt8] = [0, OrderedMessage.kind | 2 << 2, 0, UInt8(Self.dependencies)]
     for number in 1...Self.dependencies { bytes += [0, 0, 0, 0, 0, 0, 0, 2, UInt8(number)] }
     for _ in 0..<count {
-      var counters = Counters()
       let now = world.now
       _ = try bytes.withUnsafeBytes { bytes in
-        try members[0].node.broadcasts.broadcast(
-          bytes, level: .reliable, isTagged: true, now: now, counters: &counters)
+        try members[0].node.broadcastRaw(bytes, now: now)
       }
       world.settle(members[0])
       world.run(3)

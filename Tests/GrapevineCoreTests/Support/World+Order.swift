@@ -50,3 +50,12 @@ extension Member {
     }
   }
 }
+
+extension Node {
+  /// Broadcasts a system message exactly as given, as a faulty member would.
+  mutating func broadcastRaw(_ bytes: UnsafeRawBufferPointer, now: Instant) throws(BroadcastError) -> UInt64 {
+    var uncounted = Counters()
+    return try broadcasts.broadcast(
+      bytes, level: .reliable, isTagged: true, links, now: now, counters: &uncounted)
+  }
+}

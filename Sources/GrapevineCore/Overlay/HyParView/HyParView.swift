@@ -114,8 +114,6 @@ struct HyParView: OverlayAlgorithm {
     contactBackoff = handshakeTimeout
   }
 
-  func targets(_ links: borrowing Links) -> SlotSet { links.up }
-
   mutating func open(_ links: inout Links, now: Instant) {
     hasJoined = false
     contactBackoff = handshakeTimeout

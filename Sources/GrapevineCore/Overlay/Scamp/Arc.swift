@@ -40,6 +40,8 @@ struct Arc: BitwiseCopyable {
 
 /// SCAMP's state of all links; empty in other overlays.
 struct Arcs: ~Copyable {
+  /// Whether links have a direction.
+  let isDirected: Bool
   /// Neighbours that are in our partial view, and neighbours that have us in theirs.
   private(set) var outgoing: SlotSet = []
   private(set) var incoming: SlotSet = []
@@ -48,7 +50,10 @@ struct Arcs: ~Copyable {
   /// Messages that are resent until they are confirmed.
   var errands: ErrandTable
 
-  init(_ configuration: Configuration) { errands = ErrandTable(capacity: configuration.errandCapacity) }
+  init(_ configuration: Configuration) {
+    isDirected = if case .scamp = configuration.overlay { true } else { false }
+    errands = ErrandTable(capacity: configuration.errandCapacity)
+  }
 
   /// Updates both sets for a slot. Only links that are up belong to them.
   mutating func update(_ slot: Int, _ arc: Arc, up: SlotSet) {

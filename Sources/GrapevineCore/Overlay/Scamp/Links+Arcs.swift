@@ -11,6 +11,10 @@ struct YieldedHandshake: BitwiseCopyable {
 }
 
 extension Links {
+  /// The links that messages are pushed on, and those that they are received on: all, unless links have a direction.
+  var targets: SlotSet { arcs.isDirected ? arcs.outgoing : up }
+  var sources: SlotSet { arcs.isDirected ? arcs.incoming : up }
+
   /// Holds the other end of a link in our partial view, or does no longer.
   ///
   /// - Parameter until: When the other end's subscription expires; zero when it does not.

@@ -63,12 +63,6 @@ struct Scamp: OverlayAlgorithm {
     seekBackoff = handshakeTimeout
   }
 
-  /// The partial view.
-  func targets(_ links: borrowing Links) -> SlotSet { links.arcs.outgoing }
-
-  /// The in-view.
-  func sources(_ links: borrowing Links) -> SlotSet { links.arcs.incoming }
-
   /// Nothing: subscriptions go to contacts by themselves.
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {}
 
