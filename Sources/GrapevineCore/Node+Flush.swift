@@ -6,7 +6,6 @@ extension Node {
   /// - Returns: Whether more waits because the buffer is full: send its datagrams and call again.
   public mutating func flush(now: Instant, into effects: inout Effects) -> Bool {
     guard lifecycle != .destroyed else { return false }
-    syncTransfers()
     let first = takeTurn()
     if !broadcasts.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
     guard !limits.isOn else { return flushByKind(from: first, now: now, into: &effects) }

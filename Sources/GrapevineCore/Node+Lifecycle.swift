@@ -143,7 +143,7 @@ extension Node {
   private mutating func finishLeaving(now: Instant, into effects: inout Effects) {
     let isHandedOver =
       broadcasts.isHandedOver(links) && isInherited(now: now) && membership.hasTold(links.up)
-      && transfers.isHandedOver
+      && transfers.isHandedOver(routes)
     let isOver = now >= phaseDeadline || phaseDeadline == .never
     // First, so that a handover whose time is over ends, also while messages have more.
     let haveTuples = tuples.mayLeave(up: links.up, now: now, into: &effects)

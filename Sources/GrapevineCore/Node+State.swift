@@ -61,7 +61,7 @@ extension Node {
       $0.map { $0.phase != .complete && $0.phase != .ended } ?? false
     }
     backlog.heldBack = order.held.count
-    backlog.isHandedOver = broadcasts.isHandedOver(links) && transfers.isHandedOver
+    backlog.isHandedOver = broadcasts.isHandedOver(links) && transfers.isHandedOver(routes)
     backlog.linksAtLimit = limits.isOn ? ((limits.held | limits.heldControl) & links.up).count : 0
     return backlog
   }

@@ -211,7 +211,7 @@ extension Node {
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
         tuples.linkUp(slot, peer: links[slot].peer, now: now)
         tuples.compareClocks(slot, now: now)
-        transfers.linkUp(slot)
+        transfers.linkUp(slot, routes)
         coordinates.linkUp(slot, hearsCoordinates: links[slot].extensions.contains(.coordinates))
         compression.linkUp(slot, decompresses: links[slot].extensions.contains(.compression))
       }
@@ -379,8 +379,7 @@ extension Node {
     }
     // Last, so that small messages go first.
     if agenda.fragments {
-      transfers.peers[slot].lossShare = links[slot].window.lossShare
-      if transfers.writeFragment(slot, to: &writer, now: now, counters: &counters) {
+      if transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) {
         (elicits, isBulky) = (true, true)
         links[slot].didSendFragment(now: now)
       }

@@ -28,7 +28,6 @@ extension Node {
       membership.table, links, positions: coordinates.entries, moves: coordinates.moves, now: now)
     coordinates.isPressing = regions.isMeasured
     overlay.wake()
-    transfers.quiet = links.surroundings.quiet
     broadcasts.didSurvey(newBridges: links.surroundings.bridges - bridges, known: known, links)
   }
 }

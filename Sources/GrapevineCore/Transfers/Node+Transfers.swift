@@ -21,7 +21,6 @@ extension Node {
     guard topic.count <= OrderedMessage.topicLimit else { throw .topicTooLong }
     guard transfers.isEnabled else { throw .tooLarge(limit: configuration.payloadLimit) }
     guard content.count <= transfers.limit else { throw .tooLarge(limit: transfers.limit) }
-    syncTransfers()
     var announcement = Announcement(
       head: TransferHead(
         origin: identity.value, number: 0, length: UInt32(truncatingIfNeeded: content.count),
@@ -35,7 +34,7 @@ extension Node {
       return try broadcasts.broadcast(
         payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
     }
-    _ = transfers.start(content, announcement, now: now, counters: &counters, into: &effects)
+    _ = transfers.start(content, announcement, routes, now: now, counters: &counters, into: &effects)
     return TransferID(origin: identity, sequence: announcement.sequence)
   }
 
@@ -44,8 +43,7 @@ extension Node {
   ///
   /// - Returns: False when it is complete (for one of this node: when all neighbours have it) or not known.
   public mutating func cancelTransfer(_ id: TransferID, now: Instant, into effects: inout Effects) -> Bool {
-    syncTransfers()
-    guard transfers.cancel(id, now: now, counters: &counters, into: &effects) else { return false }
+    guard transfers.cancel(id, routes, now: now, counters: &counters, into: &effects) else { return false }
     settleLarge(into: &effects, now: now)
     guard id.origin == identity else { return true }
     var withdrawal = Announcement(
@@ -63,11 +61,11 @@ extension Node {
   /// Bytes of large messages that are held now.
   public var transferBytes: Int { transfers.used }
 
-  /// Tells the transfers which links there are, and which of them belong to the tree.
-  @inline(__always)
-  mutating func syncTransfers() {
-    transfers.up = links.up
-    transfers.eager = broadcasts.strategy == .plumtree ? broadcasts.tree.eager & links.up : links.up
+  /// The links and the tree, for large messages. Without Plumtree all links belong to the tree.
+  var routes: Routes {
+    @inline(__always) get {
+      Routes(links, eager: broadcasts.strategy == .plumtree ? broadcasts.tree.eager : .all)
+    }
   }
 
   /// Takes a message about a transfer.
@@ -76,16 +74,15 @@ extension Node {
   mutating func onTransferMessage(
     _ kind: UInt8, _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
-    syncTransfers()
     transfers.peers[slot].patience = links[slot].window.questionTime
-    transfers.peers[slot].lossShare = links[slot].window.lossShare
     let head = try TransferHead(from: &cursor)
     let isSettled =
       transfers.place(of: head.origin, head.number) == nil
       && broadcasts.streams.hasTaken(head.number, of: head.origin)
       && !transfers.isWaiting(head.origin, head.number)
     return try transfers.onLinkMessage(
-      kind, head, from: slot, &cursor, isSettled: isSettled, now: now, counters: &counters, into: &effects)
+      kind, head, from: slot, &cursor, isSettled: isSettled, routes, now: now, counters: &counters,
+      into: &effects)
   }
 
   /// Has large messages with a topic or an order delivered at their place among the others.
@@ -101,7 +98,7 @@ extension Node {
     for (announcement, content) in settled {
       let isTaken = order.settle(
         announcement, content, broadcasts.streams, counters: &counters, into: &effects)
-      if isTaken, content != nil { transfers.didHandOver(announcement) }
+      if isTaken, content != nil { transfers.didPassToOrder(announcement) }
     }
     for place in transfers.heldBack where !(transfers.heldMessage(place).map { order.holds($0) } ?? false) {
       transfers.didRelease(place, now: now)
@@ -110,9 +107,8 @@ extension Node {
 
   /// Does the due work for large messages.
   mutating func advanceTransfers(now: Instant, into effects: inout Effects) {
-    syncTransfers()
     guard now >= transfers.nextDeadline else { return }
-    transfers.advance(now: now, counters: &counters, into: &effects)
+    transfers.advance(routes, now: now, counters: &counters, into: &effects)
   }
 }
 
@@ -131,8 +127,7 @@ extension Node {
   mutating func takeAnnouncement(
     _ announcement: Announcement, now: Instant, into effects: inout Effects
   ) {
-    syncTransfers()
-    transfers.hear(announcement, now: now, counters: &counters, into: &effects)
+    transfers.hear(announcement, routes, now: now, counters: &counters, into: &effects)
   }
 }
 

@@ -22,23 +22,26 @@ extension Transfers {
 
   /// Takes an announcement at once, or when there is a place for its message.
   mutating func hear(
-    _ announcement: Announcement, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ announcement: Announcement, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     let id = TransferID(origin: MemberID(announcement.origin), sequence: announcement.sequence)
     if announcement.isWithdrawal, cancelWaiting(id, counters: &counters, into: &effects) { return }
-    guard !onAnnouncement(announcement, now: now, counters: &counters, into: &effects) else { return }
+    guard !onAnnouncement(announcement, routes, now: now, counters: &counters, into: &effects) else { return }
     counters.transfersRefused &+= 1
     waiting.append(announcement)
     admitAt = min(admitAt, now + Self.admitDelay)
   }
 
   /// Takes those that wait and for which there is a place.
-  mutating func admitWaiting(now: Instant, counters: inout Counters, into effects: inout Effects) {
+  mutating func admitWaiting(
+    _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
+  ) {
     guard now >= admitAt else { return }
     let candidates = waiting
     waiting.removeAll(keepingCapacity: true)
     for announcement in candidates
-    where !onAnnouncement(announcement, now: now, counters: &counters, into: &effects) {
+    where !onAnnouncement(announcement, routes, now: now, counters: &counters, into: &effects) {
       waiting.append(announcement)
     }
     admitAt = waiting.isEmpty ? .never : now + Self.admitDelay
@@ -63,7 +66,8 @@ extension Transfers {
   ///
   /// - Returns: False when it must wait until there is a place.
   mutating func onAnnouncement(
-    _ announcement: Announcement, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ announcement: Announcement, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) -> Bool {
     let id = TransferID(origin: MemberID(announcement.origin), sequence: announcement.sequence)
     guard isEnabled, announcement.origin != identity else {
@@ -79,7 +83,7 @@ extension Transfers {
       end(
         transfer,
         .cancelled(
-          transfer.id ?? id), now: now, counters: &counters, into: &effects)
+          transfer.id ?? id), routes, now: now, counters: &counters, into: &effects)
       return true
     }
     guard Int(announcement.length) <= limit else {
@@ -109,14 +113,14 @@ extension Transfers {
     transfer.lastNew = now
     if transfer.phase == .waiting {
       if allocate(transfer) {
-        begin(transfer, now: now)
+        begin(transfer, routes, now: now)
       } else {
         counters.transfersRefused &+= 1
         schedule(transfer, at: now + 250_000_000)
       }
     }
     if transfer.received == transfer.count {
-      complete(transfer, now: now, counters: &counters, into: &effects)
+      complete(transfer, routes, now: now, counters: &counters, into: &effects)
     }
     return true
   }

@@ -8,7 +8,7 @@ extension Transfers {
   }
 
   /// A message that is here was taken: it waits for others, or was delivered already.
-  mutating func didHandOver(_ announcement: Announcement) {
+  mutating func didPassToOrder(_ announcement: Announcement) {
     guard let place = place(of: announcement.origin, announcement.head.number),
       let transfer = places[place], transfer.isUndelivered
     else { return }

@@ -7,7 +7,7 @@ extension Transfers {
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onLinkMessage(
     _ kind: UInt8, _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, isSettled: Bool,
-    now: Instant,
+    _ routes: Routes, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
     switch kind {
@@ -18,9 +18,9 @@ extension Transfers {
       counters.fragmentsReceived &+= 1
       guard
         let transfer = try admit(
-          head, from: slot, isSettled: isSettled, now: now, counters: &counters, into: &effects)
+          head, from: slot, isSettled: isSettled, routes, now: now, counters: &counters, into: &effects)
       else { return true }
-      onFragment(transfer, index, bytes, from: slot, now: now, counters: &counters, into: &effects)
+      onFragment(transfer, index, bytes, from: slot, routes, now: now, counters: &counters, into: &effects)
     case MessageKind.parity:
       let block = Int(try cursor.read(UInt32.self))
       let row = Int(try cursor.read(UInt8.self))
@@ -31,11 +31,11 @@ extension Transfers {
       counters.parityReceived &+= 1
       guard
         let transfer = try admit(
-          head, from: slot, isSettled: isSettled, now: now, counters: &counters, into: &effects)
+          head, from: slot, isSettled: isSettled, routes, now: now, counters: &counters, into: &effects)
       else { return true }
-      onParity(transfer, block, row, bytes, from: slot, now: now, counters: &counters, into: &effects)
+      onParity(transfer, block, row, bytes, from: slot, routes, now: now, counters: &counters, into: &effects)
     case MessageKind.want:
-      try onWant(head, from: slot, &cursor, now: now)
+      try onWant(head, from: slot, &cursor, routes, now: now)
     case MessageKind.stop:
       guard let transfer = try known(head) else { return true }
       transfer.stopped.insert(slot)
@@ -51,7 +51,8 @@ extension Transfers {
         // Neighbours that wait for this node learn that it will not send it.
         refuse(head, slot, forGood: true)
       }
-      try onHave(head, held: held, flags: flags, from: slot, now: now, counters: &counters, into: &effects)
+      try onHave(
+        head, held: held, flags: flags, from: slot, routes, now: now, counters: &counters, into: &effects)
     default: throw .unknownKind
     }
     return true
@@ -66,16 +67,16 @@ extension Transfers {
 
   /// The transfer that a fragment belongs to, which may be the first of it; nil when it is not taken.
   private mutating func admit(
-    _ head: TransferHead, from slot: Int, isSettled: Bool, now: Instant,
+    _ head: TransferHead, from slot: Int, isSettled: Bool, _ routes: Routes, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Transfer? {
     if let transfer = try known(head) {
       guard transfer.phase == .waiting else { return transfer }
       guard allocate(transfer) else {
-        oweStop(transfer, slot, now: now)
+        oweStop(transfer, slot, routes, now: now)
         return nil
       }
-      begin(transfer, now: now)
+      begin(transfer, routes, now: now)
       return transfer
     }
     let isRefused = isRefused(head) || isSettled
@@ -93,7 +94,7 @@ extension Transfers {
       refuse(head, slot, forGood: false)
       return nil
     }
-    begin(transfer, now: now)
+    begin(transfer, routes, now: now)
     return transfer
   }
 
@@ -107,67 +108,71 @@ extension Transfers {
   }
 
   /// A transfer has memory now and takes fragments.
-  mutating func begin(_ transfer: Transfer, now: Instant) {
+  mutating func begin(_ transfer: Transfer, _ routes: Routes, now: Instant) {
     transfer.phase = .receiving
     transfer.lastNew = now
-    transfer.tree |= eager
+    transfer.tree |= routes.eager
     // Neighbours off the tree hear that it can be had here too.
-    oweHave(transfer, up - eager)
-    schedule(transfer, at: now + stallTime(transfer))
+    oweHave(transfer, routes.up - routes.eager, routes)
+    schedule(transfer, at: now + stallTime(transfer, routes))
   }
 
   private mutating func onFragment(
-    _ transfer: Transfer, _ index: Int, _ bytes: UnsafeRawBufferPointer, from slot: Int, now: Instant,
+    _ transfer: Transfer, _ index: Int, _ bytes: UnsafeRawBufferPointer, from slot: Int, _ routes: Routes,
+    now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) {
     guard transfer.phase == .receiving, let store = transfer.store else {
       counters.fragmentsUnwanted &+= 1
-      return oweStop(transfer, slot, now: now)
+      return oweStop(transfer, slot, routes, now: now)
     }
     guard !store.has(index) else {
       counters.fragmentsDuplicate &+= 1
       // The parent sends a fragment twice when it was asked for twice.
-      if transfer.parent != slot { oweStop(transfer, slot, now: now) }
+      if transfer.parent != slot { oweStop(transfer, slot, routes, now: now) }
       return
     }
     if let source = bytes.baseAddress {
       store.pointer(transfer.head, index).copyMemory(from: source, byteCount: bytes.count)
     }
     if transfer.parent == nil { transfer.parent = slot }
-    take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot))
+    take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot), routes)
     if index > transfer.highest { transfer.highest = index }
     transfer.lastNew = now
     if transfer.fruitless > 0 { (transfer.fruitless, transfer.tried) = (0, []) }
     let block = index / ErasureCode.blockLength
     if store.rowCount > 0, store.missing[block] > 0 {
-      recover(transfer, store, block, counters: &counters)
+      recover(transfer, store, block, routes, counters: &counters)
     }
-    didTake(transfer, now: now, counters: &counters, into: &effects)
+    didTake(transfer, routes, now: now, counters: &counters, into: &effects)
   }
 
   /// Notes a fragment that was stored, so that it goes on to others.
-  private func take(_ transfer: Transfer, _ store: TransferStore, _ index: Int, source: UInt8) {
+  private func take(
+    _ transfer: Transfer, _ store: TransferStore, _ index: Int, source: UInt8, _ routes: Routes
+  ) {
     if store.note(index, source: source), store.rowCount > 0 {
       let rows = store.rows.removeValue(forKey: UInt32(index / ErasureCode.blockLength))
       store.rowCount -= rows?.count ?? 0
     }
     guard let place = place(of: transfer) else { return }
-    mark(place, ready: transfer.targets(eager: eager))
+    markReady(place, on: transfer.targets(eager: routes.eager), routes)
   }
 
   /// Checks whether the message is complete, which fragments are missing, and which neighbours must be told.
   private mutating func didTake(
-    _ transfer: Transfer, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     transfer.raiseFloor()
     if transfer.received == transfer.count {
-      return complete(transfer, now: now, counters: &counters, into: &effects)
+      return complete(transfer, routes, now: now, counters: &counters, into: &effects)
     }
     tellProgress(transfer, into: &effects)
     let sixteenths = transfer.received * 16 / transfer.count
     if sixteenths > transfer.toldParent, let parent = transfer.parent {
       transfer.toldParent = sixteenths
-      oweHave(transfer, SlotSet(parent))
+      oweHave(transfer, SlotSet(parent), routes)
     }
     guard transfer.floor < transfer.highest else { return }
     var grace = Self.leastHoleGrace
@@ -187,11 +192,11 @@ extension Transfers {
 
   private mutating func onParity(
     _ transfer: Transfer, _ block: Int, _ row: Int, _ bytes: UnsafeRawBufferPointer, from slot: Int,
-    now: Instant, counters: inout Counters, into effects: inout Effects
+    _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     guard transfer.phase == .receiving, let store = transfer.store else {
       counters.fragmentsUnwanted &+= 1
-      return oweStop(transfer, slot, now: now)
+      return oweStop(transfer, slot, routes, now: now)
     }
     transfer.hasParity = true
     let key = UInt32(truncatingIfNeeded: block)
@@ -206,12 +211,13 @@ extension Transfers {
     store.rows[key, default: []].append(
       TransferStore.Row(number: UInt8(truncatingIfNeeded: row), bytes: Array(bytes)))
     store.rowCount += 1
-    guard recover(transfer, store, block, from: UInt8(truncatingIfNeeded: slot), counters: &counters) else {
+    guard recover(transfer, store, block, from: UInt8(truncatingIfNeeded: slot), routes, counters: &counters)
+    else {
       return
     }
     if transfer.parent == nil { transfer.parent = slot }
     transfer.lastNew = now
-    didTake(transfer, now: now, counters: &counters, into: &effects)
+    didTake(transfer, routes, now: now, counters: &counters, into: &effects)
   }
 
   /// Rows held at most: an eighth of the fragments, and enough for one block.
@@ -225,13 +231,13 @@ extension Transfers {
   @discardableResult
   private func recover(
     _ transfer: Transfer, _ store: TransferStore, _ block: Int, from source: UInt8 = TransferStore.ownSource,
-    counters: inout Counters
+    _ routes: Routes, counters: inout Counters
   ) -> Bool {
     let key = UInt32(truncatingIfNeeded: block)
     let order = Int(store.missing[block])
     guard order > 0, let rows = store.rows[key], rows.count >= order else { return false }
     for index in ErasureCode.recover(rows.prefix(order), block: block, of: transfer.head, in: store) {
-      take(transfer, store, index, source: source)
+      take(transfer, store, index, source: source, routes)
       counters.fragmentsRecovered &+= 1
     }
     return true
@@ -241,7 +247,7 @@ extension Transfers {
 // Words of neighbours.
 extension Transfers {
   private mutating func onWant(
-    _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, now: Instant
+    _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, _ routes: Routes, now: Instant
   ) throws(DecodeError) {
     let count = try cursor.read(UInt8.self)
     guard count <= 32 else { throw .outOfRange }
@@ -249,7 +255,7 @@ extension Transfers {
     let transfer = try known(head)
     let isPaid = peers[slot].questions.pay(interval: 2_000_000, burst: 64, now: now)
     if let transfer, isPaid {
-      if !transfer.targets(eager: eager).contains(slot) {
+      if !transfer.targets(eager: routes.eager).contains(slot) {
         transfer.links[slot].cursor = UInt32(truncatingIfNeeded: transfer.received)
         transfer.links[slot].blocks = UInt32(truncatingIfNeeded: transfer.store?.finishedCount ?? 0)
       }
@@ -258,7 +264,7 @@ extension Transfers {
       transfer.satisfied.remove(slot)
       transfer.gone.remove(slot)
       // The neighbour that asks may not know how few fragments are here.
-      oweHave(transfer, bit)
+      oweHave(transfer, bit, routes)
     }
     let place = place(of: head.origin, head.number)
     if isPaid, let place { forgetWants(slot, of: place) }
@@ -276,17 +282,18 @@ extension Transfers {
         end: UInt32(truncatingIfNeeded: position))
       wants.ranges.append(range, on: slot)
     }
-    if let place, isPaid { mark(place, ready: bit) }
+    if let place, isPaid { markReady(place, on: bit, routes) }
   }
 
   private mutating func onHave(
-    _ head: TransferHead, held: UInt32, flags: UInt8, from slot: Int, now: Instant, counters: inout Counters,
+    _ head: TransferHead, held: UInt32, flags: UInt8, from slot: Int, _ routes: Routes, now: Instant,
+    counters: inout Counters,
     into effects: inout Effects
   ) throws(DecodeError) {
     guard let transfer = try known(head) else { return }
     let bit = SlotSet(slot)
     if flags & TransferHave.asks != 0, peers[slot].questions.pay(interval: 2_000_000, burst: 64, now: now) {
-      oweHave(transfer, bit)
+      oweHave(transfer, bit, routes)
     }
     if flags & TransferHave.isGone != 0 {
       transfer.gone.insert(slot)
@@ -311,6 +318,6 @@ extension Transfers {
         if let place = place(of: transfer) { forgetWants(slot, of: place) }
       }
     }
-    noteHandover(transfer, now: now, counters: &counters, into: &effects)
+    noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
   }
 }

@@ -103,7 +103,7 @@ extension Transfers {
   ///
   /// - Returns: Whether one was written.
   mutating func writeFragment(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ routes: Routes, now: Instant, counters: inout Counters
   ) -> Bool {
     // Nothing that is not longer than a head fits beside much else.
     guard writer.remaining >= 1 + TransferHead.byteCount + 5 else { return false }
@@ -120,7 +120,7 @@ extension Transfers {
     var rest = peers[slot].ready
     while let place = (rest - earlier).first ?? rest.first {
       rest.remove(place)
-      switch push(place, slot, to: &writer, now: now, counters: &counters) {
+      switch push(place, slot, to: &writer, routes, now: now, counters: &counters) {
       case .written:
         peers[slot].turn = UInt8((place + 1) % Self.capacity)
         return true
@@ -180,14 +180,15 @@ extension Transfers {
   }
 
   private func push(
-    _ place: Int, _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ place: Int, _ slot: Int, to writer: inout Writer, _ routes: Routes, now: Instant,
+    counters: inout Counters
   ) -> Outcome {
     guard let transfer = places[place], let store = transfer.store,
-      transfer.targets(eager: eager).contains(slot)
+      transfer.targets(eager: routes.eager).contains(slot)
     else { return .none }
     if ablations.contains(.pipelining), transfer.phase != .complete { return .none }
     while true {
-      if transfer.links[slot].parityLeft == 0 { considerParity(transfer, store, slot) }
+      if transfer.links[slot].parityLeft == 0 { considerParity(transfer, store, slot, routes) }
       if transfer.links[slot].parityLeft > 0 {
         guard writeParity(transfer, store, slot, to: &writer, counters: &counters) else { return .full }
         return .written
@@ -199,7 +200,7 @@ extension Transfers {
         guard write(transfer, store, index, to: &writer) else { return .full }
         transfer.links[slot].cursor += 1
         // The end is announced, so that lost fragments are requested at once.
-        if cursor + 1 == transfer.count { oweHave(transfer, SlotSet(slot)) }
+        if cursor + 1 == transfer.count { oweHave(transfer, SlotSet(slot), routes) }
         noteServed(transfer, now: now)
         counters.fragmentsSent &+= 1
         return .written
@@ -209,7 +210,7 @@ extension Transfers {
   }
 
   /// Owes parity for a block once all of it has gone out on a link that loses frames.
-  private func considerParity(_ transfer: Transfer, _ store: TransferStore, _ slot: Int) {
+  private func considerParity(_ transfer: Transfer, _ store: TransferStore, _ slot: Int, _ routes: Routes) {
     while Int(transfer.links[slot].blocks) < store.finishedCount {
       let finished = store.finishedBlock(Int(transfer.links[slot].blocks))
       guard finished.position <= transfer.links[slot].cursor else { return }
@@ -218,7 +219,7 @@ extension Transfers {
         ErasureCode.blockLength, transfer.count - Int(finished.block) * ErasureCode.blockLength)
       let rows =
         ablations.contains(.parity)
-        ? 0 : Self.parityRows(lossShare: peers[slot].lossShare, fragments: fragments)
+        ? 0 : Self.parityRows(lossShare: routes.lossShare(slot), fragments: fragments)
       guard rows > 0 else { continue }
       transfer.links[slot].parityBlock = finished.block
       transfer.links[slot].parityLeft = UInt8(rows)

@@ -4,17 +4,17 @@
 extension Transfers {
   /// The silence after which another neighbour is asked: four times the time of a question, and more after each
   /// fruitless turn. The floor is chosen here: above the pauses of a busy machine.
-  func stallTime(_ transfer: Transfer) -> Nanoseconds {
-    let patience = transfer.parent.map { peers[$0].patience } ?? longestPatience
+  func stallTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
+    let patience = transfer.parent.map { peers[$0].patience } ?? longestPatience(routes)
     // A node that passes on only complete messages keeps its children waiting for long.
     let base: Nanoseconds =
       ablations.contains(.pipelining) && transfer.received == 0 ? 120_000_000_000 : 250_000_000
     return min(max(base, 4 * patience) << UInt64(min(transfer.fruitless, 3)), max(base, 2_000_000_000))
   }
 
-  private var longestPatience: Nanoseconds {
+  private func longestPatience(_ routes: Routes) -> Nanoseconds {
     var longest: Nanoseconds = 0
-    for slot in up {
+    for slot in routes.up {
       longest = max(longest, peers[slot].patience)
     }
     return longest
@@ -26,43 +26,45 @@ extension Transfers {
   }
 
   /// Does the work that is due.
-  mutating func advance(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    admitWaiting(now: now, counters: &counters, into: &effects)
+  mutating func advance(_ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects)
+  {
+    admitWaiting(routes, now: now, counters: &counters, into: &effects)
     guard now >= nextCheck else { return }
     nextCheck = .never
     for place in occupied {
       guard let transfer = places[place] else { continue }
       if now >= transfer.checkAt {
         transfer.checkAt = .never
-        check(transfer, place, now: now, counters: &counters, into: &effects)
+        check(transfer, place, routes, now: now, counters: &counters, into: &effects)
       }
       if places[place] === transfer { nextCheck = min(nextCheck, transfer.checkAt) }
     }
   }
 
   private mutating func check(
-    _ transfer: Transfer, _ place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ place: Int, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     switch transfer.phase {
     case .waiting:
       if allocate(transfer) {
-        begin(transfer, now: now)
-        seek(transfer, now: now)
+        begin(transfer, routes, now: now)
+        seek(transfer, routes, now: now)
       } else if now >= transfer.lastNew + patience {
-        fail(transfer, .noMemory, now: now, counters: &counters, into: &effects)
+        fail(transfer, .noMemory, routes, now: now, counters: &counters, into: &effects)
       } else {
         schedule(transfer, at: now + 250_000_000)
       }
     case .receiving:
-      checkHoles(transfer, place, now: now, counters: &counters, into: &effects)
+      checkHoles(transfer, place, routes, now: now, counters: &counters, into: &effects)
     case .complete, .ended:
       if transfer.isUndelivered, !transfer.isHeldBack {
         deliver(transfer, counters: &counters, into: &effects)
       }
       // The last that did not have it may have gone.
-      noteHandover(transfer, now: now, counters: &counters, into: &effects)
+      noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
       let isWaitedFor = transfer.isOwn && transfer.phase == .complete && !transfer.isHandedOver
-      if isWaitedFor { askHandover(transfer, now: now) }
+      if isWaitedFor { askHandover(transfer, routes, now: now) }
       // When it goes on, that is said.
       guard !transfer.isHeldBack else { return }
       if transfer.isUndelivered {
@@ -81,21 +83,22 @@ extension Transfers {
   }
 
   private mutating func checkHoles(
-    _ transfer: Transfer, _ place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ place: Int, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     let isComplete = transfer.received == transfer.count
     // A message that nobody announces is not held for long.
     let limit = transfer.announcement == nil ? min(patience, 10_000_000_000) : patience
     guard now < transfer.lastNew + limit else {
       transfer.wasUnannounced = transfer.announcement == nil
-      return fail(transfer, .unavailable, now: now, counters: &counters, into: &effects)
+      return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
     }
     let giveUpAt = transfer.lastNew + limit
     guard !isComplete else { return schedule(transfer, at: giveUpAt) }
-    let stallAt = transfer.lastNew + stallTime(transfer)
+    let stallAt = transfer.lastNew + stallTime(transfer, routes)
     if now >= stallAt || transfer.parent == nil && transfer.received > 0 && now >= transfer.askAt {
-      seek(transfer, now: now)
-      return schedule(transfer, at: max(now + stallTime(transfer), transfer.askAt))
+      seek(transfer, routes, now: now)
+      return schedule(transfer, at: max(now + stallTime(transfer, routes), transfer.askAt))
     }
     var next = min(stallAt, giveUpAt)
     // Fragments of a block do not count as missing while its parity may still come.
@@ -109,7 +112,7 @@ extension Transfers {
     let isQuiet = transfer.received > 0 && now >= quietAt
     if transfer.floor < passed || isQuiet, let parent = transfer.parent {
       if now >= transfer.askAt {
-        ask(transfer, parent, end: isQuiet ? transfer.count : passed, now: now)
+        ask(transfer, parent, end: isQuiet ? transfer.count : passed, routes, now: now)
       }
       next = min(next, transfer.askAt)
     } else if transfer.received > 0 {
@@ -119,25 +122,27 @@ extension Transfers {
   }
 
   /// Asks a neighbour for all that is missing up to `end`.
-  private mutating func ask(_ transfer: Transfer, _ slot: Int, end: Int, now: Instant) {
+  private mutating func ask(_ transfer: Transfer, _ slot: Int, end: Int, _ routes: Routes, now: Instant) {
     transfer.wantEnd = end
     transfer.askAt = now + questionTime(transfer)
     transfer.owesWant.insert(slot)
-    mark(transfer, controlDue: SlotSet(slot))
+    markControl(transfer, on: SlotSet(slot), routes)
   }
 
   /// Turns to another neighbour: one that has all of it, or else the most; of those that say nothing, any in turn.
-  mutating func seek(_ transfer: Transfer, now: Instant) {
-    var choices = up - transfer.gone - transfer.tried
+  mutating func seek(_ transfer: Transfer, _ routes: Routes, now: Instant) {
+    var choices = routes.up - transfer.gone - transfer.tried
     if let parent = transfer.parent, !(choices - SlotSet(parent)).isEmpty {
       choices.remove(parent)
     }
     if choices.isEmpty {
       transfer.tried = []
-      choices = up - transfer.gone
+      choices = routes.up - transfer.gone
     }
     // Far neighbours come last: their fragments cross an ocean, and near members may be asking them too.
-    for slot in choices - quiet where transfer.links[slot].held > 0 { choices = choices - quiet }
+    for slot in choices - routes.quiet where transfer.links[slot].held > 0 {
+      choices = choices - routes.quiet
+    }
     var best: Int?
     var most: UInt32 = 0
     for slot in choices {
@@ -153,15 +158,15 @@ extension Transfers {
     transfer.tried.insert(best)
     transfer.toldParent = 0
     transfer.isPushed = false
-    ask(transfer, best, end: transfer.count, now: now)
+    ask(transfer, best, end: transfer.count, routes, now: now)
   }
 
   /// Asks neighbours how far they are with a message of this node.
-  private func askHandover(_ transfer: Transfer, now: Instant) {
-    let others = up - transfer.satisfied - transfer.gone
+  private func askHandover(_ transfer: Transfer, _ routes: Routes, now: Instant) {
+    let others = routes.up - transfer.satisfied - transfer.gone
     guard transfer.phase == .complete, !others.isEmpty else { return }
     transfer.asksHave |= others
-    mark(transfer, controlDue: others)
+    markControl(transfer, on: others, routes)
   }
 }
 
@@ -171,7 +176,8 @@ extension Transfers {
   ///
   /// - Returns: False when there is no memory or no place for it.
   mutating func start(
-    _ content: LargeContent, _ announcement: Announcement, now: Instant, counters: inout Counters,
+    _ content: LargeContent, _ announcement: Announcement, _ routes: Routes, now: Instant,
+    counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
     guard let place = add(announcement.head, isOwn: true, isAnnounced: true, now: now),
@@ -186,13 +192,13 @@ extension Transfers {
     transfer.announcement = announcement
     transfer.phase = .complete
     transfer.floor = transfer.count
-    transfer.tree = eager
+    transfer.tree = routes.eager
     keep(transfer, now: now)
     counters.transfersSent &+= 1
-    mark(place, ready: transfer.targets(eager: eager))
-    oweHave(transfer, up - eager)
+    markReady(place, on: transfer.targets(eager: routes.eager), routes)
+    oweHave(transfer, routes.up - routes.eager, routes)
     schedule(transfer, at: now + 500_000_000)
-    guard !up.isEmpty else {
+    guard !routes.up.isEmpty else {
       // There is nobody to hand it to.
       didHandOver(transfer, now: now)
       effects.transfers.append(
@@ -201,7 +207,7 @@ extension Transfers {
           bytes: Int(transfer.head.length)))
       return true
     }
-    noteHandover(transfer, now: now, counters: &counters, into: &effects)
+    noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
     return true
   }
 
@@ -239,7 +245,8 @@ extension Transfers {
 
   /// All fragments are here.
   mutating func complete(
-    _ transfer: Transfer, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     guard let announcement = transfer.announcement, let store = transfer.store else {
       // The announcement, with the right checksum, has not come yet.
@@ -248,7 +255,7 @@ extension Transfers {
     guard store.content.checksum == announcement.checksum else {
       transfer.damage += 1
       guard transfer.damage < 2 else {
-        return fail(transfer, .damaged, now: now, counters: &counters, into: &effects)
+        return fail(transfer, .damaged, routes, now: now, counters: &counters, into: &effects)
       }
       counters.transfersDamaged &+= 1
       store.reset(transfer.head)
@@ -259,14 +266,14 @@ extension Transfers {
         transfer.links[slot].parityLeft = 0
       }
       transfer.askAt = now
-      return schedule(transfer, at: now + stallTime(transfer))
+      return schedule(transfer, at: now + stallTime(transfer, routes))
     }
     transfer.phase = .complete
     transfer.endsAt = now + keepingTime(transfer)
     store.rows = [:]
     counters.transfersReceived &+= 1
-    oweHave(transfer, up)
-    if let place = place(of: transfer) { mark(place, ready: transfer.targets(eager: eager)) }
+    oweHave(transfer, routes.up, routes)
+    if let place = place(of: transfer) { markReady(place, on: transfer.targets(eager: routes.eager), routes) }
     effects.transfers.append(
       .completed(
         TransferID(origin: MemberID(transfer.head.origin), sequence: announcement.sequence),
@@ -301,17 +308,19 @@ extension Transfers {
   }
 
   mutating func fail(
-    _ transfer: Transfer, _ failure: TransferFailure, now: Instant, counters: inout Counters,
+    _ transfer: Transfer, _ failure: TransferFailure, _ routes: Routes, now: Instant,
+    counters: inout Counters,
     into effects: inout Effects
   ) {
     counters.transfersFailed &+= 1
     end(
-      transfer, transfer.id.map { .failed($0, failure) }, now: now, counters: &counters, into: &effects)
+      transfer, transfer.id.map { .failed($0, failure) }, routes, now: now, counters: &counters,
+      into: &effects)
   }
 
   /// Ends a transfer, and remembers it for a while.
   mutating func end(
-    _ transfer: Transfer, _ update: TransferUpdate?, now: Instant, counters: inout Counters,
+    _ transfer: Transfer, _ update: TransferUpdate?, _ routes: Routes, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
     if !transfer.isOwn, transfer.phase != .complete || transfer.isUndelivered,
@@ -328,9 +337,9 @@ extension Transfers {
     transfer.parent = nil
     // Neighbours that send it can stop, and those that hoped to get it from here learn that they will not.
     if !transfer.isOwn {
-      oweHave(transfer, up)
-      for slot in transfer.tree & eager & up {
-        oweStop(transfer, slot, now: now)
+      oweHave(transfer, routes.up, routes)
+      for slot in transfer.tree & routes.eager & routes.up {
+        oweStop(transfer, slot, routes, now: now)
       }
     }
     schedule(transfer, at: transfer.endsAt)
@@ -341,14 +350,14 @@ extension Transfers {
   ///
   /// - Returns: Whether there was anything to cancel.
   mutating func cancel(
-    _ id: TransferID, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ id: TransferID, _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     guard let place = place(of: id.origin.value, UInt32(truncatingIfNeeded: id.sequence)),
       let transfer = places[place], transfer.phase != .ended,
       transfer.isOwn ? !transfer.isHandedOver : transfer.phase != .complete || transfer.isHeldBack
     else { return cancelWaiting(id, counters: &counters, into: &effects) }
     counters.transfersCancelled &+= 1
-    end(transfer, .cancelled(id), now: now, counters: &counters, into: &effects)
+    end(transfer, .cancelled(id), routes, now: now, counters: &counters, into: &effects)
     return true
   }
 
@@ -364,15 +373,16 @@ extension Transfers {
 
   /// Tells how far all neighbours are with a message of this node.
   func noteHandover(
-    _ transfer: Transfer, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     guard transfer.isOwn, transfer.phase == .complete, !transfer.isHandedOver, let id = transfer.id else {
       return
     }
     var least = UInt32(truncatingIfNeeded: transfer.count)
-    let rest = up - transfer.satisfied - transfer.gone
+    let rest = routes.up - transfer.satisfied - transfer.gone
     guard !rest.isEmpty else {
-      guard !up.isEmpty else { return }
+      guard !routes.up.isEmpty else { return }
       didHandOver(transfer, now: now)
       return effects.transfers.append(.completed(id, bytes: Int(transfer.head.length)))
     }

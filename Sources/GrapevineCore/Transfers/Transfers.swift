@@ -18,8 +18,6 @@ struct TransferPeer: BitwiseCopyable {
   var refusal = TransferHead(origin: 0, number: 0, length: 0, unit: 0)
   /// The round trip with its deviation.
   var patience: Nanoseconds = 0
-  /// The share of frames that are lost on it, of 65,536.
-  var lossShare: UInt32 = 0
   /// Questions that the other end may ask.
   var questions = Allowance()
 }
@@ -62,11 +60,6 @@ struct Transfers: ~Copyable {
   /// Bytes that stores take.
   private(set) var used = 0
   var nextCheck = Instant.never
-  var up: SlotSet = []
-  /// Links that belong to the broadcast tree.
-  var eager: SlotSet = []
-  /// Far links on which messages are only announced.
-  var quiet: SlotSet = []
   /// The place that was looked for last.
   private var lastFound = 0
 
@@ -139,10 +132,10 @@ struct Transfers: ~Copyable {
   var nextDeadline: Instant { min(nextCheck, admitAt) }
 
   /// Whether this node's messages have gone to all neighbours.
-  var isHandedOver: Bool {
+  func isHandedOver(_ routes: Routes) -> Bool {
     !places.contains { transfer in
       guard let transfer, transfer.isOwn, transfer.phase == .complete else { return false }
-      return !(up - transfer.satisfied - transfer.gone).isEmpty
+      return !(routes.up - transfer.satisfied - transfer.gone).isEmpty
     }
   }
 }
@@ -304,13 +297,12 @@ extension Transfers {
 // Links.
 extension Transfers {
   /// A link came up: its other end is told which messages are here.
-  mutating func linkUp(_ slot: Int) {
+  mutating func linkUp(_ slot: Int, _ routes: Routes) {
     peers[slot] = TransferPeer()
     wants?.ranges.removeAll(on: slot)
-    up.insert(slot)
     for case let transfer? in places {
       transfer.forget(slot)
-      if transfer.received > 0 { oweHave(transfer, SlotSet(slot)) }
+      if transfer.received > 0 { oweHave(transfer, SlotSet(slot), routes) }
       transfer.links[slot].cursor = UInt32(truncatingIfNeeded: transfer.received)
       transfer.links[slot].blocks = UInt32(truncatingIfNeeded: transfer.store?.finishedCount ?? 0)
     }
@@ -318,8 +310,6 @@ extension Transfers {
 
   /// A link went down: its fragments are requested from other neighbours.
   mutating func linkDown(_ slot: Int, now: Instant) {
-    up.remove(slot)
-    eager &= up
     peers[slot] = TransferPeer()
     wants?.ranges.removeAll(on: slot)
     refusing.remove(slot)
@@ -341,32 +331,32 @@ extension Transfers {
   /// The place of a transfer that is known to be there.
   func place(of transfer: Transfer) -> Int? { places.firstIndex { $0 === transfer } }
 
-  func mark(_ transfer: Transfer, controlDue slots: SlotSet) {
+  func markControl(_ transfer: Transfer, on slots: SlotSet, _ routes: Routes) {
     guard let place = place(of: transfer) else { return }
-    for slot in slots & up {
+    for slot in slots & routes.up {
       peers[slot].controlDue.insert(place)
     }
   }
 
-  func mark(_ place: Int, ready slots: SlotSet) {
-    for slot in slots & up {
+  func markReady(_ place: Int, on slots: SlotSet, _ routes: Routes) {
+    for slot in slots & routes.up {
       peers[slot].ready.insert(place)
     }
   }
 
-  func oweHave(_ transfer: Transfer, _ slots: SlotSet) {
-    transfer.owesHave |= slots & up
-    mark(transfer, controlDue: slots)
+  func oweHave(_ transfer: Transfer, _ slots: SlotSet, _ routes: Routes) {
+    transfer.owesHave |= slots & routes.up
+    markControl(transfer, on: slots, routes)
   }
 
   /// Has a neighbour told to stop, but not again while fragments that it sent before may still be on their way.
-  func oweStop(_ transfer: Transfer, _ slot: Int, now: Instant) {
+  func oweStop(_ transfer: Transfer, _ slot: Int, _ routes: Routes, now: Instant) {
     let settles = max(Self.stopSettles, peers[slot].patience)
     guard transfer.links[slot].stoppedAt == Instant() || now >= transfer.links[slot].stoppedAt + settles
     else { return }
     transfer.links[slot].stoppedAt = max(now, Instant(nanoseconds: 1))
     transfer.owesStop.insert(slot)
-    mark(transfer, controlDue: SlotSet(slot))
+    markControl(transfer, on: SlotSet(slot), routes)
   }
 
   /// How long fragments may come after a STOP. Chosen here: above most round trips.

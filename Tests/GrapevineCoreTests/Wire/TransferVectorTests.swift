@@ -19,10 +19,14 @@ struct TransferVectorTests {
   }
 
   private static func transfers(_ identity: UInt64) -> Transfers {
-    var transfers = Transfers(identity: MemberID(identity), configuration: World.small)
-    (transfers.up, transfers.eager) = ([0], [0])
-    return transfers
+    Transfers(identity: MemberID(identity), configuration: World.small)
   }
+
+  /// A member whose only link, in slot 0, belongs to the tree.
+  private let member: Member
+  private var routes: Routes { member.node.routes }
+
+  init() throws { member = try World().cluster(2)[0] }
 
   private func bytes(_ write: (inout Writer) -> Void) -> [UInt8] {
     withUnsafeTemporaryAllocation(byteCount: 1_024, alignment: 8) { bytes in
@@ -70,12 +74,12 @@ struct TransferVectorTests {
     let content = try #require(Self.content.withUnsafeBytes { LargeContent(copying: $0) })
     let now = Instant(nanoseconds: 1_000_000_000)
     let hasStarted = sender.start(
-      content, try Self.announcement(), now: now, counters: &counters, into: &effects)
+      content, try Self.announcement(), routes, now: now, counters: &counters, into: &effects)
     #expect(hasStarted)
-    sender.peers[0].lossShare = 6_000
+    member.node.links[0].window.lossShare = 6_000
     var messages: [[UInt8]] = []
     while messages.count < 100 {
-      let next = bytes { _ = sender.writeFragment(0, to: &$0, now: now, counters: &counters) }
+      let next = bytes { _ = sender.writeFragment(0, to: &$0, routes, now: now, counters: &counters) }
       guard !next.isEmpty else { break }
       messages.append(next)
     }
@@ -99,13 +103,14 @@ struct TransferVectorTests {
       let head = try TransferHead(from: &cursor)
       #expect(head == Self.head)
       let elicits = try receiver.onLinkMessage(
-        kind, head, from: 0, &cursor, isSettled: false, now: now, counters: &counters, into: &effects)
+        kind, head, from: 0, &cursor, isSettled: false, routes, now: now, counters: &counters, into: &effects)
       #expect(elicits && cursor.remaining == 0)
     }
     func words(_ receiver: inout Transfers) -> [UInt8] {
       bytes { _ = receiver.writeControl(0, to: &$0, counters: &counters) }
     }
-    _ = receiver.onAnnouncement(try Self.announcement(), now: now, counters: &counters, into: &effects)
+    _ = receiver.onAnnouncement(
+      try Self.announcement(), routes, now: now, counters: &counters, into: &effects)
     // The middle one of three is here.
     let middle = bytes { writer in
       Self.head.write(MessageKind.fragment, to: &writer)
@@ -115,11 +120,12 @@ struct TransferVectorTests {
     var cursor = Cursor(middle.span.bytes)
     _ = try cursor.readBytes(UInt64(1 + TransferHead.byteCount))
     _ = try receiver.onLinkMessage(
-      MessageKind.fragment, Self.head, from: 0, &cursor, isSettled: false, now: now, counters: &counters,
+      MessageKind.fragment, Self.head, from: 0, &cursor, isSettled: false, routes, now: now,
+      counters: &counters,
       into: &effects)
     _ = words(&receiver)
     now = now + 2_000_000_000
-    receiver.advance(now: now, counters: &counters, into: &effects)
+    receiver.advance(routes, now: now, counters: &counters, into: &effects)
     #expect(words(&receiver) == Self.documented["want"])
     try hear("want", &receiver)
     try hear("have", &receiver)
@@ -139,9 +145,10 @@ struct TransferVectorTests {
     var effects = Effects(for: World.small)
     var receiver = Self.transfers(0x2222_2222_2222_2222)
     let now = Instant(nanoseconds: 1_000_000_000)
-    _ = receiver.onAnnouncement(try Self.announcement(), now: now, counters: &counters, into: &effects)
+    _ = receiver.onAnnouncement(
+      try Self.announcement(), routes, now: now, counters: &counters, into: &effects)
     let id = TransferID(origin: MemberID(Self.origin), sequence: 7)
-    let isCancelled = receiver.cancel(id, now: now, counters: &counters, into: &effects)
+    let isCancelled = receiver.cancel(id, routes, now: now, counters: &counters, into: &effects)
     #expect(isCancelled)
     let words = bytes { _ = receiver.writeControl(0, to: &$0, counters: &counters) }
     #expect(words == (Self.documented["stop"] ?? []) + (Self.documented["gone"] ?? []))
@@ -160,7 +167,8 @@ struct TransferVectorTests {
         let kind = try cursor.read(UInt8.self)
         let head = try TransferHead(from: &cursor)
         _ = try receiver.onLinkMessage(
-          kind, head, from: 0, &cursor, isSettled: false, now: Instant(), counters: &counters, into: &effects)
+          kind, head, from: 0, &cursor, isSettled: false, routes, now: Instant(), counters: &counters,
+          into: &effects)
       }
     }
   }

@@ -1,0 +1,20 @@
+// The links as large messages see them.
+
+/// A view of a node's links and its broadcast tree, for the time of one call: do not store it.
+struct Routes {
+  let up: SlotSet
+  /// The links that fragments are pushed on unasked.
+  let eager: SlotSet
+  /// Far links on which messages are only announced.
+  let quiet: SlotSet
+  private let table: UnsafeMutablePointer<Link>
+
+  @inline(__always)
+  init(_ links: borrowing Links, eager: SlotSet) {
+    (up, self.eager, quiet) = (links.up, eager & links.up, links.surroundings.quiet)
+    table = links.links.pointer(to: 0)
+  }
+
+  /// Returns the share of our frames that a link loses, of 65,536.
+  func lossShare(_ slot: Int) -> UInt32 { table[slot].window.lossShare }
+}
