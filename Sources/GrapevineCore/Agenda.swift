@@ -1,54 +1,67 @@
 // The kinds of messages that are due on a link.
 
-extension Node {
-  /// The kinds of messages that are due on a link, one bit each.
-  struct Agenda {
-    private var kinds: UInt16 = 0
+/// A set of kinds of messages. No `OptionSet`: its generic operations are slow in debug builds.
+struct Agenda: Equatable {
+  private var bits: UInt8 = 0
 
-    private static var modifiers: UInt16 { 1 << 6 | 1 << 7 }
+  static var none: Agenda { Agenda() }
+  static var acknowledgement: Agenda { Agenda(bits: 1) }
+  static var digest: Agenda { Agenda(bits: 2) }
+  /// News about members.
+  static var news: Agenda { Agenda(bits: 4) }
+  /// A short control message, such as a probe, a PRUNE, a receipt or a request.
+  static var control: Agenda { Agenda(bits: 8) }
 
-    var isEmpty: Bool { kinds & ~Self.modifiers == 0 }
+  /// Broadcasts. The kinds of payload follow in the order of their priority.
+  static var messages: Agenda { Agenda(bits: 16) }
+  /// Tuples that neighbours lack, and what comparisons of maps need. Writes of tuples are messages.
+  static var tuples: Agenda { Agenda(bits: 32) }
+  /// Fragments of large messages.
+  static var fragments: Agenda { Agenda(bits: 64) }
 
-    var acknowledgement: Bool {
-      get { self[0] }
-      set { self[0] = newValue }
-    }
-    var digest: Bool {
-      get { self[1] }
-      set { self[1] = newValue }
-    }
-    var payload: Bool {
-      get { self[2] }
-      set { self[2] = newValue }
-    }
-    /// Fragments of large messages.
-    var fragments: Bool {
-      get { self[3] }
-      set { self[3] = newValue }
-    }
-    /// News about members.
-    var news: Bool {
-      get { self[4] }
-      set { self[4] = newValue }
-    }
-    /// Something short, such as a probe, a PRUNE, a receipt or a question.
-    var word: Bool {
-      get { self[5] }
-      set { self[5] = newValue }
-    }
-    /// Of payload, messages or tuples that must wait.
-    var keepsMessages: Bool {
-      get { self[6] }
-      set { self[6] = newValue }
-    }
-    var keepsTuples: Bool {
-      get { self[7] }
-      set { self[7] = newValue }
-    }
+  /// Messages and tuples: the payload that may use the whole window.
+  static var records: Agenda { Agenda(bits: 16 | 32) }
+  static var payload: Agenda { Agenda(bits: 16 | 32 | 64) }
 
-    private subscript(bit: UInt16) -> Bool {
-      @inline(__always) get { kinds & 1 << bit != 0 }
-      @inline(__always) set { kinds = kinds & ~(1 << bit) | (newValue ? 1 << bit : 0) }
-    }
+  var isEmpty: Bool { bits == 0 }
+
+  /// The first kind of these; of payload, that with the highest priority.
+  var first: Agenda { Agenda(bits: bits & (~bits &+ 1)) }
+
+  /// Whether any of some kinds is in the set.
+  @inline(__always)
+  func has(_ kinds: Agenda) -> Bool { bits & kinds.bits != 0 }
+
+  @inline(__always)
+  static func | (left: Agenda, right: Agenda) -> Agenda { Agenda(bits: left.bits | right.bits) }
+  @inline(__always)
+  static func & (left: Agenda, right: Agenda) -> Agenda { Agenda(bits: left.bits & right.bits) }
+  @inline(__always)
+  static func - (left: Agenda, right: Agenda) -> Agenda { Agenda(bits: left.bits & ~right.bits) }
+  @inline(__always)
+  static func |= (left: inout Agenda, right: Agenda) { left.bits |= right.bits }
+}
+
+/// When the timed messages of a link are due. The agenda and the node's deadline both follow from these.
+struct LinkTimers {
+  var acknowledgement: Instant
+  var digest: Instant
+  var coordinates: Instant
+  var fragments: (one: Instant, batch: Instant)
+
+  /// When the link needs a flush at the latest. Then `due` is not empty.
+  var deadline: Instant {
+    @inline(__always) get { min(min(acknowledgement, digest), min(coordinates, fragments.batch)) }
+  }
+
+  /// Returns the kinds that are due.
+  @inline(__always)
+  func due(at now: Instant) -> Agenda {
+    var agenda = Agenda.none
+    if acknowledgement <= now { agenda |= .acknowledgement }
+    if digest <= now { agenda |= .digest }
+    if coordinates <= now { agenda |= .control }
+    if fragments.one <= now { agenda |= .fragments }
+    return agenda
   }
 }

@@ -28,14 +28,14 @@ extension Node {
       var inVain = 0
       while links[slot].phase == .up {
         var agenda = agenda(slot, now: now)
-        if limits.isOn { restrict(&agenda, slot, now: now) }
+        if limits.isOn { agenda = restrict(agenda, slot, now: now) }
         guard !agenda.isEmpty else { break }
         guard effects.datagrams.hasRoom else { return true }
         let hasWritten = writeFrame(slot, agenda, now: now, into: &effects)
         if limits.isOn { payFrame(slot, agenda, now: now) }
         // An empty frame may come from requests for messages that are gone. The next requested ones may still be
         // there.
-        guard hasWritten || agenda.payload && !broadcasts.repairs.isEmpty(slot) else { break }
+        guard hasWritten || agenda.has(.records) && !broadcasts.repairs.isEmpty(slot) else { break }
         inVain = hasWritten ? 0 : inVain + 1
         if inVain == Self.lookupsInVain { broadcasts.repairs.removeAll(on: slot) }
       }

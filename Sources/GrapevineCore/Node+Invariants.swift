@@ -32,9 +32,9 @@ extension Node {
     try require(phaseDeadline > now, "joining and leaving end in time")
     for slot in links.up {
       try require(broadcasts.states[slot].resendAt > now, "no resend of a digest is overdue")
-      guard !limits.heldControl.contains(slot) else { continue }
+      guard !(limits.heldControl | limits.held).contains(slot) else { continue }
       try require(
-        min(links[slot].received.acknowledgeAt, broadcasts.states[slot].digestAt) > now, "no frame is overdue"
+        timers(slot).deadline > now, "no frame is overdue"
       )
     }
   }

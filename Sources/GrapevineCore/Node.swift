@@ -127,55 +127,6 @@ public struct Node: ~Copyable {
   }
 }
 
-// Time.
-extension Node {
-  /// Does the work that is due at `now`; call `flush` afterwards.
-  public mutating func advance(now: Instant, into effects: inout Effects) {
-    guard lifecycle != .destroyed else { return }
-    links.advance(now: now, counters: &counters, into: &effects)
-    learnCandidates(now: now)
-    if links.isOpen { overlay.advance(&links, now: now, counters: &counters, into: &effects) }
-    applyViewChanges(now: now, into: &effects)
-    advanceMembership(now: now, into: &effects)
-    advanceRegions(now: now)
-    advanceTuples(now: now, into: &effects)
-    advanceDirect(now: now, into: &effects)
-    advanceTransfers(now: now, into: &effects)
-    resend(now: now, into: &effects)
-    if now >= broadcasts.cycleAt { broadcasts.advanceRumours(links, now: now, counters: &counters) }
-    if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
-    if order.isAwake(now: now) {
-      order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
-    }
-    settleLarge(into: &effects, now: now)
-    advanceLifecycle(now: now, into: &effects)
-  }
-
-  /// The time at which the node must be stepped again at the latest; `never` when only input can change
-  /// anything.
-  public var nextDeadline: Instant {
-    guard lifecycle != .destroyed else { return .never }
-    var deadline = min(min(links.nextDeadline, broadcasts.repairAt), phaseDeadline)
-    deadline = min(deadline, min(broadcasts.cycleAt, membership.nextDeadline))
-    deadline = min(deadline, order.nextDeadline)
-    deadline = min(deadline, tuples.dueAt == Instant() ? tuples.nextStep(up: links.up) : tuples.dueAt)
-    if lifecycle == .connected || lifecycle == .leaving, !limits.holdsDirect {
-      deadline = min(deadline, direct.nextDeadline)
-    }
-    deadline = min(deadline, transfers.nextDeadline)
-    if links.isOpen { deadline = min(deadline, overlay.nextDeadline(links)) }
-    for slot in links.up {
-      let state = broadcasts.states[slot]
-      deadline = min(deadline, min(state.digestAt, state.resendAt))
-      deadline = min(deadline, min(links[slot].received.acknowledgeAt, coordinates.deadline(slot)))
-      if transfers.hasFragments(slot), !limits.held.contains(slot) {
-        deadline = min(deadline, links[slot].fragmentTimes.batch)
-      }
-    }
-    return limits.isHolding ? limitedDeadline(deadline) : deadline
-  }
-}
-
 // Links.
 extension Node {
   /// Tells all parts which links came and went.
@@ -307,26 +258,6 @@ extension Node {
 
 // Frames for neighbours.
 extension Node {
-  /// The kinds of messages that are due on a link.
-  @inline(__always)
-  mutating func agenda(_ slot: Int, now: Instant) -> Agenda {
-    var agenda = Agenda()
-    let tuples = tupleAgenda(slot, now: now)
-    agenda.acknowledgement = links[slot].received.acknowledgeAt <= now
-    agenda.digest = broadcasts.states[slot].digestAt <= now
-    agenda.payload =
-      (!broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot, links)
-        || broadcasts.hasRumours(slot) || tuples.records) && links[slot].window.mayPush
-    agenda.fragments =
-      transfers.hasFragments(slot) && links[slot].fragmentTimes.one <= now
-    agenda.news = membership.hasNews(for: slot, now: now)
-    agenda.word =
-      links[slot].probes.isPending || broadcasts.tree.owes(slot) || broadcasts.owesRumourControl(slot)
-      || tuples.word || direct.receipts.owesControl(slot) || transfers.owesControl(slot)
-      || coordinates.deadline(slot) <= now
-    return agenda
-  }
-
   /// Writes one frame with all that is due and fits.
   ///
   /// - Returns: Whether a frame was written.
@@ -340,14 +271,14 @@ extension Node {
     var elicits = links[slot].probes.isPending
     // For the probe, which comes behind words that may fill the rest.
     writer.reserve(MemoryLayout<UInt8>.size)
-    if agenda.word, writeControl(slot, to: &writer, now: now) { elicits = true }
+    if agenda.has(.control), writeControl(slot, to: &writer, now: now) { elicits = true }
     writer.release(MemoryLayout<UInt8>.size)
     let isProbe = elicits
     if isProbe {
       writer.write(MessageKind.probe)
       links[slot].didProbe(now: now)
     }
-    if agenda.digest {
+    if agenda.has(.digest) {
       let before = writer.count
       broadcasts.writeRequests(slot, to: &writer, links, counters: &counters)
       if writer.count > before { elicits = true }
@@ -355,30 +286,29 @@ extension Node {
     }
     // Whether it holds tuples or a part of a large message.
     var isBulky = false
-    let tellsNews = agenda.news && (!agenda.payload || !newsYields.contains(slot))
+    let sendsNews = agenda.has(.news) && (!agenda.has(.records) || !newsYields.contains(slot))
     newsYields.remove(slot)
-    if tellsNews {
+    if sendsNews {
       membership.writeLinkNews(
-        slot, limit: agenda.payload ? newsShare : .max, to: &writer, counters: &counters)
+        slot, limit: agenda.has(.records) ? newsShare : .max, to: &writer, counters: &counters)
     }
-    if agenda.payload {
-      let messages = agenda.keepsMessages ? 0 : writeMessages(slot, to: &writer, now: now)
+    if agenda.has(.records) {
+      let messages = agenda.has(.messages) ? writeMessages(slot, to: &writer, now: now) : 0
       let hasTuples =
-        !agenda.keepsTuples && tuples.talkers.contains(slot) && tuples.hasTuples(slot)
-        && tuples.writeTuples(slot, to: &writer, now: now, counters: &counters)
+        agenda.has(.tuples) && tuples.writeTuples(slot, to: &writer, now: now, counters: &counters)
       isBulky = hasTuples
       if messages > 0 || hasTuples {
         elicits = true
-      } else if tellsNews {
+      } else if sendsNews {
         newsYields.insert(slot)
       }
     }
     // A digest that is half due rides along when there is room.
-    if !agenda.digest, broadcasts.isDigestHalfDue(slot, now: now) {
+    if !agenda.has(.digest), broadcasts.isDigestHalfDue(slot, now: now) {
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     // Last, so that small messages go first.
-    if agenda.fragments {
+    if agenda.has(.fragments) {
       if transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) {
         (elicits, isBulky) = (true, true)
         links[slot].didSendFragment(now: now)

@@ -84,7 +84,6 @@ extension Broadcasts {
 
   /// Announces again the messages that the other end has not confirmed in time, and asks it to confirm.
   mutating func resend(_ slot: Int, now: Instant) {
-    guard now >= states[slot].resendAt else { return }
     states[slot].resendAt = .never
     guard hasUnsettled(slot) else { return }
     unsettled.move(to: dirty, on: slot, below: streams.placesUsed)

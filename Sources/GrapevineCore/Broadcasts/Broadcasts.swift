@@ -165,6 +165,25 @@ struct Broadcasts: ~Copyable {
   static func ownPlace(_ level: DeliveryLevel) -> Int { level == .reliable ? 0 : 1 }
 }
 
+// What is due.
+extension Broadcasts {
+  /// Returns when `Node.advanceBroadcasts` has work.
+  @inline(__always)
+  func nextDeadline(_ links: borrowing Links) -> Instant {
+    var deadline = refused.unreported == 0 ? min(repairAt, cycleAt) : Instant()
+    for slot in links.up { deadline = min(deadline, states[slot].resendAt) }
+    return deadline
+  }
+
+  /// Returns the kinds of messages to send on a link at once. The digest waits for `LinkState.digestAt`.
+  @inline(__always)
+  mutating func pending(on slot: Int, _ links: borrowing Links) -> Agenda {
+    var agenda = tree.owes(slot) || owesRumourControl(slot) ? Agenda.control : .none
+    if !repairs.isEmpty(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .messages }
+    return agenda
+  }
+}
+
 // Links.
 extension Broadcasts {
   /// A link came up: its other end is told everything.

@@ -49,13 +49,19 @@ extension Node {
     }
     return handOnSystemMessage(payload, run, now: now, into: &effects)
   }
-
 }
 
-// Repair.
+// Timed work.
 extension Node {
+  /// Resends digests, begins a cycle of rumours, and requests missing messages, as far as these are due.
+  mutating func advanceBroadcasts(now: Instant, into effects: inout Effects) {
+    resend(now: now, into: &effects)
+    broadcasts.advanceRumours(links, now: now, counters: &counters)
+    if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
+  }
+
   /// Asks for missing messages. Ordered messages no longer wait for those that are given up.
-  mutating func repair(now: Instant, into effects: inout Effects) {
+  private mutating func repair(now: Instant, into effects: inout Effects) {
     broadcasts.repairAt = .never
     var position = 0
     while position < broadcasts.streams.incompleteCount {

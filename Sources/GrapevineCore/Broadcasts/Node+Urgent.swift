@@ -55,6 +55,6 @@ extension Node {
       return
     }
     finishFrame(slot, &writer, eliciting: true, now: now, into: &effects)
-    if limits.isOn { payFrame(slot, Agenda(), now: now) }
+    if limits.isOn { payFrame(slot, .none, now: now) }
   }
 }

@@ -28,7 +28,7 @@ extension Node {
       limits.heldControl.insert(slot)
     }
     let waiting = waitingKinds(now: now)
-    limits.note(PayloadKinds.all.subtracting(waiting))
+    limits.note(.payload - waiting)
     // Words first, beside which the most pressing payload may travel.
     (limits.isForControl, limits.allowed) = (true, waiting.first)
     if flushLinks(from: first, now: now, into: &effects) { return true }
@@ -40,10 +40,10 @@ extension Node {
       if flushLinks(from: first, now: now, into: &effects) { return true }
     }
     if flushDirect(now: now, into: &effects) { return true }
-    limits.allowed = []
-    for kind in [PayloadKinds.messages, .tuples, .fragments] {
-      limits.allowed.formUnion(kind)
-      guard waiting.contains(kind) || kind == .fragments else { continue }
+    limits.allowed = .none
+    for kind in [Agenda.messages, .tuples, .fragments] {
+      limits.allowed |= kind
+      guard waiting.has(kind) || kind == .fragments else { continue }
       if flushLinks(from: first, now: now, into: &effects) { return true }
     }
     membership.didFlush(links.up, now: now)
@@ -51,61 +51,32 @@ extension Node {
   }
 
   /// The kinds of payload that some link could send.
-  private mutating func waitingKinds(now: Instant) -> PayloadKinds {
-    var kinds: PayloadKinds = []
-    for slot in links.up {
-      let agenda = agenda(slot, now: now)
-      if agenda.payload { kinds.formUnion(payloadKinds(slot)) }
-      if agenda.fragments { kinds.formUnion(.fragments) }
-    }
-    return kinds
+  private mutating func waitingKinds(now: Instant) -> Agenda {
+    var kinds = Agenda.none
+    for slot in links.up { kinds |= agenda(slot, now: now) }
+    return kinds & .payload
   }
 
-  private mutating func payloadKinds(_ slot: Int) -> PayloadKinds {
-    let hasMessages =
-      !broadcasts.repairs.isEmpty(slot) || broadcasts.hasPush(slot, links)
-      || broadcasts.hasRumours(slot)
-    var kinds: PayloadKinds = hasMessages ? .messages : []
-    if tuples.hasTuples(slot) { kinds.formUnion(.tuples) }
-    return kinds
-  }
-
-  /// Leaves on an agenda what may leave now.
-  mutating func restrict(_ agenda: inout Agenda, _ slot: Int, now: Instant) {
-    let hasWords = agenda.acknowledgement || agenda.digest || agenda.news || agenda.word
-    guard !agenda.isEmpty, hasWords || !limits.isForControl else {
-      agenda = Agenda()
-      return
-    }
+  /// Returns the part of an agenda that may be sent now.
+  mutating func restrict(_ agenda: Agenda, _ slot: Int, now: Instant) -> Agenda {
+    let control = agenda - .payload
+    guard !(limits.isForControl ? control : agenda).isEmpty else { return .none }
     guard hasRoom(slot, ahead: ByteBudget.slack, now: now) else {
-      if hasWords { limits.heldControl.insert(slot) }
+      if !control.isEmpty { limits.heldControl.insert(slot) }
       hold(slot, agenda)
-      agenda = Agenda()
-      return
+      return .none
     }
-    if !limits.isOverdue, !hasRoom(slot, ahead: ByteBudget.slack / 2, now: now) {
+    guard limits.isOverdue || hasRoom(slot, ahead: ByteBudget.slack / 2, now: now) else {
       hold(slot, agenda)
-      (agenda.payload, agenda.fragments) = (false, false)
-      return
+      return control
     }
-    keep(&agenda, slot)
-  }
-
-  /// Takes the kinds of payload from an agenda that are not allowed at present.
-  private mutating func keep(_ agenda: inout Agenda, _ slot: Int) {
-    if agenda.payload {
-      let kinds = payloadKinds(slot).intersection(limits.allowed)
-      agenda.payload = !kinds.isEmpty
-      agenda.keepsMessages = !limits.allowed.contains(.messages)
-      agenda.keepsTuples = !limits.allowed.contains(.tuples)
-    }
-    agenda.fragments = agenda.fragments && limits.allowed.contains(.fragments)
+    return control | (agenda & limits.allowed)
   }
 
   /// Notes that payload waits on a link for room. The other end is not to blame for that.
   private mutating func hold(_ slot: Int, _ agenda: Agenda) {
-    if agenda.payload || agenda.fragments { limits.held.insert(slot) }
-    if agenda.payload { broadcasts.states[slot].blockingSince = Instant() }
+    if agenda.has(.payload) { limits.held.insert(slot) }
+    if agenda.has(.records) { broadcasts.states[slot].blockingSince = Instant() }
   }
 
   func hasRoom(_ slot: Int, ahead slack: Nanoseconds, now: Instant) -> Bool {
@@ -118,10 +89,10 @@ extension Node {
     let bytes = limits.settle(counters, now: now)
     guard bytes > 0 else { return }
     if limits.linkRate > 0 { links[slot].pacing.budget.pay(bytes, rate: limits.linkRate, now: now) }
-    guard agenda.payload || agenda.fragments else { return }
+    guard agenda.has(.payload) else { return }
     limits.note(limits.allowed)
     // One frame was overdue.
-    if limits.isOverdue { limits.allowed = [] }
+    if limits.isOverdue { limits.allowed = .none }
   }
 
   /// Counts what the overlay said on a link.

@@ -1,20 +1,5 @@
 // The bytes that a node with limits has sent, and the kind of payload that goes first.
 
-/// The kinds of payload, the most pressing first.
-struct PayloadKinds: OptionSet, BitwiseCopyable {
-  var rawValue: UInt8
-
-  static let messages = PayloadKinds(rawValue: 1)
-  /// Tuples that neighbours lack, and what comparisons of maps need. Writes of tuples are messages.
-  static let tuples = PayloadKinds(rawValue: 2)
-  /// Fragments of large messages.
-  static let fragments = PayloadKinds(rawValue: 4)
-  static let all: PayloadKinds = [.messages, .tuples, .fragments]
-
-  /// The most pressing kind of these.
-  var first: PayloadKinds { PayloadKinds(rawValue: rawValue & (~rawValue &+ 1)) }
-}
-
 /// The limits of a node, and how much of them is used.
 struct SendingLimits {
   private(set) var rules = SendingRules()
@@ -32,7 +17,7 @@ struct SendingLimits {
   private(set) var flushedAt = Instant()
 
   /// The kinds of payload that may leave at present, and whether only beside a word that is due.
-  var allowed = PayloadKinds.all
+  var allowed = Agenda.payload
   var isForControl = false
   /// Whether the kind has waited for so long that it has the next frame.
   var isOverdue = false
@@ -48,7 +33,7 @@ struct SendingLimits {
 
   /// Bytes of others after which a kind that waits has a frame, in frames. Chosen here: nobody starves, and the order
   /// holds for all but a sixteenth.
-  private static var patience: UInt64 { 16 }
+  private static var turnFrames: UInt64 { 16 }
 
   init(_ configuration: Configuration) {
     overhead = UInt64(configuration.datagramOverhead + SendingRules.headers)
@@ -96,18 +81,18 @@ struct SendingLimits {
   }
 
   /// Notes that kinds had their turn, or that nothing of them waits.
-  mutating func note(_ kinds: PayloadKinds) {
-    if kinds.contains(.messages) { turns.0 = total }
-    if kinds.contains(.tuples) { turns.1 = total }
-    if kinds.contains(.fragments) { turns.2 = total }
+  mutating func note(_ kinds: Agenda) {
+    if kinds.has(.messages) { turns.0 = total }
+    if kinds.has(.tuples) { turns.1 = total }
+    if kinds.has(.fragments) { turns.2 = total }
   }
 
   /// Of the kinds that wait, one that others have passed for too long.
-  func overdue(_ waiting: PayloadKinds) -> PayloadKinds {
-    let limit = Self.patience &* frame
-    if waiting.contains(.messages), total &- turns.0 > limit { return .messages }
-    if waiting.contains(.tuples), total &- turns.1 > limit { return .tuples }
-    if waiting.contains(.fragments), total &- turns.2 > limit { return .fragments }
-    return []
+  func overdue(_ waiting: Agenda) -> Agenda {
+    let limit = Self.turnFrames &* frame
+    if waiting.has(.messages), total &- turns.0 > limit { return .messages }
+    if waiting.has(.tuples), total &- turns.1 > limit { return .tuples }
+    if waiting.has(.fragments), total &- turns.2 > limit { return .fragments }
+    return .none
   }
 }

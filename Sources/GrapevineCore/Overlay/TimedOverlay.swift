@@ -20,7 +20,7 @@ struct TimedOverlay {
   mutating func advance(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard now >= dueAt || seen != links.outline else { return }
+    guard links.isOpen, now >= dueAt || seen != links.outline else { return }
     work(&links, now: now, counters: &counters, into: &effects)
   }
 
@@ -34,6 +34,7 @@ struct TimedOverlay {
 
   /// The earliest time at which `advance` has work.
   func nextDeadline(_ links: borrowing Links) -> Instant {
-    dueAt != Instant() && seen == links.outline ? dueAt : algorithm.nextDeadline(links)
+    guard links.isOpen else { return .never }
+    return dueAt != Instant() && seen == links.outline ? dueAt : algorithm.nextDeadline(links)
   }
 }

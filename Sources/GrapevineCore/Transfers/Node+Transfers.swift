@@ -104,12 +104,6 @@ extension Node {
       transfers.didRelease(place, now: now)
     }
   }
-
-  /// Does the due work for large messages.
-  mutating func advanceTransfers(now: Instant, into effects: inout Effects) {
-    guard now >= transfers.nextDeadline else { return }
-    transfers.advance(routes, now: now, counters: &counters, into: &effects)
-  }
 }
 
 extension Node {

@@ -229,14 +229,3 @@ extension Node {
       tuples.message(mark), level: .reliable, isTagged: true, links, now: now, counters: &counters)
   }
 }
-
-extension Node {
-  /// Whether a link has a question about tuples to send, and whether it has tuples to send.
-  @inline(__always)
-  mutating func tupleAgenda(_ slot: Int, now: Instant) -> (word: Bool, records: Bool) {
-    guard tuples.talkers.contains(slot) else { return (false, false) }
-    let agenda = (word: tuples.owesControl(slot, now: now), records: tuples.hasTuples(slot))
-    if !agenda.word, !agenda.records { tuples.talkers.remove(slot) }
-    return agenda
-  }
-}

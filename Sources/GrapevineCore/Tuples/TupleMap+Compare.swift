@@ -18,7 +18,7 @@ extension TupleMap {
   /// Time after the last question for which a sketch stays frozen, and the limit for all questions together. Chosen
   /// here.
   private static var freezeTime: Nanoseconds { 1_000_000_000 }
-  static var freezeLimit: Nanoseconds { 10_000_000_000 }
+  private static var freezeLimit: Nanoseconds { 10_000_000_000 }
   /// Versions asked for that may be on their way. Chosen here: 4 datagrams of questions.
   private static var outstandingLimit: Int { 512 }
   /// Growths of the sketch that a neighbour may ask for. Chosen here: each takes a tenth of a second for 10^6 tuples.
@@ -372,9 +372,12 @@ extension TupleMap {
     }
   }
 
+  /// When a frozen sketch is released.
+  var thawAt: Instant { frozenUntil == .never ? .never : min(frozenUntil, frozenSince + Self.freezeLimit) }
+
   /// Lets go of a sketch that nobody asks for any more.
   mutating func advanceFreeze(now: Instant) {
-    guard frozenUntil != .never, now >= min(frozenUntil, frozenSince + Self.freezeLimit) else { return }
+    guard now >= thawAt else { return }
     frozenUntil = .never
     if session.phase == .idle || now >= frozenSince + Self.freezeLimit { sketch.thaw() }
     if session.phase == .idle, !sketch.isGrowing { sketch.shrink(to: Sketch.startSize) }

@@ -53,7 +53,7 @@ extension TupleMap {
     var deadline = min(
       min(syncAt, sessionDeadline), min(partsDeadline, min(markAt, min(readiness.decideAt, handoverEnd))))
     deadline = min(deadline, writers.deadline(ephemeralGrace))
-    if frozenUntil != .never { deadline = min(deadline, min(frozenUntil, frozenSince + Self.freezeLimit)) }
+    deadline = min(deadline, thawAt)
     if let due = timers.due { deadline = min(deadline, clock.instant(of: due)) }
     if defendedCount > 0 { deadline = min(deadline, defendAt) }
     if marks.isDirty { deadline = min(deadline, settleAt) }

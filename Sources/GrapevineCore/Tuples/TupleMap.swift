@@ -163,8 +163,21 @@ struct TupleMap: ~Copyable {
     dueBy = clock.told
   }
 
-  /// When a step has something to do here, unless something changes before.
-  func nextStep(up: SlotSet) -> Instant { min(nextDeadline(up: up), watch.tellAt) }
+  /// Returns when a step has work here, unless something changes before.
+  @inline(__always)
+  func deadline(up: SlotSet) -> Instant { dueAt == Instant() ? nextStep(up: up) : dueAt }
+
+  /// Returns the kinds of messages to send on a link. An idle link is not checked again until the next change or step.
+  @inline(__always)
+  mutating func pending(on slot: Int, now: Instant) -> Agenda {
+    guard talkers.contains(slot) else { return .none }
+    var agenda = owesControl(slot, now: now) ? Agenda.control : .none
+    if hasTuples(slot) { agenda |= .tuples }
+    if agenda.isEmpty { talkers.remove(slot) }
+    return agenda
+  }
+
+  private func nextStep(up: SlotSet) -> Instant { min(nextDeadline(up: up), watch.tellAt) }
 
   /// Bytes of the tables of a full map.
   static func bytes(_ configuration: Configuration) -> Int {

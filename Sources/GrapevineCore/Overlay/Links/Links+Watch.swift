@@ -13,17 +13,31 @@ extension Links {
   mutating func advance(now: Instant, counters: inout Counters, into effects: inout Effects) {
     if now >= watchAt { watchNext(now: now) }
     for slot in timed {
-      switch links[slot].phase {
-      case .free: continue
-      case .greeting, .connecting:
-        if links[slot].handshake.nextAttempt <= now {
+      if now >= deadline(of: slot) {
+        if links[slot].phase == .up {
+          watch(slot, now: now, counters: &counters, into: &effects)
+        } else {
           attempt(slot, now: now, counters: &counters, into: &effects)
         }
-      case .up:
-        watch(slot, now: now, counters: &counters, into: &effects)
-        if !links[slot].window.isWaiting, links[slot].probes.count == 0 { awaiting.remove(slot) }
       }
+      if deadline(of: slot) == .never { awaiting.remove(slot) }
     }
+  }
+
+  /// Returns when a handshake or a link needs attention.
+  @inline(__always)
+  private func deadline(of slot: Int) -> Instant {
+    switch links[slot].phase {
+    case .free: .never
+    case .greeting, .connecting: links[slot].handshake.nextAttempt
+    case .up: min(links[slot].window.expiresAt, min(links[slot].probes.nextAt, timeout(of: slot)))
+    }
+  }
+
+  /// Returns when a link whose probes stay unanswered is dropped at the latest.
+  @inline(__always)
+  private func timeout(of slot: Int) -> Instant {
+    links[slot].probes.count > 0 ? links[slot].probes.firstAt + linkTimeout : .never
   }
 
   /// Handshakes, and links on which an answer may be missing: others have nothing to do.
@@ -32,9 +46,7 @@ extension Links {
   private mutating func watch(
     _ slot: Int, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    if links[slot].isGone(now: now)
-      || links[slot].probes.count > 0 && now >= links[slot].probes.firstAt + linkTimeout
-    {
+    if links[slot].isGone(now: now) || now >= timeout(of: slot) {
       drop(slot, because: .timedOut, now: now, counters: &counters, into: &effects)
       return
     }
@@ -44,19 +56,9 @@ extension Links {
 
   /// The earliest time at which `advance` has work.
   var nextDeadline: Instant {
-    var deadline = watchAt
-    for slot in timed {
-      switch links[slot].phase {
-      case .free: continue
-      case .greeting, .connecting: deadline = min(deadline, links[slot].handshake.nextAttempt)
-      case .up:
-        if links[slot].probes.count > 0 {
-          deadline = min(deadline, min(links[slot].probes.nextAt, links[slot].probes.firstAt + linkTimeout))
-        }
-        deadline = min(deadline, links[slot].window.expiresAt)
-      }
-    }
-    return deadline
+    var first = watchAt
+    for slot in timed { first = min(first, deadline(of: slot)) }
+    return first
   }
 
   /// The time between two checks of all neighbours. Chosen here: longer than the probes of one.

@@ -1,0 +1,74 @@
+// When work is due: the one place that asks the engines.
+//
+// An engine answers two questions. Its `nextDeadline` is when `advance` has work for it; `pending(on:)` is what it can send
+// on a link at once. Messages that wait for a time have it in `timers`. A deadline without work would be a busy loop, and
+// work without a deadline a stall.
+
+extension Node {
+  /// Does the work that is due at `now`; call `flush` afterwards.
+  public mutating func advance(now: Instant, into effects: inout Effects) {
+    guard lifecycle != .destroyed else { return }
+    links.advance(now: now, counters: &counters, into: &effects)
+    learnCandidates(now: now)
+    overlay.advance(&links, now: now, counters: &counters, into: &effects)
+    applyViewChanges(now: now, into: &effects)
+    advanceMembership(now: now, into: &effects)
+    advanceRegions(now: now)
+    advanceTuples(now: now, into: &effects)
+    advanceDirect(now: now, into: &effects)
+    if now >= transfers.nextDeadline {
+      transfers.advance(routes, now: now, counters: &counters, into: &effects)
+    }
+    if now >= broadcasts.nextDeadline(links) { advanceBroadcasts(now: now, into: &effects) }
+    if order.isAwake(now: now) {
+      order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
+    }
+    settleLarge(into: &effects, now: now)
+    advanceLifecycle(now: now, into: &effects)
+  }
+
+  /// The time at which the node must be stepped again at the latest; `never` when only input can change
+  /// anything.
+  public var nextDeadline: Instant {
+    guard lifecycle != .destroyed else { return .never }
+    var deadline = min(links.nextDeadline, overlay.nextDeadline(links))
+    deadline = min(deadline, min(membership.nextDeadline, tuples.deadline(up: links.up)))
+    deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
+    deadline = min(deadline, min(broadcasts.nextDeadline(links), order.nextDeadline))
+    deadline = min(deadline, phaseDeadline)
+    for slot in links.up {
+      var timers = timers(slot)
+      // Fragments that wait for a limit are sent when that has room.
+      if limits.held.contains(slot) { timers.fragments = (.never, .never) }
+      deadline = min(deadline, timers.deadline)
+    }
+    return limits.isHolding ? limitedDeadline(deadline) : deadline
+  }
+
+  private var directDeadline: Instant {
+    let isMember = lifecycle == .connected || lifecycle == .leaving
+    return isMember && !limits.holdsDirect ? direct.nextDeadline : .never
+  }
+
+  /// Returns when the timed messages of a link are due.
+  @inline(__always)
+  func timers(_ slot: Int) -> LinkTimers {
+    LinkTimers(
+      acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt,
+      coordinates: coordinates.deadline(slot),
+      fragments: transfers.hasFragments(slot) ? links[slot].fragmentTimes : (.never, .never))
+  }
+
+  /// Returns the kinds of messages that are due on a link, and that its window has room for.
+  @inline(__always)
+  mutating func agenda(_ slot: Int, now: Instant) -> Agenda {
+    var agenda = timers(slot).due(at: now)
+    agenda |= broadcasts.pending(on: slot, links)
+    agenda |= tuples.pending(on: slot, now: now)
+    if membership.hasNews(for: slot, now: now) { agenda |= .news }
+    if links[slot].probes.isPending || direct.receipts.owesControl(slot) || transfers.owesControl(slot) {
+      agenda |= .control
+    }
+    return agenda.has(.records) && !links[slot].window.mayPush ? agenda - .records : agenda
+  }
+}
