@@ -73,10 +73,10 @@ extension Broadcasts {
       let size = variableLength(UInt64(entry.length)) + Int(entry.length)
       // The count takes its bytes only from the second message on.
       guard size + (count == 0 ? 0 : variableLength(UInt64(count + 1))) <= room else { break }
-      guard entry.stream == first.stream, entry.sequence == first.sequence &+ UInt64(count),
-        entry.hops == first.hops, entry.isTagged == first.isTagged, entry.targets.contains(slot),
-        age == 0 || entry.sentAt == first.sentAt
-      else { break }
+      let isNext = entry.stream == first.stream && entry.sequence == first.sequence &+ UInt64(count)
+      let sharesHeader = entry.hops == first.hops && entry.isTagged == first.isTagged
+      let sharesAge = age == 0 || entry.sentAt == first.sentAt
+      guard isNext, sharesHeader, sharesAge, entry.targets.contains(slot) else { break }
       room -= size
       count += 1
       index &+= 1

@@ -194,36 +194,47 @@ extension Broadcasts {
   /// copies.
   private static var spareLinks: Int { 4 }
 
-  /// Nothing but duplicates of a reliable stream came on a link.
+  /// Prunes a link that has brought only duplicates of a stream.
+  ///
+  /// - Parameter parent: The slot that brought the stream's last new message.
   mutating func didBringDuplicate(
     _ slot: Int, _ level: DeliveryLevel, parent: UInt8, _ links: borrowing Links, now: Instant
   ) {
-    guard strategy == .plumtree, level == .reliable, Int(parent) != slot,
-      !links.configuration.ablations.contains(.prunes),
-      now >= states[slot].askedAt + Self.requestSettles,
-      now >= states[slot].prunedAt + pruneSettles(slot),
-      parent == MessageLog.ownSource || tree.isEager(Int(parent)),
-      !pace.isLossy(now: now) || tree.eager.count > Self.spareLinks
-    else { return }
+    guard strategy == .plumtree, level == .reliable, !links.configuration.ablations.contains(.prunes) else {
+      return
+    }
+    let isRedundant = Int(parent) != slot && (parent == MessageLog.ownSource || tree.isEager(Int(parent)))
+    guard isRedundant, !expectsDuplicates(slot, now: now), !needsSpareLinks(now: now) else { return }
+    prune(slot, now: now)
+  }
+
+  /// Whether copies may still be in flight on a link, after a request or a PRUNE of ours.
+  private func expectsDuplicates(_ slot: Int, now: Instant) -> Bool {
+    now < states[slot].askedAt + Self.requestSettles || now < states[slot].prunedAt + pruneSettles(slot)
+  }
+
+  /// Whether messages are lost, and the tree has no more links than it keeps for that.
+  private func needsSpareLinks(now: Instant) -> Bool {
+    pace.isLossy(now: now) && tree.eager.count <= Self.spareLinks
+  }
+
+  private mutating func prune(_ slot: Int, now: Instant) {
     states[slot].prunedAt = now
     tree.prune(slot)
   }
 
-  /// A neighbour announces a message that came to us by a longer way: takes the shorter one
-  /// (SRDS 2007 §3.8).
+  /// Replaces a stream's parent by a lazy neighbour that announces a message with far fewer hops (SRDS 2007 §3.8).
   mutating func considerShorterWay(
     _ slot: Int, _ place: Int, floor: UInt64, hops: UInt8, _ links: borrowing Links, now: Instant
   ) {
-    guard strategy == .plumtree, !(tree.eager | tree.quiet).contains(slot),
-      let index = log.find(stream: place, sequence: floor),
-      log[index].hops >= hops, log[index].hops - hops > links.configuration.optimisationThreshold,
-      now >= states[slot].prunedAt + Self.requestSettles
-    else { return }
+    let isLazy = strategy == .plumtree && !(tree.eager | tree.quiet).contains(slot)
+    guard isLazy, let index = log.find(stream: place, sequence: floor) else { return }
     let parent = Int(streams[place].parent)
-    guard parent != slot, tree.isEager(parent) else { return }
+    let isShorter = Int(log[index].hops) - Int(hops) > links.configuration.optimisationThreshold
+    let wasJustPruned = now < states[slot].prunedAt + Self.requestSettles
+    guard isShorter, tree.isEager(parent), !wasJustPruned else { return }
     tree.graft(slot)
-    states[parent].prunedAt = now
-    tree.prune(parent)
+    prune(parent, now: now)
   }
 
   /// Neighbours far away, where others are near.

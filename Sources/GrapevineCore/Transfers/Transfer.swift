@@ -200,6 +200,20 @@ final class Transfer {
 
   var received: Int { store?.count ?? 0 }
 
+  /// Whether the application is still to receive it.
+  var awaitsDelivery: Bool { phase == .waiting || phase == .receiving || isUndelivered }
+
+  /// Whether cancelling it here has an effect.
+  var isCancellable: Bool {
+    guard phase != .ended else { return false }
+    return isOwn ? !isHandedOver : phase != .complete || isHeldBack
+  }
+
+  /// Whether an announcement restarts it: its fragments were forged, or arrived much too early.
+  func isSuperseded(by announced: TransferHead) -> Bool {
+    head != announced || wasUnannounced && phase == .ended
+  }
+
   /// Which message it is, when that is known.
   var id: TransferID? {
     announcement.map { TransferID(origin: MemberID(head.origin), sequence: $0.sequence) }

@@ -78,7 +78,7 @@ extension Transfers {
     let number = UInt32(truncatingIfNeeded: announcement.sequence)
     if announcement.isWithdrawal {
       guard let place = place(of: announcement.origin, number), let transfer = places[place],
-        transfer.phase != .ended, transfer.phase != .complete || transfer.isUndelivered
+        transfer.awaitsDelivery
       else { return true }
       end(
         transfer,
@@ -94,10 +94,7 @@ extension Transfers {
       return true
     }
     var found = place(of: announcement.origin, number)
-    if let place = found, let transfer = places[place],
-      transfer.head != announcement.head || transfer.wasUnannounced && transfer.phase == .ended
-    {
-      // Its fragments were forged, or came much too early: it begins anew.
+    if let place = found, let transfer = places[place], transfer.isSuperseded(by: announcement.head) {
       remove(place)
       found = nil
     }
@@ -128,8 +125,7 @@ extension Transfers {
   /// Large messages that were announced and not delivered.
   var undelivered: [MessageID] {
     let begun = places.compactMap { transfer in
-      guard let transfer, !transfer.isOwn,
-        transfer.phase == .waiting || transfer.phase == .receiving || transfer.isUndelivered
+      guard let transfer, !transfer.isOwn, transfer.awaitsDelivery
       else { return nil as Announcement? }
       return transfer.announcement
     }

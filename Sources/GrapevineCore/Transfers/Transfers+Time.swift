@@ -96,7 +96,8 @@ extension Transfers {
     let giveUpAt = transfer.lastNew + limit
     guard !isComplete else { return schedule(transfer, at: giveUpAt) }
     let stallAt = transfer.lastNew + stallTime(transfer, routes)
-    if now >= stallAt || transfer.parent == nil && transfer.received > 0 && now >= transfer.askAt {
+    let hasLostParent = transfer.parent == nil && transfer.received > 0
+    if now >= stallAt || hasLostParent && now >= transfer.askAt {
       seek(transfer, routes, now: now)
       return schedule(transfer, at: max(now + stallTime(transfer, routes), transfer.askAt))
     }
@@ -353,8 +354,7 @@ extension Transfers {
     _ id: TransferID, _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     guard let place = place(of: id.origin.value, UInt32(truncatingIfNeeded: id.sequence)),
-      let transfer = places[place], transfer.phase != .ended,
-      transfer.isOwn ? !transfer.isHandedOver : transfer.phase != .complete || transfer.isHeldBack
+      let transfer = places[place], transfer.isCancellable
     else { return cancelWaiting(id, counters: &counters, into: &effects) }
     counters.transfersCancelled &+= 1
     end(transfer, .cancelled(id), routes, now: now, counters: &counters, into: &effects)

@@ -234,10 +234,10 @@ extension TupleMap {
       news.hasLost = true
       return .deferred
     }
-    guard table.hasRoom(for: record, at: place),
-      isOwn || isRecalled || place != nil || !record.traits.contains(.tombstone)
-        || table.tombstoneCount < rules.capacity / 2
-    else {
+    // Removals of unknown keys from other members may fill half of the table.
+    let isForeignRemoval = !isOwn && !isRecalled && place == nil && record.traits.contains(.tombstone)
+    let exceedsShare = isForeignRemoval && table.tombstoneCount >= rules.capacity / 2
+    guard table.hasRoom(for: record, at: place), !exceedsShare else {
       counters.tuplesRefusedFull &+= 1
       return .refused
     }

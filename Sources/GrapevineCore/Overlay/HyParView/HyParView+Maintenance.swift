@@ -44,9 +44,8 @@ extension HyParView {
     nextConnect = now + links.jittered(searchPause)
     // With few neighbours, a contact has its turn as often as remembered addresses, which may all be dead.
     // A node that leaves has no time for these.
-    if links.neighbourCount * 2 < target, links.isLeaving || links.generator.chance(0.5), now >= nextContact,
-      let contact = links.freeContact()
-    {
+    let isContactsTurn = links.neighbourCount * 2 < target && (links.isLeaving || links.generator.chance(0.5))
+    if isContactsTurn, now >= nextContact, let contact = links.freeContact() {
       nextContact = now + links.jittered(contactBackoff)
       links.lengthen(&contactBackoff, limit: lonelyLimit(links) ?? 5_000_000_000)
       links.greet(contact, peer: 0, need: need, now: now)
