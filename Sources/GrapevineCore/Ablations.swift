@@ -1,4 +1,4 @@
-// Rules that can be broken on purpose, to show that the figures of the simulator would tell.
+// Rules that can be broken on purpose, to show that the figures of the simulator would reveal it.
 
 /// Rules of the protocols that a node leaves out. For tests of the simulator; no cluster works well without them.
 package struct Ablations: OptionSet, Sendable, Equatable {
@@ -20,7 +20,7 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let localHealth = Ablations(rawValue: 1 << 5)
   /// Lifeguard: every suspicion has the least time.
   package static let confirmations = Ablations(rawValue: 1 << 6)
-  /// Lifeguard: suspects are not told first.
+  /// Lifeguard: suspects are not notified first.
   package static let buddy = Ablations(rawValue: 1 << 7)
   /// Probes have the configured timeout, without regard to measured round trips.
   package static let measuredTimeouts = Ablations(rawValue: 1 << 8)
@@ -30,28 +30,28 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let refutation = Ablations(rawValue: 1 << 10)
   /// A reported failure counts at once, from any member.
   package static let surprise = Ablations(rawValue: 1 << 11)
-  /// Tuples: memories of removals are given up at once.
+  /// Tuples: memories of removals are discarded at once.
   package static let tombstones = Ablations(rawValue: 1 << 12)
   /// Tuples: a node that was away for long brings back tuples that were removed meanwhile.
   package static let yielding = Ablations(rawValue: 1 << 13)
-  /// Tuples: the version that came last counts, whenever it was written.
+  /// Tuples: the version received last counts, whenever it was written.
   package static let versionOrder = Ablations(rawValue: 1 << 14)
-  /// Order: messages are delivered as they come.
+  /// Order: messages are delivered as they arrive.
   package static let order = Ablations(rawValue: 1 << 15)
-  /// Large messages: fragments go on only once all have come.
+  /// Large messages: fragments are forwarded only once all have arrived.
   package static let pipelining = Ablations(rawValue: 1 << 16)
   /// Large messages: no parity is sent.
   package static let parity = Ablations(rawValue: 1 << 17)
 
-  /// Tuples: since when a member has been in touch is neither kept over a restart nor taken over from neighbours.
+  /// Tuples: since when a member has been in touch is neither kept over a restart nor adopted from neighbours.
   package static let continuity = Ablations(rawValue: 1 << 18)
   /// Tuples: a clock that is behind at the start counts for more than the time of the store.
   package static let storeTime = Ablations(rawValue: 1 << 19)
-  /// Tuples: removals that a member missed, or that came before it joined, stay for the whole horizon.
+  /// Tuples: removals that a member missed, or that happened before it joined, stay for the whole horizon.
   package static let earlyRelease = Ablations(rawValue: 1 << 20)
   /// Broadcasts: the stream of a sender stays while the log has a message of it.
   package static let streamRelease = Ablations(rawValue: 1 << 21)
-  /// Members: a returning node that reaches nobody gives up the addresses that it remembered.
+  /// Members: a returning node that reaches nobody discards the addresses that it remembered.
   package static let returning = Ablations(rawValue: 1 << 22)
 
   /// SWIM as in the paper of 2002, without Lifeguard and later additions.

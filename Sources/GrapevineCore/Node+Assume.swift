@@ -1,9 +1,9 @@
-// A cluster that is there at once, for simulations too large to let every node join.
+// A cluster that is there at once, for simulations too large for every node to join.
 
 extension Node {
-  /// Makes a node that has not joined a member with the given neighbours, as if it had shaken hands with each.
+  /// Makes a node that has not joined a member with these neighbours, as if it had shaken hands with each.
   ///
-  /// Both ends of every link must be told so. The keys follow from the ids, which everybody can know: nothing
+  /// Call it at both ends of every link. The keys follow from the ids, which everybody can know: nothing
   /// for a network that others can reach.
   ///
   /// - Parameter neighbours: As many as the view holds; more are ignored.
@@ -22,7 +22,7 @@ extension Node {
 }
 
 extension Links {
-  /// Takes a link for granted.
+  /// Establishes a link without a handshake.
   fileprivate mutating func assume(
     _ record: PeerRecord, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {

@@ -33,7 +33,7 @@ extension Node {
         guard effects.datagrams.hasRoom else { return true }
         let hasWritten = writeFrame(slot, agenda, now: now, into: &effects)
         if limits.isOn { payFrame(slot, agenda, now: now) }
-        // An empty frame may come from requests for messages that are gone. The next requested ones may still be
+        // An empty frame may result from requests for messages that have left the log. The next requested ones may still be
         // there.
         guard hasWritten || agenda.has(.records) && !broadcasts.repairs.isEmpty(slot) else { break }
         inVain = hasWritten ? 0 : inVain + 1
@@ -43,16 +43,16 @@ extension Node {
     return false
   }
 
-  /// Frames in a row that may stay empty for one link; its remaining requests are dropped then, and have to come
+  /// Frames in a row that may stay empty for one link; its remaining requests are dropped then, and have to be sent
   /// again. Chosen here.
   private static var lookupsInVain: Int { 4 }
 
-  /// Bytes of a datagram that news about members take while messages wait, but for one piece that is longer: the
+  /// Bytes of a datagram that news about members use while messages wait, but for one piece that is longer: the
   /// rest, and all where there is no news, is for messages. A message that does not fit into the rest has the next
   /// datagram to itself. Chosen here: a quarter.
   var newsShare: Int { configuration.datagramLimit / 4 }
 
-  /// Completes a frame and gives it to the driver.
+  /// Completes a frame and queues it for the driver.
   @inline(__always)
   mutating func finishFrame(
     _ slot: Int, _ writer: inout Writer, eliciting: Bool, now: Instant, into effects: inout Effects
@@ -97,7 +97,7 @@ extension Node {
     links[slot].received.didAcknowledge()
   }
 
-  /// The slot to flush first: each takes its turn.
+  /// Returns the slot to flush first: each has its turn.
   mutating func takeTurn() -> Int {
     nextSlot = nextSlot + 1 < links.viewSlots ? nextSlot + 1 : 0
     return nextSlot

@@ -74,7 +74,7 @@ extension Node {
       payload, level: level, isTagged: isTagged && payload.first != 0, links, now: now, counters: &counters)
   }
 
-  /// Leaves: sends neighbours the messages that they lack, says goodbye, and becomes disconnected within
+  /// Leaves: sends neighbours the messages that they lack, notifies them, and becomes disconnected within
   /// `leaveTimeout`, or later while tuples are handed over that only this node has.
   public mutating func leave(now: Instant, into effects: inout Effects) {
     switch lifecycle {
@@ -100,7 +100,7 @@ extension Node {
     enter(.destroyed, into: &effects)
   }
 
-  /// Says that the application takes deliveries again after `Effects.deliveries` was full.
+  /// Notifies the node that the application accepts deliveries again after `Effects.deliveries` was full.
   public mutating func resumeDelivery(now: Instant) {
     broadcasts.resumeRequests(now: now)
     order.resume(now: now)
@@ -110,7 +110,7 @@ extension Node {
 
 // Steps from one state to the next.
 extension Node {
-  /// Finishes joining or leaving, or gives it up, when that is due.
+  /// Finishes joining or leaving, or aborts it, when that is due.
   mutating func advanceLifecycle(now: Instant, into effects: inout Effects) {
     switch lifecycle {
     case .joining where links.contacts.isEmpty && !links.awaitsContacts:
@@ -159,7 +159,7 @@ extension Node {
 
   /// Whether members that stay have the latest messages, if there is anybody.
   ///
-  /// Neighbours that leave too may go before they have passed a message on, and a full member gives up its youngest
+  /// Neighbours that leave too may disconnect before they have forwarded a message, and a full member drops its youngest
   /// neighbours for newcomers. Then another neighbour is looked for.
   private func isInherited(now: Instant) -> Bool {
     var heirs = links.up

@@ -1,7 +1,7 @@
 // Input: arriving datagrams.
 
 extension Node {
-  /// Takes one datagram. A malformed one is counted, and nothing else happens.
+  /// Handles one datagram. A malformed one is counted, and nothing else happens.
   ///
   /// - Parameters:
   ///   - datagram: Its bytes, as received.

@@ -1,4 +1,4 @@
-// Work that a node has taken on and not finished.
+// Work that a node has accepted and not finished.
 
 /// The number of waiting items of each kind.
 package struct Backlog: Sendable, Equatable {
@@ -66,7 +66,7 @@ extension Node {
     return backlog
   }
 
-  /// Whether this node has all of a reliable message, or has given it up.
+  /// Whether this node has all of a reliable message, or has skipped it.
   package func holds(_ sequence: UInt64, of origin: MemberID) -> Bool {
     broadcasts.streams.hasTaken((origin.value, sequence)) && !transfers.isUnderWay(origin.value, sequence)
   }

@@ -1,4 +1,4 @@
-// When work is due: the one place that asks the engines.
+// When work is due: the one file that asks the engines.
 //
 // An engine answers two questions. Its `nextDeadline` is when `advance` has work for it; `pending(on:)` is what it can send
 // on a link at once. Messages that wait for a time have it in `timers`. A deadline without work would be a busy loop, and

@@ -1,18 +1,18 @@
 // A member of the cluster, without anything that belongs to an operating system.
 //
-// Datagrams, commands and the time go in; datagrams, deliveries and events come out into the caller's `Effects`. A
+// Datagrams, commands and the time are the input; datagrams, deliveries and events are written to the caller's `Effects`. A
 // driver is a loop of four steps: `receive` each datagram, `advance` to the present, `flush` and send until nothing
 // is left, sleep until `nextDeadline`. The node connects these parts:
 //
-// - Neighbours (HyParView): a few links to members chosen by chance; where one breaks, another member takes its place.
-// - Broadcasts (Plumtree): messages travel along a tree of these links. Neighbours tell what they hold, and ask for what
+// - Neighbours (HyParView): a few links to members chosen by chance; where one breaks, another member replaces it.
+// - Broadcasts (Plumtree): messages travel along a tree of these links. Neighbours announce what they hold, and request what
 //   they miss.
 // - Order: a message waits until those before it are delivered.
 // - Members (SWIM, Lifeguard): each member probes others in turn, and a silent one has time to object before it counts
 //   as failed.
 // - Tuples: writes are broadcast and the latest wins. Neighbours compare their maps by sketches that are as long as their
 //   differences.
-// - Large messages: fragments travel along the same tree as they come.
+// - Large messages: fragments travel along the same tree as they arrive.
 // - Messages to one member: sent to its address until it confirms them.
 // - Distances and regions (Vivaldi): near members become neighbours, and a message crosses to other regions once.
 //
@@ -21,12 +21,12 @@
 
 /// A node of the gossip cluster as a state machine.
 ///
-/// It reads no clock, owns no socket and draws no entropy: the same seed and the same inputs give the same
-/// outputs, to the byte. Times must not go backwards.
+/// It reads no clock, owns no socket and draws no entropy: the same seed and the same inputs produce the same
+/// outputs, to the byte. Times must not decrease.
 ///
 /// ## Topics
 ///
-/// ### What comes out
+/// ### Output
 ///
 /// - ``Effects``
 /// - ``DatagramBuffer``
@@ -34,7 +34,7 @@
 /// - ``ChangeBuffer``
 /// - ``DirectBuffer``
 ///
-/// ### What goes in
+/// ### Input
 ///
 /// - ``Instant``
 /// - ``Nanoseconds``
@@ -57,7 +57,7 @@ public struct Node: ~Copyable {
   public let identity: MemberID
   /// The configuration it was created with.
   public let configuration: Configuration
-  /// Where it is in its life.
+  /// Its state, from joining to leaving.
   public internal(set) var lifecycle = Lifecycle.initialized
   /// The counters since the start.
   public internal(set) var counters = Counters()
@@ -88,7 +88,7 @@ public struct Node: ~Copyable {
   ///   - identity: The identity of this run, drawn by the driver and new for every run.
   ///   - seed: Decides every random choice; from the system's entropy outside of simulations.
   ///   - receiveWindow: Datagrams of full size that the driver's receive buffer holds.
-  ///   - advertised: The address for others, if the driver knows it; else the first neighbour tells the address it
+  ///   - advertised: The address for others, if the driver knows it; else the first neighbour reports the address it
   ///     sees.
   /// - Throws: `ConfigurationError` when a value is out of its limits.
   public init(
@@ -116,7 +116,7 @@ public struct Node: ~Copyable {
     compression = LinkCompression(configuration)
   }
 
-  /// Bytes that the tables of all parts take when they are full.
+  /// Returns the bytes that the tables of all parts use when they are full.
   static func bytes(_ configuration: Configuration) -> Int {
     let parts = [
       Links.bytes, Broadcasts.bytes, OrderKeeper.bytes, Membership.bytes, TupleMap.bytes,
@@ -129,7 +129,7 @@ public struct Node: ~Copyable {
 
 // Links.
 extension Node {
-  /// Tells all parts which links came and went.
+  /// Notifies all engines of links that were established or closed.
   @inline(__always)
   mutating func applyViewChanges(now: Instant, into effects: inout Effects) {
     guard links.hasChanges || lifecycle == .joining || broadcasts.strategy == .rumour else { return }
@@ -231,7 +231,7 @@ extension Node {
 
   /// Hands a broadcast to the part of the node that it is for.
   ///
-  /// - Returns: Whether there was room for it; otherwise it is to come again.
+  /// - Returns: Whether there was room for it; otherwise it is requested again.
   mutating func handOnSystemMessage(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
@@ -269,7 +269,7 @@ extension Node {
     writer.write(links[slot].window.nextNumber)
     if links[slot].received.needsAcknowledgement { writeAcknowledgement(slot, to: &writer) }
     var elicits = links[slot].probes.isPending
-    // For the probe, which comes behind words that may fill the rest.
+    // For the probe, which follows control messages that may fill the rest.
     writer.reserve(MemoryLayout<UInt8>.size)
     if agenda.has(.control), writeControl(slot, to: &writer, now: now) { elicits = true }
     writer.release(MemoryLayout<UInt8>.size)
@@ -307,7 +307,7 @@ extension Node {
     if !agenda.has(.digest), broadcasts.isDigestHalfDue(slot, now: now) {
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
-    // Last, so that small messages go first.
+    // Last, so that small messages are sent first.
     if agenda.has(.fragments) {
       if transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) {
         (elicits, isBulky) = (true, true)

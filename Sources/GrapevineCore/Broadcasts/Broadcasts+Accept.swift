@@ -1,7 +1,7 @@
-// Taking messages in. `Node.receiveGossip` calls these steps for each message, and decides which part of the node
+// Receiving messages. `Node.receiveGossip` calls these steps for each message, and decides which part of the node
 // gets it.
 
-/// What a frame states about its next run of messages.
+/// The age and the urgency of a frame's next run of messages.
 struct GossipPrefix {
   /// In units of `CoarseTime`; 0 for new messages.
   private(set) var age: UInt32 = 0
@@ -24,13 +24,13 @@ struct GossipPrefix {
 struct GossipRun: ~Copyable {
   private let inPlace = InPlace()
   let header: GossipHeader
-  /// The link that they come on.
+  /// The link that they are received on.
   let slot: Int
-  /// The place of their stream, and its state before the first of them.
+  /// The index of their stream, and its state before the first of them.
   let place: Int
   let parent: UInt8
   let floorBefore: UInt64
-  /// How far they have come, this link included.
+  /// The hops that they have travelled, this link included.
   let hops: UInt8
   /// The message that is being read, and the last one.
   var sequence: UInt64
@@ -57,9 +57,9 @@ struct GossipRun: ~Copyable {
 }
 
 extension Broadcasts {
-  /// Begins to take a run of messages.
+  /// Begins to receive a run of messages.
   ///
-  /// - Returns: Nil when none of them is to be taken: `skip` passes over them.
+  /// - Returns: Nil when none of them is to be accepted: `skip` passes over them.
   @inline(__always)
   mutating func begin(
     _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, _ links: borrowing Links, now: Instant,
@@ -69,14 +69,14 @@ extension Broadcasts {
       let place = place(header.origin, header.level, links, now: now, counters: &counters)
     else { return nil }
     streams[place].lastActive = now
-    // An urgent message says nothing of those that it has passed by: they are not missing.
+    // An urgent message proves nothing about those that it has overtaken: they are not missing.
     if !prefix.isUrgent { show(header, at: place, from: slot) }
     return GossipRun(
       header, from: slot, place: place, isUrgent: prefix.isUrgent, arrival(age: prefix.age, now: now),
       stream: streams[place])
   }
 
-  /// Notes that a neighbour has these messages of a stream.
+  /// Records that a neighbour has these messages of a stream.
   @inline(__always)
   private mutating func show(_ header: GossipHeader, at place: Int, from slot: Int) {
     streams[place, on: slot].show(header.first, through: header.last)
@@ -111,7 +111,7 @@ extension Broadcasts {
     return false
   }
 
-  /// Notes that messages come late, when one that had been asked for comes by the tree, too.
+  /// Records that messages are late, when a requested one is received from the tree, too.
   private mutating func noteLate(_ run: borrowing GossipRun, now: Instant) {
     guard tree.isEager(run.slot), Int(streams[run.place].requestSlot) != run.slot,
       !states[run.slot].losesFrames
@@ -121,7 +121,7 @@ extension Broadcasts {
 
   /// Hands a new message to the application.
   ///
-  /// - Returns: Whether there was room for it; otherwise it is to come again.
+  /// - Returns: Whether there was room for it; otherwise it is requested again.
   @inline(always)
   func deliver(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ links: borrowing Links,
@@ -140,7 +140,7 @@ extension Broadcasts {
     return true
   }
 
-  /// A new message was handed on: it goes into the log, and from there to neighbours.
+  /// Appends a delivered message to the log, from where it is sent to neighbours.
   @inline(always)
   mutating func accept(
     _ payload: UnsafeRawBufferPointer, _ run: inout GossipRun, _ links: borrowing Links, now: Instant,
@@ -166,7 +166,7 @@ extension Broadcasts {
   /// A run was read to its end: the tree learns which neighbour brings messages first.
   @inline(always)
   mutating func finish(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
-    // An urgent one came on all links.
+    // An urgent one is sent on all links.
     guard !run.isUrgent else { return }
     if run.hasNew {
       didBringFirst(run.slot, run.place, now: now)
@@ -185,13 +185,13 @@ extension Broadcasts {
     return arrival
   }
 
-  /// Whether the application takes messages as old as this one.
+  /// Whether the application accepts messages as old as this one.
   @inline(__always)
   func isWanted(_ arrival: Arrival, _ links: borrowing Links) -> Bool {
     links.configuration.deliversHistory || !arrival.traits.contains(.history)
   }
 
-  /// Ends a run, also one that was cut short: tells neighbours, and sees whether something is missing.
+  /// Ends a run, also one that was cut short: schedules digests, and requests for missing messages.
   @inline(always)
   mutating func settle(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     let (place, slot) = (run.place, run.slot)
@@ -215,7 +215,7 @@ extension Broadcasts {
     }
   }
 
-  /// Passes over messages that are not taken, and counts those that are there.
+  /// Skips messages that are not accepted, and counts those that are there.
   mutating func skip(
     _ header: GossipHeader, from slot: Int, payloads cursor: inout Cursor, _ links: borrowing Links,
     now: Instant,

@@ -1,11 +1,11 @@
 // Handing messages over before the node leaves.
 //
 // A message is safe when a member that stays has it. Neighbours of a node that is only there for a moment are often such
-// nodes too, and a full member gives up its youngest neighbours for newcomers. So a leaving node looks for other neighbours
+// nodes too, and a full member drops its youngest neighbours for newcomers. So a leaving node looks for other neighbours
 // until one that stays has the latest messages, its own and those of others.
 
 extension Broadcasts {
-  /// The time for which a member answers for messages that others may not have yet. Chosen here: longer than leaving takes
+  /// The time for which a member answers for messages that others may not have yet. Chosen here: longer than leaving lasts
   /// by default.
   private static var handoverPeriod: Nanoseconds { 5_000_000_000 }
 
@@ -37,7 +37,7 @@ extension Broadcasts {
     }
   }
 
-  /// Sends a new neighbour the latest messages at once: it may give the link up again before it has asked for them.
+  /// Sends a new neighbour the latest messages at once: it may close the link again before it has requested them.
   func handOver(to slot: Int, now: Instant) {
     for place in 0..<streams.placesUsed where isRecent(place, now: now) {
       let last = streams[place].floor

@@ -22,8 +22,8 @@ extension Broadcasts {
 
   private enum PushVerdict { case wanted, unwanted, blocked }
 
-  /// Whether an entry is to go out on a link: not when its other end has it or is its origin, not yet when it lies beyond
-  /// the window that the other end can take.
+  /// Whether an entry is to be sent on a link: not when its other end has it or is its origin, not yet when it lies beyond
+  /// the window that the other end can accept.
   @inline(__always)
   private func judgePush(_ entry: MessageLog.Entry, on slot: Int, _ links: borrowing Links) -> PushVerdict {
     guard entry.targets.contains(slot) else { return .unwanted }
@@ -71,7 +71,7 @@ extension Broadcasts {
     while index < end {
       let entry = log[index]
       let size = variableLength(UInt64(entry.length)) + Int(entry.length)
-      // The count takes its bytes only from the second message on.
+      // The count needs its bytes only from the second message on.
       guard size + (count == 0 ? 0 : variableLength(UInt64(count + 1))) <= room else { break }
       let isNext = entry.stream == first.stream && entry.sequence == first.sequence &+ UInt64(count)
       let sharesHeader = entry.hops == first.hops && entry.isTagged == first.isTagged
@@ -136,7 +136,7 @@ extension Broadcasts {
   /// Messages looked up for one datagram at most, found or not. This bounds the work that a request can cause.
   private static var lookupsPerDatagram: Int { 1_024 }
 
-  /// Writes one message as having come `hops` hops, or for a rumour, cycles.
+  /// Writes one message with a count of `hops`, which for a rumour are cycles.
   func writeSingle(
     _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, _ links: borrowing Links,
     now: Instant
@@ -153,18 +153,18 @@ extension Broadcasts {
     return true
   }
 
-  /// Has our state of one stream told to one neighbour soon.
+  /// Schedules a digest of one stream for one neighbour.
   func tell(_ place: Int, _ slot: Int, _ links: borrowing Links, now: Instant) {
     markDirty(place, on: slot)
     hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
   }
 }
 
-// How old messages are: said of those that waited in the log, before them, to neighbours that understand it.
+// The age of messages that waited in the log: sent before them, to neighbours that understand it.
 extension Broadcasts {
-  /// The age to say of a message, in units of `CoarseTime`; 0 when it is new, or nothing is to be said.
+  /// Returns the age to send with a message, in units of `CoarseTime`; 0 when it is new, or none is to be sent.
   ///
-  /// One unit less than was counted, so that the ages that several members add up are never too long. It takes six of
+  /// One unit less than was counted, so that the ages that several members add up are never too long. It uses six of
   /// the bytes that `GossipHeader.lengthLimit` leaves free before a number of up to 49 bits.
   @inline(__always)
   private func age(of entry: MessageLog.Entry, for slot: Int, _ links: borrowing Links, now: Instant)

@@ -1,6 +1,6 @@
-// Anti-entropy: announcing the messages held, finding missing ones, requesting them, and giving them up.
+// Anti-entropy: announcing the messages held, finding missing ones, requesting them, and reporting them lost.
 
-// Telling.
+// Digests.
 extension Broadcasts {
   /// Writes the entries of a digest that are due on a link, as many as fit.
   mutating func writeDigest(_ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant) {
@@ -76,8 +76,8 @@ extension Broadcasts {
     log.find(stream: place, sequence: sequence).map { log[$0].hops } ?? GossipHeader.hopsLimit
   }
 
-  /// Whether a stream has been idle for long, and its messages are gone: they are announced once on a link, and not until the
-  /// other end has them.
+  /// Whether a stream has been idle for long, and its messages have left the log: they are announced once on a link,
+  /// and not until the other end has them.
   private func isPast(_ place: Int, now: Instant) -> Bool {
     streams[place].logged == 0 && now >= streams[place].lastActive + StreamTable.retention
   }
@@ -92,7 +92,7 @@ extension Broadcasts {
     states[slot].resendWait = min(states[slot].resendWait * 2, 1_000_000_000)
   }
 
-  /// Takes a neighbour's digest.
+  /// Handles a neighbour's digest.
   mutating func onDigest(
     asking: Bool, from slot: Int, entries cursor: inout Cursor, _ links: borrowing Links, now: Instant,
     counters: inout Counters
@@ -149,13 +149,13 @@ extension Broadcasts {
   /// partition exchange their messages in that time.
   private static var partitionFactor: Nanoseconds { 4 }
 
-  /// Looks at a stream with something missing: when it is due, chooses a neighbour to ask, or gives messages up.
+  /// Checks a stream with something missing: when it is due, chooses a neighbour to ask, or skips lost messages.
   ///
   /// - Parameters:
-  ///   - position: Its place among these streams; the next one's after that.
+  ///   - position: Its index among these streams; updated to that of the next one.
   ///   - isNewcomer: Whether messages that are forgotten everywhere were sent before this node joined, and are no
   ///     loss.
-  /// - Returns: The messages that were given up.
+  /// - Returns: The messages that were skipped.
   mutating func repair(
     _ position: inout Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -188,7 +188,7 @@ extension Broadcasts {
     var lowest = UInt64.max
     /// Whether the origin itself is a neighbour, and has forgotten the message or not sent it yet.
     var isForgottenByOrigin = false
-    /// How many show messages so far ahead that they cannot be taken, and whether the origin does.
+    /// How many show messages so far ahead that they cannot be accepted, and whether the origin does.
     var ahead = 0
     var isOriginAhead = false
     var isUnsent = false
@@ -243,7 +243,7 @@ extension Broadcasts {
       return nil
     }
     if supply.forgetful == 0, supply.hopefuls.isEmpty, streams[place].ahead == 0 {
-      // The neighbour that showed more is gone, so nothing is known to be missing.
+      // The neighbour that showed more has disconnected, so nothing is known to be missing.
       streams[place].knownHigh = streams[place].floor
       return nil
     }
@@ -258,9 +258,9 @@ extension Broadcasts {
     return lost
   }
 
-  /// Has a request written to one of `suppliers`; another than the last time when that was fruitless.
+  /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.
   private mutating func ask(_ suppliers: SlotSet, _ place: Int, _ links: borrowing Links, now: Instant) {
-    // Far links come last: what comes on them crosses an ocean, and others here may be asking too.
+    // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
     var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
     let last = Int(streams[place].requestSlot)
     if streams[place].fruitlessRequests > 0 {
@@ -295,12 +295,12 @@ extension Broadcasts {
     into effects: inout Effects
   ) -> GivenUpMessages? {
     streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
-    // One neighbour alone cannot make us believe that messages existed and are gone, unless they are its own.
+    // One neighbour alone cannot make us believe that messages existed and are lost, unless they are its own.
     let isForgotten = supply.isForgottenByOrigin || supply.forgetful * 2 > links.up.count
     let isBlocked = supply.isOriginAhead || supply.ahead * 2 > links.up.count
     let isCrowded = streams.count == capacity && now >= streams[place].lastActive + StreamTable.retention
     let isCertain = isForgotten || isBlocked || isCrowded
-    // Where most neighbours merely lack it too, it may still come from the other side of a partition. They would wait for
+    // Where most neighbours merely lack it too, it may still arrive from the other side of a partition. They would wait for
     // each other for ever.
     let isLackedByMost =
       supply.forgetful > 0 && (supply.forgetful + supply.hopefuls.count) * 2 > links.up.count
@@ -333,7 +333,7 @@ extension Broadcasts {
   }
 
   /// Stops waiting for messages that only few neighbours have heard of, and none has. That raises no floor, so the origin's
-  /// messages are taken if they come after all.
+  /// messages are accepted if they arrive after all.
   private mutating func disbelieve(_ place: Int, _ links: borrowing Links, now: Instant) {
     guard streams[place].ahead == 0 else { return }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
@@ -391,7 +391,7 @@ extension Broadcasts {
     streams[place].requestedThrough = end
   }
 
-  /// Takes a neighbour's request, and queues the requested messages up to the limit.
+  /// Handles a neighbour's request, and queues the requested messages up to the limit.
   mutating func onRequest(
     from slot: Int, cursor: inout Cursor, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) throws(DecodeError) {
@@ -415,8 +415,8 @@ extension Broadcasts {
     }
   }
 
-  /// Finds a stream that was forgotten here. A neighbour that still asks for its messages learns that they are gone, and does
-  /// not ask for ever.
+  /// Finds a stream that was forgotten here. A neighbour that still asks for its messages learns that they are lost,
+  /// and does not ask for ever.
   private mutating func recollect(
     _ origin: UInt64, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {

@@ -1,7 +1,7 @@
 // Room in the log: forgetting messages that every neighbour has.
 
 extension Broadcasts {
-  /// Messages that are moved to make room for one at most. Chosen here: copying them takes as long as reading a datagram.
+  /// Messages that are moved to make room for one at most. Chosen here: copying them costs as much as reading a datagram.
   private static var movesPerMessage: Int { 64 }
 
   /// Makes room for a payload of a stream by forgetting messages that every neighbour has.
@@ -74,7 +74,7 @@ extension Broadcasts {
   /// There is always room for the next message of each stream, whatever others send. Without that, two members whose logs
   /// are full of messages that the other one lacks wait for each other. The shares are the dynamic thresholds of Choudhury
   /// and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", IEEE/ACM ToN 1998. Messages behind a
-  /// missing one have less, and those of our own a third of the log at most: others still have to take them.
+  /// missing one have less, and those of our own a third of the log at most: others still have to receive them.
   @inline(__always)
   private func part(_ sequence: UInt64, of place: Int, isUrgent: Bool) -> LogPart {
     // An urgent message need not wait until our own ones use less of the log.
@@ -112,7 +112,8 @@ extension Broadcasts {
     return max(1, room / UInt64(max(1, streams.incompleteCount)))
   }
 
-  /// Makes room behind the oldest message, when only that cannot go. Kept apart, so that room is made fast otherwise.
+  /// Makes room behind the oldest message, when only that cannot be evicted. Kept apart, so that room is made fast
+  /// otherwise.
   @inline(never)
   private mutating func clearRoom(
     for length: Int, of place: Int, _ part: LogPart, _ links: borrowing Links, now: Instant
@@ -130,7 +131,7 @@ extension Broadcasts {
     return true
   }
 
-  /// Takes one step towards room: forgets a message that every neighbour has, or finds the next one of these.
+  /// Makes one step towards room: evicts a message that every neighbour has, or finds the next one of these.
   ///
   /// - Returns: Whether there was one.
   @inline(__always)
@@ -144,9 +145,9 @@ extension Broadcasts {
 
   /// Forgets the messages of a stream, and all older ones.
   ///
-  /// Neighbours are not waited for that came after a message: a cluster with many short-lived senders always has some.
+  /// Neighbours are not waited for that connected after a message: a cluster with many short-lived senders always has some.
   ///
-  /// - Parameter isForced: Whether those go too that a neighbour lacks.
+  /// - Parameter isForced: Whether to evict those too that a neighbour lacks.
   /// - Returns: Whether none of the stream is left.
   mutating func clearLog(of place: Int, isForced: Bool, _ links: borrowing Links) -> Bool {
     while streams[place].logged > 0 {
@@ -161,7 +162,7 @@ extension Broadcasts {
     return true
   }
 
-  /// Whether every neighbour has a message that was one when it came.
+  /// Whether every neighbour that was connected when a message arrived has it.
   private func isHeldByThoseThere(_ index: UInt64, _ links: borrowing Links) -> Bool {
     let entry = log[index]
     let place = Int(entry.stream)
@@ -172,7 +173,7 @@ extension Broadcasts {
     }
   }
 
-  /// Notes that nobody needs the first message that may be needed.
+  /// Records that nobody needs the first message that may be needed.
   private mutating func release(_ entry: MessageLog.Entry) {
     streams[Int(entry.stream)].needed &-= 1
     streams[Int(entry.stream)].neededBytes &-= UInt32(entry.length)
@@ -189,7 +190,7 @@ extension Broadcasts {
 
   /// Finds out whether every neighbour has the first message that may be needed.
   ///
-  /// - Parameter now: Nil to wait for each neighbour, however long that takes.
+  /// - Parameter now: Nil to wait for each neighbour, however long that lasts.
   private mutating func releaseNext(_ links: borrowing Links, now: Instant?) -> Bool {
     let entry = log[log.needed]
     guard isKnownHeld(entry) || isHeldByAll(log.needed, links, now: now) else { return false }
@@ -216,7 +217,7 @@ extension Broadcasts {
     }
   }
 
-  /// Forgets how far neighbours have all messages: one of them came, or counts again.
+  /// Forgets how far neighbours have all messages: one of them has connected, or counts again.
   mutating func forgetHeld() {
     share = LogShare()
     for place in 0..<streams.placesUsed { streams[place].heldThrough = 0 }
@@ -256,10 +257,11 @@ extension Broadcasts {
     return true
   }
 
-  /// Whether the oldest message only stands in the way of others that can go: those that are the first of their stream.
+  /// Whether the oldest message only stands in the way of others that can be evicted: those that are the first of their
+  /// stream.
   ///
-  /// Messages are logged as they come. One that came before others that were lost is needed for longer than those. Two
-  /// members that each have such a one first, and lack the other's, would wait until one of them is given up.
+  /// Messages are logged as they arrive. One received before others that were lost is needed for longer than those. Two
+  /// members that each have such a one first, and lack the other's, would wait until one of them is skipped.
   private mutating func hasMessageToForget(_ links: borrowing Links, now: Instant) -> Bool {
     guard now >= searchRoomAt else { return false }
     for place in 0..<streams.placesUsed where streams[place].logged > 0 {
@@ -276,8 +278,8 @@ extension Broadcasts {
 
   /// Whether a neighbour that holds others back may still do so; it is not waited for after the limit.
   ///
-  /// Members that pass a message on wait an eighth less for each hop that it came, and half as long at least. The member
-  /// before them, which waits meanwhile, then sees them go on in time.
+  /// Members that forward a message wait an eighth less for each hop that it travelled, and half as long at least. The
+  /// member before them, which waits meanwhile, then sees them continue in time.
   func isWorthWaitingFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
     if states[slot].blockingSince == Instant() { states[slot].blockingSince = now }
     let longest = links.configuration.stallLimit.asNanoseconds

@@ -24,10 +24,10 @@ extension Configuration {
   /// Rumours spread at once. Chosen here: 200 KiB of them, a second of 4,000 messages a second.
   var rumourCapacity: Int { min(logMessages, 4_096) }
 
-  /// The time that rumours have before repair takes over: 0 when there are none.
+  /// The time that rumours have before repair begins: 0 when there are none.
   var rumourSettling: Nanoseconds { rumourRules?.settling ?? 0 }
 
-  /// Bytes that rumours take at most.
+  /// The bytes that rumours use at most.
   var rumourBytes: Int {
     rumourRules == nil ? 0 : RumourMongering.bytes(capacity: rumourCapacity, partners: linkSlots)
   }
@@ -36,7 +36,7 @@ extension Configuration {
 extension RumourRules {
   /// The time in which nearly all members have heard of a rumour: twice log2(n) cycles.
   ///
-  /// Chosen here: the last arrivals of Demers' variants come within it at 1,000 members, but for those of blind
+  /// Chosen here: the last arrivals of Demers' variants fall within it at 1,000 members, but for those of blind
   /// removal; see `DemersTables`.
   var settling: Nanoseconds {
     let doublings = UInt64(Int.bitWidth - (clusterSize - 1).leadingZeroBitCount)
@@ -58,7 +58,7 @@ extension RumourMongering {
 extension Broadcasts {
   private var cycle: Nanoseconds { rumours.rules.cycle.asNanoseconds }
 
-  /// Has cycles begin when there is something to do in them.
+  /// Schedules the next cycle, if it has work.
   mutating func scheduleCycle(_ links: borrowing Links, now: Instant) {
     guard strategy == .rumour, cycleAt == .never, !links.targets.isEmpty, rumours.hasWork else { return }
     // Not all at once: members that hear of a rumour at the same time do not spread it at the same time.
@@ -85,7 +85,7 @@ extension Broadcasts {
 
 // Arriving rumours.
 extension Broadcasts {
-  /// A message came on a link.
+  /// Records a message that was received on a link.
   mutating func didHear(_ run: borrowing GossipRun, isNew: Bool, _ links: borrowing Links, now: Instant) {
     guard run.header.level == .reliable else { return }
     rumours.heard(
@@ -93,13 +93,13 @@ extension Broadcasts {
     scheduleCycle(links, now: now)
   }
 
-  /// A message of our own came back.
+  /// Records that a message of our own was sent back to us.
   mutating func didHearOwn(_ header: GossipHeader, _ sequence: UInt64, from slot: Int) {
     guard header.level == .reliable else { return }
     rumours.heard(origin: identity, sequence: sequence, hops: header.hops, isNew: false, from: slot)
   }
 
-  /// Takes a neighbour's verdicts or question.
+  /// Handles a neighbour's verdicts or request.
   mutating func onRumourWord(_ kind: UInt8, from slot: Int, _ cursor: inout Cursor) throws(DecodeError) {
     guard strategy == .rumour else { throw .unknownKind }
     if kind == MessageKind.rumourFeedback {
@@ -131,7 +131,7 @@ extension Broadcasts {
   /// Rumours looked at for one datagram at most, written or not. Chosen here.
   private static var rumoursPerDatagram: Int { 1_024 }
 
-  /// Writes as many of the rumours that are owed to a neighbour as fit.
+  /// Writes as many of the pending rumours for a neighbour as fit.
   ///
   /// - Returns: The number of messages written.
   mutating func writeRumours(
@@ -152,7 +152,7 @@ extension Broadcasts {
         rumours.partnerHas(rumour, partner: slot)
         continue
       }
-      // Rumours that the neighbour cannot take yet, or that are forgotten here, are left to repair.
+      // Rumours that the neighbour cannot accept yet, or that are forgotten here, are left to repair.
       guard floor == 0 || rumour.sequence &- floor <= streams.windows.width,
         let index = log.find(stream: place, sequence: rumour.sequence)
       else {

@@ -1,7 +1,7 @@
 // How messages travel: pushed eagerly, repaired by asking.
 //
-// A message that is new here goes into the log, to the application, and eagerly on to some neighbours: those
-// of the tree (`Plumtree`), or as many as rumour mongering takes. Neighbours announce the messages they hold in
+// A message that is new here is logged, delivered to the application, and sent eagerly to some neighbours: those
+// of the tree (`Plumtree`), or as many as rumour mongering chooses. Neighbours announce the messages they hold in
 // digests, and a member asks one of them for a message it lacks: anti-entropy (same paper, §1.3). A message stays in
 // the log until every neighbour has it, so that a slow or lossy link slows its senders and loses nothing.
 
@@ -11,7 +11,7 @@ struct LinkState: BitwiseCopyable {
   var cursor: UInt64 = 0
   /// When the digest is due; `never` while nothing changed.
   var digestAt = Instant.never
-  /// When it is due at the latest, however many messages come until then.
+  /// When it is due at the latest, however many messages arrive until then.
   var digestBy = Instant.never
   /// When to repeat announcements that the other end has not confirmed.
   var resendAt = Instant.never
@@ -25,9 +25,9 @@ struct LinkState: BitwiseCopyable {
   var confirmed: UInt64 = 0
   var ignoredSince = Instant()
   var isIgnoring = false
-  /// Our own last number when the link came up: its other end is not waited for below it.
+  /// Our own last number when the link was established: its other end is not waited for below it.
   var ownBase: UInt64 = 0
-  /// The index that the next entry of the log had when the link came up.
+  /// The index that the next entry of the log had when the link was established.
   var logBase: UInt64 = 0
   /// Since when the link alone keeps the log from forgetting; zero when it does not.
   var blockingSince = Instant()
@@ -42,9 +42,9 @@ struct LinkState: BitwiseCopyable {
   var losesFrames = false
   /// How much later than others a datagram may come: `Link.lateness`.
   var lateness: Nanoseconds = 0
-  /// The hops that the other end last announced a message with: how far it is from where messages come from.
+  /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
-  /// When the other end was last told not to push, and when it was last asked for something.
+  /// When we last sent the other end a PRUNE, and a request.
   var prunedAt = Instant()
   var askedAt = Instant()
 
@@ -60,7 +60,7 @@ struct Repair: BitwiseCopyable {
 
 /// Why a message cannot be broadcast now.
 public enum BroadcastError: Error, Equatable, Sendable {
-  /// The outbox is full: neighbours have not taken the earlier messages. Try again later.
+  /// The outbox is full: neighbours have not received the earlier messages. Try again later.
   case wouldBlock
   /// The payload is longer than `limit` bytes.
   case tooLarge(limit: Int)
@@ -74,7 +74,7 @@ public enum BroadcastError: Error, Equatable, Sendable {
   case topicTooLong
 }
 
-/// The streams, the log, and every link's place in both.
+/// The streams, the log, and every link's position in both.
 struct Broadcasts: ~Copyable {
   private let inPlace = InPlace()
   let payloadLimit: Int
@@ -106,11 +106,11 @@ struct Broadcasts: ~Copyable {
   var share = LogShare()
   /// Entries of the log below this index were pushed on all links.
   var pushedUntil: UInt64 = 0
-  /// The stream that all neighbours are to be told of since `markedAt`; -1 when another step is needed for that.
+  /// The stream that is pending in all digests since `markedAt`; -1 when another step is needed for that.
   var marked = -1
   private var markedAt = Instant()
   var generator: Generator
-  /// When to look again behind the oldest message for others that can go.
+  /// When to look again behind the oldest message for others that can be evicted.
   var searchRoomAt = Instant()
   /// Recognises old messages.
   var past = MemberPast()
@@ -144,7 +144,7 @@ struct Broadcasts: ~Copyable {
     _ = streams.add(identity.value, .bestEffort, now: Instant())
   }
 
-  /// Bytes that the tables take when all are full.
+  /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     let link =
       MemoryLayout<LinkState>.stride
@@ -161,11 +161,11 @@ struct Broadcasts: ~Copyable {
   /// The most streams.
   var capacity: Int { streams.streams.count }
 
-  /// The place of our own stream of a level: the first two places are ours for good.
+  /// Returns the index of our own stream of a level: the first two are ours for good.
   static func ownPlace(_ level: DeliveryLevel) -> Int { level == .reliable ? 0 : 1 }
 }
 
-// What is due.
+// Due work.
 extension Broadcasts {
   /// Returns when `Node.advanceBroadcasts` has work.
   @inline(__always)
@@ -186,7 +186,7 @@ extension Broadcasts {
 
 // Links.
 extension Broadcasts {
-  /// A link came up: its other end is told everything.
+  /// Handles a new link: schedules a digest of all streams.
   mutating func linkUp(_ slot: Int, _ links: borrowing Links, now: Instant) {
     tree.linkUp(
       slot, isShaped: hasMessages && !links.surroundings.bridges.contains(slot),
@@ -211,7 +211,7 @@ extension Broadcasts {
     }
   }
 
-  /// A link went down: its requests go to other neighbours.
+  /// Handles a closed link: its requests are sent to other neighbours.
   ///
   /// - Parameter others: The links that may replace it in the tree.
   mutating func linkDown(_ slot: Int, others: SlotSet, _ links: borrowing Links, now: Instant) {
@@ -232,7 +232,7 @@ extension Broadcasts {
     dirty.insert(place, on: slot)
   }
 
-  /// Notes that our state of a stream changed: every neighbour is told after a while.
+  /// Schedules a digest of a changed stream for every neighbour.
   @inline(__always)
   mutating func announce(_ place: Int, _ links: borrowing Links, now: Instant) {
     guard marked != place || markedAt != now, streams[place].level == .reliable else { return }
@@ -246,7 +246,7 @@ extension Broadcasts {
     }
   }
 
-  /// Has a digest leave on a link by an instant, whatever comes until then.
+  /// Schedules a link's digest for an instant at the latest, whatever arrives until then.
   func hasten(_ slot: Int, to instant: Instant) {
     states[slot].digestBy = min(states[slot].digestBy, instant)
     states[slot].digestAt = min(states[slot].digestAt, instant)
@@ -272,7 +272,7 @@ extension Broadcasts {
   /// The number of our next reliable message.
   var nextSequence: UInt64 { streams[0].floor &+ 1 }
 
-  /// Takes a message of our own.
+  /// Logs a message of our own.
   ///
   /// - Returns: Its number.
   /// - Throws: `wouldBlock` or `tooLarge`; nothing changed.
@@ -301,7 +301,7 @@ extension Broadcasts {
     return sequence
   }
 
-  /// Whether the slowest neighbour can take another reliable message of ours.
+  /// Whether the slowest neighbour can accept another reliable message of ours.
   @inline(__always)
   private mutating func hasWindow(_ links: borrowing Links, now: Instant) -> Bool {
     streams[0].floor < windowEnd || findWindow(links, now: now)
@@ -364,7 +364,7 @@ extension Broadcasts {
     return clearLog(of: place, isForced: isOld, links) ? place : nil
   }
 
-  /// Whether a neighbour is still to be told of new messages of a stream. New links are told of all streams, also of those
+  /// Whether a digest of new messages of a stream is still pending. New links are sent all streams, also those
   /// that have long been idle.
   private func isUntold(_ place: Int, _ links: borrowing Links, now: Instant) -> Bool {
     guard now < streams[place].lastActive + 2 * DigestPace.longest else { return false }

@@ -1,7 +1,7 @@
 // How long digests and acknowledgements wait for each other.
 //
 // A lone message is announced to all neighbours after the digest delay, so that its loss is found soon. Where messages
-// keep coming and none gets lost, the next one shows a loss as well as a digest does. Then about ten of them share a
+// keep arriving and none gets lost, the next one shows a loss as well as a digest does. Then about ten of them share a
 // digest, and several share an acknowledgement: otherwise these would be most of all datagrams.
 
 /// The rhythm of messages, and whether any were lost of late.
@@ -12,19 +12,19 @@ struct DigestPace: BitwiseCopyable {
   /// The longest of the last few pauses between messages; it is halved with each message.
   private var pause: Nanoseconds = DigestPace.longest
   private var missedAt: Instant?
-  /// When a message last came by the tree although it had been asked for.
+  /// When a message last arrived by the tree although it had been requested.
   private var lateAt: Instant?
 
   /// Messages that share a digest, and the longest time that one waits for them. Chosen here.
   private static var messages: UInt64 { 10 }
   static var longest: Nanoseconds { 1_000_000_000 }
-  /// The longest pause between messages that counts as a rhythm. Chosen here: the end of a series is told within half a
+  /// The longest pause between messages that counts as a rhythm. Chosen here: the end of a series is announced within half a
   /// second.
   private static var rhythm: Nanoseconds { 200_000_000 }
   /// The time after a loss in which each message is announced soon. Chosen here.
   private static var caution: Nanoseconds { 10_000_000_000 }
 
-  /// How much sooner a digest leaves then. Chosen here. Rumours have their time, since they come on their own.
+  /// How much sooner a digest is sent then. Chosen here. Rumours have their time, since they arrive on their own.
   private let haste: UInt64
 
   init(usual: Nanoseconds, mayHasten: Bool) {
@@ -32,7 +32,7 @@ struct DigestPace: BitwiseCopyable {
     haste = mayHasten ? 4 : 1
   }
 
-  /// A message came or was sent. Those of one step count as one.
+  /// Records that a message was received or sent. Those of one step count as one.
   @inline(__always)
   mutating func didTake(now: Instant) {
     guard now != lastMessage else { return }
@@ -40,20 +40,21 @@ struct DigestPace: BitwiseCopyable {
     lastMessage = now
   }
 
-  /// A message was missing, here or at a neighbour. It only counts as lost where frames get lost, or none came late.
+  /// Records that a message was missing, here or at a neighbour. It only counts as lost where frames get lost, or none
+  /// was late.
   mutating func didMiss(losesFrames: Bool, now: Instant) {
     if losesFrames || !isLate(now: now) { missedAt = now }
   }
 
-  /// A message came by the tree after it had been asked for: members may hold messages back for a limit of theirs.
+  /// Records that a requested message arrived by the tree: members may delay messages for a limit of theirs.
   mutating func didComeLate(now: Instant) { (missedAt, lateAt) = (nil, now) }
 
-  /// Whether messages come late, and none gets lost.
+  /// Whether messages are late, and none gets lost.
   private func isLate(now: Instant) -> Bool {
     !isLossy(now: now) && lateAt.map { now.since($0) <= Self.caution } ?? false
   }
 
-  /// Whether messages keep coming and none gets lost.
+  /// Whether messages keep arriving and none gets lost.
   func isSteady(now: Instant) -> Bool {
     pause <= Self.rhythm && now.since(lastMessage) <= Self.longest
       && !isLossy(now: now)
@@ -78,7 +79,7 @@ struct DigestPace: BitwiseCopyable {
   static var longestAcknowledgeDelay: Nanoseconds { longest / 2 }
 }
 
-// When to tell.
+// When to send a digest.
 extension Broadcasts {
   /// Whether half of the longest delay of a digest is over.
   @inline(__always)
@@ -90,7 +91,7 @@ extension Broadcasts {
 
 // Asking for what is missing.
 extension Broadcasts {
-  /// The least time for an answer where round trips are known. Chosen here: most schedulers let a member answer by then.
+  /// The least time for an answer where round trips are known. Chosen here: most schedulers run a member by then.
   private static var leastAnswerTime: Nanoseconds { 15_000_000 }
 
   /// How long a neighbour has to answer a request, before another is asked.
@@ -99,8 +100,8 @@ extension Broadcasts {
       ?? max(links.configuration.repairTimeout.asNanoseconds, states[slot].patience)
   }
 
-  /// The time that the slowest of some neighbours takes, where messages get lost and all round trips are known. Then the
-  /// answer is more likely lost than late.
+  /// Returns the time that the slowest of some neighbours needs, where messages get lost and all round trips are known.
+  /// Then the answer is more likely lost than late.
   func quickAnswerTime(_ slots: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds? {
     guard pace.isLossy(now: now), links.configuration.repairTimeout.asNanoseconds > Self.leastAnswerTime
     else { return nil }

@@ -29,7 +29,7 @@ struct DigestVolume: BitwiseCopyable {
   @inline(__always)
   func isFull(_ log: borrowing MessageLog) -> Bool { log.head >= endIndex || log.bytesHead >= endPosition }
 
-  /// Begins the next portion, and returns the time that the last one took.
+  /// Begins the next portion, and returns the duration of the last one.
   mutating func begin(_ log: borrowing MessageLog, now: Instant) -> Nanoseconds {
     defer { (endIndex, endPosition, begunAt) = (log.head &+ messages, log.bytesHead &+ bytes, now) }
     return now.since(begunAt)

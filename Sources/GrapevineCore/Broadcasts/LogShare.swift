@@ -5,7 +5,7 @@
 
 /// Room in the log for the next messages of one stream. It counts until another stream adds a message.
 struct LogShare: BitwiseCopyable {
-  /// The place of the stream; -1 when nobody has looked.
+  /// The index of the stream; -1 when nobody has looked.
   private var place = -1
   private var messages = 0
   private var bytes = 0
@@ -29,7 +29,7 @@ struct LogShare: BitwiseCopyable {
       log.bytesToEnd, Self.room(part, free: log.free.bytes, of: log.byteCount, used: neededBytes))
   }
 
-  /// The messages, or bytes, that may be added. Each takes from the free space, and so makes the stream's part smaller.
+  /// Returns the messages, or bytes, that may be added. Each reduces the free space, and so makes the stream's part smaller.
   private static func room(_ part: Broadcasts.LogPart, free: UInt64, of all: Int, used: UInt32) -> Int {
     let (reserve, limit) = (part.reserve &* UInt64(all) / 8 + 1, part.halves &* free)
     guard free > reserve, limit > 2 * UInt64(used) else { return 0 }
@@ -42,7 +42,7 @@ struct LogShare: BitwiseCopyable {
     place == self.place && messages > 0 && length <= bytes
   }
 
-  /// Takes the room for a message.
+  /// Uses the room for a message.
   @inline(__always)
   mutating func use(_ length: Int) {
     messages &-= 1

@@ -11,7 +11,7 @@ struct MessageLog: ~Copyable {
     var sequence: UInt64
     /// The lower half of the index of an older entry in the same bucket.
     var older: UInt32
-    /// The place of its stream.
+    /// The index of its stream.
     var stream: UInt32
     var sentAt: CoarseTime
     /// The links that it is to be pushed on.
@@ -39,7 +39,7 @@ struct MessageLog: ~Copyable {
   private(set) var tail: UInt64 = 1
   /// The index of the first entry that may still be needed: all neighbours have those before it.
   private(set) var needed: UInt64 = 1
-  /// The index of the entry to come.
+  /// The index of the next entry.
   private(set) var head: UInt64 = 1
 
   /// Both sizes are powers of two.
@@ -90,7 +90,7 @@ struct MessageLog: ~Copyable {
   /// The bytes up to the end of the ring, where the next payloads can lie side by side.
   var bytesToEnd: Int { bytes.count - Int(truncatingIfNeeded: bytesHead & bytesMask) }
 
-  /// The room in the log, in messages and bytes. Messages that no neighbour needs count as gone.
+  /// The room in the log, in messages and bytes. Messages that no neighbour needs count as free.
   @inline(__always)
   var free: (messages: UInt64, bytes: UInt64) {
     let used = needed == head ? 0 : bytesHead &- self[needed].position
@@ -105,10 +105,10 @@ struct MessageLog: ~Copyable {
     bytesTail = self[tail].position
   }
 
-  /// Notes that nobody needs the first of the needed entries.
+  /// Records that nobody needs the first of the needed entries.
   mutating func release() { needed &+= 1 }
 
-  /// Notes that all neighbours have the next entries: those of one stream that follow each other, up to a sequence number.
+  /// Records that all neighbours have the next entries: those of one stream that follow each other, up to a sequence number.
   ///
   /// - Parameter end: The index behind the last entry to look at, `head` at most.
   /// - Returns: How many these were, and the bytes of their payloads.
@@ -124,11 +124,11 @@ struct MessageLog: ~Copyable {
     return (UInt32(truncatingIfNeeded: needed &- first), bytes)
   }
 
-  /// Notes that all entries may be needed again.
+  /// Records that all entries may be needed again.
   mutating func needAll() { needed = tail }
 
   /// Makes the oldest entry the newest, with nobody to push it to. There is always room for it: no payload wraps around
-  /// the end of the ring, so none begins between the end of the newest one and the place of this.
+  /// the end of the ring, so none begins between the end of the newest one and the start of this one.
   mutating func moveOldestToEnd() {
     let entry = self[tail]
     let payload = payload(of: entry)

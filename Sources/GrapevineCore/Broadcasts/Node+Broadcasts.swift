@@ -1,9 +1,9 @@
-// The switchboard: each new broadcast goes to the part of the node that it is for.
+// The switchboard: each new broadcast is dispatched to the part of the node that it is for.
 
 extension Node {
-  /// Takes a run of messages from a neighbour: each new one is handed on here, logged and sent to other neighbours.
+  /// Receives a run of messages from a neighbour: each new one is delivered here, logged and sent to other neighbours.
   ///
-  /// - Throws: `DecodeError` when the run is cut short; the messages before that were taken.
+  /// - Throws: `DecodeError` when the run is cut short; the messages before that were accepted.
   @inline(__always)
   mutating func receiveGossip(
     _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, payloads cursor: inout Cursor,
@@ -29,7 +29,7 @@ extension Node {
     broadcasts.finish(run, links, now: now)
   }
 
-  /// Lets messages go on that waited for one that has come. Kept apart, so that messages without an order stay fast.
+  /// Releases messages that waited for the one received. Kept apart, so that messages without an order stay fast.
   @inline(never)
   private mutating func letFollow(_ run: borrowing GossipRun, into effects: inout Effects) {
     guard run.header.level == .reliable else { return }
@@ -39,7 +39,7 @@ extension Node {
 
   /// Hands a new message to the application, or to the part of the node that it is for.
   ///
-  /// - Returns: Whether there was room for it; otherwise it is to come again.
+  /// - Returns: Whether there was room for it; otherwise it is requested again.
   @inline(always)
   private mutating func handOn(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
@@ -60,7 +60,7 @@ extension Node {
     if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
   }
 
-  /// Asks for missing messages. Ordered messages no longer wait for those that are given up.
+  /// Requests missing messages. Ordered messages no longer wait for those that are skipped.
   private mutating func repair(now: Instant, into effects: inout Effects) {
     broadcasts.repairAt = .never
     var position = 0

@@ -1,13 +1,13 @@
 // Senders that are refused because more send at once than a node keeps in mind: reported here, and at the sender.
 
 extension Notice.Kind {
-  /// The messages of `member` have not been taken here for a while: too many others send.
+  /// The messages of `member` have been refused here for a while: too many others send.
   public static let senderRefused = Notice.Kind("senderRefused") { notice in
     "the messages of \(notice.label) are not taken here, because too many members send at once: raise streamCapacity"
   }
 
-  /// `member` has taken no message of this node for a while. It reports the reason itself: its program does not read, a clock
-  /// is wrong, or too many members send at once.
+  /// `member` has accepted no message of this node for a while. It reports the reason itself: its program does not
+  /// read, a clock is wrong, or too many members send at once.
   public static let messagesRefused = Notice.Kind("messagesRefused") { notice in
     "\(notice.label) has taken no message of this node for 15 s: its log says why"
   }
@@ -54,7 +54,7 @@ struct RefusedSenders {
 }
 
 extension Broadcasts {
-  /// Whether it is time to report that a neighbour takes none of our messages: once for each link.
+  /// Whether it is time to report that a neighbour accepts none of our messages: once for each link.
   fileprivate func isIgnored(by slot: Int, now: Instant) -> Bool {
     let confirmed = streams[0, on: slot].floor
     guard confirmed < streams[0].floor, confirmed == states[slot].confirmed else {

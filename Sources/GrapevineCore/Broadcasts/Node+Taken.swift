@@ -1,8 +1,8 @@
-// Exactly once over a restart: the messages that a node has taken, for its driver to keep, and back into its next
+// Exactly once over a restart: the messages that a node has received, for its driver to keep, and back into its next
 // run.
 
 extension Node {
-  /// Which reliable messages were taken, by this run and those before it.
+  /// Returns the reliable messages that were received, by this run and those before it.
   ///
   /// - Parameter unread: Messages that were delivered and not read.
   package func takenMessages(without unread: [MessageID]) -> TakenMessages {
@@ -18,11 +18,11 @@ extension Node {
     return taken
   }
 
-  /// Takes no message again that an earlier run has taken; before joining.
+  /// Marks the messages of an earlier run as received; call it before joining.
   ///
   /// - Parameters:
   ///   - memberFor: How long ago the member first joined.
-  ///   - killedFor: How long ago the earlier run was killed; nil when it had noted all that it took.
+  ///   - killedFor: How long ago the earlier run was killed; nil when it had recorded all that it received.
   package mutating func recall(
     _ taken: TakenMessages, memberFor: Nanoseconds, killedFor: Nanoseconds?, now: Instant
   ) {

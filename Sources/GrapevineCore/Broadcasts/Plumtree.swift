@@ -2,12 +2,12 @@
 //
 // Leitão, Pereira, Rodrigues, "Epidemic broadcast trees", SRDS 2007. Messages are pushed on eager links and only
 // announced on lazy ones. All links begin eager. After a duplicate, its link becomes lazy, with a PRUNE. When an
-// announced message does not come, the link of the announcement becomes eager, with a GRAFT. The remaining eager
+// announced message does not arrive, the link of the announcement becomes eager, with a GRAFT. The remaining eager
 // links are a tree, the one that the first copies travelled on.
 //
 // An IHAVE is an entry of the digest, which announces a whole stream: batched over the digest delay and over streams.
 // When one is lost, the next makes up for it. Differences from the paper:
-// - A message that an eager neighbour holds and that did not come was lost on the way. It is requested without
+// - A message that an eager neighbour holds and that did not arrive was lost on the way. It is requested without
 //   changing the tree, though with a GRAFT, in case an earlier one was lost.
 // - A lazy neighbour is grafted when no eager one can supply a message.
 // - A new link beside a shaped tree begins lazy, so that repairs of the overlay cause no flood.
@@ -25,7 +25,7 @@ struct Plumtree {
   /// Far links on which messages are only announced.
   private(set) var quiet: SlotSet = []
 
-  /// Has messages only announced on some links from now on, and no longer on others.
+  /// Replaces the set of links on which messages are only announced.
   mutating func setQuiet(_ slots: SlotSet) {
     quiet = slots
     eager &= ~slots
@@ -53,7 +53,7 @@ struct Plumtree {
 
   func isEager(_ slot: Int) -> Bool { slot < SlotSet.limit && eager.contains(slot) }
 
-  /// The other end says that our copies are duplicates.
+  /// Handles a PRUNE: our copies are duplicates.
   mutating func onPrune(_ slot: Int) {
     eager.remove(slot)
     owesGraft.remove(slot)
@@ -66,7 +66,7 @@ struct Plumtree {
     owesPrune.remove(slot)
   }
 
-  /// The first copy of a message came on a link.
+  /// Handles the first copy of a message, received on a link.
   mutating func onFirst(_ slot: Int) { if !quiet.contains(slot) { eager.insert(slot) } }
 
   mutating func prune(_ slot: Int) {
@@ -82,7 +82,7 @@ struct Plumtree {
     owesPrune.remove(slot)
   }
 
-  /// Whether something is to be told on a link.
+  /// Whether a PRUNE or a GRAFT is pending on a link.
   func owes(_ slot: Int) -> Bool { (owesPrune | owesGraft).contains(slot) }
 
   /// Writes a due PRUNE or GRAFT.
@@ -102,12 +102,12 @@ struct Plumtree {
 
 // The tree's part in the dissemination.
 extension Broadcasts {
-  /// After a PRUNE, copies that were under way may still arrive: for so long they say nothing. Chosen here:
-  /// above most round trips; the link's own patience replaces it when longer.
+  /// After a PRUNE, copies that were in flight may still arrive: for so long they prove nothing. Chosen here:
+  /// above most round trips; the link's own timeout replaces it when longer.
   private func pruneSettles(_ slot: Int) -> Nanoseconds { max(100_000_000, states[slot].patience) }
 
-  /// How long a message that only `holders` announce may take on its way through the tree: ways differ by some
-  /// hops, so one and a half times the patience of the most patient of these where that is longer.
+  /// Returns how long a message that only `holders` announce may need through the tree: paths differ by some
+  /// hops, so one and a half times the longest timeout of these where that is longer.
   private func treePatience(_ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds {
     if let time = quickAnswerTime(holders, links, now: now) { return time }
     var longest = links.configuration.graftTimeout.asNanoseconds
@@ -124,7 +124,7 @@ extension Broadcasts {
 
   /// The neighbours that a new message is to be pushed to.
   ///
-  /// - Parameter hops: How far it has come.
+  /// - Parameter hops: The hops that it has travelled.
   @inline(__always)
   mutating func pushTargets(except slot: SlotSet, hops: UInt8, level: DeliveryLevel, _ links: borrowing Links)
     -> SlotSet
@@ -139,7 +139,7 @@ extension Broadcasts {
     }
   }
 
-  /// New messages of a stream came on a link.
+  /// Updates the tree when new messages of a stream were received on a link.
   @inline(__always)
   mutating func didBringFirst(_ slot: Int, _ place: Int, now: Instant) {
     streams[place].parent = UInt8(truncatingIfNeeded: slot)
@@ -151,7 +151,7 @@ extension Broadcasts {
     tree.onFirst(slot)
   }
 
-  /// A link goes down. One that messages travelled on is replaced by a lazy one.
+  /// Removes a link from the tree. One that messages travelled on is replaced by a lazy one.
   mutating func loseFromTree(_ slot: Int, others: SlotSet, _ links: borrowing Links) {
     let wasEager = tree.isEager(slot)
     tree.linkDown(slot)
@@ -240,7 +240,7 @@ extension Broadcasts {
   /// Neighbours far away, where others are near.
   func far(_ links: borrowing Links) -> SlotSet { tree.quiet | links.surroundings.bridges }
 
-  /// Until when the first missing message of a stream may come by the tree, because only lazy neighbours hold it.
+  /// Returns until when the first missing message of a stream may arrive by the tree, because only lazy neighbours hold it.
   ///
   /// - Parameters:
   ///   - suppliers: The neighbours to ask for it then.
@@ -255,7 +255,7 @@ extension Broadcasts {
     return streams[place].missingSince + treePatience(holders, links, now: now)
   }
 
-  /// The same for a message that would have to cross an ocean again. As long as others come, it may wait behind them for
+  /// The same for a message that would have to cross an ocean again. As long as others arrive, it may wait behind them for
   /// the limit of a member on the way.
   private func farEnd(_ place: Int, _ suppliers: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
     for slot in suppliers & tree.eager where states[slot].losesFrames { return now }
@@ -265,7 +265,7 @@ extension Broadcasts {
       + ((suppliers - tree.quiet).isEmpty ? Self.farPatience : treePatience(suppliers, links, now: now))
   }
 
-  /// How long a message may take to come by a gateway before others here ask far neighbours for it, and how much longer
-  /// while others come. Chosen here: as long as requests wait at most.
+  /// How long a message may need to arrive by a gateway before others here ask far neighbours for it, and how much longer
+  /// while others arrive. Chosen here: as long as requests wait at most.
   private static var farPatience: Nanoseconds { 1_000_000_000 }
 }

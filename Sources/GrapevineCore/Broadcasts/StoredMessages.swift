@@ -1,5 +1,5 @@
-// Which messages a run took, as its disk keeps them for the next run, and how old that knowledge is. With them goes since
-// when members are gone: like the messages, that changes without a change of the members.
+// Which messages a run received, as its disk keeps them for the next run, and how old that knowledge is. It also keeps since
+// when members have been absent: like the messages, that changes without a change of the members.
 
 /// The two clocks of a machine, in milliseconds. The time of day may be set; the running time begins at each boot.
 package struct MachineTime: Sendable, Equatable {
@@ -18,7 +18,7 @@ package struct GoneMember: Sendable, Equatable {
   package init(id: UInt64, since: UInt64) { (self.id, self.since) = (id, since) }
 }
 
-/// The messages that a member has taken, as kept over a restart.
+/// The messages that a member has received, as kept over a restart.
 package struct StoredMessages: Sendable, Equatable {
   /// Whether the run had ended and noted all.
   package var isComplete = false
@@ -37,11 +37,11 @@ package struct StoredMessages: Sendable, Equatable {
     (self.writtenAt, self.uptime) = (writtenAt, uptime)
   }
 
-  /// How old a message may have been, in milliseconds, that a run took after it wrote for the last time. Chosen here:
+  /// How old a message may have been, in milliseconds, that a run received after it wrote for the last time. Chosen here:
   /// messages wait for readers up to four seconds.
   private static var unnoted: UInt64 { 5_000 }
 
-  /// Notes that it is written now.
+  /// Records that it is written now.
   package mutating func date(_ time: MachineTime) { (writtenAt, uptime) = (time.timeOfDay, time.uptime) }
 
   /// Milliseconds since it was written, or fewer: a time of day may have been set forward.
@@ -64,7 +64,7 @@ package struct StoredMessages: Sendable, Equatable {
 }
 
 extension StoredMessages {
-  /// Notes the members that have failed by now.
+  /// Records the members that have failed by now.
   ///
   /// - Returns: Whether they are others than before.
   package mutating func noteGone(_ node: borrowing Node, timeOfDay: UInt64, now: Instant) -> Bool {
@@ -79,7 +79,7 @@ extension StoredMessages {
 }
 
 extension MemberTable {
-  /// The members that have failed and may come back.
+  /// The members that have failed and may rejoin.
   fileprivate var failed: [MemberEntry] {
     guard counts.failed > 0 else { return [] }
     return (1..<placesUsed).map { self[$0] }.filter { $0.hasFailed && !$0.isForgotten }
@@ -87,7 +87,7 @@ extension MemberTable {
 }
 
 extension Node {
-  /// Takes no message again that the earlier run took; before joining.
+  /// Marks the messages of the earlier run as received; call it before joining.
   package mutating func recall(_ stored: StoredMessages, at time: MachineTime, now: Instant) {
     membership.recall(stored.gone, timeOfDay: time.timeOfDay, now: now)
     recall(

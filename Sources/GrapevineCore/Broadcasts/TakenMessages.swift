@@ -1,4 +1,4 @@
-// Exactly once over a restart: which messages of each origin a node has taken, for its next run.
+// Exactly once over a restart: which messages of each origin a node has received, for its next run.
 
 /// A reliable message, by its origin and number.
 package struct MessageID: Hashable, Sendable {
@@ -8,7 +8,7 @@ package struct MessageID: Hashable, Sendable {
   package init(origin: MemberID, sequence: UInt64) { (self.origin, self.sequence) = (origin, sequence) }
 }
 
-/// The reliable messages that a node has taken.
+/// The reliable messages that a node has received.
 package struct TakenMessages: Sendable, Equatable {
   /// Those of one origin: all up to `floor`, and ranges beyond, ascending.
   package struct Origin: Sendable, Equatable {
@@ -20,7 +20,7 @@ package struct TakenMessages: Sendable, Equatable {
       (self.member, self.floor, self.ranges) = (member, floor, ranges)
     }
 
-    /// Takes numbers out: they are to come again.
+    /// Removes numbers, so that their messages are received again.
     mutating func remove(_ sequences: [UInt64]) {
       let sequences = sequences.filter { $0 > 0 }.sorted()
       guard let first = sequences.first else { return }
@@ -32,7 +32,7 @@ package struct TakenMessages: Sendable, Equatable {
       ranges = Self.cut(taken, at: sequences)
     }
 
-    /// The ranges without the given numbers, both ascending.
+    /// Returns the ranges without some numbers, both ascending.
     private static func cut(
       _ ranges: [ClosedRange<UInt64>], at sequences: [UInt64]
     ) -> [ClosedRange<UInt64>] {
@@ -61,7 +61,7 @@ extension Broadcasts {
   /// Origins remembered over a restart at most: half of the streams, so that new ones find room.
   private var recallLimit: Int { capacity / 2 }
 
-  /// The messages received or given up of each reliable stream, the longest idle streams first.
+  /// The messages received or skipped of each reliable stream, the longest idle streams first.
   var taken: TakenMessages {
     let places = (0..<streams.placesUsed).filter { place in
       streams[place].origin != 0 && streams[place].level == .reliable

@@ -2,11 +2,11 @@
 //
 // They are reliable messages like others, with a number in the same stream. But they leave first, in frames of their own,
 // and on every link whose other end understands urgency, not only on those of the tree. So the loss of one copy
-// delays them seldom. Members take the messages that they passed by as late, and not as lost.
+// delays them seldom. Members treat the messages that they overtook as late, and not as lost.
 
 /// Urgent messages that some link has yet to send.
 struct UrgentMessages {
-  /// Their places in the log. Empty without any, so that they cost nothing.
+  /// Their indices in the log. Empty without any, so that they cost nothing.
   private(set) var indices: [UInt64] = []
   /// The links that have some to send.
   var slots: SlotSet = []
@@ -41,7 +41,7 @@ extension Broadcasts {
   private static var urgentBurst: UInt64 { 64 }
   private static var urgentInterval: Nanoseconds { 50_000_000 }
 
-  /// Has the newest message in the log, which came as urgent, pass by others here too.
+  /// Forwards the newest message in the log, which was received as urgent, as urgent too.
   mutating func passOnUrgent(from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters)
   {
     let mayHurry = states[slot].urgentPaid.pay(

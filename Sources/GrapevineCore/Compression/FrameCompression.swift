@@ -18,7 +18,7 @@ public struct FrameCompression: Sendable, Equatable {
 
 /// Compresses and decompresses the messages of one node. Each call stands for itself, since datagrams may get lost.
 package protocol FrameCompressor: AnyObject, SendableMetatype {
-  /// Bytes that one compressor takes at most.
+  /// Bytes that one compressor uses at most.
   static var memory: Int { get }
 
   init()

@@ -20,14 +20,14 @@ struct CompressionPause: BitwiseCopyable {
     return true
   }
 
-  /// A frame saved too little. The first pause is of one frame, since one row of parity says nothing of what comes next.
+  /// A frame saved too little. The first pause is of one frame, since one row of parity does not predict the next frame.
   mutating func lengthen() {
     length = min(Self.longest, max(1, length * 2))
     left = length
   }
 }
 
-/// The compression of a node; without one it takes no memory, and no link has it.
+/// The compression of a node; without one it uses no memory, and no link has it.
 struct LinkCompression: ~Copyable {
   /// The links whose other end decompresses.
   private(set) var links: SlotSet = []
@@ -53,7 +53,7 @@ struct LinkCompression: ~Copyable {
     read = FixedTable(count: isOn ? Self.contentLimit : 0)
   }
 
-  /// Bytes that it takes.
+  /// Returns the bytes that it uses.
   static func bytes(_ configuration: Configuration) -> Int {
     guard let compression = configuration.compression else { return 0 }
     return configuration.linkSlots * MemoryLayout<CompressionPause>.stride + 2 * contentLimit

@@ -1,11 +1,11 @@
 // Sending within limits: what waits leaves by its kind, and not link by link.
 //
-// Acknowledgements, probes, digests and news of members go first; then direct messages, messages, tuples, and fragments
-// of large messages. Each kind has a sixteenth of what leaves, whatever the others have. What must wait stays where it
-// is, so the log fills and senders are told to wait.
+// Acknowledgements, probes, digests and news of members are sent first; then direct messages, messages, tuples, and
+// fragments of large messages. Each kind has a sixteenth of what leaves, whatever the others have. What must wait stays
+// where it is, so the log fills and senders have to wait.
 
 extension Node {
-  /// Takes other limits of what is sent. They count from now on.
+  /// Replaces the limits of what is sent. The new ones apply from now on.
   ///
   /// - Throws: `ConfigurationError` when one is out of its limits; nothing changed.
   public mutating func setLimits(_ rules: SendingRules) throws(ConfigurationError) {
@@ -29,7 +29,7 @@ extension Node {
     }
     let waiting = waitingKinds(now: now)
     limits.note(.payload - waiting)
-    // Words first, beside which the most pressing payload may travel.
+    // Control messages first, beside which the most pressing payload may travel.
     (limits.isForControl, limits.allowed) = (true, waiting.first)
     if flushLinks(from: first, now: now, into: &effects) { return true }
     limits.isForControl = false
@@ -73,7 +73,7 @@ extension Node {
     return control | (agenda & limits.allowed)
   }
 
-  /// Notes that payload waits on a link for room. The other end is not to blame for that.
+  /// Records that payload waits on a link for room. The other end is not to blame for that.
   private mutating func hold(_ slot: Int, _ agenda: Agenda) {
     if agenda.has(.payload) { limits.held.insert(slot) }
     if agenda.has(.records) { broadcasts.states[slot].blockingSince = Instant() }
@@ -95,7 +95,7 @@ extension Node {
     if limits.isOverdue { limits.allowed = .none }
   }
 
-  /// Counts what the overlay said on a link.
+  /// Counts what the overlay sent on a link.
   private mutating func payUncounted(_ slot: Int, now: Instant) {
     guard links[slot].pacing.bytesUncounted > 0 else { return }
     let bytes = UInt64(links[slot].pacing.bytesUncounted)

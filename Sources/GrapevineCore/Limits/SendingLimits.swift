@@ -1,4 +1,4 @@
-// The bytes that a node with limits has sent, and the kind of payload that goes first.
+// The bytes that a node with limits has sent, and the kind of payload that is sent first.
 
 /// The limits of a node, and how much of them is used.
 struct SendingLimits {
@@ -9,14 +9,14 @@ struct SendingLimits {
   /// Whether there is a limit.
   private(set) var isOn = false
   var budget = ByteBudget()
-  /// Links on which payload waits for room, those on which words do, and whether direct messages do.
+  /// Links on which payload waits for room, those on which control messages do, and whether direct messages do.
   var held: SlotSet = []
   var heldControl: SlotSet = []
   var holdsDirect = false
   /// When the node last sent what it could.
   private(set) var flushedAt = Instant()
 
-  /// The kinds of payload that may leave at present, and whether only beside a word that is due.
+  /// The kinds of payload that may be sent at present, and whether only beside a control message that is due.
   var allowed = Agenda.payload
   var isForControl = false
   /// Whether the kind has waited for so long that it has the next frame.
@@ -41,7 +41,7 @@ struct SendingLimits {
     set(configuration.sending)
   }
 
-  /// Takes other limits.
+  /// Replaces the limits.
   mutating func set(_ rules: SendingRules) {
     self.rules = rules
     rate = planned(rules.rate)
@@ -67,7 +67,7 @@ struct SendingLimits {
   /// Whether anything waits for room.
   var isHolding: Bool { isOn && (holdsDirect || !(held | heldControl).isEmpty) }
 
-  /// Takes what was sent since the last time.
+  /// Counts what was sent since the last time.
   ///
   /// - Returns: Its bytes, headers included.
   mutating func settle(_ counters: borrowing Counters, now: Instant) -> UInt64 {
@@ -80,7 +80,7 @@ struct SendingLimits {
     return bytes
   }
 
-  /// Notes that kinds had their turn, or that nothing of them waits.
+  /// Records that kinds had their turn, or that nothing of them waits.
   mutating func note(_ kinds: Agenda) {
     if kinds.has(.messages) { turns.0 = total }
     if kinds.has(.tuples) { turns.1 = total }

@@ -15,10 +15,10 @@ public struct SendingRules: Sendable, Equatable {
   /// Handshakes, questions whether members live, and direct messages are not part of a link.
   public var linkRate: Int?
 
-  /// Bytes of IP and UDP headers that are counted for a datagram: 40 and 8 (RFC 8200 §3, RFC 768). IPv4 takes 20 fewer.
+  /// Bytes of IP and UDP headers that are counted for a datagram: 40 and 8 (RFC 8200 §3, RFC 768). IPv4 needs 20 fewer.
   public static let headers = 48
 
-  /// The rates that are allowed. Chosen here: with less, links could not tell within a second that they live.
+  /// The rates that are allowed. Chosen here: with less, links could not show within a second that they live.
   public static let allowed = 16_000...1_000_000_000_000
 
   /// Creates rules without limits.

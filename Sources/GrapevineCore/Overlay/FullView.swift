@@ -1,6 +1,6 @@
 // A full view: every member is every other's neighbour.
 //
-// For clusters of a few dozen members. The member that takes a newcomer in tells all others, and these greet it. Now
+// For clusters of a few dozen members. The member that accepts a newcomer notifies all others, and these greet it. Now
 // and then neighbours exchange their lists of members, for those that missed a newcomer.
 
 /// The rules and timers of a full view.

@@ -27,7 +27,7 @@ extension Notice.Kind {
     "\(notice.place) speaks another version of the protocol: bring both to the same release"
   }
 
-  /// Members of the cluster there sign what they say of themselves, and this node has no identity.
+  /// Members of the cluster there sign their own records, and this node has no identity.
   public static let identityNeeded = Notice.Kind("identityNeeded") { notice in
     "\(notice.place) takes only members with an identity: give this node one, or it stays unknown there"
   }
@@ -54,12 +54,12 @@ extension StrangerReason {
   }
 }
 
-/// Addresses of strangers that people were told of.
+/// Addresses of strangers that were reported.
 struct KnownStrangers {
   private var endpoints: [Endpoint] = []
   private var answers = Allowance()
 
-  /// Addresses remembered; more are not told. Chosen here.
+  /// Addresses remembered; more are not reported. Chosen here.
   private static var limit: Int { 16 }
   /// The time between two answers to strangers, and those at once. Chosen here: ten a second.
   private static var answerPause: Nanoseconds { 100_000_000 }
@@ -79,7 +79,7 @@ struct KnownStrangers {
 }
 
 extension Node {
-  /// Takes a datagram that is not of this cluster: somebody else's answer to a question of ours, or a question.
+  /// Handles a datagram that is not of this cluster: somebody else's answer to a question of ours, or a question.
   ///
   /// - Returns: Whether it was an answer. A question counts as dropped, though it is answered.
   mutating func onStranger(
@@ -102,7 +102,7 @@ extension Node {
     return false
   }
 
-  /// Says why somebody is not understood here.
+  /// Sends the reason why somebody is not understood here.
   mutating func answer(_ reason: StrangerReason, to source: Endpoint, into effects: inout Effects) {
     guard effects.datagrams.hasRoom else { return }
     let length = Stranger.write(reason, to: effects.datagrams.nextDatagram())

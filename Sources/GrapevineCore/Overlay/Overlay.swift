@@ -2,7 +2,7 @@
 //
 // `Links` handles links; an overlay decides with which members. It gets the arriving messages and the time;
 // it greets, accepts, refuses and closes. Neighbours, a
-// random sample of members, and links that came up or went down are the same for all overlays: they are in `Links`.
+// random sample of members, and links that were established or closed are the same for all overlays: they are in `Links`.
 
 /// The rules of an overlay.
 protocol OverlayAlgorithm {
@@ -17,15 +17,15 @@ protocol OverlayAlgorithm {
     _ connect: Connect, from source: Endpoint, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects)
 
-  /// A link came up.
+  /// Handles a new link.
   mutating func linkUp(
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects)
 
-  /// A link went down, or a handshake of ours was refused and brought other members to turn to.
+  /// Handles a closed link, or a handshake of ours that was refused and brought other members to turn to.
   mutating func linkLost(_ links: inout Links, now: Instant)
 
-  /// The node says goodbye; its links are closed afterwards.
+  /// Notifies neighbours that the node leaves; its links are closed afterwards.
   mutating func shut(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects)
 

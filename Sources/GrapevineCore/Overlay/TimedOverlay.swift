@@ -2,17 +2,17 @@
 
 /// The algorithm of the overlay, and when it has work.
 struct TimedOverlay {
-  /// Each call that may change it gives it work.
+  /// Each call that may change it makes it due.
   var algorithm: any OverlayAlgorithm {
     didSet { dueAt = Instant() }
   }
-  /// When there is something to do, unless links come or go; zero when that is not known.
+  /// When there is something to do, unless links change; zero when that is not known.
   private var dueAt = Instant()
   private var seen = Links.Outline()
 
   init(_ algorithm: any OverlayAlgorithm) { self.algorithm = algorithm }
 
-  /// Has the algorithm look at its work again: distances between members have changed.
+  /// Schedules the algorithm for the next step: distances between members have changed.
   mutating func wake() { dueAt = Instant() }
 
   /// Does the work that is due.

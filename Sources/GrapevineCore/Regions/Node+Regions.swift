@@ -1,4 +1,4 @@
-// Which members are near: what the node finds out about that goes to the overlay and the tree.
+// Which members are near: the node passes its findings to the overlay and the tree.
 
 extension Node {
   /// Looks again at who is near, when links or members have changed.

@@ -1,7 +1,7 @@
 // Which members are near to each other, and which of them carry messages to others.
 //
 // Each member knows all members, and the regions that they name in a tag or, where that is `auto`, their positions. So
-// all compute the same gateways without a vote: going through the living members by rank, which is their id, a member
+// all compute the same gateways without a vote: in a pass over the living members by rank, which is their id, a member
 // is a gateway unless one was found near to it. Gateways have links with each other and push messages on them. All
 // other far links only announce messages, so each message crosses to a region once. When members disagree for a while,
 // a message crosses more often, or it is asked for on a far link.
@@ -12,19 +12,19 @@ struct MemberSpot: BitwiseCopyable {
   var region: UInt64 = 0
   /// Whether it may become a gateway.
   var isCandidate = false
-  /// Where round trips put it; nil while nobody can say, and for members that name their region.
+  /// Where round trips put it; nil while that is unknown, and for members that name their region.
   var position: ToldPosition?
 }
 
-/// The members' places in the world, as far as a node knows them.
+/// The members' locations in the world, as far as a node knows them.
 struct Regions: ~Copyable {
   private let inPlace = InPlace()
   let isOn: Bool
   private let spots: FixedTable<MemberSpot>
-  /// The places of the gateways, by rank.
+  /// The indices of the gateways, by rank.
   private var gateways: [Int] = []
   private var generator: Generator
-  /// The changes of the table of members, and of positions, that were taken in.
+  /// The changes of the table of members, and of positions, that were handled.
   private var changesSeen: UInt64 = 0
   private var movesSeen: UInt64 = 0
   /// When the next survey is due, and when the last one was made. No timer: it is made in the first step after that.
@@ -34,17 +34,17 @@ struct Regions: ~Copyable {
   /// The tag that names a member's region, and the name that has it found out by measuring.
   static var tag: StaticString { "region" }
   private static let measured = "auto".utf8.withContiguousStorageIfAvailable { hash(.init($0)) } ?? 0
-  /// Members with shorter round trips are near, in milliseconds. Chosen here: light in fibre goes 4,000 km and back
+  /// Members with shorter round trips are near, in milliseconds. Chosen here: light in fibre travels 4,000 km and back
   /// meanwhile. Members of one region seem up to 20 ms apart.
   private static var nearRoundTrip: Double { 40 }
   /// A member with a greater error does not know yet where it is. Chosen here: a new one has 1.5. The error is a share, and
-  /// most round trips of a member with near neighbours are short, so one that has found its place may have 0.45.
+  /// most round trips of a member with near neighbours are short, so one that has found its position may have 0.45.
   private static var errorLimit: Double { 0.5 }
-  /// The time between two surveys for new positions. Chosen here: members tell theirs every ten seconds at most.
+  /// The time between two surveys for new positions. Chosen here: members send theirs every ten seconds at most.
   private static var restlessPause: Nanoseconds { 5_000_000_000 }
-  /// The time between two surveys for news of members. Chosen here: many come at once.
+  /// The time between two surveys for news of members. Chosen here: many arrive at once.
   private static var pause: Nanoseconds { 100_000_000 }
-  /// Gateways that are told apart; with more, all members count as near. Chosen here.
+  /// Gateways that are distinguished; with more, all members count as near. Chosen here.
   static var gatewayLimit: Int { 64 }
   /// Links between gateways that one has. Chosen here: a full mesh of nine regions.
   static var bridgeLimit: Int { 8 }
@@ -63,7 +63,7 @@ struct Regions: ~Copyable {
   /// Whether this node's region is found out by measuring.
   var isMeasured: Bool { isOn && spots[MemberTable.own].region == Self.measured }
 
-  /// Whether two members are near to each other. Members that say nothing of their region are near to none, and those that
+  /// Whether two members are near to each other. Members that name no region are near to none, and those that
   /// are still measured near to all others that are.
   private func isNear(_ one: Int, _ other: Int) -> Bool {
     guard spots[one].region != 0, spots[one].region == spots[other].region else { return false }
@@ -77,14 +77,14 @@ struct Regions: ~Copyable {
     return isNear(MemberTable.own, place)
   }
 
-  /// Notes that the table of members may have changed.
+  /// Records that the table of members may have changed.
   mutating func note(_ table: borrowing MemberTable, moves: UInt64) {
     if table.changes != changesSeen { dueAt = min(dueAt, surveyedAt + Self.pause) }
     guard moves != movesSeen, isMeasured else { return }
     dueAt = min(dueAt, surveyedAt + Self.restlessPause)
   }
 
-  /// Has the next survey made soon: the candidates of the last one are used up.
+  /// Schedules the next survey soon: the candidates of the last one are used up.
   mutating func hasten() { dueAt = min(dueAt, surveyedAt + 5 * Self.pause) }
 
   /// Looks at all members.

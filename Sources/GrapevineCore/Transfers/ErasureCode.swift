@@ -20,7 +20,7 @@ enum ErasureCode {
   /// receiver.
   static let usedLimit = 24
 
-  /// The coefficient of a fragment, by its place in the block, in a row.
+  /// The coefficient of a fragment, by its index in the block, in a row.
   static func coefficient(row: Int, column: Int) -> UInt8 {
     inverses[128 | (row ^ column) & 63]
   }
@@ -65,7 +65,7 @@ enum ErasureCode {
   /// - Parameters:
   ///   - target: `width` bytes, a multiple of 16.
   ///   - coefficients: One for each fragment; 0 for one that is left out.
-  ///   - source: Gives the bytes and the length of the fragment at a place; a shorter one counts as filled up with
+  ///   - source: Returns the bytes and the length of the fragment at an index; a shorter one counts as filled up with
   ///     zeros.
   static func writeSum(
     to target: UnsafeMutableRawPointer, width: Int, coefficients: [UInt8],

@@ -1,14 +1,14 @@
-// Large messages, and their place among the node's other parts.
+// Large messages, and how they connect to the node's other parts.
 
 extension Node {
-  /// Broadcasts a message that is longer than a datagram: as fragments, which travel on as they come.
+  /// Broadcasts a message that is longer than a datagram: as fragments, which are forwarded as they arrive.
   ///
   /// Its number is one among this node's reliable messages. `Effects.transfers` reports its progress.
   ///
   /// - Parameters:
   ///   - content: Its bytes, up to `TransferRules.limit`; held, not copied.
   ///   - topic: Up to 255 bytes; none for a message to all members.
-  ///   - order: Its order among other messages. It has the place of its announcement: later messages wait until all
+  ///   - order: Its order among other messages. It has the position of its announcement: later messages wait until all
   ///     of it is there.
   ///   - isTagged: Marks payloads that begin with a tag, for the receivers' sake; the core does not look.
   /// - Returns: The name of the message.
@@ -39,7 +39,7 @@ extension Node {
   }
 
   /// Cancels a large message. One of this node is withdrawn everywhere where it is not complete yet; of one of another
-  /// member no more is taken here, and neighbours get it from each other.
+  /// member no more is received here, and neighbours get it from each other.
   ///
   /// - Returns: False when it is complete (for one of this node: when all neighbours have it) or not known.
   public mutating func cancelTransfer(_ id: TransferID, now: Instant, into effects: inout Effects) -> Bool {
@@ -50,7 +50,7 @@ extension Node {
       head: TransferHead(origin: identity.value, number: 0, length: 0, unit: 0), isTagged: false, checksum: 0)
     withdrawal.isWithdrawal = true
     withdrawal.sequence = id.sequence
-    // When there is no room for it, the others give up in the end.
+    // When there is no room for it, the others time out in the end.
     withdrawal.withPayload { payload in
       _ = try? broadcasts.broadcast(
         payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
@@ -68,7 +68,7 @@ extension Node {
     }
   }
 
-  /// Takes a message about a transfer.
+  /// Handles a message about a transfer.
   ///
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onTransferMessage(
@@ -85,7 +85,7 @@ extension Node {
       into: &effects)
   }
 
-  /// Has large messages with a topic or an order delivered at their place among the others.
+  /// Delivers large messages with a topic or an order at their position among the others.
   @inline(__always)
   mutating func settleLarge(into effects: inout Effects, now: Instant) {
     guard !transfers.settled.isEmpty || !transfers.heldBack.isEmpty else { return }

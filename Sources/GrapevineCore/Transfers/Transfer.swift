@@ -5,26 +5,26 @@
 
 /// The state of a transfer on one link.
 struct TransferLink: BitwiseCopyable {
-  /// The place, in the order of arrival, of the fragment to push next.
+  /// The index, in the order of arrival, of the fragment to push next.
   var cursor: UInt32 = 0
   /// How many of the finished blocks were looked at for parity.
   var blocks: UInt32 = 0
-  /// The block that parity is owed for, the row that is next and how many are left.
+  /// The block with pending parity, the row that is next and how many are left.
   var parityBlock: UInt32 = 0
   var parityRow: UInt8 = 0
   var parityLeft: UInt8 = 0
-  /// Fragments that the other end says it has.
+  /// Fragments that the other end has reported.
   var held: UInt32 = 0
-  /// When the other end was last told to stop.
+  /// When the other end was last sent a STOP.
   var stoppedAt = Instant()
 }
 
-/// The bytes of a transfer and where they came from; there while the transfer has memory.
+/// The bytes of a transfer and their sources; there while the transfer has memory.
 final class TransferStore {
   /// A block of which every fragment is here.
   struct Finished: BitwiseCopyable {
     var block: UInt32
-    /// How many fragments had come when it was finished.
+    /// How many fragments had arrived when it was finished.
     var position: UInt32
   }
 
@@ -35,9 +35,9 @@ final class TransferStore {
   }
 
   let content: LargeContent
-  /// The place of each fragment in the order of arrival, from 1; 0 for one that is missing.
+  /// The position of each fragment in the order of arrival, from 1; 0 for one that is missing.
   let positions: FixedTable<UInt32>
-  /// The fragments in the order of their arrival: the index, and above 24 bits the slot that it came from.
+  /// The fragments in the order of their arrival: the index, and above 24 bits the slot that it was received on.
   private let arrivals: FixedTable<UInt32>
   private(set) var count = 0
   /// The fragments missing of each block.
@@ -48,10 +48,10 @@ final class TransferStore {
   var rows: [UInt32: [Row]] = [:]
   var rowCount = 0
 
-  /// The source of fragments that came from nobody.
+  /// The source of fragments that were not received on a link.
   static let ownSource: UInt8 = .max
 
-  /// The bytes that the store of a message takes.
+  /// Returns the bytes that the store of a message uses.
   static func bytes(_ head: TransferHead) -> Int {
     Int(head.length) + head.count * 9 + head.count / 8
   }
@@ -73,7 +73,7 @@ final class TransferStore {
     }
   }
 
-  /// Notes that a fragment is here.
+  /// Records that a fragment is here.
   ///
   /// - Returns: Whether its block is complete now.
   @discardableResult
@@ -104,7 +104,7 @@ final class TransferStore {
   @inline(__always)
   func has(_ index: Int) -> Bool { positions[index] != 0 }
 
-  /// The fragment that came at a place, and the slot that it came from.
+  /// Returns the fragment at an index of the order of arrival, and the slot that it was received on.
   @inline(__always)
   func arrival(_ place: Int) -> (index: Int, source: UInt8) {
     let entry = arrivals[place]
@@ -127,7 +127,7 @@ final class Transfer {
     case receiving
     /// All of it is here.
     case complete
-    /// Cancelled or given up: remembered so that it does not begin again.
+    /// Cancelled or failed: remembered so that it does not begin again.
     case ended
   }
 
@@ -145,31 +145,31 @@ final class Transfer {
   var wanting: SlotSet = []
   /// Neighbours that want no more of it.
   var stopped: SlotSet = []
-  /// Neighbours that have all of it, and those that have given it up.
+  /// Neighbours that have all of it, and those that have dropped it.
   var satisfied: SlotSet = []
   var gone: SlotSet = []
-  /// Words that are owed.
+  /// Links with pending control messages.
   var owesStop: SlotSet = []
   var owesHave: SlotSet = []
   var asksHave: SlotSet = []
   var owesWant: SlotSet = []
 
-  /// The slot that most of it comes from.
+  /// The slot that most of it is received on.
   var parent: Int?
   /// Every fragment below this one is here.
   var floor = 0
-  /// The highest fragment that came, and how far a WANT that is owed asks.
+  /// The highest fragment received, and how far a pending WANT asks.
   var highest = -1
   var wantEnd = 0
   /// Whether the parent has pushed all of it. Missing fragments were lost then.
   var isPushed = false
-  /// Whether rows of parity come.
+  /// Whether rows of parity are received.
   var hasParity = false
   /// Questions and turns to other neighbours in a row that brought nothing.
   var fruitless = 0
-  /// Slots that were turned to since anything came.
+  /// Slots that were asked since anything was received.
   var tried: SlotSet = []
-  /// Times it came damaged.
+  /// Times it arrived damaged.
   var damage = 0
   var startedAt = Instant()
   var lastNew = Instant()
@@ -183,11 +183,11 @@ final class Transfer {
   var isUndelivered = false
   /// Complete, and others are to be delivered first.
   var isHeldBack = false
-  /// Given up because nobody had announced it: it begins anew when somebody does.
+  /// Dropped because nobody had announced it: it begins anew when somebody does.
   var wasUnannounced = false
-  /// Own: every neighbour has it, and that was told.
+  /// Own: every neighbour has it, and that was reported.
   var isHandedOver = false
-  /// Hundredths of it that were told, and sixteenths that the parent was told.
+  /// Hundredths of it that were reported to the application, and sixteenths reported to the parent.
   var toldShare = 0
   var toldParent = 0
 
@@ -223,7 +223,7 @@ final class Transfer {
   @inline(__always)
   func targets(eager: SlotSet) -> SlotSet { (tree & eager | wanting) - stopped - satisfied - gone }
 
-  /// Links that words are owed on.
+  /// Links with a pending control message of any kind.
   var controlDue: SlotSet { owesStop | owesHave | asksHave | owesWant }
 
   /// Moves the floor past all fragments that are here.

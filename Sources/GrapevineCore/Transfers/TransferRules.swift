@@ -2,17 +2,18 @@
 
 /// The parameters of transfers: messages longer than a datagram, which travel as fragments.
 public struct TransferRules: Sendable, Equatable {
-  /// The longest message, direct ones included, in bytes; 64 KiB to 1 GiB. Members refuse longer ones, so all should have the same.
+  /// The longest message, direct ones included, in bytes; 64 KiB to 1 GiB. Members refuse longer ones, so all should
+  /// have the same.
   ///
-  /// Default: 64 MiB, chosen here: larger things are files, and better told of than sent.
+  /// Default: 64 MiB, chosen here: larger things are files, and better announced than sent.
   public var limit = 64 << 20
 
   /// Bytes of messages held at most, own ones, those under way and those kept for late neighbours; no less than `limit`.
   ///
   /// When they are used up, messages that are only kept are forgotten, oldest first. When that is not enough, an own
   /// message is refused with `wouldBlock`, and one of another member waits until there is room, counted in
-  /// `Counters.transfersRefused`. One origin takes up at most half of them, or one message of `limit`. Memory becomes
-  /// resident as fragments arrive. Long direct messages may take as much again in each direction.
+  /// `Counters.transfersRefused`. One origin uses at most half of them, or one message of `limit`. Memory becomes
+  /// resident as fragments arrive. Long direct messages may use as much again in each direction.
   ///
   /// Default: 256 MiB, chosen here: four of the longest messages.
   public var memory = 256 << 20
@@ -20,10 +21,10 @@ public struct TransferRules: Sendable, Equatable {
   /// Time for which a message is kept after it was complete, for neighbours that were late; one of up to 16 KiB is kept
   /// four times as long.
   ///
-  /// Default: 30 s, chosen here: longer than links take to notice a failure and to be replaced.
+  /// Default: 30 s, chosen here: longer than links need to notice a failure and to be replaced.
   public var linger = Duration.seconds(30)
 
-  /// Time without any new fragment after which a message is given up and reported as failed.
+  /// Time without any new fragment after which a message is dropped and reported as failed.
   ///
   /// Default: 30 s, chosen here: as long as neighbours keep a message.
   public var patience = Duration.seconds(30)

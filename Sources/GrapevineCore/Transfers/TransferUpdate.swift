@@ -26,7 +26,7 @@ public enum TransferFailure: UInt8, Sendable {
 
 /// Something that became of a large message.
 public enum TransferUpdate: Equatable, Sendable {
-  /// `held` of its `total` bytes are here; for a message of this node, all neighbours have as many. Told in steps of
+  /// `held` of its `total` bytes are here; for a message of this node, all neighbours have as many. Reported in steps of
   /// about one in a hundred.
   case progress(TransferID, held: Int, total: Int)
   /// It is here as a whole, and delivered as soon as the application has room. For a message of this node: every
@@ -34,7 +34,7 @@ public enum TransferUpdate: Equatable, Sendable {
   case completed(TransferID, bytes: Int)
   /// It was cancelled, by its sender or here.
   case cancelled(TransferID)
-  /// It was given up.
+  /// It has failed.
   case failed(TransferID, TransferFailure)
 
   /// Which message it is about.

@@ -1,4 +1,4 @@
-// Announcements of large messages, and those that wait for a place.
+// Announcements of large messages, and those that wait for room.
 
 extension Transfers {
   /// Announcements that wait at most, and those of one origin. Chosen here: more than a datagram holds.
@@ -20,7 +20,7 @@ extension Transfers {
       && waiting.contains { $0.origin == origin && UInt32(truncatingIfNeeded: $0.sequence) == number }
   }
 
-  /// Takes an announcement at once, or when there is a place for its message.
+  /// Handles an announcement at once, or when there is room for its message.
   mutating func hear(
     _ announcement: Announcement, _ routes: Routes, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -33,7 +33,7 @@ extension Transfers {
     admitAt = min(admitAt, now + Self.admitDelay)
   }
 
-  /// Takes those that wait and for which there is a place.
+  /// Admits the queued announcements for which there is room.
   mutating func admitWaiting(
     _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -47,7 +47,7 @@ extension Transfers {
     admitAt = waiting.isEmpty ? .never : now + Self.admitDelay
   }
 
-  /// Cancels a message that waits for a place.
+  /// Cancels a message that waits for room.
   ///
   /// - Returns: Whether it was one of those.
   mutating func cancelWaiting(
@@ -62,9 +62,9 @@ extension Transfers {
     return true
   }
 
-  /// Begins to take an announced message, or ends one that is withdrawn.
+  /// Begins to receive an announced message, or ends one that is withdrawn.
   ///
-  /// - Returns: False when it must wait until there is a place.
+  /// - Returns: False when it must wait until there is room.
   mutating func onAnnouncement(
     _ announcement: Announcement, _ routes: Routes, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -133,7 +133,7 @@ extension Transfers {
   }
 }
 
-// Large messages that are still coming.
+// Large messages that are still being received.
 extension Transfers {
   /// Whether a large message of this number has been announced and is not complete here, or never will be.
   func isUnderWay(_ origin: UInt64, _ sequence: UInt64) -> Bool {

@@ -1,13 +1,13 @@
 // Large messages with a topic or an order: when they are delivered is decided elsewhere.
 
 extension Transfers {
-  /// Says that a message will not come; only those with a topic or an order are asked about.
+  /// Records that a message will not arrive; only those with a topic or an order are asked about.
   mutating func lose(_ announcement: Announcement) {
     guard !announcement.isPlain, !announcement.isWithdrawal else { return }
     settled.append((announcement, nil))
   }
 
-  /// A message that is here was taken: it waits for others, or was delivered already.
+  /// Records that a complete message was accepted for ordering: it waits for others, or was delivered already.
   mutating func didPassToOrder(_ announcement: Announcement) {
     guard let place = place(of: announcement.origin, announcement.head.number),
       let transfer = places[place], transfer.isUndelivered
@@ -16,7 +16,7 @@ extension Transfers {
     heldBack.insert(place)
   }
 
-  /// The name of a message that was taken and may wait for others; nil for one that nobody here wants.
+  /// Returns the name of a message that was accepted and may wait for others; nil for one that nobody here wants.
   func heldMessage(_ place: Int) -> MessageName? {
     guard let transfer = places[place], transfer.isHeldBack, let id = transfer.id,
       transfer.announcement?.isPassedOver == false

@@ -3,7 +3,7 @@
 extension Transfers {
   /// Reads the rest of a message about a transfer.
   ///
-  /// - Parameter isSettled: Whether the transfer is not known because it came and went already.
+  /// - Parameter isSettled: Whether the transfer is not known because it has ended already.
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onLinkMessage(
     _ kind: UInt8, _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, isSettled: Bool,
@@ -65,7 +65,7 @@ extension Transfers {
     return transfer
   }
 
-  /// The transfer that a fragment belongs to, which may be the first of it; nil when it is not taken.
+  /// Returns the transfer that a fragment belongs to, which may be the first of it; nil when it is refused.
   private mutating func admit(
     _ head: TransferHead, from slot: Int, isSettled: Bool, _ routes: Routes, now: Instant,
     counters: inout Counters, into effects: inout Effects
@@ -98,7 +98,7 @@ extension Transfers {
     return transfer
   }
 
-  /// Whether no message like it is ever taken here.
+  /// Whether no message like it is ever accepted here.
   private func isRefused(_ head: TransferHead) -> Bool { !isEnabled || Int(head.length) > limit }
 
   private mutating func refuse(_ head: TransferHead, _ slot: Int, forGood: Bool) {
@@ -107,7 +107,7 @@ extension Transfers {
     peers[slot].refusesForGood = forGood
   }
 
-  /// A transfer has memory now and takes fragments.
+  /// Starts to receive the fragments of a transfer that has memory.
   mutating func begin(_ transfer: Transfer, _ routes: Routes, now: Instant) {
     transfer.phase = .receiving
     transfer.lastNew = now
@@ -147,7 +147,7 @@ extension Transfers {
     didTake(transfer, routes, now: now, counters: &counters, into: &effects)
   }
 
-  /// Notes a fragment that was stored, so that it goes on to others.
+  /// Records a fragment that was stored, so that it is sent to others.
   private func take(
     _ transfer: Transfer, _ store: TransferStore, _ index: Int, source: UInt8, _ routes: Routes
   ) {
@@ -159,7 +159,7 @@ extension Transfers {
     markReady(place, on: transfer.targets(eager: routes.eager), routes)
   }
 
-  /// Checks whether the message is complete, which fragments are missing, and which neighbours must be told.
+  /// Checks whether the message is complete, which fragments are missing, and which neighbours must be notified.
   private mutating func didTake(
     _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -244,7 +244,7 @@ extension Transfers {
   }
 }
 
-// Words of neighbours.
+// Control messages from neighbours.
 extension Transfers {
   private mutating func onWant(
     _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, _ routes: Routes, now: Instant

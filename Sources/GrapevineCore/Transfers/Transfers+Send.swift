@@ -4,7 +4,7 @@
 enum TransferHave {
   /// The sender wants to hear the same of the receiver.
   static let asks: UInt8 = 1
-  /// The sender has given the message up.
+  /// The sender has dropped the message.
   static let isGone: UInt8 = 2
   /// The sender has pushed all of it on this link.
   static let isPushed: UInt8 = 4
@@ -13,19 +13,19 @@ enum TransferHave {
 }
 
 extension Transfers {
-  /// Whether words are owed on a link.
+  /// Whether control messages are pending on a link.
   @inline(__always)
   func owesControl(_ slot: Int) -> Bool {
     refusing.contains(slot) || !occupied.isEmpty && !peers[slot].controlDue.isEmpty
   }
 
-  /// Whether fragments may be owed on a link.
+  /// Whether fragments may be pending on a link.
   @inline(__always)
   func hasFragments(_ slot: Int) -> Bool {
     !occupied.isEmpty && (!peers[slot].ready.isEmpty || wants?.ranges.isEmpty(slot) == false)
   }
 
-  /// Writes the words that are owed on a link, as many as fit.
+  /// Writes the pending control messages of a link, as many as fit.
   ///
   /// - Returns: Whether any was written: they are to be acknowledged.
   mutating func writeControl(_ slot: Int, to writer: inout Writer, counters: inout Counters) -> Bool {
@@ -53,7 +53,7 @@ extension Transfers {
         transfer.asksHave.remove(slot)
         transfer.head.write(MessageKind.have, to: &writer)
         // A message without an announcement cannot be delivered. It counts as incomplete, and when it was ended, as
-        // not given up.
+        // not dropped.
         let isAnnounced = transfer.announcement != nil
         let most = isAnnounced ? transfer.count : transfer.count - 1
         writer.write(UInt32(truncatingIfNeeded: min(transfer.received, most)))
@@ -115,7 +115,7 @@ extension Transfers {
       return false
     case .none: break
     }
-    // Transfers take turns.
+    // Transfers are served in turn.
     let earlier = SlotSet.below(Int(peers[slot].turn))
     var rest = peers[slot].ready
     while let place = (rest - earlier).first ?? rest.first {
@@ -148,7 +148,7 @@ extension Transfers {
       if range.next < range.end, let transfer = places[Int(range.place)], let store = transfer.store {
         let index = Int(range.next)
         let position = index < transfer.count ? store.positions[index] : 0
-        // Fragments that are not here, or not pushed yet, are pushed when their turn comes.
+        // Fragments that are not here, or not pushed yet, are pushed in their turn.
         if position != 0, position <= transfer.links[slot].cursor {
           guard write(transfer, store, index, to: &writer) else { return .full }
           wants.ranges[first: slot].next += 1
@@ -209,7 +209,7 @@ extension Transfers {
     }
   }
 
-  /// Owes parity for a block once all of it has gone out on a link that loses frames.
+  /// Schedules parity for a block once all of it has been sent on a link that loses frames.
   private func considerParity(_ transfer: Transfer, _ store: TransferStore, _ slot: Int, _ routes: Routes) {
     while Int(transfer.links[slot].blocks) < store.finishedCount {
       let finished = store.finishedBlock(Int(transfer.links[slot].blocks))

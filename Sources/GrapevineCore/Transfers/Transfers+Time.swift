@@ -61,18 +61,18 @@ extension Transfers {
       if transfer.isUndelivered, !transfer.isHeldBack {
         deliver(transfer, counters: &counters, into: &effects)
       }
-      // The last that did not have it may have gone.
+      // The last that did not have it may have disconnected.
       noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
       let isWaitedFor = transfer.isOwn && transfer.phase == .complete && !transfer.isHandedOver
       if isWaitedFor { askHandover(transfer, routes, now: now) }
-      // When it goes on, that is said.
+      // `didRelease` schedules it again.
       guard !transfer.isHeldBack else { return }
       if transfer.isUndelivered {
         schedule(transfer, at: now + 100_000_000)
       } else if now < transfer.endsAt {
         schedule(transfer, at: isWaitedFor ? min(transfer.endsAt, now + 500_000_000) : transfer.endsAt)
       } else {
-        // A message that was not handed over in all this time is given up.
+        // A message that was not handed over in all this time has failed.
         if isWaitedFor, let id = transfer.id {
           counters.transfersFailed &+= 1
           effects.transfers.append(.failed(id, .unavailable))
@@ -102,7 +102,7 @@ extension Transfers {
       return schedule(transfer, at: max(now + stallTime(transfer, routes), transfer.askAt))
     }
     var next = min(stallAt, giveUpAt)
-    // Fragments of a block do not count as missing while its parity may still come.
+    // Fragments of a block do not count as missing while its parity may still arrive.
     let highest = transfer.highest
     let passed =
       transfer.isPushed
@@ -130,7 +130,7 @@ extension Transfers {
     markControl(transfer, on: SlotSet(slot), routes)
   }
 
-  /// Turns to another neighbour: one that has all of it, or else the most; of those that say nothing, any in turn.
+  /// Turns to another neighbour: one that has all of it, or else the most; of those that report nothing, any in turn.
   mutating func seek(_ transfer: Transfer, _ routes: Routes, now: Instant) {
     var choices = routes.up - transfer.gone - transfer.tried
     if let parent = transfer.parent, !(choices - SlotSet(parent)).isEmpty {
@@ -140,7 +140,7 @@ extension Transfers {
       transfer.tried = []
       choices = routes.up - transfer.gone
     }
-    // Far neighbours come last: their fragments cross an ocean, and near members may be asking them too.
+    // Far neighbours are the last choice: their fragments cross an ocean, and near members may be asking them too.
     for slot in choices - routes.quiet where transfer.links[slot].held > 0 {
       choices = choices - routes.quiet
     }
@@ -175,7 +175,7 @@ extension Transfers {
 extension Transfers {
   /// Begins a message of this node.
   ///
-  /// - Returns: False when there is no memory or no place for it.
+  /// - Returns: False when there is no memory or no index for it.
   mutating func start(
     _ content: LargeContent, _ announcement: Announcement, _ routes: Routes, now: Instant,
     counters: inout Counters,
@@ -212,13 +212,13 @@ extension Transfers {
     return true
   }
 
-  /// How long a message is kept for late neighbours. Short ones take little memory, so they are still here when a part
-  /// of the cluster comes back that was cut off for a minute or two.
+  /// How long a message is kept for late neighbours. Short ones use little memory, so they are still here when a part
+  /// of the cluster reconnects that was cut off for a minute or two.
   func keepingTime(_ transfer: Transfer) -> Nanoseconds {
     Int(transfer.head.length) <= Self.shortLength ? 4 * linger : linger
   }
 
-  /// The bytes of a short one. Chosen here: all that are kept at a time take up to 1 MiB.
+  /// The bytes of a short one. Chosen here: all that are kept at a time use up to 1 MiB.
   private static var shortLength: Int { 16 << 10 }
 
   /// Keeps a message of this node for neighbours that do not have it yet.
@@ -250,7 +250,7 @@ extension Transfers {
     into effects: inout Effects
   ) {
     guard let announcement = transfer.announcement, let store = transfer.store else {
-      // The announcement, with the right checksum, has not come yet.
+      // The announcement, with the right checksum, has not arrived yet.
       return schedule(transfer, at: now + 1_000_000_000)
     }
     guard store.content.checksum == announcement.checksum else {
@@ -284,7 +284,7 @@ extension Transfers {
     schedule(transfer, at: transfer.isUndelivered ? now + 100_000_000 : transfer.endsAt)
   }
 
-  /// Gives a complete message to the application, if it has room.
+  /// Delivers a complete message to the application, if it has room.
   private mutating func deliver(
     _ transfer: Transfer, counters: inout Counters, into effects: inout Effects
   ) {
@@ -361,7 +361,7 @@ extension Transfers {
     return true
   }
 
-  /// Tells the application of progress, in steps of a hundredth.
+  /// Notifies the application of progress, in steps of a hundredth.
   func tellProgress(_ transfer: Transfer, into effects: inout Effects) {
     let share = transfer.received * 100 / transfer.count
     guard share > transfer.toldShare, let id = transfer.id else { return }
@@ -371,7 +371,7 @@ extension Transfers {
       .progress(id, held: min(total, transfer.received * transfer.head.size), total: total))
   }
 
-  /// Tells how far all neighbours are with a message of this node.
+  /// Notifies the application how far all neighbours are with a message of this node.
   func noteHandover(
     _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
     into effects: inout Effects

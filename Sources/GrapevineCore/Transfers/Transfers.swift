@@ -1,19 +1,19 @@
-// Large messages: fragments that travel the tree as they come.
+// Large messages: fragments that travel the tree as they arrive.
 //
 // The origin announces a message in a small broadcast and pushes its fragments on the links of the broadcast tree. A
-// member pushes each fragment on at once, before it has the rest (pipelining), so a message takes about one
+// member pushes each fragment on at once, before it has the rest (pipelining), so a message needs about one
 // transmission and a delay for each hop, and not a transmission for each hop. A member that misses a fragment asks
 // its parent. After a while without news it turns to another neighbour. Where a link loses frames, rows of parity
 // follow each block, as many as the loss makes necessary, so that few holes need a round trip.
 
 /// The state of one link for all transfers.
 struct TransferPeer: BitwiseCopyable {
-  /// Transfers that may have something for it; those that have a word for it.
+  /// Transfers that may have something for it; those that have a control message for it.
   var ready: SlotSet = []
   var controlDue: SlotSet = []
   /// The transfer to look at first.
   var turn: UInt8 = 0
-  /// The unknown transfer that its other end is told to stop, and whether there is nothing to wait for.
+  /// The unknown transfer to send a STOP for, and whether there is nothing to wait for.
   var refusesForGood = false
   var refusal = TransferHead(origin: 0, number: 0, length: 0, unit: 0)
   /// The round trip with its deviation.
@@ -49,28 +49,28 @@ struct Transfers: ~Copyable {
   let unit: UInt8
   let ablations: Ablations
   let slots: Int
-  /// By place; the bit of a place in masks of transfers is its number. Empty until there is one.
+  /// By index, which is also its number in sets of transfers. Empty until there is one.
   var places: [Transfer?]
   var occupied: SlotSet = []
-  /// Links with a refusal to tell.
+  /// Links with a refusal to send.
   var refusing: SlotSet = []
   let peers: FixedTable<TransferPeer>
   /// Requests of neighbours; nil before the first one.
   var wants: WantTable?
-  /// Bytes that stores take.
+  /// Bytes that stores use.
   private(set) var used = 0
   var nextCheck = Instant.never
-  /// The place that was looked for last.
+  /// The index that was looked for last.
   private var lastFound = 0
 
   /// Transfers known at a time, those kept for late neighbours and those remembered among them.
   static let capacity = 64
   /// Ranges that one link can ask for.
   static let wantsPerLink = 64
-  /// The share of the memory that messages may take which nobody has announced. Chosen here: a neighbour that makes
+  /// The share of the memory that messages may use which nobody has announced. Chosen here: a neighbour that makes
   /// messages up cannot keep out others.
   static let unannouncedShare = 4
-  /// Places that messages which nobody has announced may take, and those of one other member under way.
+  /// Entries that unannounced messages may use, and those of one other member under way.
   static let unannouncedLimit = capacity / 4
   static let originLimit = capacity / 2
 
@@ -90,7 +90,7 @@ struct Transfers: ~Copyable {
     peers = FixedTable(count: slots)
   }
 
-  /// Bytes that the tables and the messages of a configuration take at most.
+  /// Returns the bytes that the tables and the messages of a configuration use at most.
   static func bytes(_ configuration: Configuration) -> Int {
     let peers = configuration.linkSlots * MemoryLayout<TransferPeer>.stride
     guard let rules = configuration.transfers else { return peers }
@@ -118,20 +118,20 @@ struct Transfers: ~Copyable {
     lost.append(id)
   }
 
-  /// Messages with a topic or an order that are here as a whole, or that will not come; taken by the node.
+  /// Messages with a topic or an order that are here as a whole, or that will not arrive; removed by the node.
   var settled: [(announcement: Announcement, content: LargeContent?)] = []
 
-  /// Places of those that were taken and may still wait for others to be delivered first.
+  /// Indices of those that were accepted and may still wait for others to be delivered first.
   var heldBack: SlotSet = []
 
-  /// Announcements that wait for a place, and when they are looked at.
+  /// Announcements that wait for room, and when they are looked at.
   var waiting: [Announcement] = []
   var admitAt = Instant.never
 
   /// When work is due, apart from output that waits for a link.
   var nextDeadline: Instant { min(nextCheck, admitAt) }
 
-  /// Whether this node's messages have gone to all neighbours.
+  /// Whether this node's messages have reached all neighbours.
   func isHandedOver(_ routes: Routes) -> Bool {
     !places.contains { transfer in
       guard let transfer, transfer.isOwn, transfer.phase == .complete else { return false }
@@ -140,9 +140,9 @@ struct Transfers: ~Copyable {
   }
 }
 
-// Places.
+// The table.
 extension Transfers {
-  /// The place of a transfer.
+  /// Returns the index of a transfer.
   @inline(__always)
   mutating func place(of origin: UInt64, _ number: UInt32) -> Int? {
     guard !occupied.isEmpty else { return nil }
@@ -158,7 +158,7 @@ extension Transfers {
     return nil
   }
 
-  /// Puts a new transfer into a place: that of one that is only remembered if need be, or, for one that is announced,
+  /// Adds a transfer. In a full table it uses the entry of one that is only remembered, or, if it is announced,
   /// of one that is not.
   mutating func add(_ head: TransferHead, isOwn: Bool, isAnnounced: Bool, now: Instant) -> Int? {
     guard isOwn || hasPlaces(head, isAnnounced: isAnnounced) else { return nil }
@@ -191,7 +191,7 @@ extension Transfers {
     }
   }
 
-  /// Takes its memory from a transfer.
+  /// Frees the memory of a transfer.
   mutating func release(_ transfer: Transfer) {
     guard transfer.store != nil else { return }
     transfer.store = nil
@@ -203,7 +203,7 @@ extension Transfers {
     transfer.phase == .complete && !transfer.isUndelivered && (!transfer.isOwn || transfer.isHandedOver)
   }
 
-  /// Whether there is a place for it: one origin, and all unannounced messages together, can take only a part of
+  /// Whether there is an entry for it: one origin, and all unannounced messages together, can use only a part of
   /// them.
   private func hasPlaces(_ head: TransferHead, isAnnounced: Bool) -> Bool {
     var count = 0
@@ -218,7 +218,7 @@ extension Transfers {
   }
 
   /// Whether all that an origin has here is complete and held back, behind this message for all that is known: one that
-  /// found no place because of these would never come, and they would wait for it.
+  /// found no entry because of these would never arrive, and they would wait for it.
   private func isWaitedFor(_ head: TransferHead) -> Bool {
     var isAwaited = false
     for case let other? in places where other.head.origin == head.origin && other.head != head {
@@ -234,7 +234,7 @@ extension Transfers {
     transfer.announcement == nil && !transfer.isOwn && transfer.phase != .ended
   }
 
-  /// The place of that unannounced one which has been without news for the longest time.
+  /// The index of that unannounced one which has been without news for the longest time.
   private var quietestUnannounced: Int? {
     var best: Int?
     var lastNew = Instant.never
@@ -257,7 +257,7 @@ extension Transfers {
     return best
   }
 
-  /// Gives memory to a transfer. Forgets messages that are only kept, if necessary.
+  /// Allocates memory for a transfer. Removes messages that are only kept, if necessary.
   ///
   /// - Returns: Whether there was enough.
   mutating func allocate(_ transfer: Transfer, content: LargeContent? = nil) -> Bool {
@@ -277,7 +277,7 @@ extension Transfers {
     return true
   }
 
-  /// Whether there is memory for it: one origin, and all unannounced messages together, can take only a part of it.
+  /// Whether there is memory for it: one origin, and all unannounced messages together, can use only a part of it.
   private func hasShare(_ transfer: Transfer, _ bytes: Int) -> Bool {
     if transfer.isOwn { return true }
     var ofOrigin = 0
@@ -296,7 +296,7 @@ extension Transfers {
 
 // Links.
 extension Transfers {
-  /// A link came up: its other end is told which messages are here.
+  /// Handles a new link: schedules a HAVE for each message that is here.
   mutating func linkUp(_ slot: Int, _ routes: Routes) {
     peers[slot] = TransferPeer()
     wants?.ranges.removeAll(on: slot)
@@ -308,7 +308,7 @@ extension Transfers {
     }
   }
 
-  /// A link went down: its fragments are requested from other neighbours.
+  /// Handles a closed link: its fragments are requested from other neighbours.
   mutating func linkDown(_ slot: Int, now: Instant) {
     peers[slot] = TransferPeer()
     wants?.ranges.removeAll(on: slot)
@@ -328,7 +328,7 @@ extension Transfers {
     nextCheck = min(nextCheck, instant)
   }
 
-  /// The place of a transfer that is known to be there.
+  /// Returns the index of a transfer that is known to be there.
   func place(of transfer: Transfer) -> Int? { places.firstIndex { $0 === transfer } }
 
   func markControl(_ transfer: Transfer, on slots: SlotSet, _ routes: Routes) {
@@ -349,7 +349,7 @@ extension Transfers {
     markControl(transfer, on: slots, routes)
   }
 
-  /// Has a neighbour told to stop, but not again while fragments that it sent before may still be on their way.
+  /// Schedules a STOP for a neighbour, but not again while fragments that it sent before may still be on their way.
   func oweStop(_ transfer: Transfer, _ slot: Int, _ routes: Routes, now: Instant) {
     let settles = max(Self.stopSettles, peers[slot].patience)
     guard transfer.links[slot].stoppedAt == Instant() || now >= transfer.links[slot].stoppedAt + settles
@@ -359,7 +359,7 @@ extension Transfers {
     markControl(transfer, on: SlotSet(slot), routes)
   }
 
-  /// How long fragments may come after a STOP. Chosen here: above most round trips.
+  /// How long fragments may arrive after a STOP. Chosen here: above most round trips.
   private static var stopSettles: Nanoseconds { 100_000_000 }
 
   /// Forgets a link's requests for a transfer.

@@ -1,4 +1,4 @@
-// The map of tuples, asked of a node, and its place among the node's other parts.
+// The map of tuples, asked of a node, and how it connects to the node's other parts.
 
 extension Node {
   /// Sets the time of day, which dates the writes of this node and ends tuples.
@@ -49,7 +49,7 @@ extension Node {
     return record.version
   }
 
-  /// Takes a version that came from outside of the cluster, as it is, unless a later one is here; it travels to all
+  /// Merges a version from outside of the cluster, as it is, unless a later one is here; it travels to all
   /// members.
   ///
   /// Clusters that merge each other's tuples end with the same map; several bridges, and repeated merges, do no harm.
@@ -96,13 +96,13 @@ extension Node {
   public var tombstoneCount: Int { tuples.table.tombstoneCount }
 
   /// The time up to which other members have all of this node's tuples. A store keeps it with the tuples, and
-  /// `recallTuples` takes it after a restart.
+  /// `recallTuples` restores it after a restart.
   public var tuplesSharedAt: TupleClock { tuples.history.sharedAt }
 
-  /// The history that a store keeps beside the tuples; `recallTuples` takes it after a restart.
+  /// The history that a store keeps beside the tuples; `recallTuples` restores it after a restart.
   public var tupleHistory: TupleHistory { tuples.history }
 
-  /// Takes a tuple out of a store, before joining; call `setTimeOfDay` first.
+  /// Restores a tuple from a store, before joining; call `setTimeOfDay` first.
   ///
   /// - Returns: False when it was refused and counted: it is too long or there is no room. A tuple that has expired becomes
   ///   the memory of that.
@@ -111,7 +111,7 @@ extension Node {
     return tuples.recall(stored, now: now, counters: &counters, into: &effects.changes)
   }
 
-  /// Says up to when the tuples that were recalled are known to others.
+  /// Sets up to when the tuples that were recalled are known to others.
   public mutating func recallTuples(sharedAt: TupleClock) {
     recallTuples(sharedAt: sharedAt, isWhole: true)
   }
@@ -131,7 +131,7 @@ extension Node {
     tuples.recall(history, isWhole: isWhole, now: now)
   }
 
-  /// Takes the content of a store, before joining; call `setTimeOfDay` first.
+  /// Restores the content of a store, before joining; call `setTimeOfDay` first.
   ///
   /// - Parameter isWhole: Whether no tuple was lost on the disk.
   /// - Returns: The refused records, and the keys of those that are over: the store may delete them. Others may be accepted
@@ -154,7 +154,7 @@ extension Node {
     guard lifecycle != .destroyed else { throw .ended }
   }
 
-  /// Broadcasts a record, and takes it.
+  /// Broadcasts a record, and applies it here.
   private mutating func write(
     _ record: TupleRecord, isHeard: Bool = true, isOwn: Bool = true, now: Instant, into effects: inout Effects
   ) throws(TupleError) {
@@ -211,7 +211,7 @@ extension Node {
       do throws(TupleError) {
         try write(record, now: now, into: &effects)
       } catch {
-        // A neighbour that does not keep up must not cost it its life: then others hear of it by comparing.
+        // A neighbour that does not keep up must not make the tuple expire: then others hear of it by comparing.
         guard error == .wouldBlock, tuples.isUrgent(place, now: now),
           (try? write(record, isHeard: false, now: now, into: &effects)) != nil
         else {

@@ -2,7 +2,7 @@
 // (Yang, Gilad, Alizadeh, SIGCOMM 2024).
 //
 // The leading node requests coded symbols of the neighbour's map, a few and then ever more, until the differences
-// come out. Then it sends the tuples that the neighbour lacks, and requests those that it lacks itself. The neighbour
+// are decoded. Then it sends the tuples that the neighbour lacks, and requests those that it lacks itself. The neighbour
 // keeps no state but its sketch; both freeze theirs meanwhile.
 
 extension TupleMap {
@@ -21,13 +21,13 @@ extension TupleMap {
   private static var freezeLimit: Nanoseconds { 10_000_000_000 }
   /// Versions asked for that may be on their way. Chosen here: 4 datagrams of questions.
   private static var outstandingLimit: Int { 512 }
-  /// Growths of the sketch that a neighbour may ask for. Chosen here: each takes a tenth of a second for 10^6 tuples.
+  /// Growths of the sketch that a neighbour may ask for. Chosen here: each needs a tenth of a second for 10^6 tuples.
   private static var growthInterval: Nanoseconds { 1_000_000_000 }
   private static var growthBurst: UInt64 { 16 }
 
   /// Asks for the first symbols of a map of `theirs` versions.
   mutating func beginComparison(_ ours: UInt64, _ theirs: UInt64, now: Instant) {
-    // At least that many differ; and all of them would come out of twice as many symbols.
+    // At least that many differ; and all of them would be decoded from twice as many symbols.
     let difference = ours > theirs ? ours - theirs : theirs - ours
     session.most = min(rules.symbolLimit, 2 * Int(clamping: ours + theirs) + 2 * Sketch.limits.lowerBound)
     session.phase = .comparing
@@ -44,7 +44,7 @@ extension TupleMap {
     session.deadline = now + Self.retryTime << UInt64(min(session.attempts, 5))
   }
 
-  /// Goes on with the comparison that this node leads.
+  /// Continues the comparison that this node leads.
   mutating func advanceSession(up: SlotSet, now: Instant, counters: inout Counters) {
     switch session.phase {
     case .idle: break
@@ -57,7 +57,7 @@ extension TupleMap {
     case .exchanging:
       advanceExchange(up: up, now: now, counters: counters)
     case .receiving:
-      // The stream ended long ago, or never began: the next summary tells.
+      // The stream ended long ago, or never began: the next summary shows which.
       if now >= session.deadline { finishSession(up: up, now: now, counters: counters) }
     }
   }
@@ -79,7 +79,7 @@ extension TupleMap {
     if frozenUntil == .never { sketch.thaw() }
   }
 
-  /// Ends the comparison, schedules a check whether the maps are the same now, and has other neighbours told of new
+  /// Ends the comparison, schedules a check whether the maps are the same now, and notifies other neighbours of new
   /// tuples.
   private mutating func finishSession(up: SlotSet, now: Instant, counters: borrowing Counters) {
     let slot = session.slot
@@ -99,7 +99,7 @@ extension TupleMap {
     if links[slot].repeats < .max { links[slot].repeats += 1 }
   }
 
-  /// Ends a comparison that comes to nothing, for now.
+  /// Ends a comparison without a result, and schedules a retry.
   private mutating func putOff(now: Instant, counters: inout Counters) {
     let slot = session.slot
     counters.tupleSyncsFailed &+= 1
@@ -242,7 +242,7 @@ extension TupleMap {
 // The differences are known.
 extension TupleMap {
   private mutating func advanceExchange(up: SlotSet, now: Instant, counters: borrowing Counters) {
-    // Requested records that have not come for so long were lost, or are gone.
+    // Requested records that have not arrived for so long were lost, or were removed.
     if session.outstanding > 0, now >= session.deadline { session.outstanding = 0 }
     while session.pushNext < decoder.count, exchangePlace == nil { session.pushNext += 1 }
     guard session.pushNext >= decoder.count, session.fetchNext >= decoder.count,
@@ -255,7 +255,7 @@ extension TupleMap {
       return
     }
     let missing = (0..<decoder.count).contains { isMissing($0) }
-    // Links of a replica lose nothing: a missing record was replaced at the other end, and comes in its new version.
+    // Links of a replica lose nothing: a missing record was replaced at the other end, and arrives in its new version.
     guard missing, !news.isKept, session.arrivals > 0 || session.attempts < 3 else {
       // A yielding node has the neighbour's map now. Otherwise, if nothing had to be sent, all tuples from here are
       // there.
@@ -275,7 +275,7 @@ extension TupleMap {
 
   /// Whether the versions that a neighbour had are here. Of many, a few that nobody sends have been replaced since.
   ///
-  /// The comparison alone does not say so: sketches may be some seconds old.
+  /// The comparison alone does not prove it: sketches may be some seconds old.
   private func hasAll(of slot: Int, now: Instant) -> Bool {
     let missing = (0..<decoder.count).count {
       decoder.isTheirs($0) && table.find(hash: decoder.item($0)) == nil
@@ -292,13 +292,14 @@ extension TupleMap {
       || !wanted.isEmpty(slot)
   }
 
-  /// Whether a difference is a version of theirs that has not come, and is not coming. A node that leaves needs none.
+  /// Whether a difference is a version of theirs that has not arrived, and is not being fetched. A node that leaves
+  /// needs none.
   private func isMissing(_ index: Int) -> Bool {
     handoverEnd == .never && decoder.isTheirs(index) && table.find(hash: decoder.item(index)) == nil
       && parts.find(decoder.item(index)) == nil
   }
 
-  /// The place of the next difference, when that is a tuple which the neighbour lacks; nil when it is not.
+  /// The index of the next difference, when that is a tuple which the neighbour lacks; nil when it is not.
   var exchangePlace: Int? {
     guard !decoder.isTheirs(session.pushNext),
       let place = table.find(hash: decoder.item(session.pushNext))
@@ -320,7 +321,7 @@ extension TupleMap {
     session.hasYielded = true
   }
 
-  /// Forgets all that was known to others when this node was last in touch: it is about to come anew.
+  /// Removes all that was known to others when this node was last in touch: it is about to be received again.
   mutating func yieldAll(counters: inout Counters, into changes: inout ChangeBuffer) {
     guard yieldsAll else { return }
     for place in 0..<table.placesUsed where !table[place].isFree && table[place].clock <= sharedAt.bits {
@@ -375,7 +376,7 @@ extension TupleMap {
   /// When a frozen sketch is released.
   var thawAt: Instant { frozenUntil == .never ? .never : min(frozenUntil, frozenSince + Self.freezeLimit) }
 
-  /// Lets go of a sketch that nobody asks for any more.
+  /// Releases a sketch that nobody requests any more.
   mutating func advanceFreeze(now: Instant) {
     guard now >= thawAt else { return }
     frozenUntil = .never

@@ -1,5 +1,5 @@
 // Sending tuples to a neighbour: those it asked for, those it was found to lack, or all of them, as fast as the link
-// takes them. The comparison that follows finds losses.
+// allows. The comparison that follows finds losses.
 
 extension TupleMap {
   /// Whole maps that a neighbour may ask for. Chosen here.
@@ -22,11 +22,11 @@ extension TupleMap {
     counters.tupleStreams &+= 1
   }
 
-  /// Sends the whole map to a neighbour that says it lacks most of it, unless it says so all the time.
+  /// Sends the whole map to a neighbour that reports that it lacks most of it, unless it reports that all the time.
   func offerStream(to slot: Int, now: Instant, counters: inout Counters) {
     guard links[slot].streamNext == 0 else { return }
     guard now >= links[slot].streamAfter else { return askSummary(slot, at: links[slot].streamAfter) }
-    // Ever less often: a neighbour that refuses the tuples will go on lacking them.
+    // Ever less often: a neighbour that refuses the tuples will still lack them.
     links[slot].streamAfter = now + (Self.streamInterval / 5) << UInt64(min(links[slot].repeats, 10))
     if links[slot].repeats < .max { links[slot].repeats += 1 }
     beginStream(to: slot, counters: &counters)
@@ -100,7 +100,7 @@ extension TupleMap {
     return count > 0
   }
 
-  /// Says that the stream is at its end, if it is.
+  /// Writes the end of the stream, if that is pending.
   private func end(_ slot: Int, _ start: Int, to writer: inout Writer, now: Instant) -> Bool {
     if links[slot].owesStreamEnd, links[slot].sending == 0, writer.remaining > 0 {
       writer.write(MessageKind.streamEnd)
@@ -134,7 +134,7 @@ extension TupleMap {
     return nil
   }
 
-  /// The tuple that `nextPlace` gave was written.
+  /// Records that the tuple that `nextPlace` returned was written.
   private mutating func didSend(_ slot: Int) {
     if !wanted.isEmpty(slot) {
       wanted.removeFirst(on: slot)

@@ -1,4 +1,4 @@
-// Timed work on tuples: they expire, their writers go, and memories of removals are given up.
+// Timed work on tuples: they expire, their writers leave, and memories of removals are discarded.
 
 extension TupleMap {
   /// Tuples looked at before others get their turn. Chosen here: a fraction of a millisecond.
@@ -31,7 +31,7 @@ extension TupleMap {
     if table.count > 0, let slot = generator.slot(of: up) { askSummary(slot, at: now) }
   }
 
-  /// No longer waits for summaries that were lost or are not coming.
+  /// No longer waits for summaries that were lost or are never sent.
   private func giveUpAnswers(_ up: SlotSet, now: Instant) {
     for slot in up {
       guard links[slot].isAsking, now >= links[slot].answerBy else { continue }
@@ -87,7 +87,7 @@ extension TupleMap {
   /// Time until a renewal is tried again. Chosen here.
   static var renewalRetry: Nanoseconds { 50_000_000 }
 
-  /// Makes a tuple the memory of its own end: all members come to the same, each by itself.
+  /// Makes a tuple the memory of its own end: all members reach the same result, each by itself.
   private mutating func end(
     _ place: Int, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
@@ -96,7 +96,7 @@ extension TupleMap {
     _ = take(record, isOwn: true, now: now, counters: &counters, into: &changes)
   }
 
-  /// Shows and hides ephemeral tuples as their writers come and go.
+  /// Shows and hides ephemeral tuples as their writers join and leave.
   mutating func applyWriters(now: Instant, counters: inout Counters, into changes: inout ChangeBuffer) {
     guard writers.isDirty else { return }
     writers.isDirty = false
@@ -123,7 +123,7 @@ extension TupleMap {
     }
   }
 
-  /// Gives up the ephemeral tuples of writers that have been gone for long, unless it is this node that is cut off.
+  /// Removes the ephemeral tuples of writers that have been absent for long, unless it is this node that is cut off.
   mutating func endOverdue(now: Instant, counters: inout Counters, into changes: inout ChangeBuffer) {
     guard writers.isInTouch, !writers.isAlone else { return }
     // One at a time: each costs a way through the map.
@@ -139,17 +139,17 @@ extension TupleMap {
     }
   }
 
-  /// Whether the memory of a removal of the given date has been given up, or is to be.
+  /// Whether the memory of a removal of this date has been discarded, or is to be.
   func isForgotten(_ date: TupleClock) -> Bool {
     // The time of a store may be in the future.
     let latest = clock.isResumed ? 0 : max(sharedAt, sharedElsewhere).milliseconds
-    // A removal from before the clock was set right is younger than its date says.
+    // A removal from before the clock was set right is younger than its date suggests.
     let removed = clock.leap.contains(date.milliseconds) ? clock.leap.upperBound : date.milliseconds
     return date.bits <= marks.stableThrough || ablations.contains(.tombstones)
       || horizon < latest && removed < latest - horizon
   }
 
-  /// Goes on giving up memories of removals that have done their work.
+  /// Continues to discard memories of removals that have done their work.
   mutating func dropTombstones(counters: inout Counters, into changes: inout ChangeBuffer) {
     guard let start = dropNext else { return }
     let end = min(start + Self.slice, table.placesUsed)

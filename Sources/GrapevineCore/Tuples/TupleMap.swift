@@ -26,7 +26,7 @@ struct TupleMap: ~Copyable {
   var table: TupleTable
   var clock: HybridClock
   var timers: TupleTimers
-  /// Places of tuples of this node that others took for gone: to be written again. The first `defendedCount` count.
+  /// Indices of tuples of this node that others treated as departed: to be written again. The first `defendedCount` count.
   var defended: InlineArray<16, UInt32> = .init(repeating: 0)
   var defendedCount = 0
   /// When the next of them may be.
@@ -39,13 +39,13 @@ struct TupleMap: ~Copyable {
   var agreedAt = TupleClock(bits: 0)
   /// Its next value, unless this node turns out to be cut off; 0 for none.
   var sharedNext = TupleClock(bits: 0)
-  /// Since when the map reflects all removals, here or where it came from; 0 while that is not known.
+  /// Since when the map reflects all removals, here or at its source; 0 while that is not known.
   var sharedSince = TupleClock(bits: 0)
   /// The same as an earlier run knew it, until a neighbour confirms it.
   var recalledSince = TupleClock(bits: 0)
   /// Whether a disk lost tuples since `sharedAt`. Tuples that are missing here do not count as removed then.
   var hasLost = false
-  /// The greatest `sharedAt` that a neighbour told of.
+  /// The greatest `sharedAt` that a neighbour reported.
   var sharedElsewhere = TupleClock(bits: 0)
   /// How long to wait for a neighbour with a longer unbroken history.
   var doubtedUntil = Instant()
@@ -55,7 +55,7 @@ struct TupleMap: ~Copyable {
   var marks: TupleMarks
   var markAt = Instant.never
   var settleAt = Instant()
-  /// The place at which the search for tombstones to give up goes on; nil while there is none.
+  /// The index at which the search for tombstones to discard continues; nil while there is none.
   var dropNext: Int?
   /// Whether this node has written since it last agreed with a neighbour, and until when it hands that over; `never` while
   /// it does not.
@@ -108,7 +108,7 @@ struct TupleMap: ~Copyable {
   ///
   /// - Parameters:
   ///   - rules: Nil for none.
-  ///   - members: The places of the list of members; 0 when there is none.
+  ///   - members: The capacity of the list of members; 0 when there is none.
   ///   - scratch: Bytes for a record that is being broadcast.
   ///   - news: News remembered for slow links; 0 when they travel otherwise.
   init(
@@ -146,17 +146,17 @@ struct TupleMap: ~Copyable {
   /// Whether a step has something to do here.
   @inline(__always)
   func isDue(_ members: borrowing MemberTable, now: Instant) -> Bool {
-    // Times of day come in whole milliseconds, so they seem to go to and fro by one.
+    // Times of day are whole milliseconds, so they seem to jitter by one.
     now >= dueAt || (clock.told &- dueBy).magnitude > 1 || !writers.knows(members)
   }
 
-  /// Notes a change: the next step looks at everything.
+  /// Records a change: the next step looks at everything.
   mutating func touch() {
     dueAt = Instant()
     talkers = .all
   }
 
-  /// Notes that a step has done the due work.
+  /// Records that a step has done the due work.
   mutating func didAdvance(up: SlotSet) {
     talkers = .all
     dueAt = nextStep(up: up)
@@ -196,16 +196,16 @@ struct TupleMap: ~Copyable {
   }
 }
 
-// Taking versions in.
+// Receiving versions.
 extension TupleMap {
-  /// The result of taking a version.
+  /// The result of receiving a version.
   enum Reception { case taken, stale, refused, deferred }
 
-  /// Takes a version if it is newer than the present one.
+  /// Stores a version if it is newer than the present one.
   ///
   /// - Parameters:
   ///   - isOwn: Whether it was written here, and so is neither counted nor checked for its date.
-  ///   - isRecalled: Whether it was here in an earlier life.
+  ///   - isRecalled: Whether it was here in an earlier run.
   mutating func take(
     _ incoming: TupleRecord, isOwn: Bool = false, isRecalled: Bool = false, now: Instant,
     counters: inout Counters,
@@ -259,7 +259,7 @@ extension TupleMap {
     return .taken
   }
 
-  /// Reports a version that takes the place of another; `kind` is nil when nobody sees it.
+  /// Reports a version that replaces another; `kind` is nil when nobody sees it.
   func append(
     _ record: TupleRecord, _ kind: TupleChangeKind?, at place: Int?, now: Instant,
     to changes: inout ChangeBuffer
@@ -274,7 +274,7 @@ extension TupleMap {
   /// The longest key, in bytes.
   static var keyLimit: Int { 255 }
 
-  /// Whether a version is greater than the one at a place, or worth keeping where there is none.
+  /// Whether a version is greater than the one at an index, or worth keeping where there is none.
   func isNews(_ record: TupleRecord, _ hash: UInt64, at place: Int?) -> Bool {
     guard let place else {
       // A removal that all have seen, or that is older than anybody remembers, has nothing left to remove.
@@ -311,7 +311,7 @@ extension TupleMap {
     return written + (expiry - min(expiry, written)) / 3
   }
 
-  /// Forgets a place and all that follows it.
+  /// Removes an entry and all that follows it.
   mutating func forget(_ place: Int, into changes: inout ChangeBuffer) {
     let record = table.record(place)
     changes.append(
@@ -323,7 +323,7 @@ extension TupleMap {
     table.remove(place)
   }
 
-  /// The visible change from the version at a place to a record; nil when there is none.
+  /// Returns the visible change from the version at an index to a record; nil when there is none.
   private func kind(of record: TupleRecord, at place: Int?) -> TupleChangeKind? {
     let wasVisible = place.map { table.isVisible($0) } ?? false
     if record.traits.isDisjoint(with: [.tombstone, .hidden]) {

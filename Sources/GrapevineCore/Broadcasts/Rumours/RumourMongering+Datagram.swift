@@ -31,12 +31,12 @@ extension RumourMongering {
     return writer.count
   }
 
-  /// Takes a datagram that a partner wrote.
+  /// Handles a datagram that a partner wrote.
   ///
   /// - Parameters:
   ///   - sender: The partner, which is the origin of a rumour of age 0.
-  ///   - takeIfNew: Takes a message; returns whether it had never come before.
-  /// - Throws: `DecodeError` at the first error; everything before it was taken.
+  ///   - takeIfNew: Receives a message; returns whether it is new.
+  /// - Throws: `DecodeError` at the first error; everything before it was handled.
   package mutating func read(
     _ datagram: RawSpan, from partner: Int, sender: UInt64,
     takeIfNew: (_ origin: UInt64, _ sequence: UInt64, _ payload: UnsafeRawBufferPointer) -> Bool

@@ -11,7 +11,7 @@ package struct OwedRumour {
 
 // Rumours out.
 extension RumourMongering {
-  /// The next rumour owed to a partner, or nil. Call `didSend` or `cannotSend` with it before asking for
+  /// Returns the next pending rumour for a partner, or nil. Call `didSend` or `cannotSend` with it before asking for
   /// another.
   package mutating func nextOwed(to partner: Int) -> OwedRumour? {
     guard partners[partner].owed > 0 else { return nil }
@@ -28,7 +28,7 @@ extension RumourMongering {
     return nil
   }
 
-  /// Notes that an owed rumour was sent.
+  /// Records that a pending rumour was sent.
   package mutating func didSend(_ rumour: OwedRumour, to partner: Int) {
     settle(rumour, partner)
     table[rumour.position].wasOffered = true
@@ -41,12 +41,12 @@ extension RumourMongering {
     }
   }
 
-  /// Notes that an owed rumour cannot be sent: nobody keeps its payload any more, or the partner has it.
+  /// Records that a pending rumour cannot be sent: nobody keeps its payload any more, or the partner has it.
   package mutating func cannotSend(_ rumour: OwedRumour, to partner: Int) {
     settle(rumour, partner)
   }
 
-  /// Notes that a partner has an owed rumour already: the contact was needless, and costs nothing.
+  /// Records that a partner has a pending rumour already: the contact was needless, and costs nothing.
   mutating func partnerHas(_ rumour: OwedRumour, partner: Int) {
     settle(rumour, partner)
     table[rumour.position].holders |= 1 << UInt64(partner)
@@ -60,10 +60,10 @@ extension RumourMongering {
     partners[partner].scan = UInt32(truncatingIfNeeded: rumour.position + 1)
   }
 
-  /// Whether a rumour is owed to a partner.
+  /// Whether a rumour is pending for a partner.
   func owesRumour(to partner: Int) -> Bool { partners[partner].owed > 0 }
 
-  /// Whether verdicts or a question are owed to a partner.
+  /// Whether verdicts or a request are pending for a partner.
   func owesControl(to partner: Int) -> Bool { partners[partner].verdicts > 0 || partners[partner].isAsked }
 }
 
@@ -101,7 +101,7 @@ extension RumourMongering {
     partners[partner].verdicts = UInt8(truncatingIfNeeded: count - fitting)
   }
 
-  /// Takes a partner's verdicts on the rumours it got.
+  /// Handles a partner's verdicts on the rumours it received.
   mutating func onFeedback(from partner: Int, _ cursor: inout Cursor) throws(DecodeError) {
     for _ in 0..<(try RumourCount.read(from: &cursor)) {
       let verdict = try RumourVerdict(from: &cursor)
@@ -111,7 +111,7 @@ extension RumourMongering {
     }
   }
 
-  /// Notes that a partner has the rumours of a run, and does something to each: as many as may still be
+  /// Records that a partner has the rumours of a run, and does something to each: as many as may still be
   /// looked up for it.
   private func forEach(_ run: RumourRun, from partner: Int, _ body: (inout Rumour) -> Void) {
     let count = min(run.length, UInt64(partners[partner].lookups))
@@ -158,7 +158,7 @@ extension RumourMongering {
     return run
   }
 
-  /// Takes a partner's question: owes it the rumours that it does not name.
+  /// Handles a partner's request: queues the rumours that it does not name.
   mutating func onPull(from partner: Int, _ cursor: inout Cursor) throws(DecodeError) {
     for _ in 0..<(try RumourCount.read(from: &cursor)) {
       let run = try RumourRun(from: &cursor)

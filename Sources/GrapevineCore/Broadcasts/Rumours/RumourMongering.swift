@@ -1,7 +1,7 @@
 // Rumour mongering: choosing the receivers of a rumour, and the time to stop spreading it.
 //
-// The engine knows rumours by origin and number, and partners by an index that its owner gives. It decides which
-// rumours each partner gets, and judges at the end of each cycle which ones go on. Its owner draws the partners,
+// The engine knows rumours by origin and number, and partners by an index that its owner assigns. It decides which
+// rumours each partner is sent, and judges at the end of each cycle which ones stay hot. Its owner draws the partners,
 // keeps the payloads, and recognises new rumours.
 
 /// Counters of a member's rumour mongering. They wrap around.
@@ -25,7 +25,7 @@ package struct RumourCounts: Sendable, Equatable {
 
 /// The state of one partner.
 struct RumourPartner: BitwiseCopyable {
-  /// Rumours owed, and where in the table to look for the first of them.
+  /// Pending rumours, and where in the table to look for the first of them.
   var owed: UInt32 = 0
   var scan: UInt32 = 0
   /// Identifiers of this partner's that are still looked up in this cycle, and questions still heard.
@@ -43,8 +43,8 @@ struct RumourPartner: BitwiseCopyable {
 /// The rumours of one member, and those due to its partners: Demers et al., PODC 1987, §1.4.
 ///
 /// A cycle is the time between two calls of `beginCycle`. A member spreads a new rumour from the next cycle on, and
-/// all its copies in the first cycle count as needed. Everything is bounded: rumours by `capacity` (a new one takes
-/// the place of the oldest), partners by `partners`, and the look-ups that a partner can cause in a cycle by twice
+/// all its copies in the first cycle count as needed. Everything is bounded: rumours by `capacity` (a new one replaces
+/// the oldest), partners by `partners`, and the look-ups that a partner can cause in a cycle by twice
 /// the capacity.
 package struct RumourMongering: ~Copyable {
   private let inPlace = InPlace()
@@ -63,10 +63,10 @@ package struct RumourMongering: ~Copyable {
   /// Runs of verdicts that wait for one partner at most; more are not sent. Chosen here: a datagram of them.
   static var verdictLimit: Int { 32 }
   /// Cycles after which no rumour is spread any more, under any rules: for members with partners that never answer.
-  /// Chosen here: six times the cycles that the slowest rule of Demers' tables takes for 1,000 members.
+  /// Chosen here: six times the cycles that the slowest rule of Demers' tables needs for 1,000 members.
   private static var heldLimit: UInt16 { 255 }
   /// Cycles for which a rumour is named in questions after it is not spread any more. Chosen here: others
-  /// still spread it for about as long as it took to grow cold.
+  /// still spread it for about as long as it needed to grow cold.
   private static var coldLimit: UInt16 { 32 }
   /// Questions of a partner that are heard in one cycle. Chosen here: cycles of two members drift.
   private static var questionLimit: UInt8 { 2 }
@@ -89,7 +89,7 @@ package struct RumourMongering: ~Copyable {
     for partner in 0..<partners { forget(partner: partner) }
   }
 
-  /// Bytes that an engine's tables take.
+  /// Returns the bytes that an engine's tables use.
   static func bytes(capacity: Int, partners: Int) -> Int {
     RumourTable.bytes(capacity: capacity)
       + partners * (MemoryLayout<RumourPartner>.stride + verdictLimit * MemoryLayout<RumourVerdict>.stride)
@@ -98,15 +98,15 @@ package struct RumourMongering: ~Copyable {
 
 // Rumours.
 extension RumourMongering {
-  /// Takes up a rumour of this member's own.
+  /// Starts a rumour of this member's own.
   package mutating func start(origin: UInt64, sequence: UInt64) {
     insert(origin, sequence, age: 0, from: nil)
   }
 
-  /// Takes note of a rumour that a partner sent.
+  /// Records a rumour that a partner sent.
   ///
   /// - Parameters:
-  ///   - hops: The age that came with it.
+  ///   - hops: The age that was received with it.
   ///   - isNew: Whether this member had never heard of it.
   package mutating func heard(
     origin: UInt64, sequence: UInt64, hops: UInt8, isNew: Bool, from partner: Int
@@ -151,7 +151,7 @@ extension RumourMongering {
     }
   }
 
-  /// Forgets all about a partner: its number is given to another one.
+  /// Forgets all about a partner: its number is assigned to another one.
   package mutating func forget(partner: Int) {
     let bit: UInt64 = 1 << UInt64(partner)
     for position in 0..<table.count {
@@ -164,7 +164,7 @@ extension RumourMongering {
     partners[partner] = fresh
   }
 
-  /// Takes note that a partner has a rumour, learned by other means.
+  /// Records that a partner has a rumour, learned by other means.
   func markHolder(_ position: Int, _ partner: Int) {
     table[position].holders |= 1 << UInt64(partner)
     disown(position, partner)
@@ -209,7 +209,7 @@ extension RumourMongering {
     }
   }
 
-  /// Owes a rumour to a partner; one that has it is not sent it, and did not need it.
+  /// Queues a rumour for a partner; one that has it is not sent it, and did not need it.
   private func offer(_ position: Int, to partner: Int) {
     if table[position].holders & 1 << UInt64(partner) != 0 {
       table[position].wasOffered = true

@@ -5,7 +5,7 @@
 /// Source: Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, §1.4: once a
 /// cycle each member contacts one other, drawn at random. A member that knows a rumour spreads it (is
 /// infective) until it finds too often that others know it already. Some members may never hear of it; anti-entropy
-/// behind it gives certainty (§1.5).
+/// behind it provides certainty (§1.5).
 public struct RumourRules: Sendable, Equatable {
   /// The senders in a contact.
   public enum Exchange: Sendable, Equatable, CaseIterable {
@@ -48,7 +48,7 @@ public struct RumourRules: Sendable, Equatable {
 
   /// The time between two contacts of a member; 1 ms to 60 s.
   ///
-  /// Default: 100 ms, chosen here: longer than a round trip, so that a cycle's verdicts come within it.
+  /// Default: 100 ms, chosen here: longer than a round trip, so that a cycle's verdicts arrive within it.
   public var cycle = Duration.milliseconds(100)
 
   /// About how many members there are, 2 to 2^30: decides when pushing turns into pulling; no other exchange
@@ -59,7 +59,7 @@ public struct RumourRules: Sendable, Equatable {
   /// Default: 1,000, chosen here.
   public var clusterSize = 1_000
 
-  /// Whether a counter goes on counting after a useful contact, instead of beginning anew.
+  /// Whether a counter continues counting after a useful contact, instead of beginning anew.
   ///
   /// A reading of the paper that its table 1 contradicts. Experiments measure the effect of the reset with it.
   /// Default: false; see `DemersTables` (Demers et al., PODC 1987, table 1).
@@ -114,8 +114,8 @@ extension RumourRules {
   /// The age, in cycles since its birth, from which a rumour is no longer pushed, but sent in answers.
   ///
   /// Each cycle of pushing doubles the number of members that know the rumour, so its age, which travels with it,
-  /// tells that number. Mercier et al. push until n / ln n members know. This number is reached within a cycle, and
-  /// we stop before that cycle. At n = 10^3 to 10^5 this takes no more cycles, and leaves a quarter of the needless
+  /// states that number. Mercier et al. push until n / ln n members know. This number is reached within a cycle, and
+  /// we stop before that cycle. At n = 10^3 to 10^5 this needs no more cycles, and leaves a quarter of the needless
   /// copies (`PushThenPullTable` measures them). Ages end at 15, so that beyond 400,000 members pulling begins with
   /// fewer.
   var pushCycles: UInt8 {

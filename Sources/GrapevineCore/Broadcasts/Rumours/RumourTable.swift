@@ -1,6 +1,6 @@
 // The rumours that a member knows, oldest first.
 
-/// One rumour, as a member knows it; all zero is a free place.
+/// One rumour, as a member knows it; all zero is a free entry.
 struct Rumour: BitwiseCopyable {
   var origin: UInt64 = 0
   var sequence: UInt64 = 0
@@ -8,7 +8,7 @@ struct Rumour: BitwiseCopyable {
   var owed: SlotSet = []
   /// The partners that are known to have it.
   var holders: UInt64 = 0
-  /// Cycles begun since it was learned: 0 while the one lasts in which it came.
+  /// Cycles begun since it was learned: 0 while the one lasts in which it arrived.
   var held: UInt16 = 0
   /// Cycles that spoke for stopping.
   var counter: UInt8 = 0
@@ -92,7 +92,7 @@ struct RumourTable: ~Copyable {
     return rumour
   }
 
-  /// Keeps the rumours for which `isKept` says so, in their order; it may change each.
+  /// Keeps the rumours for which `isKept` returns true, in their order; it may change each.
   mutating func filter(_ isKept: (inout Rumour) -> Bool) {
     var kept = 0
     for position in 0..<count {

@@ -3,7 +3,7 @@
 // A member trades links to far members for links to near ones, but for one, until its view holds near members and that one.
 // After X-BOT (Leitão, Marques, Pereira, Rodrigues, IEEE TPDS 23(11), 2012), which finds candidates by shuffles and
 // trades between four members at a time. Here each member knows all near ones and draws one of them, so near neighbours
-// are as mixed as others. One that has too many far links gives up one of these for the asker.
+// are as mixed as others. One that has too many far links closes one of these for the asker.
 //
 // Gateways have links with each other beside the view.
 
@@ -44,7 +44,7 @@ extension HyParView {
     return nil
   }
 
-  /// The neighbour to give up for another.
+  /// Returns the neighbour to drop for another.
   ///
   /// - Parameter isNear: Whether that one is near.
   func leastWanted(_ links: borrowing Links, except kept: SlotSet = []) -> Int? {
@@ -52,7 +52,7 @@ extension HyParView {
     return links.youngestNeighbour(except: far.isEmpty ? kept | links.surroundings.bridges : ~far)
   }
 
-  /// Whether an asker gets a place though it can do without: it is near, and a far link is one too many.
+  /// Whether an asker is accepted though it can do without: it is near, and a far link is one too many.
   func hasPlaceForNear(_ links: borrowing Links) -> Bool {
     links.surroundings.isAskerNear && !surplus(links).isEmpty
   }

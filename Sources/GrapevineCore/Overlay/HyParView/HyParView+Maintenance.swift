@@ -27,7 +27,7 @@ extension HyParView {
     return wantsNeighbour(links) ? min(deadline, nextConnect) : deadline
   }
 
-  /// Whether another candidate is to be asked: several at once as long as several places are free.
+  /// Whether another candidate is to be asked: several at once as long as the view has room for several.
   private func wantsNeighbour(_ links: borrowing Links) -> Bool {
     guard viewed(links).count + links.pendingCount - links.adoptedCount < target,
       links.pendingCount < Configuration.handshakeSlots, !(hasJoined && ablations.contains(.replacement))
@@ -79,9 +79,9 @@ extension HyParView {
     return links.areContactsRemembered ? 1_500_000_000 : 5_000_000_000
   }
 
-  /// Whether a full member should make room: there is no neighbour, or two places stay free although many were asked. Then
-  /// another member has one free place afterwards, and the two find each other. A node that leaves and still looks for a
-  /// neighbour has messages that no other member may have.
+  /// Whether a full member should make room: there is no neighbour, or two slots of the view stay free although many
+  /// were asked. Then another member has one free slot afterwards, and the two find each other. A node that leaves and
+  /// still looks for a neighbour has messages that no other member may have.
   private func isStuck(_ links: borrowing Links) -> Bool {
     links.up.isEmpty || links.isLeaving || links.neighbourCount + 2 <= target && refusals >= Self.lastRefusals
   }
@@ -96,7 +96,7 @@ extension HyParView {
   }
 
   /// Tries a lost member again, and now and then trades a neighbour: members that are full of each other
-  /// would else never meet others. A full view gives one up when the trade succeeds.
+  /// would else never meet others. A full view drops one when the trade succeeds.
   private mutating func explore(_ links: inout Links, now: Instant) {
     if links.lost.count > 0 { explorePace.stir() }
     let pause = explorePace.next()

@@ -57,7 +57,7 @@ extension HyParView {
     links.send(on: next, now: now, counters: &counters, into: &effects) { onward.write(to: &$1) }
   }
 
-  /// Becomes a newcomer's neighbour; a full view gives up another when the newcomer accepts, but not too
+  /// Becomes a newcomer's neighbour; a full view drops another when the newcomer accepts, but not too
   /// often.
   private mutating func adopt(_ walk: ForwardJoin, links: inout Links, now: Instant) {
     let newcomer = walk.newcomer
@@ -67,7 +67,7 @@ extension HyParView {
         return
       }
     }
-    // Walks can come in any number; they do not take the slots that lost neighbours are replaced with.
+    // Walks can arrive in any number; they do not use the slots that lost neighbours are replaced with.
     guard links.adoptedCount < Self.adoptedLimit else {
       links.learn(newcomer, now: now)
       return
@@ -136,7 +136,7 @@ extension HyParView {
     }
   }
 
-  /// Tells a shuffle's origin as many members as it told.
+  /// Sends a shuffle's origin as many members as it sent.
   ///
   /// - Parameter limit: The length of the shuffle in bytes: the answer is no longer than that, unless the origin has
   ///   proven its address.

@@ -31,7 +31,7 @@ struct HyParView: OverlayAlgorithm {
   var explorePace: Pace
   let ablations: Ablations
 
-  /// Whether a link has ever come up since the node opened: before that, CONNECT is a JOIN.
+  /// Whether a link has ever been established since the node opened: before that, CONNECT is a JOIN.
   var hasJoined = false
   var nextConnect = Instant()
   /// The time between two candidates, which grows with each that refuses; and the neighbours counted last.
@@ -43,10 +43,10 @@ struct HyParView: OverlayAlgorithm {
   var nextShuffle = Instant.never
   var nextExplore = Instant.never
   var contactBackoff: Nanoseconds
-  /// When to ask a contact for a walk, because most known members are gone; and how often that was done since.
+  /// When to ask a contact for a walk, because most known members are down; and how often that was done since.
   var nextRescue = Instant.never
   var rescues = 0
-  /// When this node may next forward a walk of another member, give up a neighbour for a walk that ended here, and
+  /// When this node may next forward a walk of another member, drop a neighbour for a walk that ended here, and
   /// answer a shuffle.
   var nextWalk = Instant()
   var nextAdoption = Instant()
@@ -57,14 +57,14 @@ struct HyParView: OverlayAlgorithm {
   /// The nonce of our shuffle under way; 0 when there is none.
   var shuffleNonce: UInt64 = 0
 
-  /// The time between two neighbours given up for others: a peer with many addresses displaces few. Others are
+  /// The time between two neighbours dropped for others: a peer with many addresses displaces few. Others are
   /// referred to members with room. Chosen here.
   static var displacementPause: Nanoseconds { 250_000_000 }
 
   /// The time between two walks for members that may be cut off. Chosen here: 100 a second.
   static var walkPause: Nanoseconds { 10_000_000 }
 
-  /// The time between two neighbours given up for walks that end here. Chosen here: any member with one link can send
+  /// The time between two neighbours dropped for walks that end here. Chosen here: any member with one link can send
   /// walks.
   static var adoptionPause: Nanoseconds { 2_000_000_000 }
 
@@ -83,7 +83,7 @@ struct HyParView: OverlayAlgorithm {
   static var rescueLimit: Int { 3 }
 
   /// Refusals in a row until the search slows down, and the longest time between two candidates then: where one
-  /// place is free or all of a small cluster are full, and elsewhere. Chosen here.
+  /// slot is free or all of a small cluster are full, and elsewhere. Chosen here.
   static var fewCandidates: Int { 10 }
   static var lastRefusals: Int { 20 }
   static var refusalsAtOnce: Int { 400 }
@@ -165,7 +165,7 @@ struct HyParView: OverlayAlgorithm {
     links.send(on: slot, now: now, counters: &counters, into: &effects) { walk.write(to: &$1) }
   }
 
-  /// The neighbour to give up for another: the youngest; one that is no newcomer itself only so often.
+  /// Returns the neighbour to drop for another: the youngest; one that is no newcomer itself only so often.
   private mutating func displaceable(_ links: borrowing Links, now: Instant) -> Int? {
     guard let victim = leastWanted(links) else { return nil }
     if now >= links[victim].upSince + Self.displacementPause {
@@ -209,7 +209,7 @@ struct HyParView: OverlayAlgorithm {
     let isLoss = links.neighbourCount < counted
     counted = links.neighbourCount
     guard isLoss || counted == 0 else {
-      // Refused. Where all are full, one place may stay free for long: it is looked for ever more slowly.
+      // Refused. Where all are full, one slot may stay free for long: it is looked for ever more slowly.
       refusals += 1
       let isLastPlace = counted + 1 >= target
       let isSmall = links.passive.count < Self.fewCandidates
@@ -222,7 +222,7 @@ struct HyParView: OverlayAlgorithm {
     (searchPause, refusals) = (Self.connectPause, 0)
     nextConnect = min(nextConnect, now + Self.connectPause)
     if links.isLeaving { nextContact = now }
-    // Most neighbours gone: perhaps most of the cluster is. Those left can be full of each other and yet few.
+    // Most neighbours are down: perhaps most of the cluster is. Those left can be full of each other and yet few.
     guard links.neighbourCount * 2 < target, links.lost.count > 0, nextRescue == .never,
       !links.contacts.isEmpty
     else { return }
@@ -230,7 +230,7 @@ struct HyParView: OverlayAlgorithm {
     nextRescue = now + links.jittered(Self.rescueDelay)
   }
 
-  /// Refusals after which the search slows down. For the last place, each member that is known is asked once.
+  /// Returns the refusals after which the search slows down. For the last slot, each member that is known is asked once.
   private func refusalLimit(_ links: borrowing Links, isLastPlace: Bool, isSmall: Bool) -> Int {
     guard !isLastPlace else { return min(Self.lastRefusals, max(2, links.passive.count)) }
     return isSmall ? Self.lastRefusals : Self.refusalsAtOnce

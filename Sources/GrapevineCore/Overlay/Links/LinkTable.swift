@@ -5,12 +5,12 @@ extension Generator {
   mutating func slot(of slots: SlotSet) -> Int? { slots.slot(at: below(slots.count)) }
 }
 
-/// A fixed number of link slots, and which of them are taken.
+/// A fixed number of link slots, and which of them are occupied.
 ///
-/// There are few, so a link is found by looking at each slot taken: no hash of an address that a peer chose.
+/// There are few, so a link is found by looking at each occupied slot: no hash of an address that a peer chose.
 struct LinkTable: ~Copyable {
   private let links: FixedTable<Link>
-  /// The slots taken, one bit each.
+  /// The occupied slots, one bit each.
   private(set) var occupied: SlotSet = []
 
   init(count: Int) {
@@ -40,18 +40,18 @@ struct LinkTable: ~Copyable {
     return nil
   }
 
-  /// A slot that is not taken, of the first ones.
+  /// Returns a free slot among the first ones.
   func freeSlot(below limit: Int) -> Int? {
     occupied.firstMissing.flatMap { $0 < limit ? $0 : nil }
   }
 
-  /// Takes a slot.
+  /// Occupies a slot.
   mutating func occupy(_ slot: Int, with link: Link) {
     links[slot] = link
     occupied.insert(slot)
   }
 
-  /// Gives a slot back.
+  /// Frees a slot.
   mutating func free(_ slot: Int) {
     links[slot] = Link()
     occupied.remove(slot)

@@ -69,7 +69,7 @@ extension Links {
     _ = sendOpen(to: source, counters: &counters, into: &effects) { challenge.write(to: &$0) }
   }
 
-  /// Our own HELLO came back: one of the addresses we know is ours. Forgets it.
+  /// Handles our own HELLO: one of the addresses we know is ours. Removes it.
   mutating func onOwnHello(_ hello: Hello) {
     for slot in 0..<links.count
     where links[slot].phase == .greeting && links[slot].handshake.nonce == hello.nonce {
@@ -127,14 +127,14 @@ extension Links {
         accept(slot, counters: &counters, into: &effects)  // Our first ACCEPT was lost.
         return false
       }
-      // Both ends began at once: the handshake of the greater id goes on, the other is let go.
+      // Both ends began at once: the handshake of the greater id continues, the other is dropped.
       if link.phase != .up && link.phase != .free {
         guard connect.sender > identity else { return false }
         arcs.yielded = YieldedHandshake(
           need: link.handshake.need, isOut: link.arc.isOut, leaseUntil: link.arc.leaseUntil)
         links.free(slot)
       } else {
-        // The same run of the member begins anew: whether we hold it is for us to say.
+        // The same run of the member begins anew: whether we hold it is for us to decide.
         if link.peer == connect.sender {
           arcs.yielded = YieldedHandshake(isOut: link.arc.isOut, leaseUntil: link.arc.leaseUntil)
         }
@@ -153,7 +153,7 @@ extension Links {
     cookie(for: source, peer: connect.sender, nonce: connect.nonce, period: period) == connect.cookie
   }
 
-  /// Takes the asker as a neighbour.
+  /// Accepts the asker as a neighbour.
   ///
   /// - Returns: Its slot; nil when none was free and it was refused.
   mutating func establish(
@@ -195,14 +195,14 @@ extension Links {
       return
     }
     let answer = Answer(nonce: link.handshake.nonce, sender: identity, detail: windowShare)
-    // Those that said nothing of extensions read nothing of them either.
+    // A peer that sent no extensions cannot read ours.
     sendAnswer(
       answer, MessageKind.accept, link.extensions.isEmpty ? [] : extensions, to: link.endpoint,
       counters: &counters,
       into: &effects)
   }
 
-  /// Says no, and names others to turn to.
+  /// Sends REFUSE, and names others to turn to.
   mutating func refuse(
     _ connect: Connect, _ reason: RefusalReason, to source: Endpoint, counters: inout Counters,
     into effects: inout Effects
@@ -232,7 +232,7 @@ extension Links {
 
   /// ACCEPT: the link is up on this side too.
   ///
-  /// - Returns: The slot that came up; nil when the answer is to nothing.
+  /// - Returns: The slot of the new link; nil when the answer is to nothing.
   mutating func onAccept(
     _ answer: Answer, from source: Endpoint, now: Instant, sample cursor: inout Cursor,
     counters: inout Counters, into effects: inout Effects
@@ -249,7 +249,7 @@ extension Links {
     )
     links[slot].sendKey = keys.fromInitiator
     links[slot].receiveKey = keys.fromResponder
-    // The answer to one of several questions would not say which one it is to.
+    // The answer to one of several attempts would not show which one it is to.
     if links[slot].handshake.attempts == 1 { links[slot].path.take(now.since(links[slot].handshake.sentAt)) }
     links[slot].establish(peerWindow: answer.detail, now: now)
     didComeUp(slot, counters: &counters, into: &effects)
@@ -270,7 +270,7 @@ extension Links {
     close(identity > peer ? old : new, now: now, counters: &counters, into: &effects)
   }
 
-  /// REFUSE: remembers the members that the other end named, and lets go.
+  /// REFUSE: remembers the members that the other end named, and frees the slot.
   ///
   /// - Returns: Whether it answered a handshake of ours.
   mutating func onRefuse(
@@ -296,7 +296,7 @@ extension Links {
     let isProven = links[slot].phase == .connecting
     links.free(slot)
     guard isProven else { return true }
-    // It lives, so it is lost no more; whether it is asked again soon depends on why it said no.
+    // It lives, so it is lost no more; whether it is asked again soon depends on why it refused.
     lost.remove(source)
     learn(PeerRecord(id: answer.sender, endpoint: source), now: now)
     let isChecking = answer.detail == UInt64(RefusalReason.checking.rawValue)
@@ -334,7 +334,7 @@ extension Links {
     return slot
   }
 
-  /// Sends the next attempt of a handshake, or gives it up.
+  /// Sends the next attempt of a handshake, or ends it after the last.
   mutating func attempt(_ slot: Int, now: Instant, counters: inout Counters, into effects: inout Effects) {
     let link = links[slot]
     // With other candidates, fewer attempts are made: after a disaster most of them are dead. An arc is bound to one

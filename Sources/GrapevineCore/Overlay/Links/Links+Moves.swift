@@ -1,5 +1,5 @@
 // Neighbours with a new address: a laptop in another network, a lease that ended, a NAT that forgot its mapping.
-// Their link goes on, as connections of QUIC do (RFC 9000 §9).
+// Their link continues, as connections of QUIC do (RFC 9000 §9).
 
 extension Links {
   /// Datagrams from unknown addresses that are compared with all links. Chosen here: enough when all neighbours of a
@@ -21,8 +21,8 @@ extension Links {
     }
   }
 
-  /// The other end of a link has sent from another address: it is asked to answer there, and the link goes on there when it
-  /// has.
+  /// Handles a frame from another address: sends a probe there, and moves the link when the other end
+  /// has answered.
   ///
   /// - Returns: Whether it has.
   mutating func follow(

@@ -3,13 +3,13 @@
 // HyParView learns of a dead neighbour from a broken TCP connection (DSN 2007 §4.2); a datagram link has none.
 // A node asks its neighbours in turn whether they live, and only where nothing was heard for a while. The answer shows
 // both ends that the other one lives. A dead member is so missed by one of its neighbours within a second or two,
-// however many it has, and that one tells the others.
+// however many it has, and that one notifies the others.
 //
 // Where an answer is missing, more probes follow: at intervals of the measured round trip with its deviation, and as
-// many as the measured loss makes necessary. A lossy neighbour is not taken for dead.
+// many as the measured loss makes necessary. A lossy neighbour is not declared dead.
 
 extension Links {
-  /// Continues handshakes, and drops links when the other end is gone.
+  /// Continues handshakes, and drops links when the other end is down.
   mutating func advance(now: Instant, counters: inout Counters, into effects: inout Effects) {
     if now >= watchAt { watchNext(now: now) }
     for slot in timed {
@@ -90,7 +90,7 @@ extension Links {
     links > 2 ? keepalive &+ keepalive / 2 : keepalive
   }
 
-  /// Probes every neighbour that was not heard of for a while: somebody needs the place of one that is dead.
+  /// Probes every neighbour that was not heard of for a while: somebody needs the slot of one that is dead.
   /// Once in a while only, or idle neighbours would be probed without end.
   ///
   /// - Returns: Whether any has yet to answer.
@@ -108,7 +108,7 @@ extension Links {
     return isAnySilent
   }
 
-  /// Ends every handshake and, with a word to the other end, every link.
+  /// Ends every handshake and every link, and notifies the neighbours.
   mutating func shut(now: Instant, counters: inout Counters, into effects: inout Effects) {
     isOpen = false
     for slot in 0..<links.count {
@@ -120,7 +120,7 @@ extension Links {
     }
   }
 
-  /// Tells the other end that the link is over, with members it may turn to, and frees the slot.
+  /// Sends DISCONNECT, with members it may turn to, and frees the slot.
   ///
   /// - Parameter lastWord: Written before that into the same datagram, so that no other of ours arrives between
   ///   the two.

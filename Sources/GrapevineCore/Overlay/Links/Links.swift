@@ -1,7 +1,7 @@
-// The links of a node, the members it knows by address, and how a link comes and goes.
+// The links of a node, the members it knows by address, and how a link opens and closes.
 //
 // An overlay chooses the neighbours of a node; this part serves every overlay. Links are symmetric and
-// authenticated. Other candidates come from a table of known members, one of lost members, and the configured
+// authenticated. Other candidates are drawn from a table of known members, one of lost members, and the configured
 // contacts. The choice among them is the overlay's: see `HyParView`, `Scamp` and `FullView`.
 
 /// The links of a node and the members it knows.
@@ -19,7 +19,7 @@ struct Links: ~Copyable {
   /// Members that were lost, to be tried again in case it was the network.
   var lost: PeerTable
   var contacts: [Endpoint] = []
-  /// Whether the contacts come from names, and may change when these are looked up again.
+  /// Whether the contacts are resolved from names, and may change when these are looked up again.
   private var areContactsFollowed = false
   /// Whether nobody named the contacts: they are the addresses of members that an earlier run knew.
   var areContactsRemembered = false
@@ -44,7 +44,7 @@ struct Links: ~Copyable {
   /// Living members on this node's list, itself among them, and when some are remembered here; 0 without a list.
   var listedCount = 0
   var nextCandidates = Instant()
-  /// Members with another version that people were told of.
+  /// Members with another version that were reported.
   var otherVersions = KnownStrangers()
   /// Datagrams from unknown addresses that may be looked at.
   var strays = Allowance()
@@ -57,9 +57,9 @@ struct Links: ~Copyable {
   var surroundings = Surroundings()
   /// Whether handshakes are begun and answered with ACCEPT.
   var isOpen = false
-  /// Whether the node is about to go: it looks for neighbours that take over its messages, and is nobody's new neighbour.
+  /// Whether the node is about to leave: it looks for neighbours that keep its messages, and is nobody's new neighbour.
   var isLeaving = false
-  /// Whether the last CONNECT that was proven came from the other end of a link that there was.
+  /// Whether the last CONNECT that was proven was sent by the other end of an existing link.
   var didReplace = false
   /// Slots of established links.
   private(set) var up: SlotSet = []
@@ -67,10 +67,10 @@ struct Links: ~Copyable {
   var awaiting: SlotSet = []
   /// Only SCAMP uses it.
   var arcs: Arcs
-  /// Slots that came up or went down since the last `takeChanges`.
+  /// Links that were established or closed since the last `takeChanges`.
   private var cameUp: SlotSet = []
   private var wentDown: SlotSet = []
-  /// Links that went down because the other end did not answer.
+  /// Links that were closed because the other end did not answer.
   private(set) var fellSilent: SlotSet = []
 
   init(
@@ -94,7 +94,7 @@ struct Links: ~Copyable {
     acknowledgeDelay = configuration.digestDelay.asNanoseconds
   }
 
-  /// Bytes that the tables take when all are full.
+  /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     configuration.linkSlots * MemoryLayout<Link>.stride
       + 2 * configuration.passiveCapacity * MemoryLayout<Peer>.stride
@@ -102,14 +102,14 @@ struct Links: ~Copyable {
   }
 
   /// The checksum key of open frames. All nodes with the same cluster name compute the same key, in every version, so
-  /// that they can tell each other about different versions.
+  /// that they can notify each other of different versions.
   static func openKey(clusterName: String) -> UInt64 {
     var hash = SipHash(key: SecretKey(first: 0x6772_6170_6576_696e, second: 1))
     for byte in clusterName.utf8 { hash.add(UInt64(byte)) }
     return hash.finish()
   }
 
-  /// A number that nobody can foresee, and that tells nothing of the others.
+  /// Returns a number that nobody can foresee, and that reveals nothing of the others.
   mutating func nextNonce() -> UInt64 {
     nonceCount &+= 1
     var hash = SipHash(key: nonceKey)
@@ -117,17 +117,17 @@ struct Links: ~Copyable {
     return hash.finish()
   }
 
-  /// The link in a slot. By its address: a third accessor around two others takes memory for each call in Swift 6.3.
+  /// The link in a slot. By its address: a third accessor around two others allocates memory for each call in Swift 6.3.
   subscript(slot: Int) -> Link {
     @inline(__always) _read { yield links.pointer(to: slot).pointee }
     @inline(__always) nonmutating _modify { yield &links.pointer(to: slot).pointee }
   }
 
-  /// The number of slots, and those that are taken.
+  /// The number of slots, and those that are occupied.
   var count: Int { links.count }
   var occupied: SlotSet { links.occupied }
 
-  /// Gives a slot back.
+  /// Frees a slot.
   mutating func free(_ slot: Int) { links.free(slot) }
 
   /// How many members are known in which way. While this stays the same, so does the work of the overlay.
@@ -146,10 +146,10 @@ struct Links: ~Copyable {
     }
   }
 
-  /// Whether `takeChanges` has something to tell.
+  /// Whether `takeChanges` would return any.
   var hasChanges: Bool { @inline(__always) get { !(wentDown | cameUp).isEmpty } }
 
-  /// The slots that went down and came up since the last call; a replaced link is in both.
+  /// Returns the slots closed and established since the last call; a replaced link is in both.
   mutating func takeChanges() -> (down: SlotSet, up: SlotSet) {
     defer { (wentDown, cameUp) = ([], []) }
     return (wentDown, cameUp)
@@ -207,7 +207,7 @@ extension Links {
   /// The number of handshakes of our own under way.
   var pendingCount: Int { pending.count }
 
-  /// The number of these that a walk gave rise to.
+  /// The number of these that a walk caused.
   var adoptedCount: Int {
     var count = 0
     for slot in pending {
@@ -260,7 +260,7 @@ extension Links {
     awaitsContacts = areFollowed && contacts.isEmpty
   }
 
-  /// A random contact without a link or a handshake; or the next one, when contacts take turns.
+  /// Returns a random contact without a link or a handshake; or the next one, when contacts rotate.
   mutating func freeContact() -> Endpoint? {
     guard !contacts.isEmpty else { return nil }
     let start = takesTurns ? Int(contactsAsked) % contacts.count : generator.below(contacts.count)
@@ -277,7 +277,7 @@ extension Links {
   /// Whether contacts are asked in turn. The addresses of one name may all be dead but one.
   private var takesTurns: Bool { hasManyContacts || areContactsFollowed && contacts.count > 1 }
 
-  /// Doubles the pause between contacts, up to `limit`; where they take turns, each has its own before, for most
+  /// Doubles the pause between contacts, up to `limit`; where they rotate, each has its turn before, for most
   /// may be dead, and the one that lives must be found all the same.
   mutating func lengthen(_ pause: inout Nanoseconds, limit: Nanoseconds) {
     contactsAsked &+= 1

@@ -1,6 +1,6 @@
 // The round trip of a path, without the time that the other end keeps an acknowledgement.
 //
-// An ordinary frame is acknowledged up to 40 ms later, and the report does not say how long it waited. A frame with a
+// An ordinary frame is acknowledged up to 40 ms later, and the report does not state how long it waited. A frame with a
 // PROBE is answered at once, so only such frames are timed. Flow control uses the longer times: see `SendWindow.roundTrip`.
 
 /// The round trip to a neighbour and back, and the probe that measures it.
@@ -30,12 +30,12 @@ struct PathTime: BitwiseCopyable {
     sentAt == Instant() || now >= sentAt + (mean == 0 ? Self.firstInterval : Self.interval)
   }
 
-  /// Notes that a frame with a probe leaves.
+  /// Records that a frame with a probe leaves.
   mutating func didProbe(_ number: UInt16, now: Instant) {
     (self.number, sentAt, isTiming) = (number, now, true)
   }
 
-  /// Takes a report on all frames up to `highest`. One that covers later frames may have waited.
+  /// Handles a report on all frames up to `highest`. One that covers later frames may have waited.
   ///
   /// - Returns: The round trip, if it was measured.
   mutating func onReport(_ highest: UInt16, now: Instant) -> Nanoseconds? {
@@ -49,7 +49,7 @@ struct PathTime: BitwiseCopyable {
   /// The time in which a question should be answered: twice the round trip and four deviations; 0 while nothing is known.
   var patience: Nanoseconds { 2 &* mean &+ 4 &* deviation }
 
-  /// Takes a round trip.
+  /// Updates the estimate with a measured round trip.
   mutating func take(_ sample: Nanoseconds) {
     last = max(1, sample)
     count &+= 1

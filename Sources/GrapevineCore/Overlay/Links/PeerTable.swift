@@ -10,7 +10,7 @@ struct Peer: BitwiseCopyable {
   var failures: UInt8 = 0
 }
 
-/// A bounded set of peers, by endpoint. When it is full, a new peer takes the place of a random one. So a sender of
+/// A bounded set of peers, by endpoint. When it is full, a new peer replaces a random one. So a sender of
 /// many addresses displaces some known peers, but never all at once.
 struct PeerTable: ~Copyable {
   private let peers: FixedTable<Peer>
@@ -51,7 +51,7 @@ struct PeerTable: ~Copyable {
     peers[index] = peers[count]
   }
 
-  /// Notes an attempt in vain: the next comes later each time, and none after the last.
+  /// Records a failed attempt: the next is scheduled later each time, and none after the last.
   mutating func fail(_ endpoint: Endpoint, now: Instant) {
     guard let index = index(of: endpoint) else { return }
     peers[index].failures += 1

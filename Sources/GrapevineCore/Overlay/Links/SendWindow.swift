@@ -49,11 +49,11 @@ extension SendWindow {
   private static var initialWindow: Int32 { 32 }
   /// The window after the worst loss. Chosen here: two acknowledgements' worth.
   private static var leastWindow: Int32 { 32 }
-  /// Late reports in a row after which the round trip is taken to have grown. Chosen here.
+  /// Late reports in a row after which the round trip is assumed to have grown. Chosen here.
   private static var lateLimit: UInt8 { 8 }
   /// Round trips of which the least counts at the beginning. Chosen here.
   private static var firstSamples: UInt8 { 4 }
-  /// The time after which a timed frame is given up: longer than any round trip that links live with.
+  /// The time after which a timed frame is ignored: longer than any round trip that links live with.
   private static var timingLimit: Nanoseconds { 5_000_000_000 }
   /// The shortest time after which frames without acknowledgement count as lost; above the delayed
   /// acknowledgement. Chosen here.
@@ -95,7 +95,7 @@ extension SendWindow {
   /// Whether more than one in 128 of our frames is lost. Chosen here: one lost frame among the last hundred shows.
   var losesFrames: Bool { lossShare > 512 }
 
-  /// How much later than others a datagram may come: four deviations of the round trip, of which the delay of
+  /// How much later than others a datagram may arrive: four deviations of the round trip, of which the delay of
   /// acknowledgements is a part, so at most a quarter of it.
   var lateness: Nanoseconds { min(4 &* deviation, roundTrip / 4) }
 
@@ -103,7 +103,7 @@ extension SendWindow {
   /// for most paths.
   var questionTime: Nanoseconds { roundTrip == 0 ? 300_000_000 : roundTrip &+ 4 &* deviation }
 
-  /// Takes the next frame number, and notes whether the frame elicits an acknowledgement.
+  /// Records a sent frame, and whether it elicits an acknowledgement.
   mutating func didSend(eliciting: Bool, now: Instant) {
     let number = nextNumber
     nextNumber &+= 1
@@ -158,9 +158,9 @@ extension SendWindow {
   }
 
   /// A report counts for as much as it covers: on an idle link most are of the one frame that arrived, and the
-  /// few that tell of losses tell of several frames.
+  /// few that report losses cover several frames.
   ///
-  /// - Parameter lost: Less than zero when frames that an earlier report counted came after it.
+  /// - Parameter lost: Less than zero when frames that an earlier report counted arrived after it.
   private mutating func noteLoss(of lost: Int32, among sent: Int32) {
     guard sent > 0 else { return }
     let share = Int64(max(-sent, min(lost, sent))) * 65_536 / Int64(sent)
@@ -185,10 +185,10 @@ extension SendWindow {
     threshold = size
   }
 
-  /// Takes the time from a frame to the report that covers it.
+  /// Handles the time from a frame to the report that covers it.
   ///
   /// A late one may mean that the path is slower than we think, or only that the report before it was lost and the next
-  /// one had nothing to tell for seconds. So of several late ones in a row the soonest counts.
+  /// one had nothing to report for seconds. So of several late ones in a row the soonest counts.
   private mutating func addSample(_ sample: Nanoseconds) {
     guard isLate, roundTrip != 0 else { return measure(sample) }
     lateSamples += 1
@@ -196,7 +196,7 @@ extension SendWindow {
     if lateSamples == Self.lateLimit { measure(leastLate) }
   }
 
-  /// Takes a round trip.
+  /// Updates the estimates with a measured round trip.
   private mutating func measure(_ sample: Nanoseconds) {
     (lateSamples, leastLate) = (0, .max)
     if samples < Self.firstSamples {

@@ -48,7 +48,7 @@ struct ErrandTable: ~Copyable {
     errands[index].dueAt = dueAt
   }
 
-  /// Removes an errand; the last one takes its place.
+  /// Removes an errand; the last one moves to its index.
   mutating func remove(_ index: Int) {
     precondition(index < count, "errand index out of range")
     count -= 1

@@ -1,9 +1,9 @@
 // Links with a direction, for overlays whose views are not symmetric.
 //
-// An arc from one member to another is a link between them on which the first says that it holds the second
+// An arc from one member to another is a link between them on which the first states that it holds the second
 // in its partial view. Two arcs the other way round share one link.
 
-/// The purpose of our handshake that gave way to one from the other end.
+/// The purpose of our handshake that yielded to one from the other end.
 struct YieldedHandshake: BitwiseCopyable {
   var need = LinkNeed.low
   var isOut = false
@@ -24,7 +24,7 @@ extension Links {
     arcs.update(slot, links[slot].arc, up: up)
   }
 
-  /// Notes whether the other end holds us in its partial view.
+  /// Records whether the other end holds us in its partial view.
   mutating func setIn(_ slot: Int, _ isIn: Bool) {
     links[slot].arc.isIn = isIn
     arcs.update(slot, links[slot].arc, up: up)

@@ -1,11 +1,11 @@
-// Saying things so that they arrive, and hearing them once.
+// Sending messages until they arrive, and handling each once.
 
 extension Scamp {
   /// Attempts to send a message; with the waits between them they last as long as a dead link is watched.
   private static var triesLimit: UInt8 { 6 }
 
   /// The errands that a neighbour may send, and the subscriptions of all members together: one each interval, and a
-  /// burst at once. Further ones are not confirmed, and come again later. Chosen here: enough for a cluster that
+  /// burst at once. Further ones are not confirmed, and are resent later. Chosen here: enough for a cluster that
   /// grows by hundreds of members a second.
   private static var errandInterval: Nanoseconds { 5_000_000 }
   private static var subscriptionInterval: Nanoseconds { 10_000_000 }
@@ -34,7 +34,7 @@ extension Scamp {
   ) {
     links.send(on: slot, now: now, counters: &counters, into: &effects) { links, writer in
       if case .arc = message {
-        // A repetition tells the present state of the arc, not the one at its first sending.
+        // A repetition carries the present state of the arc, not the one at its first sending.
         ScampMessage.arc(isHeld: links[slot].arc.isOut).write(number: number, to: &writer)
       } else {
         message.write(number: number, to: &writer)
@@ -42,7 +42,7 @@ extension Scamp {
     }
   }
 
-  /// Repeats unconfirmed errands. Those of a lost link go another way.
+  /// Repeats unconfirmed errands. Those of a lost link are rerouted.
   mutating func repeatErrands(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -58,7 +58,7 @@ extension Scamp {
       } else if isLinked, errand.tries < Self.triesLimit {
         let wait = links[slot].window.retryTime << UInt64(min(errand.tries, 4))
         links.arcs.errands.repeated(index, dueAt: now + links.jittered(wait))
-        // Perhaps the other end is gone, and its goodbye was lost.
+        // Perhaps the other end is down, and its DISCONNECT was lost.
         if errand.tries > 1 { links[slot].suspect(now: now) }
         send(
           errand.message, number: errand.number, on: slot, &links, now: now, counters: &counters,
@@ -148,7 +148,7 @@ extension Scamp {
     }
   }
 
-  /// Whether a neighbour may subscribe here now: each now and then, and not too many together. When it comes
+  /// Whether a neighbour may subscribe here now: each now and then, and not too many together. When it is sent
   /// again because its confirmation was lost, that is not counted.
   private func canSubscribe(at slot: Int, _ links: borrowing Links, number: UInt16, now: Instant)
     -> Bool

@@ -21,7 +21,7 @@ extension Scamp {
     return deadline
   }
 
-  /// After arcs came or went: whether we are isolated, and which links have become idle.
+  /// Updates the timers after arcs have changed: whether we are isolated, and which links have become idle.
   mutating func review(_ links: borrowing Links, now: Instant) {
     if !links.arcs.incoming.isEmpty {
       isolatedAt = .never
@@ -114,7 +114,7 @@ extension Scamp {
     }
   }
 
-  /// Tries a lost member again: when it was the network, the arc is mended, and a healed partition is one
+  /// Tries a lost member again: when it was the network, the arc is restored, and a healed partition is one
   /// cluster again.
   private mutating func explore(_ links: inout Links, now: Instant) {
     nextExplore = now + links.jittered(exploreInterval)

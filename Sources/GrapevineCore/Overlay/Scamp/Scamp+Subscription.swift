@@ -12,7 +12,7 @@ extension Scamp {
       adoptableUntil = now + Self.adoptionPatience
       seekBackoff = handshakeTimeout
       hold(slot, lease: leaseSeconds, &links, now: now)
-      // A CONNECT that says `join` says also that its sender holds the receiver.
+      // A CONNECT with `join` implies that its sender holds the receiver.
       if links[slot].handshake.need != .join {
         tell(.arc(isHeld: true), on: slot, &links, now: now, counters: &counters, into: &effects)
       }
@@ -48,7 +48,7 @@ extension Scamp {
 // Arcs.
 extension Scamp {
   /// Handshakes with subscribers at a time. This bounds the greetings that forged subscriptions can cause. Chosen
-  /// here: a living subscriber takes two round trips.
+  /// here: a living subscriber needs two round trips.
   private static var pendingLimit: Int { 8 }
 
   /// Holds the other end of a link.
@@ -75,7 +75,7 @@ extension Scamp {
     }
   }
 
-  /// REPLACE: a leaver asks to hold another in its place. It has a say about its own place only.
+  /// REPLACE: a leaver asks to hold another instead. It can replace only itself.
   mutating func onReplace(
     _ replace: Replace, from slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -128,7 +128,7 @@ extension Scamp {
     )
   }
 
-  /// Takes a subscriber into the partial view: on the link that there is, or with a handshake.
+  /// Adds a subscriber to the partial view: on the link that there is, or with a handshake.
   ///
   /// - Returns: False when it is ourselves, is held already, or no slot is free.
   private mutating func keep(
@@ -179,13 +179,13 @@ extension Scamp {
     hold(walk, &links, now: now, counters: &counters, into: &effects)
   }
 
-  /// INDIRECT: a walk asks to be let in.
+  /// INDIRECT: a walk asks to be admitted.
   ///
   /// The paper makes the walk uniform by weights on the arcs, which all members adjust until those in and
   /// those out sum to one at each. A Metropolis-Hastings walk needs no weights and no convergence: a step
-  /// along a random arc, either way, from a member of d arcs to one of d' is let in with probability
+  /// along a random arc, either way, from a member of d arcs to one of d' is admitted with probability
   /// min(1, d/d'), which makes every member equally likely in the end (Metropolis et al., J. Chem. Phys. 21,
-  /// 1953). The receiver decides, for it knows its own arcs and is told the sender's. The subscriber itself
+  /// 1953). The receiver decides, for it knows its own arcs and receives the sender's. The subscriber itself
   /// and its arcs count as absent.
   mutating func onIndirect(
     _ walk: IndirectWalk, from slot: Int, _ links: inout Links, now: Instant,
@@ -205,7 +205,7 @@ extension Scamp {
     hold(walk, &links, now: now, counters: &counters, into: &effects)
   }
 
-  /// The walk is here: goes on, or ends.
+  /// Forwards a walk that is here, or ends it.
   mutating func hold(
     _ walk: IndirectWalk, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects

@@ -3,12 +3,12 @@
 // Ganesh, Kermarrec, Massoulié, "Peer-to-peer membership management for gossip-based protocols", IEEE Transactions on
 // Computers 52(2), 2003. A newcomer subscribes at a contact, which sends a copy to each member of its partial view
 // and c more. A member with v members in its view keeps a copy with probability 1/(1+v), or sends it on to one of
-// them. A leaver tells most members that hold it to hold one of its own neighbours instead.
+// them. A leaver asks most members that hold it to hold one of its own neighbours instead.
 //
-// An arc is a link with a direction: keeping a subscription is a handshake, and a CONNECT that says `arc` tells the
+// An arc is a link with a direction: keeping a subscription is a handshake, and a CONNECT with `arc` notifies the
 // other end that it is held. So both ends know their arcs, the link's keepalives serve as heartbeats, and an isolated
 // member notices it. Differences from the paper, mostly because datagrams get lost and memory is bounded:
-// - Copies are confirmed and sent again hop by hop, and hops have a limit. Without a free slot a copy goes on.
+// - Copies are confirmed and sent again hop by hop, and hops have a limit. Without a free slot a copy is forwarded.
 // - The founder, with its empty view, keeps its first newcomer.
 // - Renewals make no further copies, or views would grow by c with every lease.
 // - Lost members are tried again, so that a healed partition becomes one cluster again.
@@ -63,7 +63,7 @@ struct Scamp: OverlayAlgorithm {
     seekBackoff = handshakeTimeout
   }
 
-  /// Nothing: subscriptions go to contacts by themselves.
+  /// Does nothing: subscriptions are sent to contacts by themselves.
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {}
 
   mutating func open(_ links: inout Links, now: Instant) {
@@ -148,7 +148,7 @@ struct Scamp: OverlayAlgorithm {
     var substitutes = substitutes(links, now: now)
     while holders.count > copies + 1, let holder = links.generator.slot(of: holders) {
       holders.remove(holder)
-      // No member may hold itself; the next substitute is taken then.
+      // No member may hold itself; the next substitute is used then.
       let endpoint = links[holder].endpoint
       guard let turn = substitutes.firstIndex(where: { $0.substitute.endpoint != endpoint }) else { continue }
       let replace = substitutes.remove(at: turn)

@@ -33,7 +33,7 @@ public struct ScampRules: Sendable, Equatable {
 
   /// After this time in no member's view we subscribe again; 1 s to 10^6 s.
   ///
-  /// Default: 10 s, chosen here: ten times as long as a subscription takes. Links are watched, so the node notices
+  /// Default: 10 s, chosen here: ten times as long as a subscription needs. Links are watched, so the node notices
   /// its isolation.
   public var isolationTime = Duration.seconds(10)
 
