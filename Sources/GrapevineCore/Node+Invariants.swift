@@ -24,17 +24,18 @@ extension Node {
 
   /// A deadline that stays in the past is a busy loop.
   ///
-  /// Tuples, order and repair may ask for another step at once: they work in slices. Drivers that check invariants limit
+  /// Tuples, order, fragments and repair may ask for another step at once: they work in slices. Drivers that check invariants limit
   /// such steps in a row.
   private func checkDeadlines(now: Instant) throws(BrokenInvariant) {
-    try require(links.nextDeadline > now, "no handshake or probe is overdue")
+    // A handshake that began in this step is sent in the next one.
+    try require(links.nextDeadline >= now, "no handshake or probe is overdue")
     try require(broadcasts.cycleAt > now, "no cycle of rumours is overdue")
     try require(phaseDeadline > now, "joining and leaving end in time")
     for slot in links.up {
       try require(broadcasts.states[slot].resendAt > now, "no resend of a digest is overdue")
-      guard !(limits.heldControl | limits.held).contains(slot) else { continue }
+      guard !limits.heldControl.contains(slot) else { continue }
       try require(
-        timers(slot).deadline > now, "no frame is overdue"
+        (timers(slot).due(at: now) - .fragments).isEmpty, "no frame is overdue"
       )
     }
   }
