@@ -46,8 +46,8 @@ struct Agenda: Equatable {
 struct LinkTimers {
   var acknowledgement: Instant
   var digest: Instant
-  var coordinates: Instant
-  var fragments: (one: Instant, batch: Instant)
+  var coordinates = Instant.never
+  var fragments = (one: Instant.never, batch: Instant.never)
 
   /// When the link needs a flush at the latest. Then `due` is not empty.
   var deadline: Instant {

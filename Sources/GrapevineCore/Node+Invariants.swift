@@ -29,10 +29,10 @@ extension Node {
   private func checkDeadlines(now: Instant) throws(BrokenInvariant) {
     // A handshake that began in this step is sent in the next one.
     try require(links.nextDeadline >= now, "no handshake or probe is overdue")
-    try require(broadcasts.cycleAt > now, "no cycle of rumours is overdue")
+    try require(min(broadcasts.cycleAt, broadcasts.resendAt) > now, "no cycle or resend is overdue")
+    try require(broadcasts.resendAt == broadcasts.firstResend(on: links.up), "the first resend is known")
     try require(phaseDeadline > now, "joining and leaving end in time")
     for slot in links.up {
-      try require(broadcasts.states[slot].resendAt > now, "no resend of a digest is overdue")
       guard !limits.heldControl.contains(slot) else { continue }
       try require(
         (timers(slot).due(at: now) - .fragments).isEmpty, "no frame is overdue"

@@ -19,7 +19,7 @@ extension Node {
     if now >= transfers.nextDeadline {
       transfers.advance(routes, now: now, counters: &counters, into: &effects)
     }
-    if now >= broadcasts.nextDeadline(links) { advanceBroadcasts(now: now, into: &effects) }
+    if now >= broadcasts.nextDeadline { advanceBroadcasts(now: now, into: &effects) }
     if order.isAwake(now: now) {
       order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
     }
@@ -34,14 +34,9 @@ extension Node {
     var deadline = min(links.nextDeadline, overlay.nextDeadline(links))
     deadline = min(deadline, min(membership.nextDeadline, tuples.deadline(up: links.up)))
     deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
-    deadline = min(deadline, min(broadcasts.nextDeadline(links), order.nextDeadline))
+    deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, phaseDeadline)
-    for slot in links.up {
-      var timers = timers(slot)
-      // Fragments that wait for a limit are sent when that has room.
-      if limits.held.contains(slot) { timers.fragments = (.never, .never) }
-      deadline = min(deadline, timers.deadline)
-    }
+    for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     return limits.isHolding ? limitedDeadline(deadline) : deadline
   }
 
@@ -53,10 +48,20 @@ extension Node {
   /// Returns when the timed messages of a link are due.
   @inline(__always)
   func timers(_ slot: Int) -> LinkTimers {
-    LinkTimers(
-      acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt,
-      coordinates: coordinates.deadline(slot),
-      fragments: transfers.hasFragments(slot) ? links[slot].fragmentTimes : (.never, .never))
+    var timers = LinkTimers(
+      acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt)
+    if coordinates.isPressing || !transfers.occupied.isEmpty { addRareTimers(slot, to: &timers) }
+    return timers
+  }
+
+  /// Adds the timers of positions and fragments. Kept apart, so that a step without these stays fast.
+  @inline(never)
+  private func addRareTimers(_ slot: Int, to timers: inout LinkTimers) {
+    timers.coordinates = coordinates.deadline(slot)
+    guard transfers.hasFragments(slot) else { return }
+    timers.fragments = links[slot].fragmentTimes
+    // Fragments that wait for a limit need no timer of their own: see `limitedDeadline`.
+    if limits.held.contains(slot) { timers.fragments.batch = .never }
   }
 
   /// Returns the kinds of messages that are due on a link, and that its window has room for.

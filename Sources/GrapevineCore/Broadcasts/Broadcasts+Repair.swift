@@ -33,6 +33,7 @@ extension Broadcasts {
     (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
     if states[slot].resendAt == .never, hasUnsettled(slot) {
       states[slot].resendAt = now + 2 * states[slot].resendWait
+      resendAt = min(resendAt, states[slot].resendAt)
     }
   }
 

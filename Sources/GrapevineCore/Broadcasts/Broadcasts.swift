@@ -93,6 +93,8 @@ struct Broadcasts: ~Copyable {
   let unsettled: StreamSets
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
+  /// The earliest `LinkState.resendAt`, so that an idle step visits no link.
+  var resendAt = Instant.never
   /// The links of the tree.
   var tree = Plumtree()
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
@@ -167,12 +169,14 @@ struct Broadcasts: ~Copyable {
 
 // Due work.
 extension Broadcasts {
-  /// Returns when `Node.advanceBroadcasts` has work.
-  @inline(__always)
-  func nextDeadline(_ links: borrowing Links) -> Instant {
-    var deadline = refused.unreported == 0 ? min(repairAt, cycleAt) : Instant()
-    for slot in links.up { deadline = min(deadline, states[slot].resendAt) }
-    return deadline
+  /// When `Node.advanceBroadcasts` has work.
+  var nextDeadline: Instant { refused.unreported == 0 ? min(min(repairAt, cycleAt), resendAt) : Instant() }
+
+  /// Returns the earliest time to resend a digest on some links.
+  func firstResend(on slots: SlotSet) -> Instant {
+    var first = Instant.never
+    for slot in slots { first = min(first, states[slot].resendAt) }
+    return first
   }
 
   /// Returns the kinds of messages to send on a link at once. The digest waits for `LinkState.digestAt`.
@@ -213,11 +217,12 @@ extension Broadcasts {
 
   /// Handles a closed link: its requests are sent to other neighbours.
   ///
-  /// - Parameter others: The links that may replace it in the tree.
+  /// - Parameter others: The remaining links, of which one may replace it in the tree.
   mutating func linkDown(_ slot: Int, others: SlotSet, _ links: borrowing Links, now: Instant) {
     loseFromTree(slot, others: others, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
+    resendAt = firstResend(on: others)
     repairs.removeAll(on: slot)
     streams.forget(slot)
     for position in 0..<streams.incompleteCount {

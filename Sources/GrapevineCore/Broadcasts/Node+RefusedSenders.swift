@@ -84,6 +84,7 @@ extension Node {
       guard broadcasts.isIgnored(by: slot, now: now) else { continue }
       effects.add(Notice(.messagesRefused, member: MemberID(links[slot].peer)))
     }
+    broadcasts.resendAt = broadcasts.firstResend(on: links.up)
     guard broadcasts.refused.unreported != 0 else { return }
     effects.add(Notice(.senderRefused, member: MemberID(broadcasts.refused.unreported)))
     broadcasts.refused.didReport()
