@@ -54,10 +54,6 @@ extension Node {
       _ = try cursor.readBytes(UInt64(Frame.openHeader))
       let number = try cursor.read(UInt16.self)
       links[slot].didReceive(number: number, now: now)
-      broadcasts.states[slot].patience = links[slot].window.retryTime
-      broadcasts.states[slot].answerTime = links[slot].path.patience
-      broadcasts.states[slot].lateness = links[slot].window.lateness
-      broadcasts.states[slot].losesFrames = links[slot].window.losesFrames
       var prefix = GossipPrefix()
       while cursor.remaining > 0, links[slot].phase == .up {
         if try onMessage(slot, &prefix, from: &cursor, now: now, into: &effects) { elicits = true }

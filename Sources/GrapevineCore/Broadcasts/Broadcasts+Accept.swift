@@ -100,7 +100,7 @@ extension Broadcasts {
       counters.deferred &+= 1
     case .duplicate:
       counters.duplicates &+= 1
-      if run.sequence <= streams[run.place].requestedThrough { noteLate(run, now: now) }
+      if run.sequence <= streams[run.place].requestedThrough { noteLate(run, links, now: now) }
       if strategy == .rumour { didHear(run, isNew: false, links, now: now) }
       if run.header.level == .reliable, let index = log.find(stream: run.place, sequence: run.sequence) {
         log[index].targets.remove(run.slot)
@@ -112,9 +112,9 @@ extension Broadcasts {
   }
 
   /// Records that messages are late, when a requested one is received from the tree, too.
-  private mutating func noteLate(_ run: borrowing GossipRun, now: Instant) {
+  private mutating func noteLate(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     guard tree.isEager(run.slot), Int(streams[run.place].requestSlot) != run.slot,
-      !states[run.slot].losesFrames
+      !links[run.slot].window.losesFrames
     else { return }
     pace.didComeLate(now: now)
   }
@@ -169,7 +169,7 @@ extension Broadcasts {
     // An urgent one is sent on all links.
     guard !run.isUrgent else { return }
     if run.hasNew {
-      didBringFirst(run.slot, run.place, now: now)
+      didBringFirst(run.slot, run.place, links, now: now)
     } else {
       didBringDuplicate(run.slot, run.header.level, parent: run.parent, links, now: now)
     }
@@ -201,7 +201,7 @@ extension Broadcasts {
     if volume.isFull(log) { announcePortion(links, now: now) }
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !streams[place].isIncomplete {
-      becomeIncomplete(place, seenBy: slot, now: now)
+      becomeIncomplete(place, seenBy: slot, links, now: now)
     } else if streams[place].floor > run.floorBefore {
       // Progress: requested messages arrive. After the last of them, the rest is requested at once.
       streams[place].fruitlessRequests = 0
@@ -211,7 +211,7 @@ extension Broadcasts {
       scheduleRequest(
         place,
         at: isAnswered
-          ? now + max(requestGrace, states[slot].lateness) : now + answerTime(slot, links, now: now))
+          ? now + max(requestGrace, links[slot].window.lateness) : now + answerTime(slot, links, now: now))
     }
   }
 
@@ -235,7 +235,7 @@ extension Broadcasts {
   }
 
   /// Puts the stream on the list of those with something missing.
-  mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, now: Instant) {
+  mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
     streams[place].isRequestDue = false
@@ -244,7 +244,7 @@ extension Broadcasts {
     streams[place].missingSince = now
     streams.incomplete[streams.incompleteCount] = UInt32(truncatingIfNeeded: place)
     streams.incompleteCount += 1
-    scheduleRequest(place, at: now + max(requestGrace, states[slot].lateness))
+    scheduleRequest(place, at: now + max(requestGrace, links[slot].window.lateness))
   }
 
   mutating func scheduleRequest(_ place: Int, at instant: Instant) {

@@ -137,7 +137,7 @@ extension Broadcasts {
     }
     if asking { tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
-      becomeIncomplete(place, seenBy: slot, now: now)
+      becomeIncomplete(place, seenBy: slot, links, now: now)
     }
   }
 }
@@ -281,7 +281,7 @@ extension Broadcasts {
     }
     streams[place].requestSlot = UInt8(slot)
     streams[place].fruitlessRequests = min(streams[place].fruitlessRequests + 1, Self.fruitlessLimit)
-    pace.didMiss(losesFrames: states[slot].losesFrames, now: now)
+    pace.didMiss(losesFrames: links[slot].window.losesFrames, now: now)
     let first = answerTime(slot, links, now: now)
     streams[place].requestAt = now + min(first << fruitless, max(first, 1_000_000_000))
     streams[place].isRequestDue = true
@@ -402,7 +402,7 @@ extension Broadcasts {
     let ranges = try cursor.read(UInt8.self)
     guard ranges <= DigestEntry.rangesLimit else { throw .outOfRange }
     let place = streams.find(origin, .reliable) ?? recollect(origin, links, now: now, counters: &counters)
-    pace.didMiss(losesFrames: states[slot].losesFrames, now: now)
+    pace.didMiss(losesFrames: links[slot].window.losesFrames, now: now)
     for _ in 0..<ranges {
       let range = try SequenceRange(after: &position, from: &cursor)
       guard let place else { continue }

@@ -31,17 +31,8 @@ struct LinkState: BitwiseCopyable {
   var logBase: UInt64 = 0
   /// Since when the link alone keeps the log from forgetting; zero when it does not.
   var blockingSince = Instant()
-  /// The link's measured round trip and four deviations, with a floor: `Link.retryTime`.
-  var patience: Nanoseconds = 0
-  /// The time for a question and its answer, without a floor: `PathTime.patience`; 0 while it is not known.
-  var answerTime: Nanoseconds = 0
   /// Limits the messages of the other end that are forwarded as urgent.
   var urgentPaid = Allowance()
-  /// Whether frames get lost on the link: `Link.losesFrames`. Where none does, a missing message is only late: members
-  /// may hold it back for a limit of theirs.
-  var losesFrames = false
-  /// How much later than others a datagram may come: `Link.lateness`.
-  var lateness: Nanoseconds = 0
   /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
   /// When we last sent the other end a PRUNE, and a request.

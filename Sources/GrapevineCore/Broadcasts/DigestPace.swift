@@ -97,7 +97,7 @@ extension Broadcasts {
   /// How long a neighbour has to answer a request, before another is asked.
   func answerTime(_ slot: Int, _ links: borrowing Links, now: Instant) -> Nanoseconds {
     quickAnswerTime(SlotSet(slot), links, now: now)
-      ?? max(links.configuration.repairTimeout.asNanoseconds, states[slot].patience)
+      ?? max(links.configuration.repairTimeout.asNanoseconds, links[slot].window.retryTime)
   }
 
   /// Returns the time that the slowest of some neighbours needs, where messages get lost and all round trips are known.
@@ -107,8 +107,8 @@ extension Broadcasts {
     else { return nil }
     var longest = Self.leastAnswerTime
     for slot in slots {
-      guard states[slot].answerTime > 0 else { return nil }
-      longest = max(longest, states[slot].answerTime)
+      guard links[slot].path.timeout > 0 else { return nil }
+      longest = max(longest, links[slot].path.timeout)
     }
     return longest
   }

@@ -104,16 +104,18 @@ struct Plumtree {
 extension Broadcasts {
   /// After a PRUNE, copies that were in flight may still arrive: for so long they prove nothing. Chosen here:
   /// above most round trips; the link's own timeout replaces it when longer.
-  private func pruneSettles(_ slot: Int) -> Nanoseconds { max(100_000_000, states[slot].patience) }
+  private func pruneSettles(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
+    max(100_000_000, links[slot].window.retryTime)
+  }
 
   /// Returns how long a message that only `holders` announce may need through the tree: paths differ by some
   /// hops, so one and a half times the longest timeout of these where that is longer.
-  private func treePatience(_ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds {
+  private func treeTimeout(_ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds {
     if let time = quickAnswerTime(holders, links, now: now) { return time }
     var longest = links.configuration.graftTimeout.asNanoseconds
     for slot in holders {
-      let known = states[slot].answerTime
-      longest = max(longest, (known > 0 ? known : states[slot].patience) * 3 / 2)
+      let known = links[slot].path.timeout
+      longest = max(longest, (known > 0 ? known : links[slot].window.retryTime) * 3 / 2)
     }
     return longest
   }
@@ -141,10 +143,10 @@ extension Broadcasts {
 
   /// Updates the tree when new messages of a stream were received on a link.
   @inline(__always)
-  mutating func didBringFirst(_ slot: Int, _ place: Int, now: Instant) {
+  mutating func didBringFirst(_ slot: Int, _ place: Int, _ links: borrowing Links, now: Instant) {
     streams[place].parent = UInt8(truncatingIfNeeded: slot)
     guard strategy == .plumtree, streams[place].level == .reliable, !tree.isEager(slot),
-      now >= states[slot].prunedAt + pruneSettles(slot)
+      now >= states[slot].prunedAt + pruneSettles(slot, links)
     else {
       return
     }
@@ -204,13 +206,14 @@ extension Broadcasts {
       return
     }
     let isRedundant = Int(parent) != slot && (parent == MessageLog.ownSource || tree.isEager(Int(parent)))
-    guard isRedundant, !expectsDuplicates(slot, now: now), !needsSpareLinks(now: now) else { return }
+    guard isRedundant, !expectsDuplicates(slot, links, now: now), !needsSpareLinks(now: now) else { return }
     prune(slot, now: now)
   }
 
   /// Whether copies may still be in flight on a link, after a request or a PRUNE of ours.
-  private func expectsDuplicates(_ slot: Int, now: Instant) -> Bool {
-    now < states[slot].askedAt + Self.requestSettles || now < states[slot].prunedAt + pruneSettles(slot)
+  private func expectsDuplicates(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    now < states[slot].askedAt + Self.requestSettles
+      || now < states[slot].prunedAt + pruneSettles(slot, links)
   }
 
   /// Whether messages are lost, and the tree has no more links than it keeps for that.
@@ -252,20 +255,20 @@ extension Broadcasts {
     guard !(suppliers - far(links)).isEmpty else { return farEnd(place, suppliers, links, now: now) }
     let holders = suppliers | hopefuls
     guard (holders & tree.eager).isEmpty else { return now }
-    return streams[place].missingSince + treePatience(holders, links, now: now)
+    return streams[place].missingSince + treeTimeout(holders, links, now: now)
   }
 
   /// The same for a message that would have to cross an ocean again. As long as others arrive, it may wait behind them for
   /// the limit of a member on the way.
   private func farEnd(_ place: Int, _ suppliers: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
-    for slot in suppliers & tree.eager where states[slot].losesFrames { return now }
+    for slot in suppliers & tree.eager where links[slot].window.losesFrames { return now }
     let missingSince = streams[place].missingSince
-    let quietSince = min(max(missingSince, pace.lastMessage), missingSince + Self.farPatience)
+    let quietSince = min(max(missingSince, pace.lastMessage), missingSince + Self.farTimeout)
     return quietSince
-      + ((suppliers - tree.quiet).isEmpty ? Self.farPatience : treePatience(suppliers, links, now: now))
+      + ((suppliers - tree.quiet).isEmpty ? Self.farTimeout : treeTimeout(suppliers, links, now: now))
   }
 
   /// How long a message may need to arrive by a gateway before others here ask far neighbours for it, and how much longer
   /// while others arrive. Chosen here: as long as requests wait at most.
-  private static var farPatience: Nanoseconds { 1_000_000_000 }
+  private static var farTimeout: Nanoseconds { 1_000_000_000 }
 }

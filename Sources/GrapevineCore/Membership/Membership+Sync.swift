@@ -71,8 +71,8 @@ extension Membership {
   /// How long a neighbour has to answer; longer each time, but for a newcomer that knows the path.
   private func answerTime(_ path: PathTime, now: Instant) -> Nanoseconds {
     let pause = newPause(now: now)
-    let isHasty = isNewcomer && pause < Self.syncDelay && path.patience > 0
-    return max(min(Self.retryTime, pause), path.patience) << UInt64(isHasty ? 0 : sync.attempts - 1)
+    let isHasty = isNewcomer && pause < Self.syncDelay && path.timeout > 0
+    return max(min(Self.retryTime, pause), path.timeout) << UInt64(isHasty ? 0 : sync.attempts - 1)
   }
 
   /// The time to a comparison that is due soon: at most half the time that this node has been a member, so that the

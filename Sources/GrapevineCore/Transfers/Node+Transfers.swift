@@ -74,7 +74,6 @@ extension Node {
   mutating func onTransferMessage(
     _ kind: UInt8, _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
-    transfers.peers[slot].patience = links[slot].window.questionTime
     let head = try TransferHead(from: &cursor)
     let isSettled =
       transfers.place(of: head.origin, head.number) == nil

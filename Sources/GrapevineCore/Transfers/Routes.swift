@@ -15,6 +15,9 @@ struct Routes {
     table = links.links.pointer(to: 0)
   }
 
+  /// Returns the time for a request and its answer on a link.
+  func timeout(_ slot: Int) -> Nanoseconds { table[slot].window.questionTime }
+
   /// Returns the share of our frames that a link loses, of 65,536.
   func lossShare(_ slot: Int) -> UInt32 { table[slot].window.lossShare }
 }

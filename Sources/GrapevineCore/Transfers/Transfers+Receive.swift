@@ -176,14 +176,14 @@ extension Transfers {
     }
     guard transfer.floor < transfer.highest else { return }
     var grace = Self.leastHoleGrace
-    if let parent = transfer.parent { grace = holeGrace(parent) }
+    if let parent = transfer.parent { grace = holeGrace(parent, routes) }
     let at = max(now + grace, transfer.askAt)
     if transfer.checkAt > at { schedule(transfer, at: at) }
   }
 
   /// How long a hole may be a fragment that is late: longer on a long way, where datagrams overtake each other by more.
-  private func holeGrace(_ slot: Int) -> Nanoseconds {
-    max(Self.leastHoleGrace, min(peers[slot].patience / 4, Self.longestHoleGrace))
+  private func holeGrace(_ slot: Int, _ routes: Routes) -> Nanoseconds {
+    max(Self.leastHoleGrace, min(routes.timeout(slot) / 4, Self.longestHoleGrace))
   }
 
   /// Its limits. Chosen here: `Configuration.reorderGrace`, and a tenth of the longest usual round trips.
@@ -310,7 +310,7 @@ extension Transfers {
       }
       if flags & TransferHave.isPushed != 0, transfer.phase == .receiving, transfer.parent == slot {
         transfer.isPushed = true
-        transfer.askAt = max(transfer.askAt, now + holeGrace(slot))
+        transfer.askAt = max(transfer.askAt, now + holeGrace(slot, routes))
         schedule(transfer, at: transfer.askAt)
       }
       if Int(held) == head.count {

@@ -5,24 +5,24 @@ extension Transfers {
   /// The silence after which another neighbour is asked: four times the time of a question, and more after each
   /// fruitless turn. The floor is chosen here: above the pauses of a busy machine.
   func stallTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
-    let patience = transfer.parent.map { peers[$0].patience } ?? longestPatience(routes)
+    let timeout = transfer.parent.map { routes.timeout($0) } ?? longestTimeout(routes)
     // A node that passes on only complete messages keeps its children waiting for long.
     let base: Nanoseconds =
       ablations.contains(.pipelining) && transfer.received == 0 ? 120_000_000_000 : 250_000_000
-    return min(max(base, 4 * patience) << UInt64(min(transfer.fruitless, 3)), max(base, 2_000_000_000))
+    return min(max(base, 4 * timeout) << UInt64(min(transfer.fruitless, 3)), max(base, 2_000_000_000))
   }
 
-  private func longestPatience(_ routes: Routes) -> Nanoseconds {
+  private func longestTimeout(_ routes: Routes) -> Nanoseconds {
     var longest: Nanoseconds = 0
     for slot in routes.up {
-      longest = max(longest, peers[slot].patience)
+      longest = max(longest, routes.timeout(slot))
     }
     return longest
   }
 
   /// Time that a question for holes has before it is asked again. The floor is chosen here.
-  private func questionTime(_ transfer: Transfer) -> Nanoseconds {
-    max(20_000_000, transfer.parent.map { peers[$0].patience } ?? 0)
+  private func questionTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
+    max(20_000_000, transfer.parent.map { routes.timeout($0) } ?? 0)
   }
 
   /// Does the work that is due.
@@ -109,7 +109,7 @@ extension Transfers {
       ? transfer.count
       : transfer.hasParity ? highest / ErasureCode.blockLength * ErasureCode.blockLength : highest
     // Fragments behind the last one that arrived may still be on their way.
-    let quietAt = transfer.lastNew + 2 * questionTime(transfer)
+    let quietAt = transfer.lastNew + 2 * questionTime(transfer, routes)
     let isQuiet = transfer.received > 0 && now >= quietAt
     if transfer.floor < passed || isQuiet, let parent = transfer.parent {
       if now >= transfer.askAt {
@@ -125,7 +125,7 @@ extension Transfers {
   /// Asks a neighbour for all that is missing up to `end`.
   private mutating func ask(_ transfer: Transfer, _ slot: Int, end: Int, _ routes: Routes, now: Instant) {
     transfer.wantEnd = end
-    transfer.askAt = now + questionTime(transfer)
+    transfer.askAt = now + questionTime(transfer, routes)
     transfer.owesWant.insert(slot)
     markControl(transfer, on: SlotSet(slot), routes)
   }

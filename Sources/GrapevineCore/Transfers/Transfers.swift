@@ -16,8 +16,6 @@ struct TransferPeer: BitwiseCopyable {
   /// The unknown transfer to send a STOP for, and whether there is nothing to wait for.
   var refusesForGood = false
   var refusal = TransferHead(origin: 0, number: 0, length: 0, unit: 0)
-  /// The round trip with its deviation.
-  var patience: Nanoseconds = 0
   /// Questions that the other end may ask.
   var questions = Allowance()
 }
@@ -351,7 +349,7 @@ extension Transfers {
 
   /// Schedules a STOP for a neighbour, but not again while fragments that it sent before may still be on their way.
   func oweStop(_ transfer: Transfer, _ slot: Int, _ routes: Routes, now: Instant) {
-    let settles = max(Self.stopSettles, peers[slot].patience)
+    let settles = max(Self.stopSettles, routes.timeout(slot))
     guard transfer.links[slot].stoppedAt == Instant() || now >= transfer.links[slot].stoppedAt + settles
     else { return }
     transfer.links[slot].stoppedAt = max(now, Instant(nanoseconds: 1))

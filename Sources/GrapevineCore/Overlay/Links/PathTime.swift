@@ -47,7 +47,7 @@ struct PathTime: BitwiseCopyable {
   }
 
   /// The time in which a question should be answered: twice the round trip and four deviations; 0 while nothing is known.
-  var patience: Nanoseconds { 2 &* mean &+ 4 &* deviation }
+  var timeout: Nanoseconds { 2 &* mean &+ 4 &* deviation }
 
   /// Updates the estimate with a measured round trip.
   mutating func take(_ sample: Nanoseconds) {

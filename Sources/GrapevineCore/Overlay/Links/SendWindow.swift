@@ -92,7 +92,8 @@ extension SendWindow {
   /// floor.
   var retryTime: Nanoseconds { max(Self.leastRetryTime, roundTrip &+ 4 &* deviation) }
 
-  /// Whether more than one in 128 of our frames is lost. Chosen here: one lost frame among the last hundred shows.
+  /// Whether more than one in 128 of our frames is lost. Chosen here: one lost frame among the last hundred shows. On other
+  /// links a missing message is only late: members may delay it for a limit of theirs.
   var losesFrames: Bool { lossShare > 512 }
 
   /// How much later than others a datagram may arrive: four deviations of the round trip, of which the delay of
