@@ -44,7 +44,7 @@ extension Membership {
     guard isOpen else { return }
     table.ways.open(slot, run: peer, endpoint: endpoint, now: now)
     wonder(slot, now: now)
-    linkCount += 1
+    doubt.silence = listeningTime
     // Those that heard of a new member may have gone before they told others. And a member of another cluster that is to
     // become one with this has heard nothing.
     let isUnknownThere = newPause(now: now) < Self.syncDelay || table.place(ofRun: peer) == nil
@@ -61,9 +61,9 @@ extension Membership {
 
   /// A link went down.
   mutating func linkDown(_ slot: Int, isSilent: Bool, now: Instant, up: SlotSet) {
-    linkCount = up.count
     guard isEnabled else { return }
     let run = table.ways.close(slot)
+    doubt.silence = listeningTime
     if let place = table.place(ofRun: run) { order.hasten(place) }
     if isSilent { silentRun = run }
     stir(now: now)

@@ -92,7 +92,7 @@ struct Membership: ~Copyable {
   /// When the next member that starts anew may be told its known state.
   var challengeAt = Instant()
   /// The number of links, each of which tells the news too.
-  var linkCount = 0 { didSet { doubt.silence = listeningTime } }
+  var linkCount: Int { table.ways.up.count }
   /// How often members are probed and tables compared, and from when on the next one is probed.
   var probePace: Pace
   var syncPace: Pace
