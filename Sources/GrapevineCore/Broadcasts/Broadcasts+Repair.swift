@@ -299,7 +299,7 @@ extension Broadcasts {
     // One neighbour alone cannot make us believe that messages existed and are lost, unless they are its own.
     let isForgotten = supply.isForgottenByOrigin || supply.forgetful * 2 > links.up.count
     let isBlocked = supply.isOriginAhead || supply.ahead * 2 > links.up.count
-    let isCrowded = streams.count == capacity && now >= streams[place].lastActive + StreamTable.retention
+    let isCrowded = streams.isFull && now >= streams[place].lastActive + StreamTable.retention
     let isCertain = isForgotten || isBlocked || isCrowded
     // Where most neighbours merely lack it too, it may still arrive from the other side of a partition. They would wait for
     // each other for ever.

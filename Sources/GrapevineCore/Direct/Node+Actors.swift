@@ -33,11 +33,11 @@ extension Node {
 
   /// Returns the member whose latest known run is `run`, living or not. It searches all members.
   package func stableID(ofRun run: MemberID) -> StableID? {
-    (0..<membership.table.placesUsed).first { membership.table[$0].run == run.value }
+    membership.table.place(ofAnyRun: run.value)
       .map { StableID(membership.table[$0].id) }
   }
 
-  /// Returns whether a run of another member lives, as far as this node knows.
+  /// Returns whether a run of another member is alive, as far as this node knows.
   package func isLiving(_ id: StableID, run: MemberID) -> Bool { (try? livingMember(id))?.run == run.value }
 }
 

@@ -61,7 +61,7 @@ struct SettingsFileTests {
     #expect(try read(Array("tag \"note=a #1\"".utf8)) == [["--tag", "note=a #1"]])
   }
 
-  @Test("quotes may stand around what follows the key of a tag, and an apostrophe in a word")
+  @Test("quotes may enclose a tag's value, and a word may contain an apostrophe")
   func quotes() throws {
     #expect(try read(Array("tag role=\"web one\"".utf8)) == [["--tag", "role=web one"]])
     #expect(try read(Array("tag note='a #1'".utf8)) == [["--tag", "note=a #1"]])
@@ -79,16 +79,16 @@ struct SettingsFileTests {
       ("name", "settings:1: --name needs a value; write --name NAME"),
       (
         "json yes",
-        "settings:1: --json takes no value; leave \"yes\" away, or the whole line to switch it off"
+        "settings:1: --json takes no value; remove \"yes\", or the whole line to switch it off"
       ),
       ("bind 127.0.0.1:1 # here", "give a comment a line of its own, or put the value in quotes"),
-      ("config other", "settings:1: \"--config\" cannot stand in a file"),
-      ("check", "settings:1: \"--check\" cannot stand in a file"),
+      ("config other", "settings:1: \"--config\" is not allowed in a file"),
+      ("check", "settings:1: \"--check\" is not allowed in a file"),
       ("name \"web-1", "settings:1: --name is \"web-1, with a quote mark that has no partner; put all"),
       ("tag role=web\"one", "settings:1: --tag is role=web\"one, with a quote mark"),
       ("tag role='web", "settings:1: --tag is role='web, with a quote mark"),
       ("tag role=a\ntag role=b", "settings:2: --tag role is in line 1 already; keep one of them"),
-      ("zzz", "settings:1: unknown option \"--zzz\"; 'grapevine agent --help' lists what there is"),
+      ("zzz", "settings:1: unknown option \"--zzz\"; 'grapevine agent --help' lists all options"),
       ("name a\u{0}b", "settings:1: the line has the control character 0x0; write it again"),
     ])
   func faults(text: String, expected: String) {
@@ -113,7 +113,7 @@ struct SettingsFileTests {
   }
 
   @Test(
-    "a tag of the command line takes the place of that in the file, and a later file that of an earlier one")
+    "a tag of the command line overrides that in the file, and a later file an earlier one")
   func tags() throws {
     let first = try directory.write("tag role=web\ntag zone=a\n", to: "first")
     let second = try directory.write("tag zone=b\n", to: "second")
@@ -130,7 +130,8 @@ struct SettingsFileTests {
     #expect(check.code == 0 && check.output.contains(name.trimmingCharacters(in: .newlines)), "\(check)")
   }
 
-  @Test("--check says what the agent would do and changes nothing, or names all that keeps it from starting")
+  @Test(
+    "--check reports what the agent would do and changes nothing, or names all that keeps it from starting")
   func check() throws {
     #expect(try RunningProgram(["keygen", directory.file("keys")]).finish().code == 0)
     let text =
@@ -183,7 +184,7 @@ struct SettingsFileTests {
   #endif
 
   @Test(
-    "root is told to check as the user of the agent",
+    "root is advised to check as the user of the agent",
     .enabled(if: geteuid() == 0, "only root can give files away"))
   func otherUser() throws {
     #expect(try RunningProgram(["keygen", directory.file("keys")]).finish().code == 0)
