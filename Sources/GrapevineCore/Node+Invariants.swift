@@ -24,19 +24,21 @@ extension Node {
 
   /// A deadline that stays in the past is a busy loop.
   ///
-  /// Tuples, order, fragments and repair may ask for another step at once: they work in slices. Drivers that check invariants limit
-  /// such steps in a row.
+  /// Tuples, order, fragments and repair work in slices, and a sent frame can shorten the timeout of those before it. These
+  /// may ask for another step at once; drivers that check invariants limit such steps in a row.
   private func checkDeadlines(now: Instant) throws(BrokenInvariant) {
     // A handshake that began in this step is sent in the next one.
-    try require(links.nextDeadline >= now, "no handshake or probe is overdue")
+    for slot in links.pending {
+      try require(links[slot].handshake.nextAttempt >= now, "no handshake is overdue")
+    }
+    try require(links.watchAt >= now, "no check of a neighbour is overdue")
     try require(min(broadcasts.cycleAt, broadcasts.resendAt) > now, "no cycle or resend is overdue")
     try require(broadcasts.resendAt == broadcasts.firstResend(on: links.up), "the first resend is known")
     try require(phaseDeadline > now, "joining and leaving end in time")
     for slot in links.up {
       guard !limits.heldControl.contains(slot) else { continue }
-      try require(
-        (timers(slot).due(at: now) - .fragments).isEmpty, "no frame is overdue"
-      )
+      try require(!links[slot].probes.isPending && links[slot].probes.nextAt > now, "no probe is overdue")
+      try require((timers(slot).due(at: now) - .fragments).isEmpty, "no frame is overdue")
     }
   }
 
