@@ -36,7 +36,11 @@ extension Node {
     deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, phaseDeadline)
-    for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
+    if hasRareTimers {
+      for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
+    } else {
+      for slot in links.up { deadline = min(deadline, usualTimers(slot).deadline) }
+    }
     return limits.isHolding ? limitedDeadline(deadline) : deadline
   }
 
@@ -45,29 +49,30 @@ extension Node {
     return isMember && !limits.holdsDirect ? direct.nextDeadline : .never
   }
 
-  /// Returns when the timed messages of a link are due.
+  /// Whether positions or fragments may have a timer. Without these, a step reads two times of each link.
+  private var hasRareTimers: Bool { coordinates.isPressing || !transfers.occupied.isEmpty }
+
   @inline(__always)
-  func timers(_ slot: Int) -> LinkTimers {
-    var timers = LinkTimers(
-      acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt)
-    if coordinates.isPressing || !transfers.occupied.isEmpty { addRareTimers(slot, to: &timers) }
-    return timers
+  private func usualTimers(_ slot: Int) -> LinkTimers {
+    LinkTimers(acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt)
   }
 
-  /// Adds the timers of positions and fragments. Kept apart, so that a step without these stays fast.
+  /// Returns when the timed messages of a link are due.
   @inline(never)
-  private func addRareTimers(_ slot: Int, to timers: inout LinkTimers) {
+  func timers(_ slot: Int) -> LinkTimers {
+    var timers = usualTimers(slot)
     timers.coordinates = coordinates.deadline(slot)
-    guard transfers.hasFragments(slot) else { return }
+    guard transfers.hasFragments(slot) else { return timers }
     timers.fragments = links[slot].fragmentTimes
     // Fragments that wait for a limit need no timer of their own: see `limitedDeadline`.
     if limits.held.contains(slot) { timers.fragments.batch = .never }
+    return timers
   }
 
   /// Returns the kinds of messages that are due on a link, and that its window has room for.
   @inline(__always)
   mutating func agenda(_ slot: Int, now: Instant) -> Agenda {
-    var agenda = timers(slot).due(at: now)
+    var agenda = hasRareTimers ? timers(slot).due(at: now) : usualTimers(slot).due(at: now)
     agenda |= broadcasts.pending(on: slot, links)
     agenda |= tuples.pending(on: slot, now: now)
     if membership.hasNews(for: slot, now: now) { agenda |= .news }
