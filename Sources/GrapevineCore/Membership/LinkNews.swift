@@ -4,7 +4,7 @@
 // once, so that they reach the cluster within a few round trips. Probes reach the members that links did not.
 
 /// An update: the index of its member, and the links whose peers have it.
-private struct LinkUpdate: BitwiseCopyable {
+struct LinkUpdate: BitwiseCopyable {
   var holders: SlotSet
   var place: UInt32
 }

@@ -35,7 +35,7 @@ struct MemberPart {
 }
 
 /// The members of one part: the exclusive or of their hashes, and the first index of their chain, plus 1.
-private struct PartChain: BitwiseCopyable {
+struct PartChain: BitwiseCopyable {
   var hash: UInt32 = 0
   var first: UInt32 = 0
 }
