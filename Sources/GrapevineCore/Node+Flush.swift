@@ -6,7 +6,6 @@ extension Node {
   /// - Returns: Whether more waits because the buffer is full: send its datagrams and call again.
   public mutating func flush(now: Instant, into effects: inout Effects) -> Bool {
     guard lifecycle != .destroyed else { return false }
-    syncTransfers()
     let first = takeTurn()
     if !broadcasts.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
     guard !limits.isOn else { return flushByKind(from: first, now: now, into: &effects) }
@@ -29,38 +28,38 @@ extension Node {
       var inVain = 0
       while links[slot].phase == .up {
         var agenda = agenda(slot, now: now)
-        if limits.isOn { restrict(&agenda, slot, now: now) }
+        if limits.isOn { agenda = restrict(agenda, slot, now: now) }
         guard !agenda.isEmpty else { break }
         guard effects.datagrams.hasRoom else { return true }
         let hasWritten = writeFrame(slot, agenda, now: now, into: &effects)
         if limits.isOn { payFrame(slot, agenda, now: now) }
-        // An empty frame may come from requests for messages that are gone. The next requested ones may still be
+        // An empty frame may result from requests for messages that have left the log. The next requested ones may still be
         // there.
-        guard hasWritten || agenda.payload && broadcasts.states[slot].repairCount > 0 else { break }
+        guard hasWritten || agenda.has(.records) && !broadcasts.repairs.isEmpty(slot) else { break }
         inVain = hasWritten ? 0 : inVain + 1
-        if inVain == Self.lookupsInVain { broadcasts.forgetRepairs(slot) }
+        if inVain == Self.lookupsInVain { broadcasts.repairs.removeAll(on: slot) }
       }
     }
     return false
   }
 
-  /// Frames in a row that may stay empty for one link; its remaining requests are dropped then, and have to come
+  /// Frames in a row that may stay empty for one link; its remaining requests are dropped then, and have to be sent
   /// again. Chosen here.
   private static var lookupsInVain: Int { 4 }
 
-  /// Bytes of a datagram that news about members take while messages wait, but for one piece that is longer: the
+  /// Bytes of a datagram that news about members use while messages wait, but for one piece that is longer: the
   /// rest, and all where there is no news, is for messages. A message that does not fit into the rest has the next
   /// datagram to itself. Chosen here: a quarter.
   var newsShare: Int { configuration.datagramLimit / 4 }
 
-  /// Completes a frame and gives it to the driver.
+  /// Completes a frame and queues it for the driver.
   @inline(__always)
   mutating func finishFrame(
     _ slot: Int, _ writer: inout Writer, eliciting: Bool, now: Instant, into effects: inout Effects
   ) {
     Frame.finish(&writer, key: links[slot].sendKey)
     effects.datagrams.commit(length: writer.count, to: links[slot].endpoint)
-    links[slot].didSend(eliciting: eliciting, now: now)
+    links[slot].window.didSend(eliciting: eliciting, now: now)
     if eliciting { links.awaiting.insert(slot) }
     counters.datagramsSent &+= 1
     counters.bytesSent &+= UInt64(writer.count)
@@ -71,11 +70,13 @@ extension Node {
   /// - Returns: The number of messages written.
   @inline(__always)
   mutating func writeMessages(_ slot: Int, to writer: inout Writer, now: Instant) -> Int {
-    let repaired = broadcasts.writeRepairs(slot, to: &writer, now: now, counters: &counters)
+    let repaired = broadcasts.writeRepairs(slot, to: &writer, links, now: now, counters: &counters)
     let spread = broadcasts.writeRumours(
-      slot, limit: configuration.messagesPerDatagram - repaired, to: &writer, now: now, counters: &counters)
+      slot, limit: configuration.messagesPerDatagram - repaired, to: &writer, links, now: now,
+      counters: &counters)
     let limit = configuration.messagesPerDatagram - repaired - spread
-    let pushed = limit > 0 ? broadcasts.writePushes(slot, to: &writer, now: now, counters: &counters) : 0
+    let pushed =
+      limit > 0 ? broadcasts.writePushes(slot, to: &writer, links, now: now, counters: &counters) : 0
     return repaired + spread + pushed
   }
 
@@ -86,19 +87,17 @@ extension Node {
   ) {
     guard isProbe || elicits && writer.remaining > 0 && links[slot].path.isDue(now: now) else { return }
     if !isProbe { writer.write(MessageKind.probe) }
-    links[slot].path.didProbe(links[slot].nextNumber, now: now)
+    links[slot].path.didProbe(links[slot].window.nextNumber, now: now)
   }
 
   func writeAcknowledgement(_ slot: Int, to writer: inout Writer) {
     writer.write(MessageKind.acknowledge)
-    writer.write(links[slot].highestReceived)
-    writer.write(links[slot].receivedCount)
-    links[slot].framesOwed = 0
-    links[slot].framesUnreported = 0
-    links[slot].acknowledgeAt = .never
+    writer.write(links[slot].received.highest)
+    writer.write(links[slot].received.count)
+    links[slot].received.didAcknowledge()
   }
 
-  /// The slot to flush first: each takes its turn.
+  /// Returns the slot to flush first: each has its turn.
   mutating func takeTurn() -> Int {
     nextSlot = nextSlot + 1 < links.viewSlots ? nextSlot + 1 : 0
     return nextSlot

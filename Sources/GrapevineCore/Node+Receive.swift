@@ -1,7 +1,7 @@
 // Input: arriving datagrams.
 
 extension Node {
-  /// Takes one datagram. A malformed one is counted, and nothing else happens.
+  /// Handles one datagram. A malformed one is counted, and nothing else happens.
   ///
   /// - Parameters:
   ///   - datagram: Its bytes, as received.
@@ -54,14 +54,9 @@ extension Node {
       _ = try cursor.readBytes(UInt64(Frame.openHeader))
       let number = try cursor.read(UInt16.self)
       links[slot].didReceive(number: number, now: now)
-      broadcasts.states[slot].patience = links[slot].retryTime
-      broadcasts.states[slot].answerTime = links[slot].path.patience
-      broadcasts.states[slot].lateness = links[slot].lateness
-      broadcasts.states[slot].losesFrames = links[slot].losesFrames
-      broadcasts.toldAge = 0
-      broadcasts.toldUrgent = false
+      var prefix = GossipPrefix()
       while cursor.remaining > 0, links[slot].phase == .up {
-        if try onMessage(slot, from: &cursor, now: now, into: &effects) { elicits = true }
+        if try onMessage(slot, &prefix, from: &cursor, now: now, into: &effects) { elicits = true }
       }
     } catch {
       counters.droppedInvalid &+= 1
@@ -72,9 +67,9 @@ extension Node {
     {
       membership.didMove(slot, &links, now: now, counters: &counters, into: &effects)
     }
-    if elicits { links[slot].owe(delay: acknowledgeDelay(slot, now: now), now: now) }
+    if elicits { links[slot].received.acknowledge(after: acknowledgeDelay(slot, now: now), now: now) }
     // A digest that is due anyway travels with an acknowledgement that is.
-    if links[slot].acknowledgeAt <= now, broadcasts.states[slot].digestAt != .never {
+    if links[slot].received.acknowledgeAt <= now, broadcasts.states[slot].digestAt != .never {
       broadcasts.hasten(slot, to: now)
     }
     applyViewChanges(now: now, into: &effects)
@@ -108,14 +103,17 @@ extension Node {
   /// - Returns: Whether it calls for an acknowledgement.
   @inline(__always)
   mutating func onMessage(
-    _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
+    _ slot: Int, _ prefix: inout GossipPrefix, from cursor: inout Cursor, now: Instant,
+    into effects: inout Effects
   ) throws(DecodeError) -> Bool {
     let kind = try cursor.read(UInt8.self)
     guard kind & MessageKind.gossip != 0 else {
+      if try prefix.read(kind, from: &cursor) { return false }
       return try onControl(kind, slot, from: &cursor, now: now, into: &effects)
     }
     let header = try GossipHeader(kind: kind, sender: links[slot].peer, from: &cursor)
-    try receiveGossip(header, from: slot, payloads: &cursor, now: now, into: &effects)
+    try receiveGossip(header, prefix, from: slot, payloads: &cursor, now: now, into: &effects)
+    prefix = GossipPrefix()
     return true
   }
 

@@ -1,4 +1,4 @@
-// Work that a node has taken on and not finished.
+// Work that a node has accepted and not finished.
 
 /// The number of waiting items of each kind.
 package struct Backlog: Sendable, Equatable {
@@ -52,7 +52,7 @@ extension Node {
   /// The work that waits now.
   package var backlog: Backlog {
     var backlog = Backlog()
-    for slot in broadcasts.targets & links.up {
+    for slot in links.targets {
       let behind = broadcasts.log.head &- broadcasts.states[slot].cursor
       backlog.forNeighbours = max(backlog.forNeighbours, Int(clamping: behind))
     }
@@ -61,12 +61,12 @@ extension Node {
       $0.map { $0.phase != .complete && $0.phase != .ended } ?? false
     }
     backlog.heldBack = order.held.count
-    backlog.isHandedOver = broadcasts.isHandedOver() && transfers.isHandedOver
+    backlog.isHandedOver = broadcasts.isHandedOver(links) && transfers.isHandedOver(routes)
     backlog.linksAtLimit = limits.isOn ? ((limits.held | limits.heldControl) & links.up).count : 0
     return backlog
   }
 
-  /// Whether this node has all of a reliable message, or has given it up.
+  /// Whether this node has all of a reliable message, or has skipped it.
   package func holds(_ sequence: UInt64, of origin: MemberID) -> Bool {
     broadcasts.streams.hasTaken((origin.value, sequence)) && !transfers.isUnderWay(origin.value, sequence)
   }

@@ -1,18 +1,18 @@
 // A member of the cluster, without anything that belongs to an operating system.
 //
-// Datagrams, commands and the time go in; datagrams, deliveries and events come out into the caller's `Effects`. A
+// Datagrams, commands and the time are the input; datagrams, deliveries and events are written to the caller's `Effects`. A
 // driver is a loop of four steps: `receive` each datagram, `advance` to the present, `flush` and send until nothing
 // is left, sleep until `nextDeadline`. The node connects these parts:
 //
-// - Neighbours (HyParView): a few links to members chosen by chance; where one breaks, another member takes its place.
-// - Broadcasts (Plumtree): messages travel along a tree of these links. Neighbours tell what they hold, and ask for what
+// - Neighbours (HyParView): a few links to members chosen by chance; where one breaks, another member replaces it.
+// - Broadcasts (Plumtree): messages travel along a tree of these links. Neighbours announce what they hold, and request what
 //   they miss.
 // - Order: a message waits until those before it are delivered.
 // - Members (SWIM, Lifeguard): each member probes others in turn, and a silent one has time to object before it counts
 //   as failed.
 // - Tuples: writes are broadcast and the latest wins. Neighbours compare their maps by sketches that are as long as their
 //   differences.
-// - Large messages: fragments travel along the same tree as they come.
+// - Large messages: fragments travel along the same tree as they arrive.
 // - Messages to one member: sent to its address until it confirms them.
 // - Distances and regions (Vivaldi): near members become neighbours, and a message crosses to other regions once.
 //
@@ -21,12 +21,12 @@
 
 /// A node of the gossip cluster as a state machine.
 ///
-/// It reads no clock, owns no socket and draws no entropy: the same seed and the same inputs give the same
-/// outputs, to the byte. Times must not go backwards.
+/// It reads no clock, owns no socket and draws no entropy: the same seed and the same inputs produce the same
+/// outputs, to the byte. Times must not decrease.
 ///
 /// ## Topics
 ///
-/// ### What comes out
+/// ### Output
 ///
 /// - ``Effects``
 /// - ``DatagramBuffer``
@@ -34,7 +34,7 @@
 /// - ``ChangeBuffer``
 /// - ``DirectBuffer``
 ///
-/// ### What goes in
+/// ### Input
 ///
 /// - ``Instant``
 /// - ``Nanoseconds``
@@ -57,7 +57,7 @@ public struct Node: ~Copyable {
   public let identity: MemberID
   /// The configuration it was created with.
   public let configuration: Configuration
-  /// Where it is in its life.
+  /// Its state, from joining to leaving.
   public internal(set) var lifecycle = Lifecycle.initialized
   /// The counters since the start.
   public internal(set) var counters = Counters()
@@ -88,7 +88,7 @@ public struct Node: ~Copyable {
   ///   - identity: The identity of this run, drawn by the driver and new for every run.
   ///   - seed: Decides every random choice; from the system's entropy outside of simulations.
   ///   - receiveWindow: Datagrams of full size that the driver's receive buffer holds.
-  ///   - advertised: The address for others, if the driver knows it; else the first neighbour tells the address it
+  ///   - advertised: The address for others, if the driver knows it; else the first neighbour reports the address it
   ///     sees.
   /// - Throws: `ConfigurationError` when a value is out of its limits.
   public init(
@@ -116,7 +116,7 @@ public struct Node: ~Copyable {
     compression = LinkCompression(configuration)
   }
 
-  /// Bytes that the tables of all parts take when they are full.
+  /// Returns the bytes that the tables of all parts use when they are full.
   static func bytes(_ configuration: Configuration) -> Int {
     let parts = [
       Links.bytes, Broadcasts.bytes, OrderKeeper.bytes, Membership.bytes, TupleMap.bytes,
@@ -127,63 +127,12 @@ public struct Node: ~Copyable {
   }
 }
 
-// Time.
-extension Node {
-  /// Does the work that is due at `now`; call `flush` afterwards.
-  public mutating func advance(now: Instant, into effects: inout Effects) {
-    guard lifecycle != .destroyed else { return }
-    links.advance(now: now, counters: &counters, into: &effects)
-    learnCandidates(now: now)
-    if links.isOpen { overlay.advance(&links, now: now, counters: &counters, into: &effects) }
-    applyViewChanges(now: now, into: &effects)
-    advanceMembership(now: now, into: &effects)
-    advanceRegions(now: now)
-    advanceTuples(now: now, into: &effects)
-    advanceDirect(now: now, into: &effects)
-    advanceTransfers(now: now, into: &effects)
-    resend(now: now, into: &effects)
-    if now >= broadcasts.cycleAt { broadcasts.advanceRumours(now: now, counters: &counters) }
-    if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
-    if order.isAwake(now: now) {
-      order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
-    }
-    settleLarge(into: &effects, now: now)
-    advanceLifecycle(now: now, into: &effects)
-  }
-
-  /// The time at which the node must be stepped again at the latest; `never` when only input can change
-  /// anything.
-  public var nextDeadline: Instant {
-    guard lifecycle != .destroyed else { return .never }
-    var deadline = min(min(links.nextDeadline, broadcasts.repairAt), phaseDeadline)
-    deadline = min(deadline, min(broadcasts.cycleAt, membership.nextDeadline))
-    deadline = min(deadline, order.nextDeadline)
-    deadline = min(deadline, tuples.dueAt == Instant() ? tuples.nextStep(up: links.up) : tuples.dueAt)
-    if lifecycle == .connected || lifecycle == .leaving, !limits.holdsDirect {
-      deadline = min(deadline, direct.nextDeadline)
-    }
-    deadline = min(deadline, transfers.nextDeadline)
-    if links.isOpen { deadline = min(deadline, overlay.nextDeadline(links)) }
-    for slot in links.up {
-      let state = broadcasts.states[slot]
-      deadline = min(deadline, min(state.digestAt, state.resendAt))
-      deadline = min(deadline, min(links[slot].acknowledgeAt, coordinates.deadline(slot)))
-      if transfers.hasFragments(slot), !limits.held.contains(slot) {
-        deadline = min(deadline, links[slot].pacedAt)
-      }
-    }
-    return limits.isHolding ? limitedDeadline(deadline) : deadline
-  }
-}
-
 // Links.
 extension Node {
-  /// Tells all parts which links came and went.
+  /// Notifies all engines of links that were established or closed.
   @inline(__always)
   mutating func applyViewChanges(now: Instant, into effects: inout Effects) {
-    guard
-      links.hasChanges || overlay.hasNewTargets || lifecycle == .joining || broadcasts.strategy == .rumour
-    else { return }
+    guard links.hasChanges || lifecycle == .joining || broadcasts.strategy == .rumour else { return }
     applyChanges(now: now, into: &effects)
   }
 
@@ -192,9 +141,11 @@ extension Node {
       // The overlay's reaction to one change can cause another.
       let changes = links.takeChanges()
       guard !(changes.down | changes.up).isEmpty else { break }
-      if regions.isOn { survey(now: now) }
+      var known = (links.up - changes.up) | changes.down
+      if regions.isOn { survey(known: known, now: now) }
       for slot in changes.down {
-        broadcasts.linkDown(slot, now: now)
+        known.remove(slot)
+        broadcasts.linkDown(slot, others: known, links, now: now)
         membership.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now, up: links.up)
         tuples.linkDown(slot, now: now, up: links.up)
         direct.receipts.linkDown(slot, now: now)
@@ -204,21 +155,19 @@ extension Node {
       }
       if !changes.down.isEmpty { overlay.algorithm.linkLost(&links, now: now) }
       for slot in changes.up {
-        broadcasts.linkUp(
-          slot, peer: links[slot].peer, extensions: links[slot].extensions, now: now)
+        broadcasts.linkUp(slot, links, now: now)
         if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
         tuples.linkUp(slot, peer: links[slot].peer, now: now)
         tuples.compareClocks(slot, now: now)
-        transfers.linkUp(slot)
+        transfers.linkUp(slot, routes)
         coordinates.linkUp(slot, hearsCoordinates: links[slot].extensions.contains(.coordinates))
         compression.linkUp(slot, decompresses: links[slot].extensions.contains(.compression))
       }
     }
-    broadcasts.targets = overlay.takeTargets(links)
-    broadcasts.scheduleCycle(now: now)
+    broadcasts.scheduleCycle(links, now: now)
     if lifecycle == .joining && !links.up.isEmpty && membership.isReady {
       becomeConnected(now: now, into: &effects)
     }
@@ -238,18 +187,13 @@ extension Node {
       try onAcknowledge(slot, from: &cursor, now: now)
     case MessageKind.digest, MessageKind.digestAsking:
       try broadcasts.onDigest(
-        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now, counters: &counters)
+        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, links, now: now,
+        counters: &counters)
     case MessageKind.request:
-      try broadcasts.onRequest(from: slot, cursor: &cursor, now: now, counters: &counters)
+      try broadcasts.onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
       return true
     case MessageKind.probe:
-      // Once, however many of them a frame holds.
-      links[slot].framesOwed = max(1, links[slot].framesOwed)
-      links[slot].acknowledgeAt = now
-    case MessageKind.age:
-      broadcasts.toldAge = UInt32(truncatingIfNeeded: try cursor.readVariable(in: 1...UInt64(UInt32.max)))
-    case MessageKind.urgent:
-      broadcasts.toldUrgent = true
+      links[slot].received.acknowledgeProbe(now: now)
     case MessageKind.coordinates:
       try onCoordinates(slot, from: &cursor)
     case MessageKind.prune:
@@ -287,7 +231,7 @@ extension Node {
 
   /// Hands a broadcast to the part of the node that it is for.
   ///
-  /// - Returns: Whether there was room for it; otherwise it is to come again.
+  /// - Returns: Whether there was room for it; otherwise it is requested again.
   mutating func handOnSystemMessage(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
@@ -306,7 +250,7 @@ extension Node {
     default:
       tuples.writers.fill(membership.table)
       return tuples.onBroadcast(
-        payload, origin: run.header.origin, age: broadcasts.arrival.sentAt.age(at: now), from: run.slot,
+        payload, origin: run.header.origin, age: run.arrival.sentAt.age(at: now), from: run.slot,
         now: now, counters: &counters, into: &effects.changes)
     }
   }
@@ -314,26 +258,6 @@ extension Node {
 
 // Frames for neighbours.
 extension Node {
-  /// The kinds of messages that are due on a link.
-  @inline(__always)
-  mutating func agenda(_ slot: Int, now: Instant) -> Agenda {
-    var agenda = Agenda()
-    let tuples = tupleAgenda(slot, now: now)
-    agenda.acknowledgement = links[slot].acknowledgeAt <= now
-    agenda.digest = broadcasts.states[slot].digestAt <= now
-    agenda.payload =
-      (broadcasts.states[slot].repairCount > 0 || broadcasts.hasPush(slot)
-        || broadcasts.hasRumours(slot) || tuples.records) && links[slot].mayPush
-    agenda.fragments =
-      transfers.hasFragments(slot) && links[slot].mayPushFragment(now: now)
-    agenda.news = membership.hasNews(for: slot, now: now)
-    agenda.word =
-      links[slot].owesProbe || broadcasts.tree.owes(slot) || broadcasts.owesRumourControl(slot)
-      || tuples.word || direct.receipts.owesControl(slot) || transfers.owesControl(slot)
-      || coordinates.deadline(slot) <= now
-    return agenda
-  }
-
   /// Writes one frame with all that is due and fits.
   ///
   /// - Returns: Whether a frame was written.
@@ -342,54 +266,52 @@ extension Node {
   ) -> Bool {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].nextNumber)
-    if links[slot].owesAcknowledgement { writeAcknowledgement(slot, to: &writer) }
-    var elicits = links[slot].owesProbe
-    // For the probe, which comes behind words that may fill the rest.
+    writer.write(links[slot].window.nextNumber)
+    if links[slot].received.needsAcknowledgement { writeAcknowledgement(slot, to: &writer) }
+    var elicits = links[slot].probes.isPending
+    // For the probe, which follows control messages that may fill the rest.
     writer.reserve(MemoryLayout<UInt8>.size)
-    if agenda.word, writeControl(slot, to: &writer, now: now) { elicits = true }
+    if agenda.has(.control), writeControl(slot, to: &writer, now: now) { elicits = true }
     writer.release(MemoryLayout<UInt8>.size)
     let isProbe = elicits
     if isProbe {
       writer.write(MessageKind.probe)
       links[slot].didProbe(now: now)
     }
-    if agenda.digest {
+    if agenda.has(.digest) {
       let before = writer.count
-      broadcasts.writeRequests(slot, to: &writer, counters: &counters)
+      broadcasts.writeRequests(slot, to: &writer, links, counters: &counters)
       if writer.count > before { elicits = true }
-      broadcasts.writeDigest(slot, to: &writer, now: now)
+      broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     // Whether it holds tuples or a part of a large message.
     var isBulky = false
-    let tellsNews = agenda.news && (!agenda.payload || !newsYields.contains(slot))
+    let sendsNews = agenda.has(.news) && (!agenda.has(.records) || !newsYields.contains(slot))
     newsYields.remove(slot)
-    if tellsNews {
+    if sendsNews {
       membership.writeLinkNews(
-        slot, limit: agenda.payload ? newsShare : .max, to: &writer, counters: &counters)
+        slot, limit: agenda.has(.records) ? newsShare : .max, to: &writer, counters: &counters)
     }
-    if agenda.payload {
-      let messages = agenda.keepsMessages ? 0 : writeMessages(slot, to: &writer, now: now)
+    if agenda.has(.records) {
+      let messages = agenda.has(.messages) ? writeMessages(slot, to: &writer, now: now) : 0
       let hasTuples =
-        !agenda.keepsTuples && tuples.talkers.contains(slot) && tuples.hasTuples(slot)
-        && tuples.writeTuples(slot, to: &writer, now: now, counters: &counters)
+        agenda.has(.tuples) && tuples.writeTuples(slot, to: &writer, now: now, counters: &counters)
       isBulky = hasTuples
       if messages > 0 || hasTuples {
         elicits = true
-      } else if tellsNews {
+      } else if sendsNews {
         newsYields.insert(slot)
       }
     }
     // A digest that is half due rides along when there is room.
-    if !agenda.digest, broadcasts.isDigestHalfDue(slot, now: now) {
-      broadcasts.writeDigest(slot, to: &writer, now: now)
+    if !agenda.has(.digest), broadcasts.isDigestHalfDue(slot, now: now) {
+      broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
-    // Last, so that small messages go first.
-    if agenda.fragments {
-      transfers.peers[slot].lossShare = links[slot].lossShare
-      if transfers.writeFragment(slot, to: &writer, now: now, counters: &counters) {
+    // Last, so that small messages are sent first.
+    if agenda.has(.fragments) {
+      if transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) {
         (elicits, isBulky) = (true, true)
-        links[slot].didPace(now: now)
+        links[slot].didSendFragment(now: now)
       }
     }
     if coordinates.talkers.contains(slot),
@@ -400,7 +322,7 @@ extension Node {
     guard writer.count > Frame.linkHeader else { return false }
     measurePath(slot, isProbe: isProbe, elicits: elicits, in: &writer, now: now)
     if elicits {
-      links[slot].isPatient =
+      links[slot].window.expectsLateReports =
         links[slot].extensions.contains(.lateAcknowledgements) && broadcasts.pace.isSteady(now: now)
     }
     if isBulky { compression.compress(slot, &writer, counters: &counters) }

@@ -1,17 +1,36 @@
-// Taking messages in. `Node.receiveGossip` calls these steps for each message, and decides which part of the node
+// Receiving messages. `Node.receiveGossip` calls these steps for each message, and decides which part of the node
 // gets it.
+
+/// The age and the urgency of a frame's next run of messages.
+struct GossipPrefix {
+  /// In units of `CoarseTime`; 0 for new messages.
+  private(set) var age: UInt32 = 0
+  private(set) var isUrgent = false
+
+  /// Reads a message if it is AGE or URGENT, and returns whether it was.
+  @inline(__always)
+  mutating func read(_ kind: UInt8, from cursor: inout Cursor) throws(DecodeError) -> Bool {
+    switch kind {
+    case MessageKind.age:
+      age = UInt32(truncatingIfNeeded: try cursor.readVariable(in: 1...UInt64(UInt32.max)))
+    case MessageKind.urgent: isUrgent = true
+    default: return false
+    }
+    return true
+  }
+}
 
 /// Consecutive messages of one origin that a neighbour sends, while they are read.
 struct GossipRun: ~Copyable {
   private let inPlace = InPlace()
   let header: GossipHeader
-  /// The link that they come on.
+  /// The link that they are received on.
   let slot: Int
-  /// The place of their stream, and its state before the first of them.
+  /// The index of their stream, and its state before the first of them.
   let place: Int
   let parent: UInt8
   let floorBefore: UInt64
-  /// How far they have come, this link included.
+  /// The hops that they have travelled, this link included.
   let hops: UInt8
   /// The message that is being read, and the last one.
   var sequence: UInt64
@@ -20,10 +39,15 @@ struct GossipRun: ~Copyable {
   var hasNew = false
   /// Whether it is a message that passes by others.
   let isUrgent: Bool
+  /// When the messages were sent, and whether they are history.
+  let arrival: Arrival
 
   @inline(__always)
-  init(_ header: GossipHeader, from slot: Int, place: Int, isUrgent: Bool, stream: borrowing Stream) {
-    self.isUrgent = isUrgent
+  init(
+    _ header: GossipHeader, from slot: Int, place: Int, isUrgent: Bool, _ arrival: Arrival,
+    stream: borrowing Stream
+  ) {
+    (self.isUrgent, self.arrival) = (isUrgent, arrival)
     (self.header, self.slot, self.place) = (header, slot, place)
     (parent, floorBefore) = (stream.parent, stream.floor)
     hops = min(header.hops &+ 1, GossipHeader.hopsLimit)
@@ -33,26 +57,26 @@ struct GossipRun: ~Copyable {
 }
 
 extension Broadcasts {
-  /// Begins to take a run of messages.
+  /// Begins to receive a run of messages.
   ///
-  /// - Returns: Nil when none of them is to be taken: `skip` passes over them.
+  /// - Returns: Nil when none of them is to be accepted: `skip` passes over them.
   @inline(__always)
   mutating func begin(
-    _ header: GossipHeader, from slot: Int, now: Instant, counters: inout Counters
+    _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) -> GossipRun? {
-    noteAge(now: now)
-    let isUrgent = toldUrgent
-    if isUrgent { toldUrgent = false }
     guard header.origin != identity,
-      let place = place(header.origin, header.level, now: now, counters: &counters)
+      let place = place(header.origin, header.level, links, now: now, counters: &counters)
     else { return nil }
     streams[place].lastActive = now
-    // An urgent message says nothing of those that it has passed by: they are not missing.
-    if !isUrgent { show(header, at: place, from: slot) }
-    return GossipRun(header, from: slot, place: place, isUrgent: isUrgent, stream: streams[place])
+    // An urgent message proves nothing about those that it has overtaken: they are not missing.
+    if !prefix.isUrgent { show(header, at: place, from: slot) }
+    return GossipRun(
+      header, from: slot, place: place, isUrgent: prefix.isUrgent, arrival(age: prefix.age, now: now),
+      stream: streams[place])
   }
 
-  /// Notes that a neighbour has these messages of a stream.
+  /// Records that a neighbour has these messages of a stream.
   @inline(__always)
   private mutating func show(_ header: GossipHeader, at place: Int, from slot: Int) {
     streams[place, on: slot].show(header.first, through: header.last)
@@ -62,19 +86,22 @@ extension Broadcasts {
   /// Whether the next message of a run is new here, and there is room for it in the log.
   @inline(always)
   mutating func isNew(
-    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, counters: inout Counters
+    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) -> Bool {
     counters.copiesReceived &+= 1
     switch streams.windows.judge(run.sequence, in: streams[run.place], at: run.place) {
     case .new:
-      if makeRoom(for: payload.count, run.sequence, of: run.place, now: now), payload.count <= payloadLimit {
+      if makeRoom(for: payload.count, run.sequence, of: run.place, links, now: now),
+        payload.count <= payloadLimit
+      {
         return true
       }
       counters.deferred &+= 1
     case .duplicate:
       counters.duplicates &+= 1
-      if run.sequence <= streams[run.place].requestedThrough { noteLate(run, now: now) }
-      if strategy == .rumour { didHear(run, isNew: false, now: now) }
+      if run.sequence <= streams[run.place].requestedThrough { noteLate(run, links, now: now) }
+      if strategy == .rumour { didHear(run, isNew: false, links, now: now) }
       if run.header.level == .reliable, let index = log.find(stream: run.place, sequence: run.sequence) {
         log[index].targets.remove(run.slot)
       }
@@ -84,94 +111,97 @@ extension Broadcasts {
     return false
   }
 
-  /// Notes that messages come late, when one that had been asked for comes by the tree, too.
-  private mutating func noteLate(_ run: borrowing GossipRun, now: Instant) {
+  /// Records that messages are late, when a requested one is received from the tree, too.
+  private mutating func noteLate(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     guard tree.isEager(run.slot), Int(streams[run.place].requestSlot) != run.slot,
-      !states[run.slot].losesFrames
+      !links[run.slot].window.losesFrames
     else { return }
     pace.didComeLate(now: now)
   }
 
   /// Hands a new message to the application.
   ///
-  /// - Returns: Whether there was room for it; otherwise it is to come again.
+  /// - Returns: Whether there was room for it; otherwise it is requested again.
   @inline(always)
   func deliver(
-    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, counters: inout Counters,
+    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ links: borrowing Links,
+    counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
-    guard isWanted(arrival) else {
+    guard isWanted(run.arrival, links) else {
       counters.messagesUnwanted &+= 1
       return true
     }
     guard effects.deliveries.hasRoom(for: payload.count) else { return false }
     effects.deliveries.append(
       origin: run.header.origin, sequence: run.sequence, level: run.header.level,
-      isTagged: run.header.isTagged, hops: run.hops, arrival, payload: payload)
+      isTagged: run.header.isTagged, hops: run.hops, run.arrival, payload: payload)
     counters.deliveries &+= 1
     return true
   }
 
-  /// A new message was handed on: it goes into the log, and from there to neighbours.
+  /// Appends a delivered message to the log, from where it is sent to neighbours.
   @inline(always)
   mutating func accept(
-    _ payload: UnsafeRawBufferPointer, _ run: inout GossipRun, now: Instant, counters: inout Counters
+    _ payload: UnsafeRawBufferPointer, _ run: inout GossipRun, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) {
     let (header, place) = (run.header, run.place)
     log.append(
       stream: place, sequence: run.sequence,
-      targets: pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level), hops: run.hops,
+      targets: pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level, links),
+      hops: run.hops,
       isTagged: header.isTagged,
-      isFindable: header.level == .reliable, sentAt: arrival.sentAt, payload: payload)
+      isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
     streams.windows.insert(run.sequence, in: &streams[place], at: place)
     streams[place].didLog(bytes: payload.count)
     run.hasNew = true
     if run.isUrgent {
       streams[place].knownHigh = max(streams[place].knownHigh, streams[place].floor)
-      passOnUrgent(from: run.slot, now: now, counters: &counters)
+      passOnUrgent(from: run.slot, links, now: now, counters: &counters)
     }
-    if strategy == .rumour { didHear(run, isNew: true, now: now) }
+    if strategy == .rumour { didHear(run, isNew: true, links, now: now) }
   }
 
   /// A run was read to its end: the tree learns which neighbour brings messages first.
   @inline(always)
-  mutating func finish(_ run: borrowing GossipRun, now: Instant) {
-    // An urgent one came on all links.
+  mutating func finish(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
+    // An urgent one is sent on all links.
     guard !run.isUrgent else { return }
     if run.hasNew {
-      didBringFirst(run.slot, run.place, now: now)
+      didBringFirst(run.slot, run.place, links, now: now)
     } else {
-      didBringDuplicate(run.slot, run.header.level, parent: run.parent, now: now)
+      didBringDuplicate(run.slot, run.header.level, parent: run.parent, links, now: now)
     }
   }
 
-  /// Notes the age that the frame tells for the next messages.
+  /// Returns the arrival data of messages of an age.
   @inline(__always)
-  private mutating func noteAge(now: Instant) {
-    arrival = Arrival(sentAt: CoarseTime(now, age: toldAge))
+  private func arrival(age: UInt32, now: Instant) -> Arrival {
+    var arrival = Arrival(sentAt: CoarseTime(now, age: age))
     // After a kill a message may be repeated however young it is.
-    guard toldAge > 0 || past.killedFor != nil else { return }
-    arrival.traits = past.traits(age: Nanoseconds(toldAge) << CoarseTime.shift, now: now)
-    toldAge = 0
+    guard age > 0 || past.killedFor != nil else { return arrival }
+    arrival.traits = past.traits(age: Nanoseconds(age) << CoarseTime.shift, now: now)
+    return arrival
   }
 
-  /// Whether the application takes messages as old as this one.
+  /// Whether the application accepts messages as old as this one.
   @inline(__always)
-  func isWanted(_ arrival: Arrival) -> Bool {
-    deliversHistory || !arrival.traits.contains(.history)
+  func isWanted(_ arrival: Arrival, _ links: borrowing Links) -> Bool {
+    links.configuration.deliversHistory || !arrival.traits.contains(.history)
   }
 
-  /// Ends a run, also one that was cut short: tells neighbours, and sees whether something is missing.
+  /// Ends a run, also one that was cut short: schedules digests, and requests for missing messages.
   @inline(always)
-  mutating func settle(_ run: borrowing GossipRun, now: Instant) {
+  mutating func settle(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     let (place, slot) = (run.place, run.slot)
     guard streams[place].level == .reliable else { return }
     if run.hasNew { pace.didTake(now: now) }
-    markDirty(place, now: now)
-    if volume.isFull(log) { announcePortion(now: now) }
+    announce(place, links, now: now)
+    if volume.isFull(log) { announcePortion(links, now: now) }
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !streams[place].isIncomplete {
-      becomeIncomplete(place, seenBy: slot, now: now)
+      becomeIncomplete(place, seenBy: slot, links, now: now)
     } else if streams[place].floor > run.floorBefore {
       // Progress: requested messages arrive. After the last of them, the rest is requested at once.
       streams[place].fruitlessRequests = 0
@@ -181,17 +211,18 @@ extension Broadcasts {
       scheduleRequest(
         place,
         at: isAnswered
-          ? now + max(requestGrace, states[slot].lateness) : now + answerTime(slot, now: now))
+          ? now + max(requestGrace, links[slot].window.lateness) : now + answerTime(slot, links, now: now))
     }
   }
 
-  /// Passes over messages that are not taken, and counts those that are there.
+  /// Skips messages that are not accepted, and counts those that are there.
   mutating func skip(
-    _ header: GossipHeader, from slot: Int, payloads cursor: inout Cursor, now: Instant,
+    _ header: GossipHeader, from slot: Int, payloads cursor: inout Cursor, _ links: borrowing Links,
+    now: Instant,
     counters: inout Counters
   ) throws(DecodeError) {
     if header.origin == identity {
-      didBringDuplicate(slot, header.level, parent: MessageLog.ownSource, now: now)
+      didBringDuplicate(slot, header.level, parent: MessageLog.ownSource, links, now: now)
     }
     for step in 0..<header.count {
       _ = try cursor.readBytes(try cursor.readVariable())
@@ -204,7 +235,7 @@ extension Broadcasts {
   }
 
   /// Puts the stream on the list of those with something missing.
-  mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, now: Instant) {
+  mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
     streams[place].isRequestDue = false
@@ -213,7 +244,7 @@ extension Broadcasts {
     streams[place].missingSince = now
     streams.incomplete[streams.incompleteCount] = UInt32(truncatingIfNeeded: place)
     streams.incompleteCount += 1
-    scheduleRequest(place, at: now + max(requestGrace, states[slot].lateness))
+    scheduleRequest(place, at: now + max(requestGrace, links[slot].window.lateness))
   }
 
   mutating func scheduleRequest(_ place: Int, at instant: Instant) {

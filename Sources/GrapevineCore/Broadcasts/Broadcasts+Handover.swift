@@ -1,11 +1,11 @@
 // Handing messages over before the node leaves.
 //
 // A message is safe when a member that stays has it. Neighbours of a node that is only there for a moment are often such
-// nodes too, and a full member gives up its youngest neighbours for newcomers. So a leaving node looks for other neighbours
+// nodes too, and a full member drops its youngest neighbours for newcomers. So a leaving node looks for other neighbours
 // until one that stays has the latest messages, its own and those of others.
 
 extension Broadcasts {
-  /// The time for which a member answers for messages that others may not have yet. Chosen here: longer than leaving takes
+  /// The time for which a member answers for messages that others may not have yet. Chosen here: longer than leaving lasts
   /// by default.
   private static var handoverPeriod: Nanoseconds { 5_000_000_000 }
 
@@ -13,8 +13,8 @@ extension Broadcasts {
   private static var handoverCount: UInt64 { 8 }
 
   /// Asks neighbours that have not confirmed our own messages to do that now.
-  func askForConfirmation(now: Instant) {
-    for slot in up where streams[0, on: slot].floor < streams[0].floor {
+  func askForConfirmation(_ links: borrowing Links, now: Instant) {
+    for slot in links.up where streams[0, on: slot].floor < streams[0].floor {
       markDirty(0, on: slot)
       states[slot].asks = true
       hasten(slot, to: now)
@@ -22,8 +22,8 @@ extension Broadcasts {
   }
 
   /// Whether every neighbour was pushed and has confirmed all that we hold of our own reliable stream.
-  func isHandedOver() -> Bool {
-    for slot in up {
+  func isHandedOver(_ links: borrowing Links) -> Bool {
+    for slot in links.up {
       if states[slot].cursor < log.head || streams[0, on: slot].floor < streams[0].floor { return false }
     }
     return true
@@ -37,7 +37,7 @@ extension Broadcasts {
     }
   }
 
-  /// Sends a new neighbour the latest messages at once: it may give the link up again before it has asked for them.
+  /// Sends a new neighbour the latest messages at once: it may close the link again before it has requested them.
   func handOver(to slot: Int, now: Instant) {
     for place in 0..<streams.placesUsed where isRecent(place, now: now) {
       let last = streams[place].floor

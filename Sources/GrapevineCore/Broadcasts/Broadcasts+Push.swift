@@ -3,13 +3,15 @@
 extension Broadcasts {
   /// Whether the link has something to push now; moves its cursor past messages that need no push.
   @inline(__always)
-  mutating func hasPush(_ slot: Int) -> Bool { states[slot].cursor < log.head && findPush(slot) }
+  mutating func hasPush(_ slot: Int, _ links: borrowing Links) -> Bool {
+    states[slot].cursor < log.head && findPush(slot, links)
+  }
 
-  private mutating func findPush(_ slot: Int) -> Bool {
+  private mutating func findPush(_ slot: Int, _ links: borrowing Links) -> Bool {
     var cursor = max(states[slot].cursor, log.tail)
     defer { states[slot].cursor = cursor }
     while cursor < log.head {
-      switch judgePush(log[cursor], on: slot) {
+      switch judgePush(log[cursor], on: slot, links) {
       case .wanted: return true
       case .blocked: return false
       case .unwanted: cursor &+= 1
@@ -20,13 +22,13 @@ extension Broadcasts {
 
   private enum PushVerdict { case wanted, unwanted, blocked }
 
-  /// Whether an entry is to go out on a link: not when its other end has it or is its origin, not yet when it lies beyond
-  /// the window that the other end can take.
+  /// Whether an entry is to be sent on a link: not when its other end has it or is its origin, not yet when it lies beyond
+  /// the window that the other end can accept.
   @inline(__always)
-  private func judgePush(_ entry: MessageLog.Entry, on slot: Int) -> PushVerdict {
+  private func judgePush(_ entry: MessageLog.Entry, on slot: Int, _ links: borrowing Links) -> PushVerdict {
     guard entry.targets.contains(slot) else { return .unwanted }
     let place = Int(entry.stream)
-    guard streams[place].origin != states[slot].peer else { return .unwanted }
+    guard streams[place].origin != links[slot].peer else { return .unwanted }
     guard streams[place].level == .reliable else { return .wanted }
     let floor = streams[place, on: slot].floor
     if entry.sequence <= floor { return .unwanted }
@@ -37,12 +39,13 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written.
   mutating func writePushes(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int {
     var written = 0
-    while written < messagesPerDatagram, hasPush(slot) {
+    while written < links.configuration.messagesPerDatagram, hasPush(slot, links) {
       let count = writeRun(
-        slot, from: states[slot].cursor, limit: messagesPerDatagram - written, to: &writer, now: now)
+        slot, from: states[slot].cursor, limit: links.configuration.messagesPerDatagram - written,
+        to: &writer, links, now: now)
       guard count > 0 else { break }
       states[slot].cursor &+= UInt64(count)
       written += count
@@ -55,11 +58,12 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written; 0 when not even one fits.
   private func writeRun(
-    _ slot: Int, from start: UInt64, limit: Int, to writer: inout Writer, now: Instant
+    _ slot: Int, from start: UInt64, limit: Int, to writer: inout Writer, _ links: borrowing Links,
+    now: Instant
   ) -> Int {
     let first = log[start]
     let head = (first.hops == 0 ? 1 : 9) + variableLength(first.sequence)
-    let age = age(of: first, for: slot, now: now)
+    let age = age(of: first, for: slot, links, now: now)
     var room = writer.remaining - head - Self.length(ofAge: age)
     var index = start
     var count = 0
@@ -67,12 +71,12 @@ extension Broadcasts {
     while index < end {
       let entry = log[index]
       let size = variableLength(UInt64(entry.length)) + Int(entry.length)
-      // The count takes its bytes only from the second message on.
+      // The count needs its bytes only from the second message on.
       guard size + (count == 0 ? 0 : variableLength(UInt64(count + 1))) <= room else { break }
-      guard entry.stream == first.stream, entry.sequence == first.sequence &+ UInt64(count),
-        entry.hops == first.hops, entry.isTagged == first.isTagged, entry.targets.contains(slot),
-        age == 0 || entry.sentAt == first.sentAt
-      else { break }
+      let isNext = entry.stream == first.stream && entry.sequence == first.sequence &+ UInt64(count)
+      let sharesHeader = entry.hops == first.hops && entry.isTagged == first.isTagged
+      let sharesAge = age == 0 || entry.sentAt == first.sentAt
+      guard isNext, sharesHeader, sharesAge, entry.targets.contains(slot) else { break }
       room -= size
       count += 1
       index &+= 1
@@ -99,33 +103,30 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written.
   mutating func writeRepairs(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int {
     var written = 0
     var looked = 0
-    while states[slot].repairCount > 0, written < messagesPerDatagram, looked < Self.lookupsPerDatagram {
-      let position = slot * repairsPerLink + Int(states[slot].repairFirst)
-      let repair = repairs[position]
+    while !repairs.isEmpty(slot), written < links.configuration.messagesPerDatagram,
+      looked < Self.lookupsPerDatagram
+    {
+      let repair = repairs[first: slot]
       looked += 1
       if let index = log.find(stream: Int(repair.stream), sequence: repair.next), !isPending(index, on: slot)
       {
-        guard writeSingle(index, hops: log[index].hops, on: slot, to: &writer, now: now) else { break }
+        guard writeSingle(index, hops: log[index].hops, on: slot, to: &writer, links, now: now) else { break }
         written += 1
       }
       if repair.next < repair.last {
-        repairs[position].next = repair.next &+ 1
+        repairs[first: slot].next = repair.next &+ 1
       } else {
-        states[slot].repairFirst = UInt8((Int(states[slot].repairFirst) + 1) % repairsPerLink)
-        states[slot].repairCount -= 1
+        repairs.removeFirst(on: slot)
       }
     }
     counters.copiesSent &+= UInt64(written)
     counters.repairs &+= UInt64(written)
     return written
   }
-
-  /// Forgets a neighbour's requests.
-  func forgetRepairs(_ slot: Int) { states[slot].repairCount = 0 }
 
   /// Whether an entry will be pushed on a link anyway.
   private func isPending(_ index: UInt64, on slot: Int) -> Bool {
@@ -135,14 +136,15 @@ extension Broadcasts {
   /// Messages looked up for one datagram at most, found or not. This bounds the work that a request can cause.
   private static var lookupsPerDatagram: Int { 1_024 }
 
-  /// Writes one message as having come `hops` hops, or for a rumour, cycles.
+  /// Writes one message with a count of `hops`, which for a rumour are cycles.
   func writeSingle(
-    _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, now: Instant
+    _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, _ links: borrowing Links,
+    now: Instant
   ) -> Bool {
     let entry = log[index]
     let size = GossipHeader.lengthLimit + 3 + Int(entry.length)
     guard writer.remaining >= size else { return false }
-    write(age: age(of: entry, for: slot, now: now), to: &writer)
+    write(age: age(of: entry, for: slot, links, now: now), to: &writer)
     var head = header(of: entry, count: 1)
     head.hops = hops
     head.write(to: &writer)
@@ -151,23 +153,25 @@ extension Broadcasts {
     return true
   }
 
-  /// Has our state of one stream told to one neighbour soon.
-  func tell(_ place: Int, _ slot: Int, now: Instant) {
+  /// Schedules a digest of one stream for one neighbour.
+  func tell(_ place: Int, _ slot: Int, _ links: borrowing Links, now: Instant) {
     markDirty(place, on: slot)
-    hasten(slot, to: now + reorderGrace)
+    hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
   }
 }
 
-// How old messages are: said of those that waited in the log, before them, to neighbours that understand it.
+// The age of messages that waited in the log: sent before them, to neighbours that understand it.
 extension Broadcasts {
-  /// The age to say of a message, in units of `CoarseTime`; 0 when it is new, or nothing is to be said.
+  /// Returns the age to send with a message, in units of `CoarseTime`; 0 when it is new, or none is to be sent.
   ///
-  /// One unit less than was counted, so that the ages that several members add up are never too long. It takes six of
+  /// One unit less than was counted, so that the ages that several members add up are never too long. It uses six of
   /// the bytes that `GossipHeader.lengthLimit` leaves free before a number of up to 49 bits.
   @inline(__always)
-  private func age(of entry: MessageLog.Entry, for slot: Int, now: Instant) -> UInt32 {
+  private func age(of entry: MessageLog.Entry, for slot: Int, _ links: borrowing Links, now: Instant)
+    -> UInt32
+  {
     let units = entry.sentAt.units(until: now)
-    guard units > 1, states[slot].hearsAges, entry.sequence < 1 << 49 else { return 0 }
+    guard units > 1, links[slot].extensions.contains(.ages), entry.sequence < 1 << 49 else { return 0 }
     return units &- 1
   }
 

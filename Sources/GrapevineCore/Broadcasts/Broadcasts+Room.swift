@@ -1,19 +1,24 @@
 // Room in the log: forgetting messages that every neighbour has.
 
 extension Broadcasts {
-  /// Messages that are moved to make room for one at most. Chosen here: copying them takes as long as reading a datagram.
+  /// Messages that are moved to make room for one at most. Chosen here: copying them costs as much as reading a datagram.
   private static var movesPerMessage: Int { 64 }
 
   /// Makes room for a payload of a stream by forgetting messages that every neighbour has.
   ///
   /// - Returns: False when a neighbour still needs the oldest message; try again later.
   @inline(__always)
-  mutating func makeRoom(for length: Int, _ sequence: UInt64, of place: Int, now: Instant) -> Bool {
+  mutating func makeRoom(
+    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool = false, _ links: borrowing Links,
+    now: Instant
+  ) -> Bool {
     guard share.covers(length, of: place), place < 2 || sequence == streams[place].floor &+ 1 else {
-      return findRoom(for: length, sequence, of: place, now: now)
+      return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
     }
     while !log.hasRoom(for: length) {
-      guard log.tail < log.needed else { return findRoom(for: length, sequence, of: place, now: now) }
+      guard log.tail < log.needed else {
+        return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
+      }
       evictOldest()
     }
     share.use(length)
@@ -22,15 +27,17 @@ extension Broadcasts {
 
   /// Looks whether the shares of the log leave room for a message, and for how many of its stream after it.
   @inline(never)
-  private mutating func findRoom(for length: Int, _ sequence: UInt64, of place: Int, now: Instant) -> Bool {
+  private mutating func findRoom(
+    for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool, _ links: borrowing Links, now: Instant
+  ) -> Bool {
     share = LogShare()
-    let part = part(sequence, of: place)
+    let part = part(sequence, of: place, isUrgent: isUrgent)
     while !hasRoom(for: length, of: place, part) {
-      guard makeSomeRoom(for: length, now: now) else {
-        return clearRoom(for: length, of: place, part, now: now)
+      guard makeSomeRoom(for: length, links, now: now) else {
+        return clearRoom(for: length, of: place, part, links, now: now)
       }
     }
-    findHeld(place)
+    findHeld(place, links)
     releaseHeld()
     share = LogShare(
       of: place, place < 2 ? .own : .others, in: log, needed: streams[place].needed,
@@ -67,10 +74,11 @@ extension Broadcasts {
   /// There is always room for the next message of each stream, whatever others send. Without that, two members whose logs
   /// are full of messages that the other one lacks wait for each other. The shares are the dynamic thresholds of Choudhury
   /// and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", IEEE/ACM ToN 1998. Messages behind a
-  /// missing one have less, and those of our own a third of the log at most: others still have to take them.
+  /// missing one have less, and those of our own a third of the log at most: others still have to receive them.
   @inline(__always)
-  private func part(_ sequence: UInt64, of place: Int) -> LogPart {
-    if place < 2 { return isHurried ? .others : .own }
+  private func part(_ sequence: UInt64, of place: Int, isUrgent: Bool) -> LogPart {
+    // An urgent message need not wait until our own ones use less of the log.
+    if place < 2 { return isUrgent ? .others : .own }
     if sequence != streams[place].floor &+ 1 { return LogPart(halves: 2, reserve: 2) }
     // Whether all that the log has of the stream are later ones.
     let isAwaited = streams[place].needed <= streams[place].ahead
@@ -90,9 +98,9 @@ extension Broadcasts {
   }
 
   /// The number of missing messages of a stream that there is room for, at least one. More would be sent here in vain.
-  mutating func roomForMissing(of place: Int) -> UInt64 {
+  mutating func roomForMissing(of place: Int, _ links: borrowing Links) -> UInt64 {
     let (messages, bytes) = (UInt64(log.messageCount), UInt64(log.byteCount))
-    while log.needed < log.head, releaseNext(now: nil) {}
+    while log.needed < log.head, releaseNext(links, now: nil) {}
     let (free, stream) = (log.free, streams[place])
     let size = stream.needed > 0 ? UInt64(stream.neededBytes / stream.needed) + 1 : UInt64(payloadLimit)
     func room(_ free: UInt64, of all: UInt64, used: UInt32) -> UInt64 {
@@ -104,14 +112,18 @@ extension Broadcasts {
     return max(1, room / UInt64(max(1, streams.incompleteCount)))
   }
 
-  /// Makes room behind the oldest message, when only that cannot go. Kept apart, so that room is made fast otherwise.
+  /// Makes room behind the oldest message, when only that cannot be evicted. Kept apart, so that room is made fast
+  /// otherwise.
   @inline(never)
-  private mutating func clearRoom(for length: Int, of place: Int, _ part: LogPart, now: Instant) -> Bool {
+  private mutating func clearRoom(
+    for length: Int, of place: Int, _ part: LogPart, _ links: borrowing Links, now: Instant
+  ) -> Bool {
     var moves = 0
     while !hasRoom(for: length, of: place, part) {
-      if makeSomeRoom(for: length, now: now) { continue }
+      if makeSomeRoom(for: length, links, now: now) { continue }
       while log.tail < log.needed { evictOldest() }
-      guard moves < Self.movesPerMessage, isPushedToAll(log.tail), moves > 0 || hasMessageToForget(now: now)
+      guard moves < Self.movesPerMessage, isPushedToAll(log.tail, links),
+        moves > 0 || hasMessageToForget(links, now: now)
       else { return false }
       log.moveOldestToEnd()
       moves += 1
@@ -119,29 +131,29 @@ extension Broadcasts {
     return true
   }
 
-  /// Takes one step towards room: forgets a message that every neighbour has, or finds the next one of these.
+  /// Makes one step towards room: evicts a message that every neighbour has, or finds the next one of these.
   ///
   /// - Returns: Whether there was one.
   @inline(__always)
-  private mutating func makeSomeRoom(for length: Int, now: Instant) -> Bool {
+  private mutating func makeSomeRoom(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
     if log.tail < log.needed, !log.hasRoom(for: length) {
       evictOldest()
       return true
     }
-    return log.needed < log.head && releaseNext(now: now)
+    return log.needed < log.head && releaseNext(links, now: now)
   }
 
   /// Forgets the messages of a stream, and all older ones.
   ///
-  /// Neighbours are not waited for that came after a message: a cluster with many short-lived senders always has some.
+  /// Neighbours are not waited for that connected after a message: a cluster with many short-lived senders always has some.
   ///
-  /// - Parameter isForced: Whether those go too that a neighbour lacks.
+  /// - Parameter isForced: Whether to evict those too that a neighbour lacks.
   /// - Returns: Whether none of the stream is left.
-  mutating func clearLog(of place: Int, isForced: Bool) -> Bool {
+  mutating func clearLog(of place: Int, isForced: Bool, _ links: borrowing Links) -> Bool {
     while streams[place].logged > 0 {
       if log.tail < log.needed {
         evictOldest()
-      } else if isForced || isHeldByThoseThere(log.needed) {
+      } else if isForced || isHeldByThoseThere(log.needed, links) {
         release(log[log.needed])
       } else {
         return false
@@ -150,18 +162,18 @@ extension Broadcasts {
     return true
   }
 
-  /// Whether every neighbour has a message that was one when it came.
-  private func isHeldByThoseThere(_ index: UInt64) -> Bool {
+  /// Whether every neighbour that was connected when a message arrived has it.
+  private func isHeldByThoseThere(_ index: UInt64, _ links: borrowing Links) -> Bool {
     let entry = log[index]
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
-    return up.allSatisfy { slot in
+    return links.up.allSatisfy { slot in
       states[slot].isLagging || index < states[slot].logBase
         || isPushed(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
     }
   }
 
-  /// Notes that nobody needs the first message that may be needed.
+  /// Records that nobody needs the first message that may be needed.
   private mutating func release(_ entry: MessageLog.Entry) {
     streams[Int(entry.stream)].needed &-= 1
     streams[Int(entry.stream)].neededBytes &-= UInt32(entry.length)
@@ -178,10 +190,10 @@ extension Broadcasts {
 
   /// Finds out whether every neighbour has the first message that may be needed.
   ///
-  /// - Parameter now: Nil to wait for each neighbour, however long that takes.
-  private mutating func releaseNext(now: Instant?) -> Bool {
+  /// - Parameter now: Nil to wait for each neighbour, however long that lasts.
+  private mutating func releaseNext(_ links: borrowing Links, now: Instant?) -> Bool {
     let entry = log[log.needed]
-    guard isKnownHeld(entry) || isHeldByAll(log.needed, now: now) else { return false }
+    guard isKnownHeld(entry) || isHeldByAll(log.needed, links, now: now) else { return false }
     release(entry)
     return true
   }
@@ -194,10 +206,10 @@ extension Broadcasts {
   }
 
   /// Finds out how far all neighbours have the messages of a stream.
-  private mutating func findHeld(_ place: Int) {
+  private mutating func findHeld(_ place: Int, _ links: borrowing Links) {
     (pushedUntil, streams[place].heldThrough) = (log.head, .max)
     let isReliable = streams[place].level == .reliable
-    for slot in up where !states[slot].isLagging {
+    for slot in links.up where !states[slot].isLagging {
       pushedUntil = min(pushedUntil, states[slot].cursor)
       guard isReliable else { continue }
       streams[place].heldThrough = min(
@@ -205,7 +217,7 @@ extension Broadcasts {
     }
   }
 
-  /// Forgets how far neighbours have all messages: one of them came, or counts again.
+  /// Forgets how far neighbours have all messages: one of them has connected, or counts again.
   mutating func forgetHeld() {
     share = LogShare()
     for place in 0..<streams.placesUsed { streams[place].heldThrough = 0 }
@@ -218,18 +230,18 @@ extension Broadcasts {
   }
 
   /// Whether every neighbour has a message, except those that are not worth waiting for.
-  private mutating func isHeldByAll(_ index: UInt64, now: Instant?) -> Bool {
+  private mutating func isHeldByAll(_ index: UInt64, _ links: borrowing Links, now: Instant?) -> Bool {
     let entry = log[index]
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
     var isFree = true
-    for slot in up {
+    for slot in links.up {
       guard !states[slot].isLagging else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
       guard !isHeld || !isPushed(index, on: slot) else { continue }
-      if now.map({ isWorthWaitingFor(slot, hops: entry.hops, now: $0) }) ?? true { isFree = false }
+      if now.map({ isWorthWaitingFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
     }
-    if isFree { findHeld(place) }
+    if isFree { findHeld(place, links) }
     return isFree
   }
 
@@ -238,25 +250,26 @@ extension Broadcasts {
     states[slot].cursor > index || !log[index].targets.contains(slot)
   }
 
-  private func isPushedToAll(_ index: UInt64) -> Bool {
-    for slot in up {
+  private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
+    for slot in links.up {
       guard states[slot].isLagging || isPushed(index, on: slot) else { return false }
     }
     return true
   }
 
-  /// Whether the oldest message only stands in the way of others that can go: those that are the first of their stream.
+  /// Whether the oldest message only stands in the way of others that can be evicted: those that are the first of their
+  /// stream.
   ///
-  /// Messages are logged as they come. One that came before others that were lost is needed for longer than those. Two
-  /// members that each have such a one first, and lack the other's, would wait until one of them is given up.
-  private mutating func hasMessageToForget(now: Instant) -> Bool {
+  /// Messages are logged as they arrive. One received before others that were lost is needed for longer than those. Two
+  /// members that each have such a one first, and lack the other's, would wait until one of them is skipped.
+  private mutating func hasMessageToForget(_ links: borrowing Links, now: Instant) -> Bool {
     guard now >= searchRoomAt else { return false }
     for place in 0..<streams.placesUsed where streams[place].logged > 0 {
       let first = streams[place].evictedHigh &+ 1
       guard first <= streams[place].floor, let index = log.find(stream: place, sequence: first),
         index > log.tail
       else { continue }
-      if isHeldByAll(index, now: now) { return true }
+      if isHeldByAll(index, links, now: now) { return true }
     }
     // Neighbours send digests this often.
     searchRoomAt = now + digestDelay
@@ -265,11 +278,12 @@ extension Broadcasts {
 
   /// Whether a neighbour that holds others back may still do so; it is not waited for after the limit.
   ///
-  /// Members that pass a message on wait an eighth less for each hop that it came, and half as long at least. The member
-  /// before them, which waits meanwhile, then sees them go on in time.
-  func isWorthWaitingFor(_ slot: Int, hops: UInt8, now: Instant) -> Bool {
+  /// Members that forward a message wait an eighth less for each hop that it travelled, and half as long at least. The
+  /// member before them, which waits meanwhile, then sees them continue in time.
+  func isWorthWaitingFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
     if states[slot].blockingSince == Instant() { states[slot].blockingSince = now }
-    let limit = stallLimit - stallLimit / 8 * UInt64(min(hops, 4))
+    let longest = links.configuration.stallLimit.asNanoseconds
+    let limit = longest - longest / 8 * UInt64(min(hops, 4))
     guard now >= states[slot].blockingSince + limit else { return true }
     states[slot].isLagging = true
     return false

@@ -1,27 +1,22 @@
 // How messages travel: pushed eagerly, repaired by asking.
 //
-// A message that is new here goes into the log, to the application, and eagerly on to some neighbours: those
-// of the tree (`Plumtree`), or as many as rumour mongering takes. Neighbours announce the messages they hold in
+// A message that is new here is logged, delivered to the application, and sent eagerly to some neighbours: those
+// of the tree (`Plumtree`), or as many as rumour mongering chooses. Neighbours announce the messages they hold in
 // digests, and a member asks one of them for a message it lacks: anti-entropy (same paper, §1.3). A message stays in
 // the log until every neighbour has it, so that a slow or lossy link slows its senders and loses nothing.
 
 /// The state of one link's dissemination.
 struct LinkState: BitwiseCopyable {
-  /// The member at its other end.
-  var peer: UInt64 = 0
   /// The index of the log entry to look at next for pushing.
   var cursor: UInt64 = 0
   /// When the digest is due; `never` while nothing changed.
   var digestAt = Instant.never
-  /// When it is due at the latest, however many messages come until then.
+  /// When it is due at the latest, however many messages arrive until then.
   var digestBy = Instant.never
   /// When to repeat announcements that the other end has not confirmed.
   var resendAt = Instant.never
   /// The link is too far behind to be waited for.
   var isLagging = false
-  /// Repairs asked for: a ring.
-  var repairFirst: UInt8 = 0
-  var repairCount: UInt8 = 0
   /// Whether the next digest asks for one in return.
   var asks = false
   var resendWait: Nanoseconds = 0
@@ -30,29 +25,17 @@ struct LinkState: BitwiseCopyable {
   var confirmed: UInt64 = 0
   var ignoredSince = Instant()
   var isIgnoring = false
-  /// Our own last number when the link came up: its other end is not waited for below it.
+  /// Our own last number when the link was established: its other end is not waited for below it.
   var ownBase: UInt64 = 0
-  /// The index that the next entry of the log had when the link came up.
+  /// The index that the next entry of the log had when the link was established.
   var logBase: UInt64 = 0
   /// Since when the link alone keeps the log from forgetting; zero when it does not.
   var blockingSince = Instant()
-  /// The link's measured round trip and four deviations, with a floor: `Link.retryTime`.
-  var patience: Nanoseconds = 0
-  /// The time for a question and its answer, without a floor: `PathTime.patience`; 0 while it is not known.
-  var answerTime: Nanoseconds = 0
-  /// Whether the other end understands how old messages are.
-  var hearsAges = false
-  /// Whether the other end understands that a message is urgent, and the urgent ones of it that were passed on as such.
-  var hearsUrgency = false
+  /// Limits the messages of the other end that are forwarded as urgent.
   var urgentPaid = Allowance()
-  /// Whether frames get lost on the link: `Link.losesFrames`. Where none does, a missing message is only late: members
-  /// may hold it back for a limit of theirs.
-  var losesFrames = false
-  /// How much later than others a datagram may come: `Link.lateness`.
-  var lateness: Nanoseconds = 0
-  /// The hops that the other end last announced a message with: how far it is from where messages come from.
+  /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
-  /// When the other end was last told not to push, and when it was last asked for something.
+  /// When we last sent the other end a PRUNE, and a request.
   var prunedAt = Instant()
   var askedAt = Instant()
 
@@ -68,7 +51,7 @@ struct Repair: BitwiseCopyable {
 
 /// Why a message cannot be broadcast now.
 public enum BroadcastError: Error, Equatable, Sendable {
-  /// The outbox is full: neighbours have not taken the earlier messages. Try again later.
+  /// The outbox is full: neighbours have not received the earlier messages. Try again later.
   case wouldBlock
   /// The payload is longer than `limit` bytes.
   case tooLarge(limit: Int)
@@ -82,53 +65,32 @@ public enum BroadcastError: Error, Equatable, Sendable {
   case topicTooLong
 }
 
-/// The streams, the log, and every link's place in both.
+/// The streams, the log, and every link's position in both.
 struct Broadcasts: ~Copyable {
   private let inPlace = InPlace()
-  let identity: UInt64
   let payloadLimit: Int
-  let fanout: Int
-  let rounds: UInt8
-  let messagesPerDatagram: Int
   let digestDelay: Nanoseconds
   var pace: DigestPace
   var volume: DigestVolume
-  let reorderGrace: Nanoseconds
-  let repairTimeout: Nanoseconds
-  let gapPatience: Nanoseconds
-  let stallLimit: Nanoseconds
   let strategy: Strategy
-  let graftTimeout: Nanoseconds
-  let optimisationThreshold: UInt8
-  let ablations: Ablations
-  let repairsPerLink: Int
-  let deliversHistory: Bool
 
   var streams: StreamTable
   var refused = RefusedSenders()
   var log: MessageLog
   let states: FixedTable<LinkState>
-  let repairs: FixedTable<Repair>
-  /// One bit per link and stream: to be told, and told but not confirmed.
-  let dirty: FixedTable<UInt64>
-  let unsettled: FixedTable<UInt64>
-  let capacity: Int
-  let wordsPerLink: Int
-  /// Of these, the ones with streams.
-  var wordsUsed: Int { (streams.placesUsed + 63) / 64 }
+  let repairs: RequestRing<Repair>
+  /// The streams to announce on each link, and those that were announced and are not confirmed.
+  let dirty: StreamSets
+  let unsettled: StreamSets
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
-  var up: SlotSet = []
-  /// Of these, the links that messages are pushed to.
-  var targets: SlotSet = []
-  /// Plumtree's share of these.
+  /// The earliest `LinkState.resendAt`, so that an idle step visits no link.
+  var resendAt = Instant.never
+  /// The links of the tree.
   var tree = Plumtree()
-  /// Links between gateways.
-  var bridges: SlotSet = []
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
   var rumours: RumourMongering
   var cycleAt = Instant.never
-  let cycle: Nanoseconds
   /// Time to wait for a message that seems missing before asking for it.
   let requestGrace: Nanoseconds
   /// Our reliable messages up to this number may be sent without looking at the neighbours again.
@@ -137,94 +99,97 @@ struct Broadcasts: ~Copyable {
   var share = LogShare()
   /// Entries of the log below this index were pushed on all links.
   var pushedUntil: UInt64 = 0
-  /// The stream that all neighbours are to be told of since `markedAt`; -1 when another step is needed for that.
+  /// The stream that is pending in all digests since `markedAt`; -1 when another step is needed for that.
   var marked = -1
   private var markedAt = Instant()
   var generator: Generator
-  /// When to look again behind the oldest message for others that can go.
+  /// When to look again behind the oldest message for others that can be evicted.
   var searchRoomAt = Instant()
   /// Recognises old messages.
   var past = MemberPast()
-  /// The age of the next messages in the present frame, and the arrival data of the messages being read.
-  var toldAge: UInt32 = 0
-  var arrival = Arrival()
-  /// Whether the next message in the present frame is urgent.
-  var toldUrgent = false
   var urgent = UrgentMessages()
-  /// Whether the message that is broadcast is urgent: it need not wait until our own ones take less of the log.
-  var isHurried = false
 
   /// Repairs remembered for one link; more are asked for again. Chosen here: no more than there are streams.
   static func repairsPerLink(_ configuration: Configuration) -> Int { min(32, configuration.streamCapacity) }
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
-    self.identity = identity.value
     payloadLimit = configuration.payloadLimit
-    fanout = configuration.fanout
-    rounds = UInt8(configuration.rounds)
-    messagesPerDatagram = configuration.messagesPerDatagram
     let settling = configuration.rumourSettling
     digestDelay = max(configuration.digestDelay.asNanoseconds, settling / 4)
     pace = DigestPace(usual: digestDelay, mayHasten: configuration.rumourRules == nil)
     volume = DigestVolume(configuration)
     requestGrace = max(configuration.reorderGrace.asNanoseconds, settling)
-    reorderGrace = configuration.reorderGrace.asNanoseconds
-    repairTimeout = configuration.repairTimeout.asNanoseconds
-    gapPatience = configuration.gapPatience.asNanoseconds
-    stallLimit = configuration.stallLimit.asNanoseconds
     strategy = Strategy(configuration.broadcast)
-    cycle = configuration.rumourRules?.cycle.asNanoseconds ?? 0
-    graftTimeout = configuration.graftTimeout.asNanoseconds
-    optimisationThreshold = UInt8(configuration.optimisationThreshold)
-    ablations = configuration.ablations
-    deliversHistory = configuration.deliversHistory
     generator = Generator(seed: seed)
     // A seed beside the generator, which draws the same with and without rumours.
     rumours = RumourMongering(configuration, seed: seed ^ 0x7275_6d6f_7572)
-    capacity = configuration.streamCapacity
-    wordsPerLink = (capacity + 63) / 64
+    let capacity = configuration.streamCapacity
     streams = StreamTable(
       capacity: capacity, window: configuration.sequenceWindow, slots: configuration.linkSlots,
       seed: generator.next())
     log = MessageLog(messages: configuration.logMessages, bytes: configuration.logBytes)
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
-    repairsPerLink = Self.repairsPerLink(configuration)
-    repairs = FixedTable(count: slots * repairsPerLink)
-    dirty = FixedTable(count: slots * wordsPerLink)
-    unsettled = FixedTable(count: slots * wordsPerLink)
-    _ = streams.add(self.identity, .reliable, now: Instant())
-    _ = streams.add(self.identity, .bestEffort, now: Instant())
+    repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
+    dirty = StreamSets(streams: capacity, links: slots)
+    unsettled = StreamSets(streams: capacity, links: slots)
+    _ = streams.add(identity.value, .reliable, now: Instant())
+    _ = streams.add(identity.value, .bestEffort, now: Instant())
   }
 
-  /// Bytes that the tables take when all are full.
+  /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     let link =
-      MemoryLayout<LinkState>.stride + repairsPerLink(configuration) * MemoryLayout<Repair>.stride
-      + (configuration.streamCapacity + 63) / 64 * 2 * MemoryLayout<UInt64>.stride
+      MemoryLayout<LinkState>.stride
+      + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
+      + 2 * StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageLog.bytes(messages: configuration.logMessages, bytes: configuration.logBytes)
       + configuration.rumourBytes + UrgentMessages.bytes
   }
 
-  /// The place of our own stream of a level: the first two places are ours for good.
+  /// This run, which is the origin of the first stream.
+  var identity: UInt64 { streams[0].origin }
+
+  /// The most streams.
+  var capacity: Int { streams.streams.count }
+
+  /// Returns the index of our own stream of a level: the first two are ours for good.
   static func ownPlace(_ level: DeliveryLevel) -> Int { level == .reliable ? 0 : 1 }
+}
+
+// Due work.
+extension Broadcasts {
+  /// When `Node.advanceBroadcasts` has work.
+  var nextDeadline: Instant { refused.unreported == 0 ? min(min(repairAt, cycleAt), resendAt) : Instant() }
+
+  /// Returns the earliest time to resend a digest on some links.
+  func firstResend(on slots: SlotSet) -> Instant {
+    var first = Instant.never
+    for slot in slots { first = min(first, states[slot].resendAt) }
+    return first
+  }
+
+  /// Returns the kinds of messages to send on a link at once. The digest waits for `LinkState.digestAt`.
+  @inline(__always)
+  mutating func pending(on slot: Int, _ links: borrowing Links) -> Agenda {
+    var agenda = tree.owes(slot) || owesRumourControl(slot) ? Agenda.control : .none
+    if !repairs.isEmpty(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .messages }
+    return agenda
+  }
 }
 
 // Links.
 extension Broadcasts {
-  /// A link came up: its other end is told everything.
-  mutating func linkUp(_ slot: Int, peer: UInt64, extensions: Extensions = [], now: Instant) {
-    up.insert(slot)
+  /// Handles a new link: schedules a digest of all streams.
+  mutating func linkUp(_ slot: Int, _ links: borrowing Links, now: Instant) {
     tree.linkUp(
-      slot, isShaped: hasMessages && !bridges.contains(slot), mayGraft: !ablations.contains(.grafts))
+      slot, isShaped: hasMessages && !links.surroundings.bridges.contains(slot),
+      mayGraft: !links.configuration.ablations.contains(.grafts))
     if strategy == .rumour { rumours.forget(partner: slot) }
     (windowEnd, marked) = (0, -1)
     forgetHeld()
     var state = LinkState()
-    state.peer = peer
-    state.hearsAges = extensions.contains(.ages)
-    state.hearsUrgency = extensions.contains(.urgency)
     (state.cursor, state.logBase) = (log.head, log.head)
     state.ownBase = streams[0].floor
     (state.digestAt, state.digestBy) = (now, now)
@@ -232,23 +197,24 @@ extension Broadcasts {
     state.resendWait = digestDelay
     state.asks = true
     states[slot] = state
+    repairs.removeAll(on: slot)
     let used = streams.placesUsed
-    for word in 0..<wordsUsed {
-      dirty[slot * wordsPerLink + word] = 0
-      unsettled[slot * wordsPerLink + word] = 0
-    }
+    dirty.removeAll(on: slot, below: used)
+    unsettled.removeAll(on: slot, below: used)
     for place in 0..<used where streams[place].floor > 0 || streams[place].ahead > 0 {
       markDirty(place, on: slot)
     }
   }
 
-  /// A link went down: its requests go to other neighbours.
-  mutating func linkDown(_ slot: Int, now: Instant) {
-    up.remove(slot)
-    targets &= up
-    loseFromTree(slot)
+  /// Handles a closed link: its requests are sent to other neighbours.
+  ///
+  /// - Parameter others: The remaining links, of which one may replace it in the tree.
+  mutating func linkDown(_ slot: Int, others: SlotSet, _ links: borrowing Links, now: Instant) {
+    loseFromTree(slot, others: others, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
+    resendAt = firstResend(on: others)
+    repairs.removeAll(on: slot)
     streams.forget(slot)
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
@@ -259,16 +225,16 @@ extension Broadcasts {
   @inline(__always)
   func markDirty(_ place: Int, on slot: Int) {
     guard streams[place].level == .reliable else { return }
-    dirty[slot &* wordsPerLink &+ place >> 6] |= 1 << UInt64(place & 63)
+    dirty.insert(place, on: slot)
   }
 
-  /// Notes that our state of a stream changed: every neighbour is told after a while.
+  /// Schedules a digest of a changed stream for every neighbour.
   @inline(__always)
-  mutating func markDirty(_ place: Int, now: Instant) {
+  mutating func announce(_ place: Int, _ links: borrowing Links, now: Instant) {
     guard marked != place || markedAt != now, streams[place].level == .reliable else { return }
     (marked, markedAt) = (place, now)
     let delays = pace.delays(now: now)
-    for slot in up {
+    for slot in links.up {
       markDirty(place, on: slot)
       states[slot].digestBy = min(states[slot].digestBy, now + delays.all)
       states[slot].digestAt = min(states[slot].digestBy, now + delays.next)
@@ -276,7 +242,7 @@ extension Broadcasts {
     }
   }
 
-  /// Has a digest leave on a link by an instant, whatever comes until then.
+  /// Schedules a link's digest for an instant at the latest, whatever arrives until then.
   func hasten(_ slot: Int, to instant: Instant) {
     states[slot].digestBy = min(states[slot].digestBy, instant)
     states[slot].digestAt = min(states[slot].digestAt, instant)
@@ -284,13 +250,13 @@ extension Broadcasts {
 
   /// The neighbours that a new message is pushed to, of those in `eligible`.
   @inline(__always)
-  mutating func chooseTargets(_ eligible: SlotSet) -> SlotSet {
-    eligible.count <= fanout ? eligible : drawTargets(eligible)
+  mutating func chooseTargets(_ eligible: SlotSet, _ links: borrowing Links) -> SlotSet {
+    eligible.count <= links.configuration.fanout ? eligible : drawTargets(eligible, links)
   }
 
-  private mutating func drawTargets(_ eligible: SlotSet) -> SlotSet {
+  private mutating func drawTargets(_ eligible: SlotSet, _ links: borrowing Links) -> SlotSet {
     var chosen = eligible
-    for _ in 0..<eligible.count - fanout {
+    for _ in 0..<eligible.count - links.configuration.fanout {
       if let slot = generator.slot(of: chosen) { chosen.remove(slot) }
     }
     return chosen
@@ -302,44 +268,49 @@ extension Broadcasts {
   /// The number of our next reliable message.
   var nextSequence: UInt64 { streams[0].floor &+ 1 }
 
-  /// Takes a message of our own.
+  /// Logs a message of our own.
   ///
   /// - Returns: Its number.
   /// - Throws: `wouldBlock` or `tooLarge`; nothing changed.
   mutating func broadcast(
-    _ payload: UnsafeRawBufferPointer, level: DeliveryLevel, isTagged: Bool, now: Instant,
+    _ payload: UnsafeRawBufferPointer, level: DeliveryLevel, isTagged: Bool, isUrgent: Bool = false,
+    _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) throws(BroadcastError) -> UInt64 {
     guard payload.count <= payloadLimit else { throw .tooLarge(limit: payloadLimit) }
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
-    guard level == .bestEffort || hasWindow(now: now),
-      makeRoom(for: payload.count, sequence, of: place, now: now)
+    guard level == .bestEffort || hasWindow(links, now: now),
+      makeRoom(for: payload.count, sequence, of: place, isUrgent: isUrgent, links, now: now)
     else { throw .wouldBlock }
     log.append(
-      stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level), hops: 0,
+      stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level, links),
+      hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
       payload: payload)
     streams[place].didSend(sequence, bytes: payload.count)
     counters.broadcasts &+= 1
     if level == .reliable { pace.didTake(now: now) }
-    markDirty(place, now: now)
-    if strategy == .rumour, level == .reliable { startRumour(sequence, now: now) }
+    announce(place, links, now: now)
+    if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
+    if isUrgent { hurry(except: [], links, counters: &counters) }
     return sequence
   }
 
-  /// Whether the slowest neighbour can take another reliable message of ours.
+  /// Whether the slowest neighbour can accept another reliable message of ours.
   @inline(__always)
-  private mutating func hasWindow(now: Instant) -> Bool {
-    streams[0].floor < windowEnd || findWindow(now: now)
+  private mutating func hasWindow(_ links: borrowing Links, now: Instant) -> Bool {
+    streams[0].floor < windowEnd || findWindow(links, now: now)
   }
 
-  private mutating func findWindow(now: Instant) -> Bool {
+  private mutating func findWindow(_ links: borrowing Links, now: Instant) -> Bool {
     var end = UInt64.max
-    for slot in up {
+    for slot in links.up {
       guard !states[slot].isLagging else { continue }
       let confirmed = max(streams[0, on: slot].floor, states[slot].ownBase)
-      if streams[0].floor >= confirmed &+ streams.windows.width, !isWorthWaitingFor(slot, hops: 0, now: now) {
+      if streams[0].floor >= confirmed &+ streams.windows.width,
+        !isWorthWaitingFor(slot, hops: 0, links, now: now)
+      {
         continue
       }
       end = min(end, confirmed &+ streams.windows.width)
@@ -351,19 +322,19 @@ extension Broadcasts {
   /// Finds or adds the stream of a peer's message.
   @inline(__always)
   mutating func place(
-    _ origin: UInt64, _ level: DeliveryLevel, now: Instant, counters: inout Counters
+    _ origin: UInt64, _ level: DeliveryLevel, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
-    streams.find(origin, level) ?? addStream(origin, level, now: now, counters: &counters)
+    streams.find(origin, level) ?? addStream(origin, level, links, now: now, counters: &counters)
   }
 
   private mutating func addStream(
-    _ origin: UInt64, _ level: DeliveryLevel, now: Instant, counters: inout Counters
+    _ origin: UInt64, _ level: DeliveryLevel, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
     // Numbers of ours that we do not know are a forgery or of a former run with our id; both are refused.
     guard origin != identity else { return nil }
     streams.growIfAllActive(now: now, own: identity)
     if streams.isFull {
-      guard let victim = forgettableStream(now: now) else {
+      guard let victim = forgettableStream(links, now: now) else {
         counters.droppedStreams &+= 1
         refused.refuse(origin, now: now)
         return nil
@@ -379,29 +350,28 @@ extension Broadcasts {
   }
 
   /// The stream to forget for a new one; nil while neighbours may need something of each.
-  private mutating func forgettableStream(now: Instant) -> Int? {
+  private mutating func forgettableStream(_ links: borrowing Links, now: Instant) -> Int? {
     let place = streams.forgettable(now: now, own: identity) { place in
-      isUntold(place, now: now) || ablations.contains(.streamRelease) && streams[place].logged > 0
+      isUntold(place, links, now: now)
+        || links.configuration.ablations.contains(.streamRelease) && streams[place].logged > 0
     }
     guard let place else { return nil }
     // A neighbour that lacks messages for that long reports them as lost.
     let isOld = now >= streams[place].lastActive + StreamTable.retention
-    return clearLog(of: place, isForced: isOld) ? place : nil
+    return clearLog(of: place, isForced: isOld, links) ? place : nil
   }
 
-  /// Whether a neighbour is still to be told of new messages of a stream. New links are told of all streams, also of those
+  /// Whether a digest of new messages of a stream is still pending. New links are sent all streams, also those
   /// that have long been idle.
-  private func isUntold(_ place: Int, now: Instant) -> Bool {
+  private func isUntold(_ place: Int, _ links: borrowing Links, now: Instant) -> Bool {
     guard now < streams[place].lastActive + 2 * DigestPace.longest else { return false }
-    return up.contains { dirty[$0 * wordsPerLink + place >> 6] & 1 << UInt64(place & 63) != 0 }
+    return links.up.contains { dirty.contains(place, on: $0) }
   }
 
   private mutating func forget(_ place: Int) {
     marked = -1
-    for slot in 0..<states.count {
-      dirty[slot * wordsPerLink + place >> 6] &= ~(1 << UInt64(place & 63))
-      unsettled[slot * wordsPerLink + place >> 6] &= ~(1 << UInt64(place & 63))
-    }
+    dirty.remove(place)
+    unsettled.remove(place)
     streams.remove(place)
   }
 }

@@ -29,7 +29,7 @@ struct DigestVolume: BitwiseCopyable {
   @inline(__always)
   func isFull(_ log: borrowing MessageLog) -> Bool { log.head >= endIndex || log.bytesHead >= endPosition }
 
-  /// Begins the next portion, and returns the time that the last one took.
+  /// Begins the next portion, and returns the duration of the last one.
   mutating func begin(_ log: borrowing MessageLog, now: Instant) -> Nanoseconds {
     defer { (endIndex, endPosition, begunAt) = (log.head &+ messages, log.bytesHead &+ bytes, now) }
     return now.since(begunAt)
@@ -39,8 +39,8 @@ struct DigestVolume: BitwiseCopyable {
 extension Broadcasts {
   /// Sends digests at once if a portion of the log has filled so fast that senders may wait for them.
   @inline(never)
-  mutating func announcePortion(now: Instant) {
+  mutating func announcePortion(_ links: borrowing Links, now: Instant) {
     guard volume.begin(log, now: now) < 2 * pace.delays(now: now).all else { return }
-    for slot in up where states[slot].digestAt != .never { hasten(slot, to: now) }
+    for slot in links.up where states[slot].digestAt != .never { hasten(slot, to: now) }
   }
 }

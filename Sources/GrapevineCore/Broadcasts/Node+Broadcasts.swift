@@ -1,23 +1,24 @@
-// The switchboard: each new broadcast goes to the part of the node that it is for.
+// The switchboard: each new broadcast is dispatched to the part of the node that it is for.
 
 extension Node {
-  /// Takes a run of messages from a neighbour: each new one is handed on here, logged and sent to other neighbours.
+  /// Receives a run of messages from a neighbour: each new one is delivered here, logged and sent to other neighbours.
   ///
-  /// - Throws: `DecodeError` when the run is cut short; the messages before that were taken.
+  /// - Throws: `DecodeError` when the run is cut short; the messages before that were accepted.
   @inline(__always)
   mutating func receiveGossip(
-    _ header: GossipHeader, from slot: Int, payloads cursor: inout Cursor, now: Instant,
+    _ header: GossipHeader, _ prefix: GossipPrefix, from slot: Int, payloads cursor: inout Cursor,
+    now: Instant,
     into effects: inout Effects
   ) throws(DecodeError) {
-    guard var run = broadcasts.begin(header, from: slot, now: now, counters: &counters) else {
-      return try broadcasts.skip(header, from: slot, payloads: &cursor, now: now, counters: &counters)
+    guard var run = broadcasts.begin(header, prefix, from: slot, links, now: now, counters: &counters) else {
+      return try broadcasts.skip(header, from: slot, payloads: &cursor, links, now: now, counters: &counters)
     }
-    defer { broadcasts.settle(run, now: now) }
+    defer { broadcasts.settle(run, links, now: now) }
     while run.sequence <= run.last {
       let payload = try cursor.readBytes(try cursor.readVariable())
-      if broadcasts.isNew(payload, run, now: now, counters: &counters) {
+      if broadcasts.isNew(payload, run, links, now: now, counters: &counters) {
         if handOn(payload, run, now: now, into: &effects) {
-          broadcasts.accept(payload, &run, now: now, counters: &counters)
+          broadcasts.accept(payload, &run, links, now: now, counters: &counters)
           if order.held.count > 0 { letFollow(run, into: &effects) }
         } else {
           counters.deferred &+= 1
@@ -25,10 +26,10 @@ extension Node {
       }
       run.sequence &+= 1
     }
-    broadcasts.finish(run, now: now)
+    broadcasts.finish(run, links, now: now)
   }
 
-  /// Lets messages go on that waited for one that has come. Kept apart, so that messages without an order stay fast.
+  /// Releases messages that waited for the one received. Kept apart, so that messages without an order stay fast.
   @inline(never)
   private mutating func letFollow(_ run: borrowing GossipRun, into effects: inout Effects) {
     guard run.header.level == .reliable else { return }
@@ -38,28 +39,34 @@ extension Node {
 
   /// Hands a new message to the application, or to the part of the node that it is for.
   ///
-  /// - Returns: Whether there was room for it; otherwise it is to come again.
+  /// - Returns: Whether there was room for it; otherwise it is requested again.
   @inline(always)
   private mutating func handOn(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
     guard run.header.isTagged, payload.first == 0 else {
-      return broadcasts.deliver(payload, run, counters: &counters, into: &effects)
+      return broadcasts.deliver(payload, run, links, counters: &counters, into: &effects)
     }
     return handOnSystemMessage(payload, run, now: now, into: &effects)
   }
-
 }
 
-// Repair.
+// Timed work.
 extension Node {
-  /// Asks for missing messages. Ordered messages no longer wait for those that are given up.
-  mutating func repair(now: Instant, into effects: inout Effects) {
+  /// Resends digests, begins a cycle of rumours, and requests missing messages, as far as these are due.
+  mutating func advanceBroadcasts(now: Instant, into effects: inout Effects) {
+    resend(now: now, into: &effects)
+    broadcasts.advanceRumours(links, now: now, counters: &counters)
+    if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
+  }
+
+  /// Requests missing messages. Ordered messages no longer wait for those that are skipped.
+  private mutating func repair(now: Instant, into effects: inout Effects) {
     broadcasts.repairAt = .never
     var position = 0
     while position < broadcasts.streams.incompleteCount {
       let lost = broadcasts.repair(
-        &position, isNewcomer: now < newcomerUntil, now: now, counters: &counters, into: &effects)
+        &position, isNewcomer: now < newcomerUntil, links, now: now, counters: &counters, into: &effects)
       guard let lost else { continue }
       order.didGiveUp(lost, broadcasts.streams, counters: &counters, into: &effects)
     }

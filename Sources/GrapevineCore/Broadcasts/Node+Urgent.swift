@@ -18,11 +18,15 @@ extension Node {
     topic: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0), isTagged: Bool = false,
     now: Instant
   ) throws(BroadcastError) -> UInt64 {
-    broadcasts.isHurried = true
-    defer { broadcasts.isHurried = false }
-    let sequence = try broadcast(payload, topic: topic, order: .unordered, isTagged: isTagged, now: now)
-    broadcasts.hurry(counters: &counters)
-    return sequence
+    guard lifecycle == .connected else { throw .notConnected }
+    guard topic.count <= OrderedMessage.topicLimit else { throw .topicTooLong }
+    // An empty tag is that of the node itself.
+    let isTagged = isTagged && payload.first != 0
+    guard topic.isEmpty else {
+      return try send(payload, topic: topic, .unordered, isTagged: isTagged, isUrgent: true, now: now)
+    }
+    return try broadcasts.broadcast(
+      payload, level: .reliable, isTagged: isTagged, isUrgent: true, links, now: now, counters: &counters)
   }
 
   /// Writes the urgent messages that links have yet to send.
@@ -31,26 +35,26 @@ extension Node {
   mutating func flushUrgent(now: Instant, into effects: inout Effects) -> Bool {
     if limits.isOn { _ = limits.settle(counters, now: now) }
     for slot in broadcasts.urgent.slots & links.up {
-      while broadcasts.urgent.slots.contains(slot), links[slot].mayHurry,
+      while broadcasts.urgent.slots.contains(slot), links[slot].window.mayHurry,
         !limits.isOn || hasRoom(slot, ahead: ByteBudget.slack, now: now)
       {
         guard effects.datagrams.hasRoom else { return true }
         writeUrgentFrame(slot, now: now, into: &effects)
       }
     }
-    broadcasts.settleUrgent()
+    broadcasts.settleUrgent(links)
     return false
   }
 
   private mutating func writeUrgentFrame(_ slot: Int, now: Instant, into effects: inout Effects) {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].nextNumber)
-    guard broadcasts.writeUrgent(slot, to: &writer, now: now, counters: &counters) > 0 else {
+    writer.write(links[slot].window.nextNumber)
+    guard broadcasts.writeUrgent(slot, to: &writer, links, now: now, counters: &counters) > 0 else {
       broadcasts.urgent.slots.remove(slot)
       return
     }
     finishFrame(slot, &writer, eliciting: true, now: now, into: &effects)
-    if limits.isOn { payFrame(slot, Agenda(), now: now) }
+    if limits.isOn { payFrame(slot, .none, now: now) }
   }
 }

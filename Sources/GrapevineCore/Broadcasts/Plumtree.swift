@@ -2,12 +2,12 @@
 //
 // Leitão, Pereira, Rodrigues, "Epidemic broadcast trees", SRDS 2007. Messages are pushed on eager links and only
 // announced on lazy ones. All links begin eager. After a duplicate, its link becomes lazy, with a PRUNE. When an
-// announced message does not come, the link of the announcement becomes eager, with a GRAFT. The remaining eager
+// announced message does not arrive, the link of the announcement becomes eager, with a GRAFT. The remaining eager
 // links are a tree, the one that the first copies travelled on.
 //
 // An IHAVE is an entry of the digest, which announces a whole stream: batched over the digest delay and over streams.
 // When one is lost, the next makes up for it. Differences from the paper:
-// - A message that an eager neighbour holds and that did not come was lost on the way. It is requested without
+// - A message that an eager neighbour holds and that did not arrive was lost on the way. It is requested without
 //   changing the tree, though with a GRAFT, in case an earlier one was lost.
 // - A lazy neighbour is grafted when no eager one can supply a message.
 // - A new link beside a shaped tree begins lazy, so that repairs of the overlay cause no flood.
@@ -25,7 +25,7 @@ struct Plumtree {
   /// Far links on which messages are only announced.
   private(set) var quiet: SlotSet = []
 
-  /// Has messages only announced on some links from now on, and no longer on others.
+  /// Replaces the set of links on which messages are only announced.
   mutating func setQuiet(_ slots: SlotSet) {
     quiet = slots
     eager &= ~slots
@@ -53,7 +53,7 @@ struct Plumtree {
 
   func isEager(_ slot: Int) -> Bool { slot < SlotSet.limit && eager.contains(slot) }
 
-  /// The other end says that our copies are duplicates.
+  /// Handles a PRUNE: our copies are duplicates.
   mutating func onPrune(_ slot: Int) {
     eager.remove(slot)
     owesGraft.remove(slot)
@@ -66,7 +66,7 @@ struct Plumtree {
     owesPrune.remove(slot)
   }
 
-  /// The first copy of a message came on a link.
+  /// Handles the first copy of a message, received on a link.
   mutating func onFirst(_ slot: Int) { if !quiet.contains(slot) { eager.insert(slot) } }
 
   mutating func prune(_ slot: Int) {
@@ -82,7 +82,7 @@ struct Plumtree {
     owesPrune.remove(slot)
   }
 
-  /// Whether something is to be told on a link.
+  /// Whether a PRUNE or a GRAFT is pending on a link.
   func owes(_ slot: Int) -> Bool { (owesPrune | owesGraft).contains(slot) }
 
   /// Writes a due PRUNE or GRAFT.
@@ -102,18 +102,20 @@ struct Plumtree {
 
 // The tree's part in the dissemination.
 extension Broadcasts {
-  /// After a PRUNE, copies that were under way may still arrive: for so long they say nothing. Chosen here:
-  /// above most round trips; the link's own patience replaces it when longer.
-  private func pruneSettles(_ slot: Int) -> Nanoseconds { max(100_000_000, states[slot].patience) }
+  /// After a PRUNE, copies that were in flight may still arrive: for so long they prove nothing. Chosen here:
+  /// above most round trips; the link's own timeout replaces it when longer.
+  private func pruneSettles(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
+    max(100_000_000, links[slot].window.retryTime)
+  }
 
-  /// How long a message that only `holders` announce may take on its way through the tree: ways differ by some
-  /// hops, so one and a half times the patience of the most patient of these where that is longer.
-  private func treePatience(_ holders: SlotSet, now: Instant) -> Nanoseconds {
-    if let time = quickAnswerTime(holders, now: now) { return time }
-    var longest = graftTimeout
+  /// Returns how long a message that only `holders` announce may need through the tree: paths differ by some
+  /// hops, so one and a half times the longest timeout of these where that is longer.
+  private func treeTimeout(_ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds {
+    if let time = quickAnswerTime(holders, links, now: now) { return time }
+    var longest = links.configuration.graftTimeout.asNanoseconds
     for slot in holders {
-      let known = states[slot].answerTime
-      longest = max(longest, (known > 0 ? known : states[slot].patience) * 3 / 2)
+      let known = links[slot].path.timeout
+      longest = max(longest, (known > 0 ? known : links[slot].window.retryTime) * 3 / 2)
     }
     return longest
   }
@@ -124,53 +126,55 @@ extension Broadcasts {
 
   /// The neighbours that a new message is to be pushed to.
   ///
-  /// - Parameter hops: How far it has come.
+  /// - Parameter hops: The hops that it has travelled.
   @inline(__always)
-  mutating func pushTargets(except slot: SlotSet, hops: UInt8, level: DeliveryLevel) -> SlotSet {
+  mutating func pushTargets(except slot: SlotSet, hops: UInt8, level: DeliveryLevel, _ links: borrowing Links)
+    -> SlotSet
+  {
     switch strategy {
     // A tree has no direction, even when the overlay's links have one.
-    case .plumtree where level == .reliable: tree.eager & up - slot
+    case .plumtree where level == .reliable: tree.eager & links.up - slot
     case .rumour where level == .reliable: []
     // Messages that are not repaired need the redundancy that a tree saves.
-    case .plumtree, .eager, .rumour: hops < rounds ? chooseTargets(targets - slot) : []
+    case .plumtree, .eager, .rumour:
+      hops < links.configuration.rounds ? chooseTargets(links.targets - slot, links) : []
     }
   }
 
-  /// New messages of a stream came on a link.
+  /// Updates the tree when new messages of a stream were received on a link.
   @inline(__always)
-  mutating func didBringFirst(_ slot: Int, _ place: Int, now: Instant) {
+  mutating func didBringFirst(_ slot: Int, _ place: Int, _ links: borrowing Links, now: Instant) {
     streams[place].parent = UInt8(truncatingIfNeeded: slot)
     guard strategy == .plumtree, streams[place].level == .reliable, !tree.isEager(slot),
-      now >= states[slot].prunedAt + pruneSettles(slot)
+      now >= states[slot].prunedAt + pruneSettles(slot, links)
     else {
       return
     }
     tree.onFirst(slot)
   }
 
-  /// A link goes down. One that messages travelled on is replaced by a lazy one.
-  mutating func loseFromTree(_ slot: Int) {
+  /// Removes a link from the tree. One that messages travelled on is replaced by a lazy one.
+  mutating func loseFromTree(_ slot: Int, others: SlotSet, _ links: borrowing Links) {
     let wasEager = tree.isEager(slot)
     tree.linkDown(slot)
-    if wasEager { replaceEager() }
+    if wasEager { replaceEager(from: others, links) }
   }
 
-  private mutating func replaceEager() {
-    guard strategy == .plumtree, hasMessages, !ablations.contains(.grafts),
-      let next = nearest(of: up - tree.eager - tree.quiet)
+  private mutating func replaceEager(from others: SlotSet, _ links: borrowing Links) {
+    guard strategy == .plumtree, hasMessages, !links.configuration.ablations.contains(.grafts),
+      let next = nearest(of: others - tree.eager - tree.quiet)
     else { return }
     tree.graft(next)
   }
 
-  /// Has messages only announced on some links. Bridges that were not there before belong to the tree until duplicates say
-  /// otherwise.
-  mutating func setQuiet(_ slots: SlotSet, bridges: SlotSet) {
-    let lost = tree.eager & slots
-    let opened = bridges - self.bridges
-    self.bridges = bridges
-    tree.setQuiet(slots)
-    for _ in lost { replaceEager() }
-    for slot in opened & up { tree.graft(slot) }
+  /// Adapts the tree to new surroundings. Quiet links leave it; new bridges join it until they bring duplicates.
+  ///
+  /// - Parameter known: The links that the tree knows to be up.
+  mutating func didSurvey(newBridges: SlotSet, known: SlotSet, _ links: borrowing Links) {
+    let lost = tree.eager & links.surroundings.quiet
+    tree.setQuiet(links.surroundings.quiet)
+    for _ in lost { replaceEager(from: known, links) }
+    for slot in newBridges & known { tree.graft(slot) }
   }
 
   /// Of some neighbours, one that announces messages with the fewest hops; nil when there is none.
@@ -192,60 +196,79 @@ extension Broadcasts {
   /// copies.
   private static var spareLinks: Int { 4 }
 
-  /// Nothing but duplicates of a reliable stream came on a link.
-  mutating func didBringDuplicate(_ slot: Int, _ level: DeliveryLevel, parent: UInt8, now: Instant) {
-    guard strategy == .plumtree, level == .reliable, Int(parent) != slot, !ablations.contains(.prunes),
-      now >= states[slot].askedAt + Self.requestSettles,
-      now >= states[slot].prunedAt + pruneSettles(slot),
-      parent == MessageLog.ownSource || tree.isEager(Int(parent)),
-      !pace.isLossy(now: now) || tree.eager.count > Self.spareLinks
-    else { return }
+  /// Prunes a link that has brought only duplicates of a stream.
+  ///
+  /// - Parameter parent: The slot that brought the stream's last new message.
+  mutating func didBringDuplicate(
+    _ slot: Int, _ level: DeliveryLevel, parent: UInt8, _ links: borrowing Links, now: Instant
+  ) {
+    guard strategy == .plumtree, level == .reliable, !links.configuration.ablations.contains(.prunes) else {
+      return
+    }
+    let isRedundant = Int(parent) != slot && (parent == MessageLog.ownSource || tree.isEager(Int(parent)))
+    guard isRedundant, !expectsDuplicates(slot, links, now: now), !needsSpareLinks(now: now) else { return }
+    prune(slot, now: now)
+  }
+
+  /// Whether copies may still be in flight on a link, after a request or a PRUNE of ours.
+  private func expectsDuplicates(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    now < states[slot].askedAt + Self.requestSettles
+      || now < states[slot].prunedAt + pruneSettles(slot, links)
+  }
+
+  /// Whether messages are lost, and the tree has no more links than it keeps for that.
+  private func needsSpareLinks(now: Instant) -> Bool {
+    pace.isLossy(now: now) && tree.eager.count <= Self.spareLinks
+  }
+
+  private mutating func prune(_ slot: Int, now: Instant) {
     states[slot].prunedAt = now
     tree.prune(slot)
   }
 
-  /// A neighbour announces a message that came to us by a longer way: takes the shorter one
-  /// (SRDS 2007 §3.8).
-  mutating func considerShorterWay(_ slot: Int, _ place: Int, floor: UInt64, hops: UInt8, now: Instant) {
-    guard strategy == .plumtree, !(tree.eager | tree.quiet).contains(slot),
-      let index = log.find(stream: place, sequence: floor),
-      log[index].hops >= hops, log[index].hops - hops > optimisationThreshold,
-      now >= states[slot].prunedAt + Self.requestSettles
-    else { return }
+  /// Replaces a stream's parent by a lazy neighbour that announces a message with far fewer hops (SRDS 2007 §3.8).
+  mutating func considerShorterWay(
+    _ slot: Int, _ place: Int, floor: UInt64, hops: UInt8, _ links: borrowing Links, now: Instant
+  ) {
+    let isLazy = strategy == .plumtree && !(tree.eager | tree.quiet).contains(slot)
+    guard isLazy, let index = log.find(stream: place, sequence: floor) else { return }
     let parent = Int(streams[place].parent)
-    guard parent != slot, tree.isEager(parent) else { return }
+    let isShorter = Int(log[index].hops) - Int(hops) > links.configuration.optimisationThreshold
+    let wasJustPruned = now < states[slot].prunedAt + Self.requestSettles
+    guard isShorter, tree.isEager(parent), !wasJustPruned else { return }
     tree.graft(slot)
-    states[parent].prunedAt = now
-    tree.prune(parent)
+    prune(parent, now: now)
   }
 
   /// Neighbours far away, where others are near.
-  var far: SlotSet { tree.quiet | bridges }
+  func far(_ links: borrowing Links) -> SlotSet { tree.quiet | links.surroundings.bridges }
 
-  /// Until when the first missing message of a stream may come by the tree, because only lazy neighbours hold it.
+  /// Returns until when the first missing message of a stream may arrive by the tree, because only lazy neighbours hold it.
   ///
   /// - Parameters:
   ///   - suppliers: The neighbours to ask for it then.
   ///   - hopefuls: Those that sent later messages.
-  func treeEnd(_ place: Int, _ suppliers: SlotSet, hopefuls: SlotSet, now: Instant) -> Instant {
+  func treeEnd(_ place: Int, _ suppliers: SlotSet, hopefuls: SlotSet, _ links: borrowing Links, now: Instant)
+    -> Instant
+  {
     guard strategy == .plumtree else { return now }
-    guard !(suppliers - far).isEmpty else { return farEnd(place, suppliers, now: now) }
+    guard !(suppliers - far(links)).isEmpty else { return farEnd(place, suppliers, links, now: now) }
     let holders = suppliers | hopefuls
     guard (holders & tree.eager).isEmpty else { return now }
-    return streams[place].missingSince + treePatience(holders, now: now)
+    return streams[place].missingSince + treeTimeout(holders, links, now: now)
   }
 
-  /// The same for a message that would have to cross an ocean again. As long as others come, it may wait behind them for
+  /// The same for a message that would have to cross an ocean again. As long as others arrive, it may wait behind them for
   /// the limit of a member on the way.
-  private func farEnd(_ place: Int, _ suppliers: SlotSet, now: Instant) -> Instant {
-    for slot in suppliers & tree.eager where states[slot].losesFrames { return now }
+  private func farEnd(_ place: Int, _ suppliers: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
+    for slot in suppliers & tree.eager where links[slot].window.losesFrames { return now }
     let missingSince = streams[place].missingSince
-    let quietSince = min(max(missingSince, pace.lastMessage), missingSince + Self.farPatience)
+    let quietSince = min(max(missingSince, pace.lastMessage), missingSince + Self.farTimeout)
     return quietSince
-      + ((suppliers - tree.quiet).isEmpty ? Self.farPatience : treePatience(suppliers, now: now))
+      + ((suppliers - tree.quiet).isEmpty ? Self.farTimeout : treeTimeout(suppliers, links, now: now))
   }
 
-  /// How long a message may take to come by a gateway before others here ask far neighbours for it, and how much longer
-  /// while others come. Chosen here: as long as requests wait at most.
-  private static var farPatience: Nanoseconds { 1_000_000_000 }
+  /// How long a message may need to arrive by a gateway before others here ask far neighbours for it, and how much longer
+  /// while others arrive. Chosen here: as long as requests wait at most.
+  private static var farTimeout: Nanoseconds { 1_000_000_000 }
 }

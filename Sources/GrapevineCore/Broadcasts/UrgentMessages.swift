@@ -2,11 +2,11 @@
 //
 // They are reliable messages like others, with a number in the same stream. But they leave first, in frames of their own,
 // and on every link whose other end understands urgency, not only on those of the tree. So the loss of one copy
-// delays them seldom. Members take the messages that they passed by as late, and not as lost.
+// delays them seldom. Members treat the messages that they overtook as late, and not as lost.
 
 /// Urgent messages that some link has yet to send.
 struct UrgentMessages {
-  /// Their places in the log. Empty without any, so that they cost nothing.
+  /// Their indices in the log. Empty without any, so that they cost nothing.
   private(set) var indices: [UInt64] = []
   /// The links that have some to send.
   var slots: SlotSet = []
@@ -41,20 +41,23 @@ extension Broadcasts {
   private static var urgentBurst: UInt64 { 64 }
   private static var urgentInterval: Nanoseconds { 50_000_000 }
 
-  /// Has the newest message in the log, which is our own, pass by others.
-  mutating func hurry(counters: inout Counters) { hurry(except: [], counters: &counters) }
-
-  /// Has the newest message in the log, which came as urgent, pass by others here too.
-  mutating func passOnUrgent(from slot: Int, now: Instant, counters: inout Counters) {
+  /// Forwards the newest message in the log, which was received as urgent, as urgent too.
+  mutating func passOnUrgent(from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters)
+  {
     let mayHurry = states[slot].urgentPaid.pay(
       interval: Self.urgentInterval, burst: Self.urgentBurst, now: now)
-    if mayHurry { hurry(except: SlotSet(slot), counters: &counters) } else { counters.urgentCrowded &+= 1 }
+    if mayHurry {
+      hurry(except: SlotSet(slot), links, counters: &counters)
+    } else {
+      counters.urgentCrowded &+= 1
+    }
   }
 
-  private mutating func hurry(except source: SlotSet, counters: inout Counters) {
+  /// Marks the newest message in the log as urgent, on all links but those that it was received on.
+  mutating func hurry(except source: SlotSet, _ links: borrowing Links, counters: inout Counters) {
     let index = log.head &- 1
     var targets = log[index].targets
-    for slot in up - source where states[slot].hearsUrgency { targets.insert(slot) }
+    for slot in links.up - source where links[slot].extensions.contains(.urgency) { targets.insert(slot) }
     if urgent.add(index, to: targets) {
       log[index].targets = targets
     } else {
@@ -66,17 +69,19 @@ extension Broadcasts {
   ///
   /// - Returns: The number of messages written.
   mutating func writeUrgent(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int {
     var written = 0
     for index in urgent.indices
     where index >= max(log.tail, states[slot].cursor) && log[index].targets.contains(slot) {
       let start = writer.count
       // The number leaves room for the mark in what is reserved for a header.
-      if states[slot].hearsUrgency, log[index].sequence < 1 << 42 { writer.write(MessageKind.urgent) }
+      if links[slot].extensions.contains(.urgency), log[index].sequence < 1 << 42 {
+        writer.write(MessageKind.urgent)
+      }
       let marked = writer.count - start
       writer.release(marked)
-      let hasRoom = writeSingle(index, hops: log[index].hops, on: slot, to: &writer, now: now)
+      let hasRoom = writeSingle(index, hops: log[index].hops, on: slot, to: &writer, links, now: now)
       writer.reserve(marked)
       guard hasRoom else {
         writer.truncate(to: start)
@@ -91,7 +96,7 @@ extension Broadcasts {
   }
 
   /// Forgets urgent messages that no link has to send any more.
-  mutating func settleUrgent() {
-    if (urgent.slots & up).isEmpty { urgent.removeAll() }
+  mutating func settleUrgent(_ links: borrowing Links) {
+    if (urgent.slots & links.up).isEmpty { urgent.removeAll() }
   }
 }

@@ -45,7 +45,7 @@ extension Membership {
     guard isOpen else { return }
     table.ways.open(slot, run: peer, endpoint: endpoint, now: now)
     wonder(slot, now: now)
-    linkCount += 1
+    doubt.silence = listeningTime
     // Those that knew of a new member may have left before they forwarded the update. And a member of another
     // cluster that merges with this one knows nothing of it.
     let isUnknownThere = newPause(now: now) < Self.syncDelay || table.place(ofRun: peer) == nil
@@ -62,9 +62,9 @@ extension Membership {
 
   /// Handles a lost link.
   mutating func linkDown(_ slot: Int, isSilent: Bool, now: Instant, up: SlotSet) {
-    linkCount = up.count
     guard isEnabled else { return }
     let run = table.ways.close(slot)
+    doubt.silence = listeningTime
     if let place = table.place(ofRun: run) { order.hasten(place) }
     if isSilent { silentRun = run }
     stir(now: now)

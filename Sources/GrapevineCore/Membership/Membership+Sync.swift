@@ -70,8 +70,8 @@ extension Membership {
   /// Returns the timeout for a reply. It doubles with each retry, except for a newcomer that has measured the path.
   private func answerTime(_ path: PathTime, now: Instant) -> Nanoseconds {
     let pause = newPause(now: now)
-    let isHasty = isNewcomer && pause < Self.syncDelay && path.patience > 0
-    return max(min(Self.retryTime, pause), path.patience) << UInt64(isHasty ? 0 : sync.attempts - 1)
+    let isHasty = isNewcomer && pause < Self.syncDelay && path.timeout > 0
+    return max(min(Self.retryTime, pause), path.timeout) << UInt64(isHasty ? 0 : sync.attempts - 1)
   }
 
   /// Returns the delay of an early comparison: at most half the time that this node has been a member. So the

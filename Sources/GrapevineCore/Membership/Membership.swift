@@ -94,7 +94,7 @@ struct Membership: ~Copyable {
   /// When the next restarted member may be sent its last known state.
   var challengeAt = Instant()
   /// The number of links. Each of them also carries updates.
-  var linkCount = 0 { didSet { doubt.silence = listeningTime } }
+  var linkCount: Int { table.ways.up.count }
   /// The intervals of probes and of table comparisons, and the earliest time for the next probe.
   var probePace: Pace
   var syncPace: Pace

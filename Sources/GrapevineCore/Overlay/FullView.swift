@@ -1,6 +1,6 @@
 // A full view: every member is every other's neighbour.
 //
-// For clusters of a few dozen members. The member that takes a newcomer in tells all others, and these greet it. Now
+// For clusters of a few dozen members. The member that accepts a newcomer notifies all others, and these greet it. Now
 // and then neighbours exchange their lists of members, for those that missed a newcomer.
 
 /// The rules and timers of a full view.
@@ -16,8 +16,6 @@ struct FullView: OverlayAlgorithm {
     handshakeTimeout = configuration.handshakeTimeout.asNanoseconds
     contactBackoff = handshakeTimeout
   }
-
-  func targets(_ links: borrowing Links) -> SlotSet { links.up }
 
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {
     links.greet(contact, peer: 0, need: .arc, now: now)

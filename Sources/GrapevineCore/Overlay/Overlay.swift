@@ -1,8 +1,8 @@
 // The protocol of all overlays.
 //
 // `Links` handles links; an overlay decides with which members. It gets the arriving messages and the time;
-// it greets, accepts, refuses and closes, and chooses the neighbours that messages are pushed to. Neighbours, a
-// random sample of members, and links that came up or went down are the same for all overlays: they are in `Links`.
+// it greets, accepts, refuses and closes. Neighbours, a
+// random sample of members, and links that were established or closed are the same for all overlays: they are in `Links`.
 
 /// The rules of an overlay.
 protocol OverlayAlgorithm {
@@ -17,15 +17,15 @@ protocol OverlayAlgorithm {
     _ connect: Connect, from source: Endpoint, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects)
 
-  /// A link came up.
+  /// Handles a new link.
   mutating func linkUp(
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects)
 
-  /// A link went down, or a handshake of ours was refused and brought other members to turn to.
+  /// Handles a closed link, or a handshake of ours that was refused and brought other members to turn to.
   mutating func linkLost(_ links: inout Links, now: Instant)
 
-  /// The node says goodbye; its links are closed afterwards.
+  /// Notifies neighbours that the node leaves; its links are closed afterwards.
   mutating func shut(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects)
 
@@ -49,19 +49,11 @@ protocol OverlayAlgorithm {
   /// The earliest time at which `advance` has work.
   func nextDeadline(_ links: borrowing Links) -> Instant
 
-  /// The slots that messages are pushed to.
-  func targets(_ links: borrowing Links) -> SlotSet
-
-  /// The slots of the members that push messages here: the same, unless links have a direction.
-  func sources(_ links: borrowing Links) -> SlotSet
-
   /// Asks the node at a contact's address for a link. It may belong to the other half of a split cluster.
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant)
 }
 
 extension OverlayAlgorithm {
-  func sources(_ links: borrowing Links) -> SlotSet { targets(links) }
-
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {
     links.greet(contact, peer: 0, need: .high, now: now)
   }

@@ -2,22 +2,17 @@
 
 /// The algorithm of the overlay, and when it has work.
 struct TimedOverlay {
-  /// Each call that may change it gives it work.
+  /// Each call that may change it makes it due.
   var algorithm: any OverlayAlgorithm {
-    didSet {
-      dueAt = Instant()
-      hasNewTargets = true
-    }
+    didSet { dueAt = Instant() }
   }
-  /// Whether the slots that messages are pushed to may have changed since `takeTargets`.
-  private(set) var hasNewTargets = true
-  /// When there is something to do, unless links come or go; zero when that is not known.
+  /// When there is something to do, unless links change; zero when that is not known.
   private var dueAt = Instant()
   private var seen = Links.Outline()
 
   init(_ algorithm: any OverlayAlgorithm) { self.algorithm = algorithm }
 
-  /// Has the algorithm look at its work again: distances between members have changed.
+  /// Schedules the algorithm for the next step: distances between members have changed.
   mutating func wake() { dueAt = Instant() }
 
   /// Does the work that is due.
@@ -25,7 +20,7 @@ struct TimedOverlay {
   mutating func advance(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard now >= dueAt || seen != links.outline else { return }
+    guard links.isOpen, now >= dueAt || seen != links.outline else { return }
     work(&links, now: now, counters: &counters, into: &effects)
   }
 
@@ -39,12 +34,7 @@ struct TimedOverlay {
 
   /// The earliest time at which `advance` has work.
   func nextDeadline(_ links: borrowing Links) -> Instant {
-    dueAt != Instant() && seen == links.outline ? dueAt : algorithm.nextDeadline(links)
-  }
-
-  /// The slots that messages are pushed to.
-  mutating func takeTargets(_ links: borrowing Links) -> SlotSet {
-    hasNewTargets = false
-    return algorithm.targets(links)
+    guard links.isOpen else { return .never }
+    return dueAt != Instant() && seen == links.outline ? dueAt : algorithm.nextDeadline(links)
   }
 }

@@ -1,14 +1,14 @@
-// Large messages, and their place among the node's other parts.
+// Large messages, and how they connect to the node's other parts.
 
 extension Node {
-  /// Broadcasts a message that is longer than a datagram: as fragments, which travel on as they come.
+  /// Broadcasts a message that is longer than a datagram: as fragments, which are forwarded as they arrive.
   ///
   /// Its number is one among this node's reliable messages. `Effects.transfers` reports its progress.
   ///
   /// - Parameters:
   ///   - content: Its bytes, up to `TransferRules.limit`; held, not copied.
   ///   - topic: Up to 255 bytes; none for a message to all members.
-  ///   - order: Its order among other messages. It has the place of its announcement: later messages wait until all
+  ///   - order: Its order among other messages. It has the position of its announcement: later messages wait until all
   ///     of it is there.
   ///   - isTagged: Marks payloads that begin with a tag, for the receivers' sake; the core does not look.
   /// - Returns: The name of the message.
@@ -21,7 +21,6 @@ extension Node {
     guard topic.count <= OrderedMessage.topicLimit else { throw .topicTooLong }
     guard transfers.isEnabled else { throw .tooLarge(limit: configuration.payloadLimit) }
     guard content.count <= transfers.limit else { throw .tooLarge(limit: transfers.limit) }
-    syncTransfers()
     var announcement = Announcement(
       head: TransferHead(
         origin: identity.value, number: 0, length: UInt32(truncatingIfNeeded: content.count),
@@ -33,29 +32,28 @@ extension Node {
         return try send(payload, topic: topic, order, isTagged: true, now: now)
       }
       return try broadcasts.broadcast(
-        payload, level: .reliable, isTagged: true, now: now, counters: &counters)
+        payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
     }
-    _ = transfers.start(content, announcement, now: now, counters: &counters, into: &effects)
+    _ = transfers.start(content, announcement, routes, now: now, counters: &counters, into: &effects)
     return TransferID(origin: identity, sequence: announcement.sequence)
   }
 
   /// Cancels a large message. One of this node is withdrawn everywhere where it is not complete yet; of one of another
-  /// member no more is taken here, and neighbours get it from each other.
+  /// member no more is received here, and neighbours get it from each other.
   ///
   /// - Returns: False when it is complete (for one of this node: when all neighbours have it) or not known.
   public mutating func cancelTransfer(_ id: TransferID, now: Instant, into effects: inout Effects) -> Bool {
-    syncTransfers()
-    guard transfers.cancel(id, now: now, counters: &counters, into: &effects) else { return false }
+    guard transfers.cancel(id, routes, now: now, counters: &counters, into: &effects) else { return false }
     settleLarge(into: &effects, now: now)
     guard id.origin == identity else { return true }
     var withdrawal = Announcement(
       head: TransferHead(origin: identity.value, number: 0, length: 0, unit: 0), isTagged: false, checksum: 0)
     withdrawal.isWithdrawal = true
     withdrawal.sequence = id.sequence
-    // When there is no room for it, the others give up in the end.
+    // When there is no room for it, the others time out in the end.
     withdrawal.withPayload { payload in
       _ = try? broadcasts.broadcast(
-        payload, level: .reliable, isTagged: true, now: now, counters: &counters)
+        payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
     }
     return true
   }
@@ -63,32 +61,30 @@ extension Node {
   /// Bytes of large messages that are held now.
   public var transferBytes: Int { transfers.used }
 
-  /// Tells the transfers which links there are, and which of them belong to the tree.
-  @inline(__always)
-  mutating func syncTransfers() {
-    transfers.up = links.up
-    transfers.eager = broadcasts.strategy == .plumtree ? broadcasts.tree.eager & links.up : links.up
+  /// The links and the tree, for large messages. Without Plumtree all links belong to the tree.
+  var routes: Routes {
+    @inline(__always) get {
+      Routes(links, eager: broadcasts.strategy == .plumtree ? broadcasts.tree.eager : .all)
+    }
   }
 
-  /// Takes a message about a transfer.
+  /// Handles a message about a transfer.
   ///
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onTransferMessage(
     _ kind: UInt8, _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
-    syncTransfers()
-    transfers.peers[slot].patience = links[slot].questionTime
-    transfers.peers[slot].lossShare = links[slot].lossShare
     let head = try TransferHead(from: &cursor)
     let isSettled =
       transfers.place(of: head.origin, head.number) == nil
       && broadcasts.streams.hasTaken(head.number, of: head.origin)
       && !transfers.isWaiting(head.origin, head.number)
     return try transfers.onLinkMessage(
-      kind, head, from: slot, &cursor, isSettled: isSettled, now: now, counters: &counters, into: &effects)
+      kind, head, from: slot, &cursor, isSettled: isSettled, routes, now: now, counters: &counters,
+      into: &effects)
   }
 
-  /// Has large messages with a topic or an order delivered at their place among the others.
+  /// Delivers large messages with a topic or an order at their position among the others.
   @inline(__always)
   mutating func settleLarge(into effects: inout Effects, now: Instant) {
     guard !transfers.settled.isEmpty || !transfers.heldBack.isEmpty else { return }
@@ -101,18 +97,11 @@ extension Node {
     for (announcement, content) in settled {
       let isTaken = order.settle(
         announcement, content, broadcasts.streams, counters: &counters, into: &effects)
-      if isTaken, content != nil { transfers.didHandOver(announcement) }
+      if isTaken, content != nil { transfers.didPassToOrder(announcement) }
     }
     for place in transfers.heldBack where !(transfers.heldMessage(place).map { order.holds($0) } ?? false) {
       transfers.didRelease(place, now: now)
     }
-  }
-
-  /// Does the due work for large messages.
-  mutating func advanceTransfers(now: Instant, into effects: inout Effects) {
-    syncTransfers()
-    guard now >= transfers.nextDeadline else { return }
-    transfers.advance(now: now, counters: &counters, into: &effects)
   }
 }
 
@@ -122,7 +111,7 @@ extension Node {
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
     guard transfers.canWait(run.header.origin) else { return false }
-    if let announcement = Announcement(payload, run, broadcasts.arrival) {
+    if let announcement = Announcement(payload, run) {
       takeAnnouncement(announcement, now: now, into: &effects)
     }
     return true
@@ -131,15 +120,14 @@ extension Node {
   mutating func takeAnnouncement(
     _ announcement: Announcement, now: Instant, into effects: inout Effects
   ) {
-    syncTransfers()
-    transfers.hear(announcement, now: now, counters: &counters, into: &effects)
+    transfers.hear(announcement, routes, now: now, counters: &counters, into: &effects)
   }
 }
 
 extension Announcement {
   /// Reads the announcement of a large message from a message of a run; nil when it is malformed.
-  init?(_ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ arrival: Arrival) {
+  init?(_ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun) {
     self.init(payload, origin: run.header.origin, sequence: run.sequence, hops: run.hops)
-    self.arrival = arrival
+    arrival = run.arrival
   }
 }

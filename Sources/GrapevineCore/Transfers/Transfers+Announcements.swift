@@ -1,4 +1,4 @@
-// Announcements of large messages, and those that wait for a place.
+// Announcements of large messages, and those that wait for room.
 
 extension Transfers {
   /// Announcements that wait at most, and those of one origin. Chosen here: more than a datagram holds.
@@ -20,31 +20,34 @@ extension Transfers {
       && waiting.contains { $0.origin == origin && UInt32(truncatingIfNeeded: $0.sequence) == number }
   }
 
-  /// Takes an announcement at once, or when there is a place for its message.
+  /// Handles an announcement at once, or when there is room for its message.
   mutating func hear(
-    _ announcement: Announcement, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ announcement: Announcement, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     let id = TransferID(origin: MemberID(announcement.origin), sequence: announcement.sequence)
     if announcement.isWithdrawal, cancelWaiting(id, counters: &counters, into: &effects) { return }
-    guard !onAnnouncement(announcement, now: now, counters: &counters, into: &effects) else { return }
+    guard !onAnnouncement(announcement, routes, now: now, counters: &counters, into: &effects) else { return }
     counters.transfersRefused &+= 1
     waiting.append(announcement)
     admitAt = min(admitAt, now + Self.admitDelay)
   }
 
-  /// Takes those that wait and for which there is a place.
-  mutating func admitWaiting(now: Instant, counters: inout Counters, into effects: inout Effects) {
+  /// Admits the queued announcements for which there is room.
+  mutating func admitWaiting(
+    _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
+  ) {
     guard now >= admitAt else { return }
     let candidates = waiting
     waiting.removeAll(keepingCapacity: true)
     for announcement in candidates
-    where !onAnnouncement(announcement, now: now, counters: &counters, into: &effects) {
+    where !onAnnouncement(announcement, routes, now: now, counters: &counters, into: &effects) {
       waiting.append(announcement)
     }
     admitAt = waiting.isEmpty ? .never : now + Self.admitDelay
   }
 
-  /// Cancels a message that waits for a place.
+  /// Cancels a message that waits for room.
   ///
   /// - Returns: Whether it was one of those.
   mutating func cancelWaiting(
@@ -59,11 +62,12 @@ extension Transfers {
     return true
   }
 
-  /// Begins to take an announced message, or ends one that is withdrawn.
+  /// Begins to receive an announced message, or ends one that is withdrawn.
   ///
-  /// - Returns: False when it must wait until there is a place.
+  /// - Returns: False when it must wait until there is room.
   mutating func onAnnouncement(
-    _ announcement: Announcement, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ announcement: Announcement, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) -> Bool {
     let id = TransferID(origin: MemberID(announcement.origin), sequence: announcement.sequence)
     guard isEnabled, announcement.origin != identity else {
@@ -74,12 +78,12 @@ extension Transfers {
     let number = UInt32(truncatingIfNeeded: announcement.sequence)
     if announcement.isWithdrawal {
       guard let place = place(of: announcement.origin, number), let transfer = places[place],
-        transfer.phase != .ended, transfer.phase != .complete || transfer.isUndelivered
+        transfer.awaitsDelivery
       else { return true }
       end(
         transfer,
         .cancelled(
-          transfer.id ?? id), now: now, counters: &counters, into: &effects)
+          transfer.id ?? id), routes, now: now, counters: &counters, into: &effects)
       return true
     }
     guard Int(announcement.length) <= limit else {
@@ -90,10 +94,7 @@ extension Transfers {
       return true
     }
     var found = place(of: announcement.origin, number)
-    if let place = found, let transfer = places[place],
-      transfer.head != announcement.head || transfer.wasUnannounced && transfer.phase == .ended
-    {
-      // Its fragments were forged, or came much too early: it begins anew.
+    if let place = found, let transfer = places[place], transfer.isSuperseded(by: announcement.head) {
       remove(place)
       found = nil
     }
@@ -109,14 +110,14 @@ extension Transfers {
     transfer.lastNew = now
     if transfer.phase == .waiting {
       if allocate(transfer) {
-        begin(transfer, now: now)
+        begin(transfer, routes, now: now)
       } else {
         counters.transfersRefused &+= 1
         schedule(transfer, at: now + 250_000_000)
       }
     }
     if transfer.received == transfer.count {
-      complete(transfer, now: now, counters: &counters, into: &effects)
+      complete(transfer, routes, now: now, counters: &counters, into: &effects)
     }
     return true
   }
@@ -124,8 +125,7 @@ extension Transfers {
   /// Large messages that were announced and not delivered.
   var undelivered: [MessageID] {
     let begun = places.compactMap { transfer in
-      guard let transfer, !transfer.isOwn,
-        transfer.phase == .waiting || transfer.phase == .receiving || transfer.isUndelivered
+      guard let transfer, !transfer.isOwn, transfer.awaitsDelivery
       else { return nil as Announcement? }
       return transfer.announcement
     }
@@ -133,7 +133,7 @@ extension Transfers {
   }
 }
 
-// Large messages that are still coming.
+// Large messages that are still being received.
 extension Transfers {
   /// Whether a large message of this number has been announced and is not complete here, or never will be.
   func isUnderWay(_ origin: UInt64, _ sequence: UInt64) -> Bool {

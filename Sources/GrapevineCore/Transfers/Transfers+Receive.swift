@@ -3,11 +3,11 @@
 extension Transfers {
   /// Reads the rest of a message about a transfer.
   ///
-  /// - Parameter isSettled: Whether the transfer is not known because it came and went already.
+  /// - Parameter isSettled: Whether the transfer is not known because it has ended already.
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onLinkMessage(
     _ kind: UInt8, _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, isSettled: Bool,
-    now: Instant,
+    _ routes: Routes, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
     switch kind {
@@ -18,9 +18,9 @@ extension Transfers {
       counters.fragmentsReceived &+= 1
       guard
         let transfer = try admit(
-          head, from: slot, isSettled: isSettled, now: now, counters: &counters, into: &effects)
+          head, from: slot, isSettled: isSettled, routes, now: now, counters: &counters, into: &effects)
       else { return true }
-      onFragment(transfer, index, bytes, from: slot, now: now, counters: &counters, into: &effects)
+      onFragment(transfer, index, bytes, from: slot, routes, now: now, counters: &counters, into: &effects)
     case MessageKind.parity:
       let block = Int(try cursor.read(UInt32.self))
       let row = Int(try cursor.read(UInt8.self))
@@ -31,11 +31,11 @@ extension Transfers {
       counters.parityReceived &+= 1
       guard
         let transfer = try admit(
-          head, from: slot, isSettled: isSettled, now: now, counters: &counters, into: &effects)
+          head, from: slot, isSettled: isSettled, routes, now: now, counters: &counters, into: &effects)
       else { return true }
-      onParity(transfer, block, row, bytes, from: slot, now: now, counters: &counters, into: &effects)
+      onParity(transfer, block, row, bytes, from: slot, routes, now: now, counters: &counters, into: &effects)
     case MessageKind.want:
-      try onWant(head, from: slot, &cursor, now: now)
+      try onWant(head, from: slot, &cursor, routes, now: now)
     case MessageKind.stop:
       guard let transfer = try known(head) else { return true }
       transfer.stopped.insert(slot)
@@ -51,7 +51,8 @@ extension Transfers {
         // Neighbours that wait for this node learn that it will not send it.
         refuse(head, slot, forGood: true)
       }
-      try onHave(head, held: held, flags: flags, from: slot, now: now, counters: &counters, into: &effects)
+      try onHave(
+        head, held: held, flags: flags, from: slot, routes, now: now, counters: &counters, into: &effects)
     default: throw .unknownKind
     }
     return true
@@ -64,18 +65,18 @@ extension Transfers {
     return transfer
   }
 
-  /// The transfer that a fragment belongs to, which may be the first of it; nil when it is not taken.
+  /// Returns the transfer that a fragment belongs to, which may be the first of it; nil when it is refused.
   private mutating func admit(
-    _ head: TransferHead, from slot: Int, isSettled: Bool, now: Instant,
+    _ head: TransferHead, from slot: Int, isSettled: Bool, _ routes: Routes, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Transfer? {
     if let transfer = try known(head) {
       guard transfer.phase == .waiting else { return transfer }
       guard allocate(transfer) else {
-        oweStop(transfer, slot, now: now)
+        oweStop(transfer, slot, routes, now: now)
         return nil
       }
-      begin(transfer, now: now)
+      begin(transfer, routes, now: now)
       return transfer
     }
     let isRefused = isRefused(head) || isSettled
@@ -93,11 +94,11 @@ extension Transfers {
       refuse(head, slot, forGood: false)
       return nil
     }
-    begin(transfer, now: now)
+    begin(transfer, routes, now: now)
     return transfer
   }
 
-  /// Whether no message like it is ever taken here.
+  /// Whether no message like it is ever accepted here.
   private func isRefused(_ head: TransferHead) -> Bool { !isEnabled || Int(head.length) > limit }
 
   private mutating func refuse(_ head: TransferHead, _ slot: Int, forGood: Bool) {
@@ -106,79 +107,83 @@ extension Transfers {
     peers[slot].refusesForGood = forGood
   }
 
-  /// A transfer has memory now and takes fragments.
-  mutating func begin(_ transfer: Transfer, now: Instant) {
+  /// Starts to receive the fragments of a transfer that has memory.
+  mutating func begin(_ transfer: Transfer, _ routes: Routes, now: Instant) {
     transfer.phase = .receiving
     transfer.lastNew = now
-    transfer.tree |= eager
+    transfer.tree |= routes.eager
     // Neighbours off the tree hear that it can be had here too.
-    oweHave(transfer, up - eager)
-    schedule(transfer, at: now + stallTime(transfer))
+    oweHave(transfer, routes.up - routes.eager, routes)
+    schedule(transfer, at: now + stallTime(transfer, routes))
   }
 
   private mutating func onFragment(
-    _ transfer: Transfer, _ index: Int, _ bytes: UnsafeRawBufferPointer, from slot: Int, now: Instant,
+    _ transfer: Transfer, _ index: Int, _ bytes: UnsafeRawBufferPointer, from slot: Int, _ routes: Routes,
+    now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) {
     guard transfer.phase == .receiving, let store = transfer.store else {
       counters.fragmentsUnwanted &+= 1
-      return oweStop(transfer, slot, now: now)
+      return oweStop(transfer, slot, routes, now: now)
     }
     guard !store.has(index) else {
       counters.fragmentsDuplicate &+= 1
       // The parent sends a fragment twice when it was asked for twice.
-      if transfer.parent != slot { oweStop(transfer, slot, now: now) }
+      if transfer.parent != slot { oweStop(transfer, slot, routes, now: now) }
       return
     }
     if let source = bytes.baseAddress {
       store.pointer(transfer.head, index).copyMemory(from: source, byteCount: bytes.count)
     }
     if transfer.parent == nil { transfer.parent = slot }
-    take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot))
+    take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot), routes)
     if index > transfer.highest { transfer.highest = index }
     transfer.lastNew = now
     if transfer.fruitless > 0 { (transfer.fruitless, transfer.tried) = (0, []) }
     let block = index / ErasureCode.blockLength
     if store.rowCount > 0, store.missing[block] > 0 {
-      recover(transfer, store, block, counters: &counters)
+      recover(transfer, store, block, routes, counters: &counters)
     }
-    didTake(transfer, now: now, counters: &counters, into: &effects)
+    didTake(transfer, routes, now: now, counters: &counters, into: &effects)
   }
 
-  /// Notes a fragment that was stored, so that it goes on to others.
-  private func take(_ transfer: Transfer, _ store: TransferStore, _ index: Int, source: UInt8) {
+  /// Records a fragment that was stored, so that it is sent to others.
+  private func take(
+    _ transfer: Transfer, _ store: TransferStore, _ index: Int, source: UInt8, _ routes: Routes
+  ) {
     if store.note(index, source: source), store.rowCount > 0 {
       let rows = store.rows.removeValue(forKey: UInt32(index / ErasureCode.blockLength))
       store.rowCount -= rows?.count ?? 0
     }
     guard let place = place(of: transfer) else { return }
-    mark(place, ready: transfer.targets(eager: eager))
+    markReady(place, on: transfer.targets(eager: routes.eager), routes)
   }
 
-  /// Checks whether the message is complete, which fragments are missing, and which neighbours must be told.
+  /// Checks whether the message is complete, which fragments are missing, and which neighbours must be notified.
   private mutating func didTake(
-    _ transfer: Transfer, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     transfer.raiseFloor()
     if transfer.received == transfer.count {
-      return complete(transfer, now: now, counters: &counters, into: &effects)
+      return complete(transfer, routes, now: now, counters: &counters, into: &effects)
     }
     tellProgress(transfer, into: &effects)
     let sixteenths = transfer.received * 16 / transfer.count
     if sixteenths > transfer.toldParent, let parent = transfer.parent {
       transfer.toldParent = sixteenths
-      oweHave(transfer, SlotSet(parent))
+      oweHave(transfer, SlotSet(parent), routes)
     }
     guard transfer.floor < transfer.highest else { return }
     var grace = Self.leastHoleGrace
-    if let parent = transfer.parent { grace = holeGrace(parent) }
+    if let parent = transfer.parent { grace = holeGrace(parent, routes) }
     let at = max(now + grace, transfer.askAt)
     if transfer.checkAt > at { schedule(transfer, at: at) }
   }
 
   /// How long a hole may be a fragment that is late: longer on a long way, where datagrams overtake each other by more.
-  private func holeGrace(_ slot: Int) -> Nanoseconds {
-    max(Self.leastHoleGrace, min(peers[slot].patience / 4, Self.longestHoleGrace))
+  private func holeGrace(_ slot: Int, _ routes: Routes) -> Nanoseconds {
+    max(Self.leastHoleGrace, min(routes.timeout(slot) / 4, Self.longestHoleGrace))
   }
 
   /// Its limits. Chosen here: `Configuration.reorderGrace`, and a tenth of the longest usual round trips.
@@ -187,11 +192,11 @@ extension Transfers {
 
   private mutating func onParity(
     _ transfer: Transfer, _ block: Int, _ row: Int, _ bytes: UnsafeRawBufferPointer, from slot: Int,
-    now: Instant, counters: inout Counters, into effects: inout Effects
+    _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     guard transfer.phase == .receiving, let store = transfer.store else {
       counters.fragmentsUnwanted &+= 1
-      return oweStop(transfer, slot, now: now)
+      return oweStop(transfer, slot, routes, now: now)
     }
     transfer.hasParity = true
     let key = UInt32(truncatingIfNeeded: block)
@@ -206,12 +211,13 @@ extension Transfers {
     store.rows[key, default: []].append(
       TransferStore.Row(number: UInt8(truncatingIfNeeded: row), bytes: Array(bytes)))
     store.rowCount += 1
-    guard recover(transfer, store, block, from: UInt8(truncatingIfNeeded: slot), counters: &counters) else {
+    guard recover(transfer, store, block, from: UInt8(truncatingIfNeeded: slot), routes, counters: &counters)
+    else {
       return
     }
     if transfer.parent == nil { transfer.parent = slot }
     transfer.lastNew = now
-    didTake(transfer, now: now, counters: &counters, into: &effects)
+    didTake(transfer, routes, now: now, counters: &counters, into: &effects)
   }
 
   /// Rows held at most: an eighth of the fragments, and enough for one block.
@@ -225,23 +231,23 @@ extension Transfers {
   @discardableResult
   private func recover(
     _ transfer: Transfer, _ store: TransferStore, _ block: Int, from source: UInt8 = TransferStore.ownSource,
-    counters: inout Counters
+    _ routes: Routes, counters: inout Counters
   ) -> Bool {
     let key = UInt32(truncatingIfNeeded: block)
     let order = Int(store.missing[block])
     guard order > 0, let rows = store.rows[key], rows.count >= order else { return false }
     for index in ErasureCode.recover(rows.prefix(order), block: block, of: transfer.head, in: store) {
-      take(transfer, store, index, source: source)
+      take(transfer, store, index, source: source, routes)
       counters.fragmentsRecovered &+= 1
     }
     return true
   }
 }
 
-// Words of neighbours.
+// Control messages from neighbours.
 extension Transfers {
   private mutating func onWant(
-    _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, now: Instant
+    _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, _ routes: Routes, now: Instant
   ) throws(DecodeError) {
     let count = try cursor.read(UInt8.self)
     guard count <= 32 else { throw .outOfRange }
@@ -249,7 +255,7 @@ extension Transfers {
     let transfer = try known(head)
     let isPaid = peers[slot].questions.pay(interval: 2_000_000, burst: 64, now: now)
     if let transfer, isPaid {
-      if !transfer.targets(eager: eager).contains(slot) {
+      if !transfer.targets(eager: routes.eager).contains(slot) {
         transfer.links[slot].cursor = UInt32(truncatingIfNeeded: transfer.received)
         transfer.links[slot].blocks = UInt32(truncatingIfNeeded: transfer.store?.finishedCount ?? 0)
       }
@@ -258,7 +264,7 @@ extension Transfers {
       transfer.satisfied.remove(slot)
       transfer.gone.remove(slot)
       // The neighbour that asks may not know how few fragments are here.
-      oweHave(transfer, bit)
+      oweHave(transfer, bit, routes)
     }
     let place = place(of: head.origin, head.number)
     if isPaid, let place { forgetWants(slot, of: place) }
@@ -270,24 +276,24 @@ extension Transfers {
       let length = try cursor.readVariable(in: 1...UInt64(UInt32.max))
       guard first + length <= UInt64(head.count) else { throw .outOfRange }
       position = first + length
-      guard isPaid, let place, Int(peers[slot].wantCount) < Self.wantsPerLink else { continue }
-      let at = (Int(peers[slot].wantFirst) + Int(peers[slot].wantCount)) % Self.wantsPerLink
-      wants.ranges[slot * Self.wantsPerLink + at] = WantedRange(
+      guard isPaid, let place else { continue }
+      let range = WantedRange(
         place: UInt32(place), next: UInt32(truncatingIfNeeded: first),
         end: UInt32(truncatingIfNeeded: position))
-      peers[slot].wantCount += 1
+      wants.ranges.append(range, on: slot)
     }
-    if let place, isPaid { mark(place, ready: bit) }
+    if let place, isPaid { markReady(place, on: bit, routes) }
   }
 
   private mutating func onHave(
-    _ head: TransferHead, held: UInt32, flags: UInt8, from slot: Int, now: Instant, counters: inout Counters,
+    _ head: TransferHead, held: UInt32, flags: UInt8, from slot: Int, _ routes: Routes, now: Instant,
+    counters: inout Counters,
     into effects: inout Effects
   ) throws(DecodeError) {
     guard let transfer = try known(head) else { return }
     let bit = SlotSet(slot)
     if flags & TransferHave.asks != 0, peers[slot].questions.pay(interval: 2_000_000, burst: 64, now: now) {
-      oweHave(transfer, bit)
+      oweHave(transfer, bit, routes)
     }
     if flags & TransferHave.isGone != 0 {
       transfer.gone.insert(slot)
@@ -304,7 +310,7 @@ extension Transfers {
       }
       if flags & TransferHave.isPushed != 0, transfer.phase == .receiving, transfer.parent == slot {
         transfer.isPushed = true
-        transfer.askAt = max(transfer.askAt, now + holeGrace(slot))
+        transfer.askAt = max(transfer.askAt, now + holeGrace(slot, routes))
         schedule(transfer, at: transfer.askAt)
       }
       if Int(held) == head.count {
@@ -312,6 +318,6 @@ extension Transfers {
         if let place = place(of: transfer) { forgetWants(slot, of: place) }
       }
     }
-    noteHandover(transfer, now: now, counters: &counters, into: &effects)
+    noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
   }
 }

@@ -4,7 +4,7 @@
 enum TransferHave {
   /// The sender wants to hear the same of the receiver.
   static let asks: UInt8 = 1
-  /// The sender has given the message up.
+  /// The sender has dropped the message.
   static let isGone: UInt8 = 2
   /// The sender has pushed all of it on this link.
   static let isPushed: UInt8 = 4
@@ -13,19 +13,19 @@ enum TransferHave {
 }
 
 extension Transfers {
-  /// Whether words are owed on a link.
+  /// Whether control messages are pending on a link.
   @inline(__always)
   func owesControl(_ slot: Int) -> Bool {
     refusing.contains(slot) || !occupied.isEmpty && !peers[slot].controlDue.isEmpty
   }
 
-  /// Whether fragments may be owed on a link.
+  /// Whether fragments may be pending on a link.
   @inline(__always)
   func hasFragments(_ slot: Int) -> Bool {
-    !occupied.isEmpty && (!peers[slot].ready.isEmpty || peers[slot].wantCount > 0)
+    !occupied.isEmpty && (!peers[slot].ready.isEmpty || wants?.ranges.isEmpty(slot) == false)
   }
 
-  /// Writes the words that are owed on a link, as many as fit.
+  /// Writes the pending control messages of a link, as many as fit.
   ///
   /// - Returns: Whether any was written: they are to be acknowledged.
   mutating func writeControl(_ slot: Int, to writer: inout Writer, counters: inout Counters) -> Bool {
@@ -53,7 +53,7 @@ extension Transfers {
         transfer.asksHave.remove(slot)
         transfer.head.write(MessageKind.have, to: &writer)
         // A message without an announcement cannot be delivered. It counts as incomplete, and when it was ended, as
-        // not given up.
+        // not dropped.
         let isAnnounced = transfer.announcement != nil
         let most = isAnnounced ? transfer.count : transfer.count - 1
         writer.write(UInt32(truncatingIfNeeded: min(transfer.received, most)))
@@ -103,7 +103,7 @@ extension Transfers {
   ///
   /// - Returns: Whether one was written.
   mutating func writeFragment(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ routes: Routes, now: Instant, counters: inout Counters
   ) -> Bool {
     // Nothing that is not longer than a head fits beside much else.
     guard writer.remaining >= 1 + TransferHead.byteCount + 5 else { return false }
@@ -111,16 +111,16 @@ extension Transfers {
     switch writeWanted(slot, to: &writer, now: now, counters: &counters) {
     case .written: return true
     case .full:
-      if isEmpty { peers[slot].wantCount = 0 }
+      if isEmpty { wants?.ranges.removeAll(on: slot) }
       return false
     case .none: break
     }
-    // Transfers take turns.
+    // Transfers are served in turn.
     let earlier = SlotSet.below(Int(peers[slot].turn))
     var rest = peers[slot].ready
     while let place = (rest - earlier).first ?? rest.first {
       rest.remove(place)
-      switch push(place, slot, to: &writer, now: now, counters: &counters) {
+      switch push(place, slot, to: &writer, routes, now: now, counters: &counters) {
       case .written:
         peers[slot].turn = UInt8((place + 1) % Self.capacity)
         return true
@@ -140,28 +140,26 @@ extension Transfers {
   private func writeWanted(
     _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
   ) -> Outcome {
-    guard peers[slot].wantCount > 0, let wants else { return .none }
+    guard let wants else { return .none }
     var looked = 0
-    while peers[slot].wantCount > 0, looked < Self.lookupsPerDatagram {
-      let at = slot * Self.wantsPerLink + Int(peers[slot].wantFirst)
-      let range = wants.ranges[at]
+    while !wants.ranges.isEmpty(slot), looked < Self.lookupsPerDatagram {
+      let range = wants.ranges[first: slot]
       looked += 1
       if range.next < range.end, let transfer = places[Int(range.place)], let store = transfer.store {
         let index = Int(range.next)
         let position = index < transfer.count ? store.positions[index] : 0
-        // Fragments that are not here, or not pushed yet, are pushed when their turn comes.
+        // Fragments that are not here, or not pushed yet, are pushed in their turn.
         if position != 0, position <= transfer.links[slot].cursor {
           guard write(transfer, store, index, to: &writer) else { return .full }
-          wants.ranges[at].next += 1
+          wants.ranges[first: slot].next += 1
           noteServed(transfer, now: now)
           counters.fragmentsSent &+= 1
           counters.fragmentsRepaired &+= 1
           return .written
         }
-        wants.ranges[at].next += 1
+        wants.ranges[first: slot].next += 1
       } else {
-        peers[slot].wantFirst = UInt8((Int(peers[slot].wantFirst) + 1) % Self.wantsPerLink)
-        peers[slot].wantCount -= 1
+        wants.ranges.removeFirst(on: slot)
       }
     }
     return .none
@@ -182,14 +180,15 @@ extension Transfers {
   }
 
   private func push(
-    _ place: Int, _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ place: Int, _ slot: Int, to writer: inout Writer, _ routes: Routes, now: Instant,
+    counters: inout Counters
   ) -> Outcome {
     guard let transfer = places[place], let store = transfer.store,
-      transfer.targets(eager: eager).contains(slot)
+      transfer.targets(eager: routes.eager).contains(slot)
     else { return .none }
     if ablations.contains(.pipelining), transfer.phase != .complete { return .none }
     while true {
-      if transfer.links[slot].parityLeft == 0 { considerParity(transfer, store, slot) }
+      if transfer.links[slot].parityLeft == 0 { considerParity(transfer, store, slot, routes) }
       if transfer.links[slot].parityLeft > 0 {
         guard writeParity(transfer, store, slot, to: &writer, counters: &counters) else { return .full }
         return .written
@@ -201,7 +200,7 @@ extension Transfers {
         guard write(transfer, store, index, to: &writer) else { return .full }
         transfer.links[slot].cursor += 1
         // The end is announced, so that lost fragments are requested at once.
-        if cursor + 1 == transfer.count { oweHave(transfer, SlotSet(slot)) }
+        if cursor + 1 == transfer.count { oweHave(transfer, SlotSet(slot), routes) }
         noteServed(transfer, now: now)
         counters.fragmentsSent &+= 1
         return .written
@@ -210,8 +209,8 @@ extension Transfers {
     }
   }
 
-  /// Owes parity for a block once all of it has gone out on a link that loses frames.
-  private func considerParity(_ transfer: Transfer, _ store: TransferStore, _ slot: Int) {
+  /// Schedules parity for a block once all of it has been sent on a link that loses frames.
+  private func considerParity(_ transfer: Transfer, _ store: TransferStore, _ slot: Int, _ routes: Routes) {
     while Int(transfer.links[slot].blocks) < store.finishedCount {
       let finished = store.finishedBlock(Int(transfer.links[slot].blocks))
       guard finished.position <= transfer.links[slot].cursor else { return }
@@ -220,7 +219,7 @@ extension Transfers {
         ErasureCode.blockLength, transfer.count - Int(finished.block) * ErasureCode.blockLength)
       let rows =
         ablations.contains(.parity)
-        ? 0 : Self.parityRows(lossShare: peers[slot].lossShare, fragments: fragments)
+        ? 0 : Self.parityRows(lossShare: routes.lossShare(slot), fragments: fragments)
       guard rows > 0 else { continue }
       transfer.links[slot].parityBlock = finished.block
       transfer.links[slot].parityLeft = UInt8(rows)

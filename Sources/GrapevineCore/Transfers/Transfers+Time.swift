@@ -4,73 +4,75 @@
 extension Transfers {
   /// The silence after which another neighbour is asked: four times the time of a question, and more after each
   /// fruitless turn. The floor is chosen here: above the pauses of a busy machine.
-  func stallTime(_ transfer: Transfer) -> Nanoseconds {
-    let patience = transfer.parent.map { peers[$0].patience } ?? longestPatience
+  func stallTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
+    let timeout = transfer.parent.map { routes.timeout($0) } ?? longestTimeout(routes)
     // A node that passes on only complete messages keeps its children waiting for long.
     let base: Nanoseconds =
       ablations.contains(.pipelining) && transfer.received == 0 ? 120_000_000_000 : 250_000_000
-    return min(max(base, 4 * patience) << UInt64(min(transfer.fruitless, 3)), max(base, 2_000_000_000))
+    return min(max(base, 4 * timeout) << UInt64(min(transfer.fruitless, 3)), max(base, 2_000_000_000))
   }
 
-  private var longestPatience: Nanoseconds {
+  private func longestTimeout(_ routes: Routes) -> Nanoseconds {
     var longest: Nanoseconds = 0
-    for slot in up {
-      longest = max(longest, peers[slot].patience)
+    for slot in routes.up {
+      longest = max(longest, routes.timeout(slot))
     }
     return longest
   }
 
   /// Time that a question for holes has before it is asked again. The floor is chosen here.
-  private func questionTime(_ transfer: Transfer) -> Nanoseconds {
-    max(20_000_000, transfer.parent.map { peers[$0].patience } ?? 0)
+  private func questionTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
+    max(20_000_000, transfer.parent.map { routes.timeout($0) } ?? 0)
   }
 
   /// Does the work that is due.
-  mutating func advance(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    admitWaiting(now: now, counters: &counters, into: &effects)
+  mutating func advance(_ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects)
+  {
+    admitWaiting(routes, now: now, counters: &counters, into: &effects)
     guard now >= nextCheck else { return }
     nextCheck = .never
     for place in occupied {
       guard let transfer = places[place] else { continue }
       if now >= transfer.checkAt {
         transfer.checkAt = .never
-        check(transfer, place, now: now, counters: &counters, into: &effects)
+        check(transfer, place, routes, now: now, counters: &counters, into: &effects)
       }
       if places[place] === transfer { nextCheck = min(nextCheck, transfer.checkAt) }
     }
   }
 
   private mutating func check(
-    _ transfer: Transfer, _ place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ place: Int, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     switch transfer.phase {
     case .waiting:
       if allocate(transfer) {
-        begin(transfer, now: now)
-        seek(transfer, now: now)
+        begin(transfer, routes, now: now)
+        seek(transfer, routes, now: now)
       } else if now >= transfer.lastNew + patience {
-        fail(transfer, .noMemory, now: now, counters: &counters, into: &effects)
+        fail(transfer, .noMemory, routes, now: now, counters: &counters, into: &effects)
       } else {
         schedule(transfer, at: now + 250_000_000)
       }
     case .receiving:
-      checkHoles(transfer, place, now: now, counters: &counters, into: &effects)
+      checkHoles(transfer, place, routes, now: now, counters: &counters, into: &effects)
     case .complete, .ended:
       if transfer.isUndelivered, !transfer.isHeldBack {
         deliver(transfer, counters: &counters, into: &effects)
       }
-      // The last that did not have it may have gone.
-      noteHandover(transfer, now: now, counters: &counters, into: &effects)
+      // The last that did not have it may have disconnected.
+      noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
       let isWaitedFor = transfer.isOwn && transfer.phase == .complete && !transfer.isHandedOver
-      if isWaitedFor { askHandover(transfer, now: now) }
-      // When it goes on, that is said.
+      if isWaitedFor { askHandover(transfer, routes, now: now) }
+      // `didRelease` schedules it again.
       guard !transfer.isHeldBack else { return }
       if transfer.isUndelivered {
         schedule(transfer, at: now + 100_000_000)
       } else if now < transfer.endsAt {
         schedule(transfer, at: isWaitedFor ? min(transfer.endsAt, now + 500_000_000) : transfer.endsAt)
       } else {
-        // A message that was not handed over in all this time is given up.
+        // A message that was not handed over in all this time has failed.
         if isWaitedFor, let id = transfer.id {
           counters.transfersFailed &+= 1
           effects.transfers.append(.failed(id, .unavailable))
@@ -81,35 +83,37 @@ extension Transfers {
   }
 
   private mutating func checkHoles(
-    _ transfer: Transfer, _ place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ place: Int, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     let isComplete = transfer.received == transfer.count
     // A message that nobody announces is not held for long.
     let limit = transfer.announcement == nil ? min(patience, 10_000_000_000) : patience
     guard now < transfer.lastNew + limit else {
       transfer.wasUnannounced = transfer.announcement == nil
-      return fail(transfer, .unavailable, now: now, counters: &counters, into: &effects)
+      return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
     }
     let giveUpAt = transfer.lastNew + limit
     guard !isComplete else { return schedule(transfer, at: giveUpAt) }
-    let stallAt = transfer.lastNew + stallTime(transfer)
-    if now >= stallAt || transfer.parent == nil && transfer.received > 0 && now >= transfer.askAt {
-      seek(transfer, now: now)
-      return schedule(transfer, at: max(now + stallTime(transfer), transfer.askAt))
+    let stallAt = transfer.lastNew + stallTime(transfer, routes)
+    let hasLostParent = transfer.parent == nil && transfer.received > 0
+    if now >= stallAt || hasLostParent && now >= transfer.askAt {
+      seek(transfer, routes, now: now)
+      return schedule(transfer, at: max(now + stallTime(transfer, routes), transfer.askAt))
     }
     var next = min(stallAt, giveUpAt)
-    // Fragments of a block do not count as missing while its parity may still come.
+    // Fragments of a block do not count as missing while its parity may still arrive.
     let highest = transfer.highest
     let passed =
       transfer.isPushed
       ? transfer.count
       : transfer.hasParity ? highest / ErasureCode.blockLength * ErasureCode.blockLength : highest
     // Fragments behind the last one that arrived may still be on their way.
-    let quietAt = transfer.lastNew + 2 * questionTime(transfer)
+    let quietAt = transfer.lastNew + 2 * questionTime(transfer, routes)
     let isQuiet = transfer.received > 0 && now >= quietAt
     if transfer.floor < passed || isQuiet, let parent = transfer.parent {
       if now >= transfer.askAt {
-        ask(transfer, parent, end: isQuiet ? transfer.count : passed, now: now)
+        ask(transfer, parent, end: isQuiet ? transfer.count : passed, routes, now: now)
       }
       next = min(next, transfer.askAt)
     } else if transfer.received > 0 {
@@ -119,25 +123,27 @@ extension Transfers {
   }
 
   /// Asks a neighbour for all that is missing up to `end`.
-  private mutating func ask(_ transfer: Transfer, _ slot: Int, end: Int, now: Instant) {
+  private mutating func ask(_ transfer: Transfer, _ slot: Int, end: Int, _ routes: Routes, now: Instant) {
     transfer.wantEnd = end
-    transfer.askAt = now + questionTime(transfer)
+    transfer.askAt = now + questionTime(transfer, routes)
     transfer.owesWant.insert(slot)
-    mark(transfer, controlDue: SlotSet(slot))
+    markControl(transfer, on: SlotSet(slot), routes)
   }
 
-  /// Turns to another neighbour: one that has all of it, or else the most; of those that say nothing, any in turn.
-  mutating func seek(_ transfer: Transfer, now: Instant) {
-    var choices = up - transfer.gone - transfer.tried
+  /// Turns to another neighbour: one that has all of it, or else the most; of those that report nothing, any in turn.
+  mutating func seek(_ transfer: Transfer, _ routes: Routes, now: Instant) {
+    var choices = routes.up - transfer.gone - transfer.tried
     if let parent = transfer.parent, !(choices - SlotSet(parent)).isEmpty {
       choices.remove(parent)
     }
     if choices.isEmpty {
       transfer.tried = []
-      choices = up - transfer.gone
+      choices = routes.up - transfer.gone
     }
-    // Far neighbours come last: their fragments cross an ocean, and near members may be asking them too.
-    for slot in choices - quiet where transfer.links[slot].held > 0 { choices = choices - quiet }
+    // Far neighbours are the last choice: their fragments cross an ocean, and near members may be asking them too.
+    for slot in choices - routes.quiet where transfer.links[slot].held > 0 {
+      choices = choices - routes.quiet
+    }
     var best: Int?
     var most: UInt32 = 0
     for slot in choices {
@@ -153,15 +159,15 @@ extension Transfers {
     transfer.tried.insert(best)
     transfer.toldParent = 0
     transfer.isPushed = false
-    ask(transfer, best, end: transfer.count, now: now)
+    ask(transfer, best, end: transfer.count, routes, now: now)
   }
 
   /// Asks neighbours how far they are with a message of this node.
-  private func askHandover(_ transfer: Transfer, now: Instant) {
-    let others = up - transfer.satisfied - transfer.gone
+  private func askHandover(_ transfer: Transfer, _ routes: Routes, now: Instant) {
+    let others = routes.up - transfer.satisfied - transfer.gone
     guard transfer.phase == .complete, !others.isEmpty else { return }
     transfer.asksHave |= others
-    mark(transfer, controlDue: others)
+    markControl(transfer, on: others, routes)
   }
 }
 
@@ -169,9 +175,10 @@ extension Transfers {
 extension Transfers {
   /// Begins a message of this node.
   ///
-  /// - Returns: False when there is no memory or no place for it.
+  /// - Returns: False when there is no memory or no index for it.
   mutating func start(
-    _ content: LargeContent, _ announcement: Announcement, now: Instant, counters: inout Counters,
+    _ content: LargeContent, _ announcement: Announcement, _ routes: Routes, now: Instant,
+    counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
     guard let place = add(announcement.head, isOwn: true, isAnnounced: true, now: now),
@@ -186,13 +193,13 @@ extension Transfers {
     transfer.announcement = announcement
     transfer.phase = .complete
     transfer.floor = transfer.count
-    transfer.tree = eager
+    transfer.tree = routes.eager
     keep(transfer, now: now)
     counters.transfersSent &+= 1
-    mark(place, ready: transfer.targets(eager: eager))
-    oweHave(transfer, up - eager)
+    markReady(place, on: transfer.targets(eager: routes.eager), routes)
+    oweHave(transfer, routes.up - routes.eager, routes)
     schedule(transfer, at: now + 500_000_000)
-    guard !up.isEmpty else {
+    guard !routes.up.isEmpty else {
       // There is nobody to hand it to.
       didHandOver(transfer, now: now)
       effects.transfers.append(
@@ -201,17 +208,17 @@ extension Transfers {
           bytes: Int(transfer.head.length)))
       return true
     }
-    noteHandover(transfer, now: now, counters: &counters, into: &effects)
+    noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
     return true
   }
 
-  /// How long a message is kept for late neighbours. Short ones take little memory, so they are still here when a part
-  /// of the cluster comes back that was cut off for a minute or two.
+  /// How long a message is kept for late neighbours. Short ones use little memory, so they are still here when a part
+  /// of the cluster reconnects that was cut off for a minute or two.
   func keepingTime(_ transfer: Transfer) -> Nanoseconds {
     Int(transfer.head.length) <= Self.shortLength ? 4 * linger : linger
   }
 
-  /// The bytes of a short one. Chosen here: all that are kept at a time take up to 1 MiB.
+  /// The bytes of a short one. Chosen here: all that are kept at a time use up to 1 MiB.
   private static var shortLength: Int { 16 << 10 }
 
   /// Keeps a message of this node for neighbours that do not have it yet.
@@ -239,16 +246,17 @@ extension Transfers {
 
   /// All fragments are here.
   mutating func complete(
-    _ transfer: Transfer, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     guard let announcement = transfer.announcement, let store = transfer.store else {
-      // The announcement, with the right checksum, has not come yet.
+      // The announcement, with the right checksum, has not arrived yet.
       return schedule(transfer, at: now + 1_000_000_000)
     }
     guard store.content.checksum == announcement.checksum else {
       transfer.damage += 1
       guard transfer.damage < 2 else {
-        return fail(transfer, .damaged, now: now, counters: &counters, into: &effects)
+        return fail(transfer, .damaged, routes, now: now, counters: &counters, into: &effects)
       }
       counters.transfersDamaged &+= 1
       store.reset(transfer.head)
@@ -259,14 +267,14 @@ extension Transfers {
         transfer.links[slot].parityLeft = 0
       }
       transfer.askAt = now
-      return schedule(transfer, at: now + stallTime(transfer))
+      return schedule(transfer, at: now + stallTime(transfer, routes))
     }
     transfer.phase = .complete
     transfer.endsAt = now + keepingTime(transfer)
     store.rows = [:]
     counters.transfersReceived &+= 1
-    oweHave(transfer, up)
-    if let place = place(of: transfer) { mark(place, ready: transfer.targets(eager: eager)) }
+    oweHave(transfer, routes.up, routes)
+    if let place = place(of: transfer) { markReady(place, on: transfer.targets(eager: routes.eager), routes) }
     effects.transfers.append(
       .completed(
         TransferID(origin: MemberID(transfer.head.origin), sequence: announcement.sequence),
@@ -276,7 +284,7 @@ extension Transfers {
     schedule(transfer, at: transfer.isUndelivered ? now + 100_000_000 : transfer.endsAt)
   }
 
-  /// Gives a complete message to the application, if it has room.
+  /// Delivers a complete message to the application, if it has room.
   private mutating func deliver(
     _ transfer: Transfer, counters: inout Counters, into effects: inout Effects
   ) {
@@ -301,17 +309,19 @@ extension Transfers {
   }
 
   mutating func fail(
-    _ transfer: Transfer, _ failure: TransferFailure, now: Instant, counters: inout Counters,
+    _ transfer: Transfer, _ failure: TransferFailure, _ routes: Routes, now: Instant,
+    counters: inout Counters,
     into effects: inout Effects
   ) {
     counters.transfersFailed &+= 1
     end(
-      transfer, transfer.id.map { .failed($0, failure) }, now: now, counters: &counters, into: &effects)
+      transfer, transfer.id.map { .failed($0, failure) }, routes, now: now, counters: &counters,
+      into: &effects)
   }
 
   /// Ends a transfer, and remembers it for a while.
   mutating func end(
-    _ transfer: Transfer, _ update: TransferUpdate?, now: Instant, counters: inout Counters,
+    _ transfer: Transfer, _ update: TransferUpdate?, _ routes: Routes, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
     if !transfer.isOwn, transfer.phase != .complete || transfer.isUndelivered,
@@ -328,9 +338,9 @@ extension Transfers {
     transfer.parent = nil
     // Neighbours that send it can stop, and those that hoped to get it from here learn that they will not.
     if !transfer.isOwn {
-      oweHave(transfer, up)
-      for slot in transfer.tree & eager & up {
-        oweStop(transfer, slot, now: now)
+      oweHave(transfer, routes.up, routes)
+      for slot in transfer.tree & routes.eager & routes.up {
+        oweStop(transfer, slot, routes, now: now)
       }
     }
     schedule(transfer, at: transfer.endsAt)
@@ -341,18 +351,17 @@ extension Transfers {
   ///
   /// - Returns: Whether there was anything to cancel.
   mutating func cancel(
-    _ id: TransferID, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ id: TransferID, _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     guard let place = place(of: id.origin.value, UInt32(truncatingIfNeeded: id.sequence)),
-      let transfer = places[place], transfer.phase != .ended,
-      transfer.isOwn ? !transfer.isHandedOver : transfer.phase != .complete || transfer.isHeldBack
+      let transfer = places[place], transfer.isCancellable
     else { return cancelWaiting(id, counters: &counters, into: &effects) }
     counters.transfersCancelled &+= 1
-    end(transfer, .cancelled(id), now: now, counters: &counters, into: &effects)
+    end(transfer, .cancelled(id), routes, now: now, counters: &counters, into: &effects)
     return true
   }
 
-  /// Tells the application of progress, in steps of a hundredth.
+  /// Notifies the application of progress, in steps of a hundredth.
   func tellProgress(_ transfer: Transfer, into effects: inout Effects) {
     let share = transfer.received * 100 / transfer.count
     guard share > transfer.toldShare, let id = transfer.id else { return }
@@ -362,17 +371,18 @@ extension Transfers {
       .progress(id, held: min(total, transfer.received * transfer.head.size), total: total))
   }
 
-  /// Tells how far all neighbours are with a message of this node.
+  /// Notifies the application how far all neighbours are with a message of this node.
   func noteHandover(
-    _ transfer: Transfer, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ transfer: Transfer, _ routes: Routes, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     guard transfer.isOwn, transfer.phase == .complete, !transfer.isHandedOver, let id = transfer.id else {
       return
     }
     var least = UInt32(truncatingIfNeeded: transfer.count)
-    let rest = up - transfer.satisfied - transfer.gone
+    let rest = routes.up - transfer.satisfied - transfer.gone
     guard !rest.isEmpty else {
-      guard !up.isEmpty else { return }
+      guard !routes.up.isEmpty else { return }
       didHandOver(transfer, now: now)
       return effects.transfers.append(.completed(id, bytes: Int(transfer.head.length)))
     }

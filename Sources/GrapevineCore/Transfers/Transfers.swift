@@ -1,28 +1,21 @@
-// Large messages: fragments that travel the tree as they come.
+// Large messages: fragments that travel the tree as they arrive.
 //
 // The origin announces a message in a small broadcast and pushes its fragments on the links of the broadcast tree. A
-// member pushes each fragment on at once, before it has the rest (pipelining), so a message takes about one
+// member pushes each fragment on at once, before it has the rest (pipelining), so a message needs about one
 // transmission and a delay for each hop, and not a transmission for each hop. A member that misses a fragment asks
 // its parent. After a while without news it turns to another neighbour. Where a link loses frames, rows of parity
 // follow each block, as many as the loss makes necessary, so that few holes need a round trip.
 
 /// The state of one link for all transfers.
 struct TransferPeer: BitwiseCopyable {
-  /// Transfers that may have something for it; those that have a word for it.
+  /// Transfers that may have something for it; those that have a control message for it.
   var ready: SlotSet = []
   var controlDue: SlotSet = []
-  /// Ranges asked for: a ring.
-  var wantFirst: UInt8 = 0
-  var wantCount: UInt8 = 0
   /// The transfer to look at first.
   var turn: UInt8 = 0
-  /// The unknown transfer that its other end is told to stop, and whether there is nothing to wait for.
+  /// The unknown transfer to send a STOP for, and whether there is nothing to wait for.
   var refusesForGood = false
   var refusal = TransferHead(origin: 0, number: 0, length: 0, unit: 0)
-  /// The round trip with its deviation.
-  var patience: Nanoseconds = 0
-  /// The share of frames that are lost on it, of 65,536.
-  var lossShare: UInt32 = 0
   /// Questions that the other end may ask.
   var questions = Allowance()
 }
@@ -36,9 +29,9 @@ struct WantedRange: BitwiseCopyable {
 
 /// The ranges that all links asked for: a ring for each.
 final class WantTable {
-  let ranges: FixedTable<WantedRange>
+  let ranges: RequestRing<WantedRange>
 
-  init(slots: Int) { ranges = FixedTable(count: slots * Transfers.wantsPerLink) }
+  init(slots: Int) { ranges = RequestRing(links: slots, capacity: Transfers.wantsPerLink) }
 }
 
 /// All large messages of a node.
@@ -54,33 +47,28 @@ struct Transfers: ~Copyable {
   let unit: UInt8
   let ablations: Ablations
   let slots: Int
-  /// By place; the bit of a place in masks of transfers is its number. Empty until there is one.
+  /// By index, which is also its number in sets of transfers. Empty until there is one.
   var places: [Transfer?]
   var occupied: SlotSet = []
-  /// Links with a refusal to tell.
+  /// Links with a refusal to send.
   var refusing: SlotSet = []
   let peers: FixedTable<TransferPeer>
   /// Requests of neighbours; nil before the first one.
   var wants: WantTable?
-  /// Bytes that stores take.
+  /// Bytes that stores use.
   private(set) var used = 0
   var nextCheck = Instant.never
-  var up: SlotSet = []
-  /// Links that belong to the broadcast tree.
-  var eager: SlotSet = []
-  /// Far links on which messages are only announced.
-  var quiet: SlotSet = []
-  /// The place that was looked for last.
+  /// The index that was looked for last.
   private var lastFound = 0
 
   /// Transfers known at a time, those kept for late neighbours and those remembered among them.
   static let capacity = 64
   /// Ranges that one link can ask for.
   static let wantsPerLink = 64
-  /// The share of the memory that messages may take which nobody has announced. Chosen here: a neighbour that makes
+  /// The share of the memory that messages may use which nobody has announced. Chosen here: a neighbour that makes
   /// messages up cannot keep out others.
   static let unannouncedShare = 4
-  /// Places that messages which nobody has announced may take, and those of one other member under way.
+  /// Entries that unannounced messages may use, and those of one other member under way.
   static let unannouncedLimit = capacity / 4
   static let originLimit = capacity / 2
 
@@ -100,12 +88,13 @@ struct Transfers: ~Copyable {
     peers = FixedTable(count: slots)
   }
 
-  /// Bytes that the tables and the messages of a configuration take at most.
+  /// Returns the bytes that the tables and the messages of a configuration use at most.
   static func bytes(_ configuration: Configuration) -> Int {
     let peers = configuration.linkSlots * MemoryLayout<TransferPeer>.stride
     guard let rules = configuration.transfers else { return peers }
     let link =
-      wantsPerLink * MemoryLayout<WantedRange>.stride + capacity * MemoryLayout<TransferLink>.stride
+      RequestRing<WantedRange>.bytes(links: 1, capacity: wantsPerLink) + capacity
+      * MemoryLayout<TransferLink>.stride
     return peers + rules.memory + capacity * LargeContent.margin + configuration.linkSlots * link
   }
 
@@ -127,31 +116,31 @@ struct Transfers: ~Copyable {
     lost.append(id)
   }
 
-  /// Messages with a topic or an order that are here as a whole, or that will not come; taken by the node.
+  /// Messages with a topic or an order that are here as a whole, or that will not arrive; removed by the node.
   var settled: [(announcement: Announcement, content: LargeContent?)] = []
 
-  /// Places of those that were taken and may still wait for others to be delivered first.
+  /// Indices of those that were accepted and may still wait for others to be delivered first.
   var heldBack: SlotSet = []
 
-  /// Announcements that wait for a place, and when they are looked at.
+  /// Announcements that wait for room, and when they are looked at.
   var waiting: [Announcement] = []
   var admitAt = Instant.never
 
   /// When work is due, apart from output that waits for a link.
   var nextDeadline: Instant { min(nextCheck, admitAt) }
 
-  /// Whether this node's messages have gone to all neighbours.
-  var isHandedOver: Bool {
+  /// Whether this node's messages have reached all neighbours.
+  func isHandedOver(_ routes: Routes) -> Bool {
     !places.contains { transfer in
       guard let transfer, transfer.isOwn, transfer.phase == .complete else { return false }
-      return !(up - transfer.satisfied - transfer.gone).isEmpty
+      return !(routes.up - transfer.satisfied - transfer.gone).isEmpty
     }
   }
 }
 
-// Places.
+// The table.
 extension Transfers {
-  /// The place of a transfer.
+  /// Returns the index of a transfer.
   @inline(__always)
   mutating func place(of origin: UInt64, _ number: UInt32) -> Int? {
     guard !occupied.isEmpty else { return nil }
@@ -167,7 +156,7 @@ extension Transfers {
     return nil
   }
 
-  /// Puts a new transfer into a place: that of one that is only remembered if need be, or, for one that is announced,
+  /// Adds a transfer. In a full table it uses the entry of one that is only remembered, or, if it is announced,
   /// of one that is not.
   mutating func add(_ head: TransferHead, isOwn: Bool, isAnnounced: Bool, now: Instant) -> Int? {
     guard isOwn || hasPlaces(head, isAnnounced: isAnnounced) else { return nil }
@@ -200,7 +189,7 @@ extension Transfers {
     }
   }
 
-  /// Takes its memory from a transfer.
+  /// Frees the memory of a transfer.
   mutating func release(_ transfer: Transfer) {
     guard transfer.store != nil else { return }
     transfer.store = nil
@@ -212,7 +201,7 @@ extension Transfers {
     transfer.phase == .complete && !transfer.isUndelivered && (!transfer.isOwn || transfer.isHandedOver)
   }
 
-  /// Whether there is a place for it: one origin, and all unannounced messages together, can take only a part of
+  /// Whether there is an entry for it: one origin, and all unannounced messages together, can use only a part of
   /// them.
   private func hasPlaces(_ head: TransferHead, isAnnounced: Bool) -> Bool {
     var count = 0
@@ -227,7 +216,7 @@ extension Transfers {
   }
 
   /// Whether all that an origin has here is complete and held back, behind this message for all that is known: one that
-  /// found no place because of these would never come, and they would wait for it.
+  /// found no entry because of these would never arrive, and they would wait for it.
   private func isWaitedFor(_ head: TransferHead) -> Bool {
     var isAwaited = false
     for case let other? in places where other.head.origin == head.origin && other.head != head {
@@ -243,7 +232,7 @@ extension Transfers {
     transfer.announcement == nil && !transfer.isOwn && transfer.phase != .ended
   }
 
-  /// The place of that unannounced one which has been without news for the longest time.
+  /// The index of that unannounced one which has been without news for the longest time.
   private var quietestUnannounced: Int? {
     var best: Int?
     var lastNew = Instant.never
@@ -266,7 +255,7 @@ extension Transfers {
     return best
   }
 
-  /// Gives memory to a transfer. Forgets messages that are only kept, if necessary.
+  /// Allocates memory for a transfer. Removes messages that are only kept, if necessary.
   ///
   /// - Returns: Whether there was enough.
   mutating func allocate(_ transfer: Transfer, content: LargeContent? = nil) -> Bool {
@@ -286,7 +275,7 @@ extension Transfers {
     return true
   }
 
-  /// Whether there is memory for it: one origin, and all unannounced messages together, can take only a part of it.
+  /// Whether there is memory for it: one origin, and all unannounced messages together, can use only a part of it.
   private func hasShare(_ transfer: Transfer, _ bytes: Int) -> Bool {
     if transfer.isOwn { return true }
     var ofOrigin = 0
@@ -305,23 +294,22 @@ extension Transfers {
 
 // Links.
 extension Transfers {
-  /// A link came up: its other end is told which messages are here.
-  mutating func linkUp(_ slot: Int) {
+  /// Handles a new link: schedules a HAVE for each message that is here.
+  mutating func linkUp(_ slot: Int, _ routes: Routes) {
     peers[slot] = TransferPeer()
-    up.insert(slot)
+    wants?.ranges.removeAll(on: slot)
     for case let transfer? in places {
       transfer.forget(slot)
-      if transfer.received > 0 { oweHave(transfer, SlotSet(slot)) }
+      if transfer.received > 0 { oweHave(transfer, SlotSet(slot), routes) }
       transfer.links[slot].cursor = UInt32(truncatingIfNeeded: transfer.received)
       transfer.links[slot].blocks = UInt32(truncatingIfNeeded: transfer.store?.finishedCount ?? 0)
     }
   }
 
-  /// A link went down: its fragments are requested from other neighbours.
+  /// Handles a closed link: its fragments are requested from other neighbours.
   mutating func linkDown(_ slot: Int, now: Instant) {
-    up.remove(slot)
-    eager &= up
     peers[slot] = TransferPeer()
+    wants?.ranges.removeAll(on: slot)
     refusing.remove(slot)
     for case let transfer? in places {
       let wasParent = transfer.parent == slot
@@ -338,53 +326,42 @@ extension Transfers {
     nextCheck = min(nextCheck, instant)
   }
 
-  /// The place of a transfer that is known to be there.
+  /// Returns the index of a transfer that is known to be there.
   func place(of transfer: Transfer) -> Int? { places.firstIndex { $0 === transfer } }
 
-  func mark(_ transfer: Transfer, controlDue slots: SlotSet) {
+  func markControl(_ transfer: Transfer, on slots: SlotSet, _ routes: Routes) {
     guard let place = place(of: transfer) else { return }
-    for slot in slots & up {
+    for slot in slots & routes.up {
       peers[slot].controlDue.insert(place)
     }
   }
 
-  func mark(_ place: Int, ready slots: SlotSet) {
-    for slot in slots & up {
+  func markReady(_ place: Int, on slots: SlotSet, _ routes: Routes) {
+    for slot in slots & routes.up {
       peers[slot].ready.insert(place)
     }
   }
 
-  func oweHave(_ transfer: Transfer, _ slots: SlotSet) {
-    transfer.owesHave |= slots & up
-    mark(transfer, controlDue: slots)
+  func oweHave(_ transfer: Transfer, _ slots: SlotSet, _ routes: Routes) {
+    transfer.owesHave |= slots & routes.up
+    markControl(transfer, on: slots, routes)
   }
 
-  /// Has a neighbour told to stop, but not again while fragments that it sent before may still be on their way.
-  func oweStop(_ transfer: Transfer, _ slot: Int, now: Instant) {
-    let settles = max(Self.stopSettles, peers[slot].patience)
+  /// Schedules a STOP for a neighbour, but not again while fragments that it sent before may still be on their way.
+  func oweStop(_ transfer: Transfer, _ slot: Int, _ routes: Routes, now: Instant) {
+    let settles = max(Self.stopSettles, routes.timeout(slot))
     guard transfer.links[slot].stoppedAt == Instant() || now >= transfer.links[slot].stoppedAt + settles
     else { return }
     transfer.links[slot].stoppedAt = max(now, Instant(nanoseconds: 1))
     transfer.owesStop.insert(slot)
-    mark(transfer, controlDue: SlotSet(slot))
+    markControl(transfer, on: SlotSet(slot), routes)
   }
 
-  /// How long fragments may come after a STOP. Chosen here: above most round trips.
+  /// How long fragments may arrive after a STOP. Chosen here: above most round trips.
   private static var stopSettles: Nanoseconds { 100_000_000 }
 
   /// Forgets a link's requests for a transfer.
   func forgetWants(_ slot: Int, of place: Int) {
-    let count = Int(peers[slot].wantCount)
-    guard count > 0, let wants else { return }
-    let first = Int(peers[slot].wantFirst)
-    let base = slot * Self.wantsPerLink
-    var kept = 0
-    for step in 0..<count {
-      let range = wants.ranges[base + (first + step) % Self.wantsPerLink]
-      guard Int(range.place) != place else { continue }
-      wants.ranges[base + (first + kept) % Self.wantsPerLink] = range
-      kept += 1
-    }
-    peers[slot].wantCount = UInt8(kept)
+    wants?.ranges.removeAll(on: slot) { Int($0.place) == place }
   }
 }

@@ -16,6 +16,7 @@ extension TupleMap {
   mutating func linkUp(_ slot: Int, peer: UInt64, now: Instant) {
     touch()
     links[slot] = TupleLink()
+    wanted.removeAll(on: slot)
     guard isEnabled else { return }
     links[slot].isSenior = identity < peer
     links[slot].peer = peer
@@ -31,6 +32,7 @@ extension TupleMap {
   mutating func linkDown(_ slot: Int, now: Instant, up: SlotSet) {
     touch()
     links[slot] = TupleLink()
+    wanted.removeAll(on: slot)
     guard isEnabled else { return }
     parts.linkDown(slot)
     if session.phase != .idle, session.slot == slot { endSession() }

@@ -1,5 +1,5 @@
 // Sending tuples to a neighbour: those it asked for, those it was found to lack, or all of them, as fast as the link
-// takes them. The comparison that follows finds losses.
+// allows. The comparison that follows finds losses.
 
 extension TupleMap {
   /// Whole maps that a neighbour may ask for. Chosen here.
@@ -22,11 +22,11 @@ extension TupleMap {
     counters.tupleStreams &+= 1
   }
 
-  /// Sends the whole map to a neighbour that says it lacks most of it, unless it says so all the time.
+  /// Sends the whole map to a neighbour that reports that it lacks most of it, unless it reports that all the time.
   func offerStream(to slot: Int, now: Instant, counters: inout Counters) {
     guard links[slot].streamNext == 0 else { return }
     guard now >= links[slot].streamAfter else { return askSummary(slot, at: links[slot].streamAfter) }
-    // Ever less often: a neighbour that refuses the tuples will go on lacking them.
+    // Ever less often: a neighbour that refuses the tuples will still lack them.
     links[slot].streamAfter = now + (Self.streamInterval / 5) << UInt64(min(links[slot].repeats, 10))
     if links[slot].repeats < .max { links[slot].repeats += 1 }
     beginStream(to: slot, counters: &counters)
@@ -53,7 +53,7 @@ extension TupleMap {
   func hasTuples(_ slot: Int) -> Bool {
     guard isEnabled else { return false }
     let link = links[slot]
-    return link.wantedCount > 0 || link.streamNext != 0 || link.sending != 0 || link.owesStreamEnd
+    return !wanted.isEmpty(slot) || link.streamNext != 0 || link.sending != 0 || link.owesStreamEnd
       || hasExchange(slot)
       || link.symbolsNext < min(link.symbolsEnd, UInt32(truncatingIfNeeded: sketch.size))
       || hasParts(slot)
@@ -79,7 +79,7 @@ extension TupleMap {
   private mutating func writeRecords(
     _ slot: Int, to writer: inout Writer, counters: inout Counters
   ) -> Bool {
-    guard links[slot].wantedCount > 0 || links[slot].streamNext != 0 || hasExchange(slot),
+    guard !wanted.isEmpty(slot) || links[slot].streamNext != 0 || hasExchange(slot),
       writer.remaining > 2
     else { return false }
     let head = writer.count
@@ -100,7 +100,7 @@ extension TupleMap {
     return count > 0
   }
 
-  /// Says that the stream is at its end, if it is.
+  /// Writes the end of the stream, if that is pending.
   private func end(_ slot: Int, _ start: Int, to writer: inout Writer, now: Instant) -> Bool {
     if links[slot].owesStreamEnd, links[slot].sending == 0, writer.remaining > 0 {
       writer.write(MessageKind.streamEnd)
@@ -113,10 +113,9 @@ extension TupleMap {
 
   /// The next tuple to send on a link; nil when there is none.
   private mutating func nextPlace(_ slot: Int) -> Int? {
-    while links[slot].wantedCount > 0 {
-      let position = slot * Self.wantedPerLink + Int(links[slot].wantedFirst)
-      if let place = table.find(hash: wanted[position]) { return place }
-      takeWanted(slot)
+    while !wanted.isEmpty(slot) {
+      if let place = table.find(hash: wanted[first: slot]) { return place }
+      wanted.removeFirst(on: slot)
     }
     while hasExchange(slot) {
       if let place = exchangePlace { return place }
@@ -135,15 +134,10 @@ extension TupleMap {
     return nil
   }
 
-  private func takeWanted(_ slot: Int) {
-    links[slot].wantedFirst = (links[slot].wantedFirst + 1) & UInt16(Self.wantedPerLink - 1)
-    links[slot].wantedCount -= 1
-  }
-
-  /// The tuple that `nextPlace` gave was written.
+  /// Records that the tuple that `nextPlace` returned was written.
   private mutating func didSend(_ slot: Int) {
-    if links[slot].wantedCount > 0 {
-      takeWanted(slot)
+    if !wanted.isEmpty(slot) {
+      wanted.removeFirst(on: slot)
     } else if hasExchange(slot) {
       session.pushNext += 1
     } else {

@@ -1,5 +1,5 @@
 // Neighbours with a new address: a laptop in another network, a lease that ended, a NAT that forgot its mapping.
-// Their link goes on, as connections of QUIC do (RFC 9000 §9).
+// Their link continues, as connections of QUIC do (RFC 9000 §9).
 
 extension Links {
   /// Datagrams from unknown addresses that are compared with all links. Chosen here: enough when all neighbours of a
@@ -16,25 +16,25 @@ extension Links {
     let number = UInt16(
       bigEndian: datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: Frame.openHeader, as: UInt16.self))
     return up.first { slot in
-      Int16(bitPattern: number &- links[slot].highestReceived) > 0
+      Int16(bitPattern: number &- links[slot].received.highest) > 0
         && Frame.isIntact(datagram, key: links[slot].receiveKey)
     }
   }
 
-  /// The other end of a link has sent from another address: it is asked to answer there, and the link goes on there when it
-  /// has.
+  /// Handles a frame from another address: sends a probe there, and moves the link when the other end
+  /// has answered.
   ///
   /// - Returns: Whether it has.
   mutating func follow(
     _ slot: Int, to source: Endpoint, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     let link = links[slot]
-    if link.nextEndpoint == source, Int16(bitPattern: link.reportedHighest &- link.firstAtNext) >= 0 {
+    if link.nextEndpoint == source, Int16(bitPattern: link.window.reportedHighest &- link.firstAtNext) >= 0 {
       links[slot].endpoint = source
       links[slot].nextEndpoint = Endpoint(high: 0, low: 0, port: 0)
       return true
     }
-    if link.nextEndpoint != source { links[slot].firstAtNext = link.nextNumber }
+    if link.nextEndpoint != source { links[slot].firstAtNext = link.window.nextNumber }
     links[slot].nextEndpoint = source
     send(on: slot, to: source, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.probe)

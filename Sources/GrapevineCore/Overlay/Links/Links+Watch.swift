@@ -3,25 +3,41 @@
 // HyParView learns of a dead neighbour from a broken TCP connection (DSN 2007 §4.2); a datagram link has none.
 // A node asks its neighbours in turn whether they live, and only where nothing was heard for a while. The answer shows
 // both ends that the other one lives. A dead member is so missed by one of its neighbours within a second or two,
-// however many it has, and that one tells the others.
+// however many it has, and that one notifies the others.
 //
 // Where an answer is missing, more probes follow: at intervals of the measured round trip with its deviation, and as
-// many as the measured loss makes necessary. A lossy neighbour is not taken for dead.
+// many as the measured loss makes necessary. A lossy neighbour is not declared dead.
 
 extension Links {
-  /// Continues handshakes, and drops links when the other end is gone.
+  /// Continues handshakes, and drops links when the other end is down.
   mutating func advance(now: Instant, counters: inout Counters, into effects: inout Effects) {
     if now >= watchAt { watchNext(now: now) }
     for slot in timed {
-      switch links[slot].phase {
-      case .free: continue
-      case .greeting, .connecting:
-        if links[slot].nextAttempt <= now { attempt(slot, now: now, counters: &counters, into: &effects) }
-      case .up:
-        watch(slot, now: now, counters: &counters, into: &effects)
-        if !links[slot].isWaiting, links[slot].probes == 0 { awaiting.remove(slot) }
+      if now >= deadline(of: slot) {
+        if links[slot].phase == .up {
+          watch(slot, now: now, counters: &counters, into: &effects)
+        } else {
+          attempt(slot, now: now, counters: &counters, into: &effects)
+        }
       }
+      if deadline(of: slot) == .never { awaiting.remove(slot) }
     }
+  }
+
+  /// Returns when a handshake or a link needs attention.
+  @inline(__always)
+  private func deadline(of slot: Int) -> Instant {
+    switch links[slot].phase {
+    case .free: .never
+    case .greeting, .connecting: links[slot].handshake.nextAttempt
+    case .up: min(links[slot].window.expiresAt, min(links[slot].probes.nextAt, timeout(of: slot)))
+    }
+  }
+
+  /// Returns when a link whose probes stay unanswered is dropped at the latest.
+  @inline(__always)
+  private func timeout(of slot: Int) -> Instant {
+    links[slot].probes.count > 0 ? links[slot].probes.firstAt + linkTimeout : .never
   }
 
   /// Handshakes, and links on which an answer may be missing: others have nothing to do.
@@ -30,31 +46,19 @@ extension Links {
   private mutating func watch(
     _ slot: Int, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    if links[slot].isGone(now: now) || links[slot].probes > 0 && now >= links[slot].probedAt + linkTimeout {
+    if links[slot].isGone(now: now) || now >= timeout(of: slot) {
       drop(slot, because: .timedOut, now: now, counters: &counters, into: &effects)
       return
     }
-    if now >= links[slot].nextProbe { links[slot].owesProbe = true }
-    links[slot].forgive(now: now)
+    if now >= links[slot].probes.nextAt { links[slot].probes.isPending = true }
+    links[slot].expireFrames(now: now)
   }
 
   /// The earliest time at which `advance` has work.
   var nextDeadline: Instant {
-    var deadline = watchAt
-    for slot in timed {
-      switch links[slot].phase {
-      case .free: continue
-      case .greeting, .connecting: deadline = min(deadline, links[slot].nextAttempt)
-      case .up:
-        if links[slot].probes > 0 {
-          deadline = min(deadline, min(links[slot].nextProbe, links[slot].probedAt + linkTimeout))
-        }
-        if links[slot].isWaiting {
-          deadline = min(deadline, links[slot].forgivenAt)
-        }
-      }
-    }
-    return deadline
+    var first = watchAt
+    for slot in timed { first = min(first, deadline(of: slot)) }
+    return first
   }
 
   /// The time between two checks of all neighbours. Chosen here: longer than the probes of one.
@@ -86,7 +90,7 @@ extension Links {
     links > 2 ? keepalive &+ keepalive / 2 : keepalive
   }
 
-  /// Probes every neighbour that was not heard of for a while: somebody needs the place of one that is dead.
+  /// Probes every neighbour that was not heard of for a while: somebody needs the slot of one that is dead.
   /// Once in a while only, or idle neighbours would be probed without end.
   ///
   /// - Returns: Whether any has yet to answer.
@@ -95,14 +99,16 @@ extension Links {
     let isDue = now >= nextCheck
     if isDue { nextCheck = now + checkPace.next() }
     for slot in up {
-      guard links[slot].probes > 0 || isDue && now >= links[slot].lastHeard + keepalive / 4 else { continue }
+      guard links[slot].probes.count > 0 || isDue && now >= links[slot].lastHeard + keepalive / 4 else {
+        continue
+      }
       links[slot].suspect(now: now)
       isAnySilent = true
     }
     return isAnySilent
   }
 
-  /// Ends every handshake and, with a word to the other end, every link.
+  /// Ends every handshake and every link, and notifies the neighbours.
   mutating func shut(now: Instant, counters: inout Counters, into effects: inout Effects) {
     isOpen = false
     for slot in 0..<links.count {
@@ -114,7 +120,7 @@ extension Links {
     }
   }
 
-  /// Tells the other end that the link is over, with members it may turn to, and frees the slot.
+  /// Sends DISCONNECT, with members it may turn to, and frees the slot.
   ///
   /// - Parameter lastWord: Written before that into the same datagram, so that no other of ours arrives between
   ///   the two.
@@ -147,12 +153,12 @@ extension Links {
     }
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].nextNumber)
+    writer.write(links[slot].window.nextNumber)
     body(&self, &writer)
     Frame.finish(&writer, key: links[slot].sendKey)
     effects.datagrams.commit(length: writer.count, to: destination ?? links[slot].endpoint)
-    links[slot].didSend(eliciting: false, now: now)
-    links[slot].bytesUncounted &+= UInt32(truncatingIfNeeded: writer.count + SendingRules.headers)
+    links[slot].window.didSend(eliciting: false, now: now)
+    links[slot].pacing.bytesUncounted &+= UInt32(truncatingIfNeeded: writer.count + SendingRules.headers)
     counters.datagramsSent &+= 1
     counters.bytesSent &+= UInt64(writer.count)
   }

@@ -1,11 +1,11 @@
-// Saying things so that they arrive, and hearing them once.
+// Sending messages until they arrive, and handling each once.
 
 extension Scamp {
   /// Attempts to send a message; with the waits between them they last as long as a dead link is watched.
   private static var triesLimit: UInt8 { 6 }
 
   /// The errands that a neighbour may send, and the subscriptions of all members together: one each interval, and a
-  /// burst at once. Further ones are not confirmed, and come again later. Chosen here: enough for a cluster that
+  /// burst at once. Further ones are not confirmed, and are resent later. Chosen here: enough for a cluster that
   /// grows by hundreds of members a second.
   private static var errandInterval: Nanoseconds { 5_000_000 }
   private static var subscriptionInterval: Nanoseconds { 10_000_000 }
@@ -19,12 +19,12 @@ extension Scamp {
     _ message: ScampMessage, on slot: Int, _ links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) {
-    links[slot].errandNumber &+= 1
-    let number = links[slot].errandNumber
-    links.errands.add(
+    links[slot].arc.errandNumber &+= 1
+    let number = links[slot].arc.errandNumber
+    links.arcs.errands.add(
       Errand(
         message: message, slot: UInt8(truncatingIfNeeded: slot), tries: 1, number: number,
-        link: links[slot].nonce, dueAt: now + links[slot].retryTime))
+        link: links[slot].handshake.nonce, dueAt: now + links[slot].window.retryTime))
     send(message, number: number, on: slot, &links, now: now, counters: &counters, into: &effects)
   }
 
@@ -34,38 +34,38 @@ extension Scamp {
   ) {
     links.send(on: slot, now: now, counters: &counters, into: &effects) { links, writer in
       if case .arc = message {
-        // A repetition tells the present state of the arc, not the one at its first sending.
-        ScampMessage.arc(isHeld: links[slot].isOut).write(number: number, to: &writer)
+        // A repetition carries the present state of the arc, not the one at its first sending.
+        ScampMessage.arc(isHeld: links[slot].arc.isOut).write(number: number, to: &writer)
       } else {
         message.write(number: number, to: &writer)
       }
     }
   }
 
-  /// Repeats unconfirmed errands. Those of a lost link go another way.
+  /// Repeats unconfirmed errands. Those of a lost link are rerouted.
   mutating func repeatErrands(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard now >= links.errands.firstDue else { return }
+    guard now >= links.arcs.errands.firstDue else { return }
     var index = 0
     // Those that are rerouted here are new at the end, and not due.
-    while index < links.errands.count {
-      let errand = links.errands[index]
+    while index < links.arcs.errands.count {
+      let errand = links.arcs.errands[index]
       let slot = Int(errand.slot)
-      let isLinked = links.up.contains(slot) && links[slot].nonce == errand.link
+      let isLinked = links.up.contains(slot) && links[slot].handshake.nonce == errand.link
       if isLinked, errand.dueAt > now {
         index += 1
       } else if isLinked, errand.tries < Self.triesLimit {
-        let wait = links[slot].retryTime << UInt64(min(errand.tries, 4))
-        links.errands.repeated(index, dueAt: now + links.jittered(wait))
-        // Perhaps the other end is gone, and its goodbye was lost.
+        let wait = links[slot].window.retryTime << UInt64(min(errand.tries, 4))
+        links.arcs.errands.repeated(index, dueAt: now + links.jittered(wait))
+        // Perhaps the other end is down, and its DISCONNECT was lost.
         if errand.tries > 1 { links[slot].suspect(now: now) }
         send(
           errand.message, number: errand.number, on: slot, &links, now: now, counters: &counters,
           into: &effects)
         index += 1
       } else {
-        links.errands.remove(index)
+        links.arcs.errands.remove(index)
         if isLinked {
           counters.subscriptionsDropped &+= 1
         } else {
@@ -73,7 +73,7 @@ extension Scamp {
         }
       }
     }
-    links.errands.schedule()
+    links.arcs.errands.schedule()
   }
 
   private mutating func reroute(
@@ -97,14 +97,14 @@ extension Scamp {
     switch kind {
     case MessageKind.taken:
       let number = try cursor.read(UInt16.self)
-      links.errands.confirm(number, slot: slot, link: links[slot].nonce)
+      links.arcs.errands.confirm(number, slot: slot, link: links[slot].handshake.nonce)
     case MessageKind.replace:
       let replace = try Replace(from: &cursor)
       onReplace(replace, from: slot, &links, now: now, counters: &counters, into: &effects)
     default:
       let number = try cursor.read(UInt16.self)
       let message = try ScampMessage(kind, from: &cursor)
-      guard Self.pay(&links[slot].errandsPaidUntil, Self.errandInterval, now: now) else {
+      guard links[slot].arc.errands.pay(interval: Self.errandInterval, burst: Self.burst, now: now) else {
         counters.droppedExcess &+= 1
         return
       }
@@ -116,8 +116,8 @@ extension Scamp {
         writer.write(MessageKind.taken)
         writer.write(number)
       }
-      guard links[slot].isNewErrand(number) else { return }
-      links[slot].didReceiveErrand(number)
+      guard links[slot].arc.isNewErrand(number) else { return }
+      links[slot].arc.didReceiveErrand(number)
       handle(message, number: number, from: slot, &links, now: now, counters: &counters, into: &effects)
     }
     review(links, now: now)
@@ -136,8 +136,8 @@ extension Scamp {
       take(subscription, hops: hops, &links, now: now, counters: &counters, into: &effects)
     case .arc(let isHeld):
       // An older message that arrives after a newer one is out of date.
-      guard Int16(bitPattern: number &- links[slot].arcNumber) > 0 else { return }
-      links[slot].arcNumber = number
+      guard Int16(bitPattern: number &- links[slot].arc.arcNumber) > 0 else { return }
+      links[slot].arc.arcNumber = number
       links.setIn(slot, isHeld)
     case .adopt:
       guard now < adoptableUntil else {
@@ -148,25 +148,19 @@ extension Scamp {
     }
   }
 
-  /// Whether a neighbour may subscribe here now: each now and then, and not too many together. When it comes
+  /// Whether a neighbour may subscribe here now: each now and then, and not too many together. When it is sent
   /// again because its confirmation was lost, that is not counted.
   private func canSubscribe(at slot: Int, _ links: borrowing Links, number: UInt16, now: Instant)
     -> Bool
   {
     let link = links[slot]
-    if !link.isNewErrand(number) { return true }
-    return now >= link.subscribableAt
-      && subscriptionsPaidUntil <= now + Self.subscriptionInterval &* Self.burst
+    if !link.arc.isNewErrand(number) { return true }
+    return now >= link.arc.subscribableAt
+      && subscriptions.allows(interval: Self.subscriptionInterval, burst: Self.burst, now: now)
   }
 
   /// Counts one more subscription treated here.
   mutating func paySubscription(now: Instant) -> Bool {
-    Self.pay(&subscriptionsPaidUntil, Self.subscriptionInterval, now: now)
-  }
-
-  private static func pay(_ paidUntil: inout Instant, _ interval: Nanoseconds, now: Instant) -> Bool {
-    guard paidUntil <= now + interval &* burst else { return false }
-    paidUntil = max(paidUntil, now) + interval
-    return true
+    subscriptions.pay(interval: Self.subscriptionInterval, burst: Self.burst, now: now)
   }
 }

@@ -12,8 +12,8 @@ extension Scamp {
       adoptableUntil = now + Self.adoptionPatience
       seekBackoff = handshakeTimeout
       hold(slot, lease: leaseSeconds, &links, now: now)
-      // A CONNECT that says `join` says also that its sender holds the receiver.
-      if links[slot].need != .join {
+      // A CONNECT with `join` implies that its sender holds the receiver.
+      if links[slot].handshake.need != .join {
         tell(.arc(isHeld: true), on: slot, &links, now: now, counters: &counters, into: &effects)
       }
     }
@@ -39,7 +39,7 @@ extension Scamp {
     let guide = provisional == links[slot].endpoint ? nil : links.slot(of: provisional)
     (adoptableUntil, provisional) = (Instant(), .zero)
     hold(slot, lease: leaseSeconds, &links, now: now)
-    if let guide, links.outArcs.contains(guide) {
+    if let guide, links.arcs.outgoing.contains(guide) {
       release(guide, &links, now: now, counters: &counters, into: &effects)
     }
   }
@@ -48,7 +48,7 @@ extension Scamp {
 // Arcs.
 extension Scamp {
   /// Handshakes with subscribers at a time. This bounds the greetings that forged subscriptions can cause. Chosen
-  /// here: a living subscriber takes two round trips.
+  /// here: a living subscriber needs two round trips.
   private static var pendingLimit: Int { 8 }
 
   /// Holds the other end of a link.
@@ -58,7 +58,7 @@ extension Scamp {
   }
 
   mutating func watchLease(of slot: Int, _ links: borrowing Links) {
-    let until = links[slot].leaseUntil
+    let until = links[slot].arc.leaseUntil
     if until != Instant() { expiryAt = min(expiryAt, until) }
   }
 
@@ -68,19 +68,19 @@ extension Scamp {
     into effects: inout Effects
   ) {
     links.setOut(slot, false)
-    if links[slot].isIn {
+    if links[slot].arc.isIn {
       tell(.arc(isHeld: false), on: slot, &links, now: now, counters: &counters, into: &effects)
     } else {
       links.close(slot, now: now, counters: &counters, into: &effects)
     }
   }
 
-  /// REPLACE: a leaver asks to hold another in its place. It has a say about its own place only.
+  /// REPLACE: a leaver asks to hold another instead. It can replace only itself.
   mutating func onReplace(
     _ replace: Replace, from slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
-    guard links[slot].isOut else {
+    guard links[slot].arc.isOut else {
       counters.droppedUnproven &+= 1
       return
     }
@@ -128,7 +128,7 @@ extension Scamp {
     )
   }
 
-  /// Takes a subscriber into the partial view: on the link that there is, or with a handshake.
+  /// Adds a subscriber to the partial view: on the link that there is, or with a handshake.
   ///
   /// - Returns: False when it is ourselves, is held already, or no slot is free.
   private mutating func keep(
@@ -138,9 +138,9 @@ extension Scamp {
     let record = subscription.subscriber
     guard record.id != links.identity, record.endpoint.isUsable else { return false }
     if let slot = links.slot(of: record.endpoint) ?? links.slot(ofMember: record.id) {
-      guard !links[slot].isOut || record.endpoint == provisional else { return false }
+      guard !links[slot].arc.isOut || record.endpoint == provisional else { return false }
       if record.endpoint == provisional { provisional = .zero }
-      let isNew = !links[slot].isOut
+      let isNew = !links[slot].arc.isOut
       hold(slot, lease: subscription.lease, &links, now: now)
       if isNew, links[slot].phase == .up {
         tell(.arc(isHeld: true), on: slot, &links, now: now, counters: &counters, into: &effects)
@@ -173,19 +173,19 @@ extension Scamp {
     let link = links[slot]
     let subscription = Subscription(
       purpose: purpose, lease: lease, subscriber: PeerRecord(id: link.peer, endpoint: link.endpoint))
-    links[slot].subscribableAt = now + Self.resubscribeInterval
+    links[slot].arc.subscribableAt = now + Self.resubscribeInterval
     if walkLength > 0 { _ = paySubscription(now: now) }
     let walk = IndirectWalk(subscription: subscription, steps: walkLength, degree: 1, isBack: false)
     hold(walk, &links, now: now, counters: &counters, into: &effects)
   }
 
-  /// INDIRECT: a walk asks to be let in.
+  /// INDIRECT: a walk asks to be admitted.
   ///
   /// The paper makes the walk uniform by weights on the arcs, which all members adjust until those in and
   /// those out sum to one at each. A Metropolis-Hastings walk needs no weights and no convergence: a step
-  /// along a random arc, either way, from a member of d arcs to one of d' is let in with probability
+  /// along a random arc, either way, from a member of d arcs to one of d' is admitted with probability
   /// min(1, d/d'), which makes every member equally likely in the end (Metropolis et al., J. Chem. Phys. 21,
-  /// 1953). The receiver decides, for it knows its own arcs and is told the sender's. The subscriber itself
+  /// 1953). The receiver decides, for it knows its own arcs and receives the sender's. The subscriber itself
   /// and its arcs count as absent.
   mutating func onIndirect(
     _ walk: IndirectWalk, from slot: Int, _ links: inout Links, now: Instant,
@@ -205,7 +205,7 @@ extension Scamp {
     hold(walk, &links, now: now, counters: &counters, into: &effects)
   }
 
-  /// The walk is here: goes on, or ends.
+  /// Forwards a walk that is here, or ends it.
   mutating func hold(
     _ walk: IndirectWalk, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -238,7 +238,7 @@ extension Scamp {
     }
     let own = slotMask(of: subscription.subscriber, links)
     var rest = lasting(links, now: now) - own
-    if rest.isEmpty { rest = links.outArcs - own }
+    if rest.isEmpty { rest = links.arcs.outgoing - own }
     guard !rest.isEmpty else {
       _ = keep(subscription, &links, now: now, counters: &counters, into: &effects)
       return
@@ -257,10 +257,10 @@ extension Scamp {
   /// last eighth of a lease, on average, a member is held by old and new arcs; if both counted, each round of leases
   /// would make more arcs than it ends.
   private func lasting(_ links: borrowing Links, now: Instant) -> SlotSet {
-    guard lease > 0 else { return links.outArcs }
-    var mask = links.outArcs
+    guard lease > 0 else { return links.arcs.outgoing }
+    var mask = links.arcs.outgoing
     for slot in mask {
-      let until = links[slot].leaseUntil
+      let until = links[slot].arc.leaseUntil
       if until != Instant(), until <= now + lease / 8 { mask.remove(slot) }
     }
     return mask
@@ -279,7 +279,7 @@ extension Scamp {
     } else if links.neighbourCount + links.pendingCount < capacity, links.pendingCount < Self.pendingLimit,
       let slot = links.greet(newcomer.endpoint, peer: newcomer.id, need: .contact, now: now)
     {
-      links[slot].isIn = true
+      links[slot].arc.isIn = true
     }
   }
 }
