@@ -53,6 +53,19 @@ struct TidyTests {
     for file in Self.files { report(leftoverMarkers(file)) }
   }
 
+  @Test("comments and strings of Sources have no phrase that the glossary rules out")
+  func glossary() throws {
+    let page = try #require(Self.files.first { $0.path == "Docs/architecture.md" })
+    let glossary = Glossary(page: page.text)
+    #expect(glossary.entries.contains(Glossary.Entry(phrase: ["patience"], term: "timeout")))
+    for file in Self.files { report(avoidedPhrases(file, glossary)) }
+  }
+
+  @Test("comments of Sources have few small verbs, and enough verbs of the field")
+  func verbs() {
+    report(verbRatios(Self.files))
+  }
+
   private func report(_ findings: [Finding]) {
     for finding in findings { Issue.record("\(finding)") }
   }
