@@ -6,7 +6,7 @@
 extension CBOROutput {
   /// Writes the next pair of the map `token`: `key`, then the value that `write` appends.
   ///
-  /// When `write` throws, the pair is taken back, so that a type may catch the error and go on.
+  /// When `write` throws, the pair is removed, so that a type may catch the error and continue.
   func pair(_ token: Token, _ key: some CodingKey, _ write: () throws -> Void) throws {
     try item(token) {
       let start = bytes.count

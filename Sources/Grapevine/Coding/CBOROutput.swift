@@ -53,7 +53,7 @@ final class CBOROutput {
   private let prefix: [any CodingKey]
   @exclusivity(unchecked) private var serial: UInt32 = 0
 
-  /// An output that goes on after `bytes`, which it takes from the caller until `give(back:)`.
+  /// An output that continues after `bytes`, which it takes from the caller until `give(back:)`.
   init(taking bytes: inout [UInt8], context: CodingContext?) {
     self.context = context
     prefix = []

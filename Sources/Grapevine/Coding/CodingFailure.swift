@@ -14,7 +14,7 @@ public struct CodingFailure: Error, Hashable, Sendable {
   public enum Reason: Hashable, Sendable {
     /// An item needs more bytes than the document has left.
     case truncated(needed: UInt64, available: Int)
-    /// The document goes on after its one value.
+    /// The document continues after its one value.
     case trailingBytes(count: Int)
     /// The document, or the value to encode, is larger than a document may be, in bytes.
     case tooLarge(bytes: Int, limit: Int)

@@ -1,4 +1,4 @@
-// The contacts of a node that was given names: each is looked up again and again, since a name may get its address late,
+// The contacts of a node that was given names: each is looked up periodically, since a name may get its address late,
 // and may move.
 //
 // Looking up blocks, for seconds if a name server is silent. So each look-up has a thread, which ends with it. Everything

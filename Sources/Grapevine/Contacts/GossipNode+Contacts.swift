@@ -56,7 +56,7 @@ extension GossipNode {
 }
 
 extension NodeClient {
-  /// Has the node know the contacts that were found since the last step.
+  /// Updates the node with the contacts that were found since the last step.
   func followContacts() {
     guard let search else { return }
     let now = MonotonicClock.now()

@@ -90,7 +90,7 @@ struct FileReplacement: Sendable {
         #else
           let written = uninterrupted { Darwin.write(file, piece.baseAddress, piece.count) }
         #endif
-        // Writing nothing without an error would go on for ever.
+        // Writing nothing without an error would loop for ever.
         guard written.result > 0 else {
           throw FileFault(call: "write", error: written.error == 0 ? EIO : written.error)
         }
@@ -99,7 +99,7 @@ struct FileReplacement: Sendable {
     }
   }
 
-  /// Has the system put the written bytes onto the disk.
+  /// Flushes the written bytes to the disk.
   private static func synchronize(_ file: Int32) throws(FileFault) {
     #if canImport(Darwin)
       // There `fsync` stops at the drive's own memory; where this is not known, it is all there is.

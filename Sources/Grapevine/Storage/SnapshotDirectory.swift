@@ -19,7 +19,7 @@ final class SnapshotDirectory: Sendable {
   static let fileName = "members"
   static let messagesName = "messages"
   static let lockName = "lock"
-  /// Damaged files that are kept. Chosen here: enough to see whether it happens again and again.
+  /// Damaged files that are kept. Chosen here: enough to see whether it happens repeatedly.
   static let damagedLimit = 10
 
   let path: String

@@ -221,7 +221,7 @@ struct SnapshotReader {
     var stored = head
     for _ in 0..<count { stored.snapshot.members.append(try record(&self)) }
     guard bytes.isEmpty else {
-      throw SnapshotDamage(reason: "it goes on for \(bytes.count) bytes behind its last record")
+      throw SnapshotDamage(reason: "it has \(bytes.count) bytes after its last record")
     }
     return stored
   }

@@ -55,7 +55,7 @@ final class SnapshotWriter<Stored: Sendable>: Sendable {
     state.withLock { $0.isRunning ? nil : $0.record.lastFailure == nil }
   }
 
-  /// Has a snapshot written soon; from any thread, and never waits for the disk.
+  /// Queues a snapshot for writing. Any thread may call it; it never waits for the disk.
   func submit(_ stored: Stored) {
     let mustStart = state.withLock { state in
       guard !state.isClosed else { return false }
@@ -110,7 +110,7 @@ final class SnapshotWriter<Stored: Sendable>: Sendable {
     while let next = takePending() { write(next.stored, number: next.number) }
   }
 
-  /// Takes the next snapshot. Without one, the thread must end, and tasks that wait for that go on.
+  /// Returns the next snapshot. Without one, the thread must end, and tasks that wait for that resume.
   private func takePending() -> (number: UInt64, stored: Stored)? {
     if let next = state.withLock({ $0.takePending() }) { return next }
     tellIdle()

@@ -43,7 +43,7 @@ final class TakenKeeper {
     writer.writeNow(written)
   }
 
-  /// Has a node take no message again that the earlier run took.
+  /// Loads the earlier run's messages into a node, so that it delivers none of them again.
   func recall(into node: inout Node, now: Instant) {
     if let recalled { node.recall(recalled, at: .now, now: now) }
   }

@@ -1,8 +1,8 @@
-// How one thread has another one go on.
+// Wakes one thread from another.
 
 import GrapevinePlatform
 
-/// A signal that one thread waits for; raised several times before that, it lets the thread go on once.
+/// A signal that one thread waits for; raised several times before that, it wakes the thread once.
 final class ThreadSignal: @unchecked Sendable {
   private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
   private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
@@ -22,7 +22,7 @@ final class ThreadSignal: @unchecked Sendable {
     mutex.deallocate()
   }
 
-  /// Has the waiting thread go on, or not wait the next time; from any thread.
+  /// Wakes the waiting thread, or skips its next wait. Any thread may call it.
   func raise() {
     pthread_mutex_lock(mutex)
     isRaised = true

@@ -8,7 +8,7 @@ enum MemberLine {
   case member(MemberRecord)
   /// The end of the list: how many there are of each status, and the agent's local health.
   case end(counts: [(status: String, count: UInt64)], localHealth: UInt64)
-  /// Something became of a member.
+  /// A member changed.
   case change(String, MemberRecord)
   case error(String, reason: String?)
 

@@ -8,7 +8,7 @@ enum TupleLine {
   case tuple(TupleRecord)
   /// The end of the answer; in a watch, the end of the present tuples.
   case end(TuplesEnd)
-  /// Something became of a tuple.
+  /// A tuple changed.
   case change(String, TupleRecord)
   /// A condition that does not hold.
   case condition(String)

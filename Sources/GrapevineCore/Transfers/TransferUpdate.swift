@@ -24,7 +24,7 @@ public enum TransferFailure: UInt8, Sendable {
   case noMemory
 }
 
-/// Something that became of a large message.
+/// A change in the state of a large message.
 public enum TransferUpdate: Equatable, Sendable {
   /// `held` of its `total` bytes are here; for a message of this node, all neighbours have as many. Reported in steps of
   /// about one in a hundred.
