@@ -75,6 +75,17 @@ struct DepartureTests {
     #expect(greetings > 0 && greetings < 450, "\(greetings)")
   }
 
+  @Test("seven members keep their links after an eighth has left", arguments: 0..<8)
+  func settled(leaver: Int) throws {
+    let world = World()
+    let members = try world.cluster(8, configuration: World.listing())
+    world.leave(members[leaver])
+    world.run(120_000)
+    let before = members.map(\.counters.linksDown)
+    world.run(120_000)
+    #expect(members.map(\.counters.linksDown) == before)
+  }
+
   @Test("members stop sending to the addresses of those that said goodbye")
   func departed() throws {
     let world = World()

@@ -145,7 +145,7 @@ struct NewsQueueTests {
     news.open(1)
     let hasTold = (news.hasTold(0), news.hasTold(1), news.hasTold(2))
     #expect(hasTold == (true, true, true))
-    news.didTellAll()
+    news.didSendAll(members: 4, now: later)
     #expect(news.due == .never)
   }
 

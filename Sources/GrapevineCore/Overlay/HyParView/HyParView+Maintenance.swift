@@ -89,7 +89,15 @@ extension HyParView {
   /// were asked. Then another member has one free slot afterwards, and the two find each other. A node that leaves and
   /// still looks for a neighbour has messages that no other member may have.
   private func isStuck(_ links: borrowing Links) -> Bool {
-    links.up.isEmpty || links.isLeaving || links.neighbourCount + 2 <= target && refusals >= Self.lastRefusals
+    guard !links.up.isEmpty, !links.isLeaving else { return true }
+    // In a small cluster, two members that are half full would displace each other for ever.
+    let hasEnough = isWhole(links) && links.neighbourCount * 2 > target
+    return links.neighbourCount + 2 <= target && refusals >= Self.lastRefusals && !hasEnough
+  }
+
+  /// Whether the cluster is too small for two full groups without a link between them.
+  private func isWhole(_ links: borrowing Links) -> Bool {
+    links.listedCount > 1 && links.listedCount < 2 * target
   }
 
   mutating func introduce(_ record: PeerRecord, _ links: inout Links, now: Instant) {
@@ -122,11 +130,9 @@ extension HyParView {
   /// Cliques happen where few know each other; many that trade would only shake the tree that messages
   /// travel on. Where nothing has happened for a while, members have mixed. Chosen here.
   private func tradeChance(_ links: borrowing Links, pause: Nanoseconds) -> Double {
-    // Two groups without a link between them have more members than that.
-    let isWhole = links.listedCount > 1 && links.listedCount < 2 * target
     // With two neighbours each, members easily stand in several rings.
     let areFew = links.passive.count < 3 * target || target < 3
-    let usual = areFew && !isWhole ? 1.0 / 6 : 1.0 / 2_400
+    let usual = areFew && !isWhole(links) ? 1.0 / 6 : 1.0 / 2_400
     return usual * Double(exploreInterval) / Double(pause)
   }
 }
