@@ -20,6 +20,8 @@ final class OrderRun {
   private var forgotten: UInt64 = 0
   private var lost: UInt64 = 0
   private var hasEnded = false
+  /// Answers cause further answers, so a run limits them. Chosen here: most runs have far fewer.
+  private var answersLeft = 5_000
 
   private static let ticksPerSecond = 10
   private static let tick: Nanoseconds = 1_000_000_000 / UInt64(ticksPerSecond)
@@ -197,8 +199,9 @@ extension OrderRun {
     case .delivery(let process, let origin, let sequence, _, _):
       ledger.log?("\(process) delivers \(sequence) of \(origin)")
       guard ledger.didDeliver(origin, sequence, at: process, time: simulation.now) != nil, !hasEnded,
-        generator.chance(schedule.answers)
+        answersLeft > 0, generator.chance(schedule.answers)
       else { return }
+      answersLeft -= 1
       let topic = generator.below(schedule.topics + 1)
       let delay = UInt64(generator.below(20_000_000))
       simulation.at(simulation.now + delay) { [weak self] _ in self?.send(.causal, in: topic, from: process) }
