@@ -51,7 +51,8 @@ struct WordRuleTests {
       "let patience = 1", #"fail("after \(patience) s")"#, "/// Doubles `patience`.",
       "/// - Parameter patience: The timeout.", "///   - patience: The timeout.", "// They go once.",
       "// They go. On arrival they stop.", "// They go\nstop()\n// on arrival",
-      "// Members leave, or are away.", "// Members leave when their contacts are away.",
+      #"fail("order.patience is too long")"#, "// Members leave, or are away.",
+      "// Members leave when their contacts are away.",
     ])
   func noPhrase(text: String) {
     #expect(avoidedPhrases(source(text), glossary).isEmpty)

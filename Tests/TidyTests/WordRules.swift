@@ -64,6 +64,8 @@ private func prose(of file: File) -> [Token] {
     if text.hasPrefix("- "), let label = text.prefixMatch(of: #/- (parameter )?\w+:/#) {
       text = text[label.range.upperBound...]
     }
+    // Errors name options as programs write them.
+    if text.contains(".") { text.replace(#/[a-z]\.[a-z]+/#, with: "name") }
     let parts = text.split(separator: "`", omittingEmptySubsequences: false)
     let outside = parts.enumerated().map { $0.offset.isMultiple(of: 2) ? $0.element : "name" }
     return text.isEmpty ? "." : outside.joined(separator: " ")

@@ -43,10 +43,10 @@ extension TransferRules {
       throw ConfigurationError(
         description: "transfers.memory is \(memory); it must be from transfers.limit, \(limit), to 2^40")
     }
-    for (name, value) in [("linger", linger), ("patience", patience)]
+    for (name, value) in [("transfers.linger", linger), ("transfers.patience", patience)]
     where value < .milliseconds(100) || value > .seconds(1_000_000) {
       throw ConfigurationError(
-        description: "transfers.\(name) is \(value); it must be between 100 ms and 10^6 s")
+        description: "\(name) is \(value); it must be between 100 ms and 10^6 s")
     }
   }
 }
