@@ -107,7 +107,7 @@ struct EventLoopTests {
   @Test("deadlines fire, never early, with and without nanoseconds", arguments: [true, false])
   func deadlines(hasNanoseconds: Bool) throws {
     let loop = try EventLoop()
-    loop.state.poller.hasNanoseconds = hasNanoseconds
+    loop.state.poller.hasNanoseconds.store(hasNanoseconds, ordering: .relaxed)
     let due = Mutex(Instant.never)
     let early = Atomic<Int>(0)
     let client = Client(loop) { step, _, _ in

@@ -78,7 +78,8 @@ struct ServiceName {
   ///
   /// - Parameter server: The port of a name server on 127.0.0.1 to ask instead of the machine's, for tests.
   func lookUp(server: UInt16 = 0) throws(AddressError) -> [Endpoint] {
-    var generator = SystemRandomNumberGenerator()
+    // Not the system's generator: ThreadSanitizer crashes on a generic `inout` argument of size zero.
+    var generator = Generator(seed: .random(in: 0 ... .max))
     var endpoints: [Endpoint] = []
     var failure: AddressError?
     for record in ServiceRecord.ordered(try records(server: server), using: &generator)

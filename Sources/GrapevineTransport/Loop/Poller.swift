@@ -37,8 +37,8 @@
     private let doorbell: Int32
     private let guarded = Mutex(Guarded())
     private let events: UnsafeMutablePointer<epoll_event> = zeroed(eventLimit)
-    /// Whether the kernel waits in nanoseconds (Linux 5.11); only the waiting thread touches it.
-    var hasNanoseconds = true
+    /// Whether the kernel waits in nanoseconds (Linux 5.11); tests clear it from their own thread.
+    let hasNanoseconds = Atomic(true)
 
     init() throws(TransportError) {
       epoll = epoll_create1(Int32(EPOLL_CLOEXEC))
@@ -120,11 +120,11 @@
     private func waitForEvents(_ nanoseconds: UInt64?) -> Int32 {
       let limit = nanoseconds.map { Int64(clamping: $0) } ?? -1
       let count = Int32(Self.eventLimit)
-      if hasNanoseconds {
+      if hasNanoseconds.load(ordering: .relaxed) {
         let result = gv_epoll_wait(epoll, events, count, limit)
         // Some sandboxes answer an unknown call with EPERM.
         guard result == -ENOSYS || result == -EPERM else { return result }
-        hasNanoseconds = false
+        hasNanoseconds.store(false, ordering: .relaxed)
       }
       // Rounded up: rather late by a part of a millisecond than spinning until the deadline.
       let milliseconds =
