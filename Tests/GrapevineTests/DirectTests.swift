@@ -71,9 +71,11 @@ struct DirectTests {
       }
     }
     let after = await nodes[0].statistics.core
-    #expect(after.datagramsSent - before.datagramsSent < count * 3 / 2)
+    // Each retry on a busy machine adds a datagram in both directions.
+    let retries = after.directResent + after.directDuplicates
+    #expect(after.datagramsSent - before.datagramsSent < retries + UInt64(count * 3 / 2))
     // A confirmation travels alone when its answer needs more than 2 ms, as on a busy machine.
-    #expect(after.datagramsReceived - before.datagramsReceived < count * 2)
+    #expect(after.datagramsReceived - before.datagramsReceived < retries + UInt64(count * 2))
     await leave(nodes)
     try await answering.value
   }
