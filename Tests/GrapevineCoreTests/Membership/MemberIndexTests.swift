@@ -8,7 +8,8 @@ import Testing
 struct MemberIndexTests {
   /// Returns a table after random joins, restarts, failures and removals.
   private func table(steps: Int, seed: UInt64) -> MemberTable {
-    var (table, generator) = (MemberTable(700), Generator(seed: seed))
+    var table = MemberTable(700)
+    var generator = Generator(seed: seed)
     for step in 1...steps {
       let place = 1 + generator.below(table.placesUsed - 1)
       var entry = MemberTable.entry(step)
