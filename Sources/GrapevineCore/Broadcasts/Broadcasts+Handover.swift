@@ -7,7 +7,7 @@
 extension Broadcasts {
   /// The time for which a member answers for messages that others may not have yet. Chosen here: longer than leaving lasts
   /// by default.
-  private static var handoverPeriod: Nanoseconds { 5_000_000_000 }
+  static var handoverPeriod: Nanoseconds { 5_000_000_000 }
 
   /// Messages of a stream that a new neighbour gets unasked. Chosen here: it requests any others.
   private static var handoverCount: UInt64 { 8 }

@@ -28,7 +28,8 @@ extension Broadcasts {
       let (place, sequence) = (Int(log[index].stream), log[index].sequence)
       guard isFromApplication(index) else { return false }
       guard place != 0 || sequence <= confirmed else { return true }
-      guard let heirs, isRecent(place, now: now) else { return false }
+      let isNew = log[index].sentAt.age(at: now) < Self.handoverPeriod
+      guard let heirs, isNew, isRecent(place, now: now) else { return false }
       return !heirs.contains { streams[place, on: $0].floor >= sequence }
     }
   }

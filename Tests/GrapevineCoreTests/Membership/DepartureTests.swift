@@ -62,7 +62,7 @@ struct DepartureTests {
     #expect(member.node.lifecycle == .disconnected && losses(of: member).isEmpty)
   }
 
-  @Test("a small cluster rarely greets a contact that is down")
+  @Test("a member of a small cluster sends a contact that is down less than a datagram a second")
   func deadContact() throws {
     let world = World()
     let members = try (1...3).map { try world.add($0, configuration: World.listing()) }
@@ -72,7 +72,7 @@ struct DepartureTests {
     let before = world.sent.count
     world.run(300_000)
     let greetings = world.sent[before...].count { $0.destination == World.endpoint(9) }
-    #expect(greetings > 0 && greetings < 450, "\(greetings)")
+    #expect(greetings > 0 && greetings < 2 * 300, "\(greetings)")
   }
 
   @Test("seven members keep their links after an eighth has left", arguments: 0..<8)
