@@ -136,6 +136,7 @@ struct ConfigurationTests {
     var places = 1
     while places < 2 * members { places *= 2 }
     bytes += places * 4 + members * (MemoryLayout<NewsLink>.stride + 2 * 4)
+    if members > 0 { bytes += MemberIndexes.bytes(capacity: members) + LinkNews.bytes(links: slots) }
     bytes += Self.orderBytes(configuration, streams: capacity) + DirectMessages.bytes(configuration)
     bytes += member.node.coordinates.entries.count * MemoryLayout<ToldCoordinate>.stride
     bytes += member.node.coordinates.untold.count * 8

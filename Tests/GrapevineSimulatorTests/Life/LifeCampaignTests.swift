@@ -25,7 +25,7 @@ struct LifeCampaignTests {
   @Test(
     "a rule that is left out is noticed",
     arguments: [
-      (Ablations.continuity, 112), (.storeTime, 35), (.earlyRelease, 26), (.streamRelease, 3),
+      (Ablations.continuity, 112), (.storeTime, 73), (.earlyRelease, 26), (.streamRelease, 41),
       (.returning, 49),
     ] as [(Ablations, UInt64)])
   func brokenRules(rule: (ablation: Ablations, seed: UInt64)) throws {
