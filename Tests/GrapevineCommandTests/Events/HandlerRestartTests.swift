@@ -82,10 +82,12 @@ struct HandlerRestartTests {
       let agent = try GatedAgent(in: directory, data)
       if start == 0 { try agent.send(["one", "two"]) }
       #expect(await eventually { agent.ran.count == start + 1 })
-      // Its start must be on the disk.
+      // Its start must be on the disk, and so must the queued command.
       #expect(
         await eventually {
-          FileManager.default.fileExists(atPath: directory.file("data/commands/1.\(start + 1)"))
+          let files =
+            (try? FileManager.default.contentsOfDirectory(atPath: directory.file("data/commands"))) ?? []
+          return files.contains("1.\(start + 1)") && files.contains("2.0")
         })
       agent.agent.signal(SIGKILL)
       _ = agent.agent.finish()
