@@ -76,7 +76,7 @@ enum DialectReport {
     case DialectError.addressUnusable(let endpoint):
       "\(endpoint.text) is of no use to \(options.dialect): --bind, or --advertise, must be one address that others reach, "
         + "such as 127.0.0.1:7070, and --join other peers' addresses"
-    case DialectError.nobodyKnown: "no peer is known yet that could receive it"
+    case DialectError.nobodyKnown: "nobody is known yet who could receive it"
     case DialectError.payloadUnfit(let reason): "\(options.dialect) cannot carry it: \(reason)"
     case DialectNodeError.noContactAnswered:
       "none of \(options.contacts.joined(separator: ", ")) answered: is a node of \(options.dialect) there?"
