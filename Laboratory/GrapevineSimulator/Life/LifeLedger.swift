@@ -50,7 +50,9 @@ struct SettingsLedger {
 
   /// A member lost what it wrote lately, if nobody else had it yet.
   mutating func lose(member: Int, since second: UInt64) {
-    for (key, write) in recent where write.member == member && write.second >= second {
+    for (key, write) in recent.reversed() where write.member == member && write.second >= second {
+      // A write that another member has replaced brings nothing back.
+      guard ends[key]?.contains(write.value) == true else { continue }
       ends[key] = (ends[key] ?? []) + write.replaced
     }
   }

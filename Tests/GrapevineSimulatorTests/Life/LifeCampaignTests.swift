@@ -32,6 +32,17 @@ struct LifeCampaignTests {
     #expect(try !report(rule.seed, without: rule.ablation).holds)
   }
 
+  @Test("a lost write excuses the older value only while no other member has replaced it", arguments: [0, 1])
+  func lostWrite(lastWriter: Int) {
+    var ledger = SettingsLedger()
+    ledger.note([0], at: [7], seen: nil, by: 2, writers: (MemberID(3), []), second: 1)
+    ledger.note([1], at: [7], seen: [0], by: 0, writers: (MemberID(1), []), second: 20)
+    ledger.note([2], at: [7], seen: [1], by: lastWriter, writers: (MemberID(2), []), second: 21)
+    ledger.lose(member: 0, since: 15)
+    let wrong = ledger.wrong(in: [[7]: [0]])
+    #expect(wrong.count == lastWriter)
+  }
+
   @Test("a life repeats to the byte")
   func repeats() throws { #expect(try report(2) == report(2)) }
 }
