@@ -62,9 +62,8 @@ extension Agent {
   }
 
   private func setTags(_ new: [String: String], _ node: GossipNode) async throws {
-    guard let tags else { return }
-    try await node.members.setTags(tags.merged(given: new))
-    if let fault = tags.replace(given: new) { log.complain("the tags are not kept: \(fault)") }
+    let fault = try await tags?.reload(given: new) { @Sendable in try await node.members.setTags($0) }
+    if let fault { log.complain("the tags are not kept: \(fault)") }
   }
 
   private func tellReload(_ changed: [String], isAll: Bool) {

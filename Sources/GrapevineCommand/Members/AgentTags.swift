@@ -10,7 +10,7 @@ import Synchronization
 
 /// The tags of an agent.
 final class AgentTags: Sendable {
-  private struct State {
+  private struct State: Equatable {
     /// The tags of the options.
     var given: [String: String]
     var present: [String: String]
@@ -22,8 +22,13 @@ final class AgentTags: Sendable {
     }
   }
 
+  /// Gives the node its new tags.
+  typealias Announce = ([String: String]) async throws -> Void
+
   private let file: String?
   private let state: Mutex<State>
+  /// The changes that wait for the one in progress; nil while none is in progress.
+  private let waiting = Mutex<[CheckedContinuation<Void, Never>]?>(nil)
 
   /// Creates tags that are not kept.
   init(given: [String: String]) {
@@ -42,26 +47,53 @@ final class AgentTags: Sendable {
   /// The tags now.
   var present: [String: String] { state.withLock { $0.present } }
 
-  /// The tags once the options have others: those count where they differ from what they were.
-  func merged(given new: [String: String]) -> [String: String] { state.withLock { $0.merged(given: new) } }
-
-  /// Applies the tags of options that were read again.
+  /// Changes the tags, and stores them for the next start.
   ///
-  /// - Returns: Why they are not kept; nil when they are, or need not be.
-  func replace(given new: [String: String]) -> String? {
-    state.withLock { state in
-      state = State(given: new, present: state.merged(given: new))
-      return file.flatMap { Self.write(state, to: $0) }
+  /// - Returns: The new tags, and why they are not stored; nil when they are, or need not be.
+  func change(
+    announce: Announce, _ body: (inout [String: String]) throws -> Void
+  ) async throws -> (tags: [String: String], failure: String?) {
+    try await update(announce) { state in
+      try body(&state.present)
+      try Tags.check(state.present)
     }
   }
 
-  /// Replaces the tags, and stores them for the next start.
+  /// Applies the tags of reloaded options, where they differ from the former options.
   ///
-  /// - Returns: Why they are not kept; nil when they are, or need not be.
-  func replace(with tags: [String: String]) -> String? {
-    state.withLock { state in
-      state.present = tags
-      return file.flatMap { Self.write(state, to: $0) }
+  /// - Returns: Why they are not stored; nil when they are, or need not be.
+  func reload(given new: [String: String], announce: Announce) async throws -> String? {
+    try await update(announce) { $0 = State(given: new, present: $0.merged(given: new)) }.failure
+  }
+
+  /// Applies one change after the other, so that each begins with the result of the one before.
+  private func update(
+    _ announce: Announce, _ body: (inout State) throws -> Void
+  ) async throws -> (tags: [String: String], failure: String?) {
+    await beginTurn()
+    defer { endTurn() }
+    let old = state.withLock { $0 }
+    var new = old
+    try body(&new)
+    guard new != old else { return (new.present, nil) }
+    try await announce(new.present)
+    state.withLock { [new] in $0 = new }
+    return (new.present, file.flatMap { Self.write(new, to: $0) })
+  }
+
+  private func beginTurn() async {
+    await withCheckedContinuation { change in
+      waiting.withLock { waiting in
+        guard waiting?.append(change) == nil else { return }
+        waiting = []
+        change.resume()
+      }
+    }
+  }
+
+  private func endTurn() {
+    waiting.withLock { waiting in
+      if waiting?.isEmpty == false { waiting?.removeFirst().resume() } else { waiting = nil }
     }
   }
 

@@ -133,12 +133,7 @@ extension ControlRequest {
     _ node: GossipNode, _ tags: AgentTags, _ answer: ControlAnswer,
     _ body: (inout [String: String]) throws -> Void
   ) async throws {
-    var changed = tags.present
-    try body(&changed)
-    try Tags.check(changed)
-    let isNew = changed != tags.present
-    if isNew { try await node.members.setTags(changed) }
-    let failure = isNew ? tags.replace(with: changed) : nil
+    let (changed, failure) = try await tags.change(announce: node.members.setTags, body)
     try await answer.post { writer in
       writer.object { object in
         object.field("end", true)
