@@ -163,7 +163,7 @@ extension Node {
   /// Neighbours that leave too may disconnect before they have forwarded a message, and a full member drops its youngest
   /// neighbours for newcomers. Then another neighbour is looked for.
   private func isInherited(now: Instant) -> Bool {
-    guard !heirs.isEmpty || mayHaveOthers else { return true }
+    guard !heirs.isEmpty || mayHaveOthers(now: now) else { return true }
     return broadcasts.isInherited(by: heirs, now: now)
   }
 

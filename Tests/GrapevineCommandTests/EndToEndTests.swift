@@ -49,6 +49,21 @@ struct EndToEndTests {
     #expect(founder.terminate().code == 0)
   }
 
+  @Test("an agent whose last line reaches nobody exits with 1 at the end of its input")
+  func lineLost() throws {
+    let founder = try RunningProgram(["agent", "--json", "--bind", "127.0.0.1:0"])
+    let address = try founder.address()
+    let member = try RunningProgram(["agent", "--bind", "127.0.0.1:0", "--join", address, "--exit-at-end"])
+    member.say("heard\n")
+    try #require(founder.line(with: "\"payload\":\"heard\"") != nil)
+    founder.send(SIGKILL)
+    _ = founder.finish()
+    member.say("lost\n")
+    member.sayNoMore()
+    let end = member.finish()
+    #expect(end.code == 1 && end.error.contains("may be lost"), "\(end.error)")
+  }
+
   @Test("a scenario's run is the same in two processes, and another with another seed")
   func scenario() throws {
     let directory = try TemporaryDirectory()

@@ -278,12 +278,14 @@ actor Agent {
   }
 
   /// Leaves the cluster, prints the remaining output and ends the process; only the first call counts.
-  func end(_ code: Int32) async {
+  ///
+  /// - Parameter lossCode: The exit code instead of `code` when messages may be lost.
+  func end(_ code: Int32, lossCode: Int32? = nil) async {
     guard !isEnding else { return }
     isEnding = true
     var code = code
     if let node {
-      _ = await part(node).value
+      if await part(node).value.mayHaveLostMessages { code = lossCode ?? code }
       for reader in readers { await reader.value }
       for report in await handlers.finish() { tell(report) }
       if code == ExitCode.success, let failure = nameFailure {
@@ -323,7 +325,7 @@ actor Agent {
       await AgentInput.broadcastLines(into: node, of: agent, listeners, options)
       guard options.exitsAtEnd else { return }
       await AgentInput.waitForLimits(of: node)
-      await agent.end(ExitCode.success)
+      await agent.end(ExitCode.success, lossCode: ExitCode.failure)
     }
   }
 }

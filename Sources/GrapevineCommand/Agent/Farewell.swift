@@ -7,6 +7,8 @@ import GrapevineCore
 struct Farewell: Sendable {
   /// Whether neighbours have all messages and tuples.
   var isHandedOver = true
+  /// Whether messages may have reached no member that stays.
+  var mayHaveLostMessages = false
   /// The possible losses, as sentences.
   var warnings: [String] = []
 
@@ -16,6 +18,7 @@ struct Farewell: Sendable {
     await node.leave()
     for await notice in notices where [.tuplesNotHandedOver, .messagesNotHandedOver].contains(notice.kind) {
       isHandedOver = false
+      if notice.kind == .messagesNotHandedOver { mayHaveLostMessages = true }
       warnings.append(notice.description)
     }
   }

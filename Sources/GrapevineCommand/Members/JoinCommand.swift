@@ -54,7 +54,7 @@ enum LeaveCommand {
       (ExitCode.failure, "no agent, several agents, or no answer"),
       (
         ExitCode.broken,
-        "the agent has left, and neighbours lack its tuples, or messages that waited for its limits"
+        "the agent has left, and other members may lack some of its tuples or messages"
       ),
       (ExitCode.usage, "the command line cannot be understood"),
     ],

@@ -1,10 +1,15 @@
 // Reports messages that may be lost because this node leaves.
 
 extension Node {
+  /// The time after joining in which a contact that is no member may still turn out to be one. Chosen here: several attempts
+  /// to reach it.
+  private static var contactPeriod: Nanoseconds { 60_000_000_000 }
+
   /// Whether other members may be running. A node that only met newcomers lists none, and none of its contacts either.
-  var mayHaveOthers: Bool {
-    membership.knowsOthers
-      || membership.isEnabled && links.contacts.contains { !membership.hasMember(at: $0) }
+  func mayHaveOthers(now: Instant) -> Bool {
+    guard !membership.knowsOthers else { return true }
+    let isNew = membership.isEnabled && now.since(broadcasts.past.joinedAt) < Self.contactPeriod
+    return isNew && links.contacts.contains { !membership.hasMember(at: $0) }
   }
 
   /// Adds a notice if no member that stays is known to hold some messages.
@@ -12,7 +17,7 @@ extension Node {
   /// - Parameter heirs: The links to members that stay.
   func reportUnsafeMessages(heirs: SlotSet, now: Instant, into effects: inout Effects) {
     let counts = membership.table.counts
-    guard mayHaveOthers || counts.failed > 0 else { return }
+    guard mayHaveOthers(now: now) || counts.failed > 0 else { return }
     var notice = Notice(.messagesNotHandedOver)
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
     notice.count = broadcasts.unsafeCount(heirs: counts.alive > 0 ? heirs : nil, up: links.up, now: now)
@@ -45,7 +50,7 @@ extension Broadcasts {
 extension Notice.Kind {
   /// This node left before a member that stays confirmed `count` reliable messages.
   public static let messagesNotHandedOver = Notice.Kind("messagesNotHandedOver") { notice in
-    "\(notice.count ?? 0) messages may be lost: no other member confirmed them before this node left. Check the network, "
-      + "or raise leaveTimeout"
+    "\(notice.counted("message")) may be lost: this node left without a confirmation from a member that stays. Check the "
+      + "network, and that other members run"
   }
 }

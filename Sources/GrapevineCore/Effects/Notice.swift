@@ -57,6 +57,9 @@ public struct Notice: Sendable, Equatable, CustomStringConvertible {
   /// The member's name for display.
   package var label: String { name ?? member.map { String($0.description.prefix(8)) } ?? "this node" }
 
+  /// Returns `count` with a noun in its number: `1 tuple`, `2 tuples`.
+  func counted(_ noun: String) -> String { "\(count ?? 0) \(noun)\(count == 1 ? "" : "s")" }
+
   /// The amount in its two largest units: `1 h 0 min`.
   package var amountText: String {
     let seconds = (amount ?? .zero).components.seconds.magnitude

@@ -57,7 +57,7 @@ extension TupleMap {
 extension Notice.Kind {
   /// This node left before a neighbour had `count` of its tuples.
   public static let tuplesNotHandedOver = Notice.Kind("tuplesNotHandedOver") { notice in
-    "\(notice.count ?? 0) tuples may be lost: no neighbour received them before this node left. Raise "
-      + "tuples.handoverTimeout (--tuple-handover of agents), or use a store"
+    "\(notice.counted("tuple")) may be lost: this node left before a neighbour had all of them. With a store, start it "
+      + "again; without one, raise tuples.handoverTimeout (--tuple-handover of agents)"
   }
 }
