@@ -70,7 +70,6 @@ extension Membership {
   mutating func askAddress(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard now >= addresses.askAt else { return }
     addresses.attempts += 1
     let isLast = addresses.silent.isEmpty || addresses.attempts > Self.questionLimit
     addresses.askAt = isLast ? .never : now + Self.firstQuestion << addresses.attempts

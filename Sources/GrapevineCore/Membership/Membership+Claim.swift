@@ -74,10 +74,10 @@ extension Membership {
     if claim.phase == .asking, up.isEmpty { claim = Claim() }
   }
 
-  mutating func advanceClaim(
+  /// Sends the claim of this node's name again, or announces the node when the former holder is silent.
+  mutating func retryClaim(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard claim.phase != .idle, now >= claim.deadline else { return }
     if claim.phase == .checking, claim.attempts == Self.attemptLimit {
       return announce(above: claim.incarnation, now: now)  // The former holder of the name is gone.
     }

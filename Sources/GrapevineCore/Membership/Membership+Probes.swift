@@ -20,11 +20,8 @@ struct Probe {
 }
 
 extension Membership {
-  /// Advances the current probe, handles timeouts of relayed probes, and ends the period when it is over.
-  mutating func advanceProbes(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    if probe.isActive, !probe.hasAsked, now >= probe.askAt {
-      askOthers(counters: &counters, into: &effects)
-    }
+  /// Handles timeouts of pending probes.
+  mutating func expireCalls(now: Instant, counters: inout Counters, into effects: inout Effects) {
     while var call = calls.takeOverdue(now: now) {
       guard call.reason == .relay, !call.hasNacked else { continue }
       // The requester waits until its period ends, so a late ACK is still forwarded.
@@ -36,7 +33,10 @@ extension Membership {
         MessageKind.nack, number: call.requesterNumber, to: call.requester, run: call.requesterRun,
         counters: &counters, into: &effects)
     }
-    guard now >= periodAt else { return }
+  }
+
+  /// Fails an unanswered probe, and begins the next period.
+  mutating func endPeriod(now: Instant, counters: inout Counters, into effects: inout Effects) {
     if probe.isActive { probeFailed(now: now, counters: &counters, into: &effects) }
     beginPeriod(now: now, counters: &counters, into: &effects)
   }
@@ -115,7 +115,7 @@ extension Membership {
   }
 
   /// Sends PING-REQ: other members may reach one that this node does not.
-  private mutating func askOthers(counters: inout Counters, into effects: inout Effects) {
+  mutating func askOthers(counters: inout Counters, into effects: inout Effects) {
     probe.hasAsked = true
     var asked = PlaceSet()
     asked.insert(probe.place)

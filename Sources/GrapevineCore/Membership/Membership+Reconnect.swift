@@ -18,16 +18,14 @@ extension Membership {
   private static var hintsAtOnce: Int { 4 }
   private static var hintPause: Nanoseconds { 50_000_000 }
 
-  mutating func advanceReconnects(
+  /// Forgets members that departed long ago, and tries a failed member and an unlisted contact.
+  mutating func reconnect(
     _ links: borrowing Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    if now >= reconnectAt {
-      reconnectAt = now + jittered(rules.reconnectInterval.asNanoseconds)
-      forget(now: now)
-      strangeContact = strangeContact(of: links)
-      if let place = lostMember(now: now) { again(place, now: now, counters: &counters, into: &effects) }
-    }
-    if hintCount > 0, now >= hintAt { followHints(now: now, counters: &counters, into: &effects) }
+    reconnectAt = now + jittered(rules.reconnectInterval.asNanoseconds)
+    forget(now: now)
+    strangeContact = strangeContact(of: links)
+    if let place = lostMember(now: now) { again(place, now: now, counters: &counters, into: &effects) }
   }
 
   /// Removes members that have been gone for too long.
@@ -116,7 +114,7 @@ extension Membership {
     hintCount -= 1
   }
 
-  private mutating func followHints(now: Instant, counters: inout Counters, into effects: inout Effects) {
+  mutating func followHints(now: Instant, counters: inout Counters, into effects: inout Effects) {
     hintAt = now + Self.hintPause
     var asked = 0
     for _ in 0..<table.placesUsed where asked < Self.hintsAtOnce && hintCount > 0 {

@@ -92,16 +92,17 @@ extension Membership {
     return entry.since + timeout / 2 &* UInt64(2 + doubt.multiplier)
   }
 
-  /// Declares members failed when their suspicion times out, and probes this node's own suspects again.
-  mutating func advanceSuspects(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    if now >= suspects.due {
-      if doubt.isDeaf, !ablations.contains(.selfDoubt) {
-        suspects.due = now + period / 4
-      } else {
-        judge(now: now, counters: &counters, into: &effects)
-      }
+  /// Declares members failed whose suspicion has timed out, unless this node hears nobody.
+  mutating func expireSuspicions(now: Instant, counters: inout Counters, into effects: inout Effects) {
+    if doubt.isDeaf, !ablations.contains(.selfDoubt) {
+      suspects.due = now + period / 4
+    } else {
+      judge(now: now, counters: &counters, into: &effects)
     }
-    guard suspects.isAnyOurs, now >= againAt, !ablations.contains(.selfDoubt) else { return }
+  }
+
+  /// Probes this node's own suspects again.
+  mutating func probeSuspects(now: Instant, counters: inout Counters, into effects: inout Effects) {
     againAt = now + period
     var asked = 0
     for position in 0..<suspects.count where asked < Self.askedAgain {

@@ -48,17 +48,18 @@ extension Membership {
   /// update has probed them itself by then.
   private static var tombstoneTime: Nanoseconds { 600_000_000_000 }
 
-  mutating func advanceSync(
+  /// Chooses a neighbour to compare member lists with.
+  mutating func beginSync(_ links: borrowing Links, now: Instant) {
+    sync.at = now + nextSyncPause(now: now)
+    guard let slot = generator.slot(of: links.up) else { return }
+    sync.stop()
+    (sync.slot, sync.deadline) = (slot, now)
+  }
+
+  /// Sends the request of a comparison, for the first time or again.
+  mutating func retrySync(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    if sync.deadline == .never, now >= sync.at || isNewcomer {
-      sync.at = now + nextSyncPause(now: now)
-      guard let slot = generator.slot(of: links.up) else { return }
-      sync.stop()
-      sync.slot = slot
-      sync.deadline = now
-    }
-    guard now >= sync.deadline else { return }
     guard sync.attempts < Self.attemptLimit else { return sync.stop() }
     // A neighbour that is a newcomer itself does not reply yet.
     if sync.attempts > 0, sync.bits == 0, let slot = generator.slot(of: links.up) { sync.slot = slot }
