@@ -280,7 +280,7 @@ extension Node {
     }
     if agenda.has(.digest) {
       let before = writer.count
-      broadcasts.writeRequests(slot, to: &writer, links, counters: &counters)
+      broadcasts.writeRequests(slot, to: &writer, links, now: now, counters: &counters)
       if writer.count > before { elicits = true }
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }

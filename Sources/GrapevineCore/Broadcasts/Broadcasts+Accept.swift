@@ -93,7 +93,7 @@ extension Broadcasts {
     switch streams.windows.judge(run.sequence, in: streams[run.place], at: run.place) {
     case .new:
       if makeRoom(for: payload.count, run.sequence, of: run.place, links, now: now),
-        payload.count <= payloadLimit
+        payload.count <= links.configuration.payloadLimit
       {
         return true
       }
@@ -171,7 +171,7 @@ extension Broadcasts {
     if run.hasNew {
       didBringFirst(run.slot, run.place, links, now: now)
     } else {
-      didBringDuplicate(run.slot, run.header.level, parent: run.parent, links, now: now)
+      didBringDuplicate(run.slot, run.header, parent: run.parent, links, now: now)
     }
   }
 
@@ -196,7 +196,7 @@ extension Broadcasts {
   mutating func settle(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     let (place, slot) = (run.place, run.slot)
     guard streams[place].level == .reliable else { return }
-    if run.hasNew { pace.didTake(now: now) }
+    if run.hasNew { didLog(run.header.count, of: place, now: now) }
     announce(place, links, now: now)
     if volume.isFull(log) { announcePortion(links, now: now) }
     guard streams[place].floor < streams[place].knownHigh else { return }
@@ -211,7 +211,7 @@ extension Broadcasts {
       scheduleRequest(
         place,
         at: isAnswered
-          ? now + max(requestGrace, links[slot].window.lateness) : now + answerTime(slot, links, now: now))
+          ? now + requestGrace(slot, links) : now + answerTime(slot, links, now: now))
     }
   }
 
@@ -222,7 +222,7 @@ extension Broadcasts {
     counters: inout Counters
   ) throws(DecodeError) {
     if header.origin == identity {
-      didBringDuplicate(slot, header.level, parent: MessageLog.ownSource, links, now: now)
+      didBringDuplicate(slot, header, parent: MessageLog.ownSource, links, now: now)
     }
     for step in 0..<header.count {
       _ = try cursor.readBytes(try cursor.readVariable())
@@ -244,7 +244,7 @@ extension Broadcasts {
     streams[place].missingSince = now
     streams.incomplete[streams.incompleteCount] = UInt32(truncatingIfNeeded: place)
     streams.incompleteCount += 1
-    scheduleRequest(place, at: now + max(requestGrace, links[slot].window.lateness))
+    scheduleRequest(place, at: now + requestGrace(slot, links))
   }
 
   mutating func scheduleRequest(_ place: Int, at instant: Instant) {

@@ -112,7 +112,8 @@ extension Broadcasts {
     {
       let repair = repairs[first: slot]
       looked += 1
-      if let index = log.find(stream: Int(repair.stream), sequence: repair.next), !isPending(index, on: slot)
+      if let index = log.find(stream: Int(repair.stream), sequence: repair.next),
+        !isPending(index, on: slot) || !hasPush(slot, links)
       {
         guard writeSingle(index, hops: log[index].hops, on: slot, to: &writer, links, now: now) else { break }
         written += 1
@@ -128,8 +129,8 @@ extension Broadcasts {
     return written
   }
 
-  /// Whether an entry will be pushed on a link anyway.
-  private func isPending(_ index: UInt64, on slot: Int) -> Bool {
+  /// Whether an entry is still to be pushed on a link.
+  func isPending(_ index: UInt64, on slot: Int) -> Bool {
     index >= states[slot].cursor && log[index].targets.contains(slot)
   }
 

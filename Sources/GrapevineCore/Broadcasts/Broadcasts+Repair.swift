@@ -5,7 +5,6 @@ extension Broadcasts {
   /// Writes the entries of a digest that are due on a link, as many as fit.
   mutating func writeDigest(_ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant) {
     let start = writer.count
-    let backlog = firstPending(slot, links)
     guard writer.remaining >= 2 + DigestEntry.headLimit + DigestEntry.rangeLimit else { return }
     writer.write(states[slot].asks ? MessageKind.digestAsking : MessageKind.digest)
     writer.write(UInt8(0))
@@ -13,7 +12,7 @@ extension Broadcasts {
     var next = dirty.first(on: slot, below: streams.placesUsed)
     while let place = next, count < .max, writer.remaining >= DigestEntry.headLimit + DigestEntry.rangeLimit {
       dirty.remove(place, on: slot)
-      writeEntry(place, below: backlog?.place == place ? backlog?.sequence : nil, to: &writer)
+      writeEntry(place, below: firstPending(of: place, on: slot, links), to: &writer)
       count += 1
       let isConfirmed = streams[place, on: slot].floor >= streams[place].floor || isPast(place, now: now)
       if !isConfirmed { unsettled.insert(place, on: slot) }
@@ -41,12 +40,29 @@ extension Broadcasts {
     unsettled.first(on: slot, below: streams.placesUsed) != nil
   }
 
-  /// The message that the link will push next, when it cannot push all at once.
-  private mutating func firstPending(_ slot: Int, _ links: borrowing Links) -> (place: Int, sequence: UInt64)?
-  {
-    guard hasPush(slot, links) || states[slot].cursor < log.head else { return nil }
-    let entry = log[states[slot].cursor]
-    return (Int(entry.stream), entry.sequence)
+  /// Returns the first message of a stream that waits to be pushed on a link.
+  ///
+  /// Messages behind one that the other end has no room for do not count: they may wait long, so they can be requested.
+  private mutating func firstPending(of place: Int, on slot: Int, _ links: borrowing Links) -> UInt64? {
+    let isMoving = hasPush(slot, links)
+    guard states[slot].cursor < log.head else { return nil }
+    let next = log[states[slot].cursor]
+    return Int(next.stream) == place ? next.sequence : isMoving ? searchPending(of: place, on: slot) : nil
+  }
+
+  /// Finds the first pending message of a stream by bisection.
+  private func searchPending(of place: Int, on slot: Int) -> UInt64? {
+    var (sent, pending) = (streams[place, on: slot].floor, streams[place].floor)
+    guard sent < pending, isPending(pending, of: place, on: slot) else { return nil }
+    while pending - sent > 1 {
+      let middle = sent + (pending - sent) / 2
+      if isPending(middle, of: place, on: slot) { pending = middle } else { sent = middle }
+    }
+    return pending
+  }
+
+  private func isPending(_ sequence: UInt64, of place: Int, on slot: Int) -> Bool {
+    log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
   }
 
   /// - Parameter pending: Messages from this number on are still to be pushed and are not announced: the other end
@@ -117,6 +133,7 @@ extension Broadcasts {
     if entry.floor > streams[place, on: slot].floor {
       streams[place, on: slot].raise(to: entry.floor)
       states[slot].blockingSince = Instant()
+      if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
       if states[slot].isLagging, entry.floor >= streams[place].evictedHigh {
         states[slot].isLagging = false
         forgetHeld()
@@ -133,7 +150,7 @@ extension Broadcasts {
     } else {
       markDirty(place, on: slot)
       // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.
-      hasten(slot, to: now + digestDelay)
+      hasten(slot, to: now + pace.usual)
     }
     if asking { tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
@@ -229,7 +246,6 @@ extension Broadcasts {
     into effects: inout Effects
   ) -> GivenUpMessages? {
     let supply = supply(of: place, links)
-    streams[place].isFirstOffered = !supply.holders.isEmpty
     let hasHope = !supply.hopefuls.isEmpty && streams[place].fruitlessRequests < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
@@ -248,8 +264,7 @@ extension Broadcasts {
       streams[place].knownHigh = streams[place].floor
       return nil
     }
-    let mayBeHistory =
-      isNewcomer && !streams[place].isRecalled && streams[place].floor < streams[place].firstHigh
+    let mayBeHistory = isNewcomer && streams[place].floor < streams[place].firstHigh
     let lost = giveUp(
       place, supply, isNewcomer: mayBeHistory, links, now: now, counters: &counters, into: &effects)
     let others = supply.hopefuls | supply.others
@@ -353,14 +368,14 @@ extension Broadcasts {
 
   /// Writes the requests due on a link, as many as fit.
   mutating func writeRequests(
-    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) {
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
       guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
       guard writer.remaining >= 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit else { return }
       streams[place].isRequestDue = false
-      let limit = streams[place].isFirstOffered ? roomForMissing(of: place, links) : .max
+      let limit = supply(of: place, links).holders.isEmpty ? .max : roomForMissing(of: place, links, now: now)
       writeRequest(place, limit: limit, to: &writer)
       counters.requestsSent &+= 1
     }

@@ -98,11 +98,14 @@ extension Broadcasts {
   }
 
   /// The number of missing messages of a stream that there is room for, at least one. More would be sent here in vain.
-  mutating func roomForMissing(of place: Int, _ links: borrowing Links) -> UInt64 {
+  mutating func roomForMissing(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64 {
     let (messages, bytes) = (UInt64(log.messageCount), UInt64(log.byteCount))
     while log.needed < log.head, releaseNext(links, now: nil) {}
+    if log.free.messages * 4 < messages || log.free.bytes * 4 < bytes { compact(links, now: now) }
     let (free, stream) = (log.free, streams[place])
-    let size = stream.needed > 0 ? UInt64(stream.neededBytes / stream.needed) + 1 : UInt64(payloadLimit)
+    let size =
+      stream.needed > 0
+      ? UInt64(stream.neededBytes / stream.needed) + 1 : UInt64(links.configuration.payloadLimit)
     func room(_ free: UInt64, of all: UInt64, used: UInt32) -> UInt64 {
       min((2 * free - min(2 * free, UInt64(used))) / 3, free - min(free, all / 8))
     }
@@ -110,6 +113,21 @@ extension Broadcasts {
       room(free.messages, of: messages, used: stream.needed),
       room(free.bytes, of: bytes, used: stream.neededBytes) / size)
     return max(1, room / UInt64(max(1, streams.incompleteCount)))
+  }
+
+  /// Evicts all messages that every neighbour has, also those behind one that a neighbour lacks. The others keep their order.
+  ///
+  /// Members whose logs have overrun would otherwise request one message at a time from each other, for minutes.
+  private mutating func compact(_ links: borrowing Links, now: Instant) {
+    guard urgent.isEmpty, hasMessageToForget(links, now: now) else { return }
+    share = LogShare()
+    for _ in log.needed..<log.head where !releaseNext(links, now: nil) {
+      while log.tail < log.needed { evictOldest() }
+      var pending: SlotSet = []
+      for slot in links.up where isPending(log.tail, on: slot) { pending.insert(slot) }
+      log.moveOldestToEnd(targets: pending)
+    }
+    searchRoomAt = now + pace.usual / 8
   }
 
   /// Makes room behind the oldest message, when only that cannot be evicted. Kept apart, so that room is made fast
@@ -272,7 +290,7 @@ extension Broadcasts {
       if isHeldByAll(index, links, now: now) { return true }
     }
     // Neighbours send digests this often.
-    searchRoomAt = now + digestDelay
+    searchRoomAt = now + pace.usual
     return false
   }
 

@@ -20,11 +20,8 @@ struct LinkState: BitwiseCopyable {
   /// Whether the next digest asks for one in return.
   var asks = false
   var resendWait: Nanoseconds = 0
-  /// Our own messages that the other end had confirmed when it was last reminded, since when it has confirmed no more, and
-  /// whether that was reported.
-  var confirmed: UInt64 = 0
-  var ignoredSince = Instant()
-  var isIgnoring = false
+  /// When the other end last confirmed a message of our own; `never` once its silence was reported.
+  var confirmedAt = Instant()
   /// Our own last number when the link was established: its other end is not waited for below it.
   var ownBase: UInt64 = 0
   /// The index that the next entry of the log had when the link was established.
@@ -68,8 +65,6 @@ public enum BroadcastError: Error, Equatable, Sendable {
 /// The streams, the log, and every link's position in both.
 struct Broadcasts: ~Copyable {
   private let inPlace = InPlace()
-  let payloadLimit: Int
-  let digestDelay: Nanoseconds
   var pace: DigestPace
   var volume: DigestVolume
   let strategy: Strategy
@@ -91,10 +86,9 @@ struct Broadcasts: ~Copyable {
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
   var rumours: RumourMongering
   var cycleAt = Instant.never
-  /// Time to wait for a message that seems missing before asking for it.
-  let requestGrace: Nanoseconds
   /// Our reliable messages up to this number may be sent without looking at the neighbours again.
-  private var windowEnd: UInt64 = 0
+  var windowEnd: UInt64 = 0
+  var senders = SenderVolumes()
   /// The room that was found in the log for the next messages of a stream.
   var share = LogShare()
   /// Entries of the log below this index were pushed on all links.
@@ -113,12 +107,9 @@ struct Broadcasts: ~Copyable {
   static func repairsPerLink(_ configuration: Configuration) -> Int { min(32, configuration.streamCapacity) }
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
-    payloadLimit = configuration.payloadLimit
-    let settling = configuration.rumourSettling
-    digestDelay = max(configuration.digestDelay.asNanoseconds, settling / 4)
+    let digestDelay = max(configuration.digestDelay.asNanoseconds, configuration.rumourSettling / 4)
     pace = DigestPace(usual: digestDelay, mayHasten: configuration.rumourRules == nil)
     volume = DigestVolume(configuration)
-    requestGrace = max(configuration.reorderGrace.asNanoseconds, settling)
     strategy = Strategy(configuration.broadcast)
     generator = Generator(seed: seed)
     // A seed beside the generator, which draws the same with and without rumours.
@@ -194,7 +185,7 @@ extension Broadcasts {
     state.ownBase = streams[0].floor
     (state.digestAt, state.digestBy) = (now, now)
     state.resendAt = .never
-    state.resendWait = digestDelay
+    (state.resendWait, state.confirmedAt) = (pace.usual, now)
     state.asks = true
     states[slot] = state
     repairs.removeAll(on: slot)
@@ -226,6 +217,14 @@ extension Broadcasts {
   func markDirty(_ place: Int, on slot: Int) {
     guard streams[place].level == .reliable else { return }
     dirty.insert(place, on: slot)
+  }
+
+  /// Records new reliable messages of a stream, for the pace of digests, the window and the tree.
+  @inline(__always)
+  mutating func didLog(_ count: UInt64, of place: Int, now: Instant) {
+    pace.didTake(now: now)
+    senders.add(count, to: place, now: now)
+    tree.didHear(streams[place].origin, now: now)
   }
 
   /// Schedules a digest of a changed stream for every neighbour.
@@ -277,7 +276,8 @@ extension Broadcasts {
     _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) throws(BroadcastError) -> UInt64 {
-    guard payload.count <= payloadLimit else { throw .tooLarge(limit: payloadLimit) }
+    let limit = links.configuration.payloadLimit
+    guard payload.count <= limit else { throw .tooLarge(limit: limit) }
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
     guard level == .bestEffort || hasWindow(links, now: now),
@@ -290,33 +290,11 @@ extension Broadcasts {
       payload: payload)
     streams[place].didSend(sequence, bytes: payload.count)
     counters.broadcasts &+= 1
-    if level == .reliable { pace.didTake(now: now) }
+    if level == .reliable { didLog(1, of: place, now: now) }
     announce(place, links, now: now)
     if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
     if isUrgent { hurry(except: [], links, counters: &counters) }
     return sequence
-  }
-
-  /// Whether the slowest neighbour can accept another reliable message of ours.
-  @inline(__always)
-  private mutating func hasWindow(_ links: borrowing Links, now: Instant) -> Bool {
-    streams[0].floor < windowEnd || findWindow(links, now: now)
-  }
-
-  private mutating func findWindow(_ links: borrowing Links, now: Instant) -> Bool {
-    var end = UInt64.max
-    for slot in links.up {
-      guard !states[slot].isLagging else { continue }
-      let confirmed = max(streams[0, on: slot].floor, states[slot].ownBase)
-      if streams[0].floor >= confirmed &+ streams.windows.width,
-        !isWorthWaitingFor(slot, hops: 0, links, now: now)
-      {
-        continue
-      }
-      end = min(end, confirmed &+ streams.windows.width)
-    }
-    windowEnd = end
-    return streams[0].floor < end
   }
 
   /// Finds or adds the stream of a peer's message.

@@ -7,13 +7,15 @@
 /// The rhythm of messages, and whether any were lost of late.
 struct DigestPace: BitwiseCopyable {
   /// The usual delay.
-  private let usual: Nanoseconds
+  let usual: Nanoseconds
   private(set) var lastMessage = Instant()
   /// The longest of the last few pauses between messages; it is halved with each message.
   private var pause: Nanoseconds = DigestPace.longest
   private var missedAt: Instant?
   /// When a message last arrived by the tree although it had been requested.
   private var lateAt: Instant?
+  /// Until when several senders count as flooding. Their windows are small, so they wait for digests.
+  private var floodUntil = Instant()
 
   /// Messages that share a digest, and the longest time that one waits for them. Chosen here.
   private static var messages: UInt64 { 10 }
@@ -23,6 +25,9 @@ struct DigestPace: BitwiseCopyable {
   private static var rhythm: Nanoseconds { 200_000_000 }
   /// The time after a loss in which each message is announced soon. Chosen here.
   private static var caution: Nanoseconds { 10_000_000_000 }
+
+  /// The pause in a flood after which its senders count as waiting. Chosen here: longer than most pauses of a busy member.
+  private static var floodPause: Nanoseconds { 2_000_000 }
 
   /// How much sooner a digest is sent then. Chosen here. Rumours have their time, since they arrive on their own.
   private let haste: UInt64
@@ -46,6 +51,9 @@ struct DigestPace: BitwiseCopyable {
     if losesFrames || !isLate(now: now) { missedAt = now }
   }
 
+  /// Records that several members flood at once.
+  mutating func didFlood(now: Instant) { floodUntil = now + Self.longest }
+
   /// Records that a requested message arrived by the tree: members may delay messages for a limit of theirs.
   mutating func didComeLate(now: Instant) { (missedAt, lateAt) = (nil, now) }
 
@@ -65,6 +73,12 @@ struct DigestPace: BitwiseCopyable {
 
   /// How long a digest waits for another message, and for all that follow.
   func delays(now: Instant) -> (next: Nanoseconds, all: Nanoseconds) {
+    let (next, all) = usualDelays(now: now)
+    return (now < floodUntil ? min(next, Self.floodPause) : next, all)
+  }
+
+  @inline(__always)
+  private func usualDelays(now: Instant) -> (next: Nanoseconds, all: Nanoseconds) {
     guard isSteady(now: now) else {
       let delay = isLossy(now: now) ? usual / haste : usual
       return (delay, delay)
@@ -93,6 +107,13 @@ extension Broadcasts {
 extension Broadcasts {
   /// The least time for an answer where round trips are known. Chosen here: most schedulers run a member by then.
   private static var leastAnswerTime: Nanoseconds { 15_000_000 }
+
+  /// Returns the time to wait for a message that seems missing on a link, before it is requested.
+  func requestGrace(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
+    max(
+      links.configuration.reorderGrace.asNanoseconds, links.configuration.rumourSettling,
+      links[slot].window.lateness)
+  }
 
   /// How long a neighbour has to answer a request, before another is asked.
   func answerTime(_ slot: Int, _ links: borrowing Links, now: Instant) -> Nanoseconds {

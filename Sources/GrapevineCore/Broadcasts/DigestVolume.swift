@@ -41,6 +41,7 @@ extension Broadcasts {
   @inline(never)
   mutating func announcePortion(_ links: borrowing Links, now: Instant) {
     guard volume.begin(log, now: now) < 2 * pace.delays(now: now).all else { return }
+    if senders.competitors(now: now) > 1 { pace.didFlood(now: now) }
     for slot in links.up where states[slot].digestAt != .never { hasten(slot, to: now) }
   }
 }

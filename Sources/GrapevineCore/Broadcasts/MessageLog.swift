@@ -59,6 +59,12 @@ struct MessageLog: ~Copyable {
   var messageCount: Int { entries.count }
   var byteCount: Int { bytes.count }
 
+  /// The number of messages that fit, if they are as long as the present ones on average.
+  var capacityAtMeanSize: UInt64 {
+    let size = isEmpty ? 0 : (bytesHead &- bytesTail) / (head &- tail)
+    return min(UInt64(messageCount), UInt64(byteCount) / max(1, size))
+  }
+
   subscript(index: UInt64) -> Entry {
     @inline(__always) _read { yield entries[Int(truncatingIfNeeded: index & mask)] }
     @inline(__always) nonmutating _modify { yield &entries[Int(truncatingIfNeeded: index & mask)] }
@@ -127,14 +133,14 @@ struct MessageLog: ~Copyable {
   /// Records that all entries may be needed again.
   mutating func needAll() { needed = tail }
 
-  /// Makes the oldest entry the newest, with nobody to push it to. There is always room for it: no payload wraps around
+  /// Makes the oldest entry the newest, to be pushed on `targets`. There is always room for it: no payload wraps around
   /// the end of the ring, so none begins between the end of the newest one and the start of this one.
-  mutating func moveOldestToEnd() {
+  mutating func moveOldestToEnd(targets: SlotSet = []) {
     let entry = self[tail]
     let payload = payload(of: entry)
     evict()
     append(
-      stream: Int(entry.stream), sequence: entry.sequence, targets: [], hops: entry.hops,
+      stream: Int(entry.stream), sequence: entry.sequence, targets: targets, hops: entry.hops,
       isTagged: entry.isTagged, isFindable: true, sentAt: entry.sentAt, payload: payload
     )
   }

@@ -3,13 +3,13 @@
 extension Notice.Kind {
   /// The messages of `member` have been refused here for a while: too many others send.
   public static let senderRefused = Notice.Kind("senderRefused") { notice in
-    "the messages of \(notice.label) are not taken here, because too many members send at once: raise streamCapacity"
+    "the messages of \(notice.label) are refused here, because too many members send at once: raise streamCapacity"
   }
 
   /// `member` has accepted no message of this node for a while. It reports the reason itself: its program does not
   /// read, a clock is wrong, or too many members send at once.
   public static let messagesRefused = Notice.Kind("messagesRefused") { notice in
-    "\(notice.label) has taken no message of this node for 15 s: its log says why"
+    "\(notice.label) has accepted no message of this node for 15 s: its log says why"
   }
 }
 
@@ -56,15 +56,10 @@ struct RefusedSenders {
 extension Broadcasts {
   /// Whether it is time to report that a neighbour accepts none of our messages: once for each link.
   fileprivate func isIgnored(by slot: Int, now: Instant) -> Bool {
-    let confirmed = streams[0, on: slot].floor
-    guard confirmed < streams[0].floor, confirmed == states[slot].confirmed else {
-      (states[slot].confirmed, states[slot].ignoredSince) = (confirmed, now)
-      return false
-    }
-    let isLate = now >= states[slot].ignoredSince + RefusedSenders.patience
-    let next = max(confirmed, states[slot].ownBase) &+ 1
-    guard isLate, !states[slot].isIgnoring, hasWaited(from: next, now: now) else { return false }
-    states[slot].isIgnoring = true
+    let next = max(streams[0, on: slot].floor, states[slot].ownBase) &+ 1
+    guard now.since(states[slot].confirmedAt) >= RefusedSenders.patience, hasWaited(from: next, now: now)
+    else { return false }
+    states[slot].confirmedAt = .never
     return true
   }
 

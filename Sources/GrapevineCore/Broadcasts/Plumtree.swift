@@ -14,6 +14,8 @@
 // - An end that loses an eager link grafts a lazy one at once, before a message is missing.
 // - Far links that others stand in for are quiet: they announce messages and never become eager.
 // - Where messages get lost, the tree keeps spare links.
+// - Of origins that send at the same time, only one prunes. Their copies meet at different links of a cycle, and the tree
+//   would fall apart.
 
 /// Which links of a node belong to the tree.
 struct Plumtree {
@@ -24,6 +26,22 @@ struct Plumtree {
   private(set) var owesGraft: SlotSet = []
   /// Far links on which messages are only announced.
   private(set) var quiet: SlotSet = []
+
+  /// The least origin that has sent recently, and until when it counts as that.
+  private var shaper: (origin: UInt64, until: Instant) = (0, Instant())
+
+  /// The time for which an origin shapes the tree after a message. Chosen here: above most round trips.
+  private static var shapingTime: Nanoseconds { 100_000_000 }
+
+  /// Returns whether duplicates of an origin's messages may prune links: no lesser origin sends at the same time.
+  @inline(__always)
+  func isShaped(by origin: UInt64, now: Instant) -> Bool { origin <= shaper.origin || now >= shaper.until }
+
+  /// Records a message of an origin.
+  @inline(__always)
+  mutating func didHear(_ origin: UInt64, now: Instant) {
+    if isShaped(by: origin, now: now) { shaper = (origin, now + Self.shapingTime) }
+  }
 
   /// Replaces the set of links on which messages are only announced.
   mutating func setQuiet(_ slots: SlotSet) {
@@ -200,11 +218,11 @@ extension Broadcasts {
   ///
   /// - Parameter parent: The slot that brought the stream's last new message.
   mutating func didBringDuplicate(
-    _ slot: Int, _ level: DeliveryLevel, parent: UInt8, _ links: borrowing Links, now: Instant
+    _ slot: Int, _ header: GossipHeader, parent: UInt8, _ links: borrowing Links, now: Instant
   ) {
-    guard strategy == .plumtree, level == .reliable, !links.configuration.ablations.contains(.prunes) else {
-      return
-    }
+    guard strategy == .plumtree, header.level == .reliable, !links.configuration.ablations.contains(.prunes),
+      tree.isShaped(by: header.origin, now: now)
+    else { return }
     let isRedundant = Int(parent) != slot && (parent == MessageLog.ownSource || tree.isEager(Int(parent)))
     guard isRedundant, !expectsDuplicates(slot, links, now: now), !needsSpareLinks(now: now) else { return }
     prune(slot, now: now)

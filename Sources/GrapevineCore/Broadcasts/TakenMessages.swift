@@ -114,6 +114,5 @@ extension Broadcasts {
     }
     // None of it is in the log.
     streams[place].evictedHigh = streams[place].knownHigh
-    streams[place].isRecalled = true
   }
 }

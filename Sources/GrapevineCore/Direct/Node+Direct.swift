@@ -288,7 +288,7 @@ extension Node {
 
   /// Broadcasts a message between nodes, which applications do not see: the empty tag, then the output of `write`.
   mutating func broadcastSystem(now: Instant, _ write: (inout Writer) -> Void) throws(DirectError) {
-    let limit = broadcasts.payloadLimit
+    let limit = configuration.payloadLimit
     do {
       try withUnsafeTemporaryAllocation(byteCount: limit, alignment: 8) { bytes in
         var writer = Writer(bytes)
@@ -378,7 +378,7 @@ extension Node {
   ///
   /// - Returns: Whether there was any, and room for it.
   private mutating func sendLetter(now: Instant) -> Bool {
-    withUnsafeTemporaryAllocation(byteCount: broadcasts.payloadLimit, alignment: 8) { bytes in
+    withUnsafeTemporaryAllocation(byteCount: configuration.payloadLimit, alignment: 8) { bytes in
       var writer = Writer(bytes)
       guard direct.writeLetter(ownID: membership.ownID, to: &writer, now: now) else { return false }
       counters.directLetters &+= 1

@@ -7,12 +7,8 @@ struct Stream: BitwiseCopyable {
   var level: DeliveryLevel = .reliable
   /// Whether the stream is in the list of those with missing messages.
   var isIncomplete = false
-  /// Whether a request for missing messages is pending, and whether a neighbour is known to have the first of
-  /// them.
+  /// Whether a request for missing messages is pending.
   var isRequestDue = false
-  var isFirstOffered = false
-  /// Whether an earlier run of this node received messages of it. Then missing messages are losses from the start.
-  var isRecalled = false
   /// The slot on which the last new message was received.
   var parent: UInt8 = MessageLog.ownSource
   /// The slot to which the last request was sent, and the number of consecutive failed requests.
@@ -30,7 +26,7 @@ struct Stream: BitwiseCopyable {
   /// The highest number that somebody is known to hold.
   var knownHigh: UInt64 = 0
   /// The first value of `knownHigh`. A newcomer's neighbours may have evicted messages up to here before it
-  /// joined.
+  /// joined. It stays 0 when an earlier run received messages of the stream: missing ones are losses then.
   var firstHigh: UInt64 = 0
   /// The highest number evicted from the log.
   var evictedHigh: UInt64 = 0

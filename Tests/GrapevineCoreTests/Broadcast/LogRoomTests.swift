@@ -43,6 +43,32 @@ struct LogRoomTests {
     #expect(supplied)
   }
 
+  @Test("a request asks for many messages when the log is full of confirmed ones behind an unconfirmed one")
+  func compaction() throws {
+    var configuration = World.small
+    configuration.logBytes = 1 << 20
+    var stage = try Stage(configuration)
+    try stage.add(2)
+    stage.pass(300)
+    stage.send(0, .forwarded(99, 1, "unconfirmed", hops: 1))
+    for (origin, sequence) in (70...73).flatMap({ origin in (1...200).map { (UInt64(origin), UInt64($0)) } })
+    {
+      stage.send(0, .forwarded(origin, sequence, "held", hops: 1))
+    }
+    for peer in 0...1 {
+      stage.send(
+        peer, .digest(asking: false, (70...73).map { .init($0, floor: 200, available: 200, hops: 1) }))
+    }
+    stage.pass(100)
+    let mark = stage.mark
+    stage.send(0, Self.digest(floor: 200))
+    stage.pass(20)
+    let requested = stage.heard(0, since: mark).compactMap { message in
+      if case .request(_, _, let ranges) = message { ranges.last?.last } else { nil }
+    }
+    #expect(requested.first == 200)
+  }
+
   @Test("what a neighbour lacks is kept, and nothing new is taken for it")
   func needed() throws {
     var stage = try full()

@@ -1,0 +1,67 @@
+// Members that flood at the same time.
+
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("Many senders at once")
+struct ManySendersTests {
+  /// Lets each member send `count` messages as fast as its node accepts them, and returns the milliseconds until all have
+  /// all.
+  private func flood(_ world: World, count: Int) -> Int {
+    var sent = world.members.map { _ in 0 }
+    let expected = world.members[0].deliveries.count + count * (sent.count - 1)
+    for milliseconds in 0..<60_000 {
+      if world.members.allSatisfy({ $0.deliveries.count == expected }) { return milliseconds }
+      for (index, member) in world.members.enumerated() {
+        sent[index] += send(count - sent[index], from: member, in: world)
+      }
+      world.run(1)
+    }
+    return .max
+  }
+
+  /// Sends messages until the node blocks, and returns their number.
+  private func send(_ most: Int, from member: Member, in world: World) -> Int {
+    var count = 0
+    [UInt8](repeating: 1, count: 32).withUnsafeBytes { payload in
+      while count < most, (try? member.node.broadcast(payload, now: world.now)) != nil { count += 1 }
+    }
+    if count > 0 { world.settle(member) }
+    return count
+  }
+
+  @Test("nine members that overrun each other's logs recover, lose nothing and then drop few messages")
+  func all() throws {
+    let world = World()
+    let members = try world.cluster(9)
+    func dropped() -> UInt64 { members.reduce(0) { $0 + $1.counters.deferred } }
+    #expect(flood(world, count: 500) < 10_000)
+    let first = dropped()
+    #expect(flood(world, count: 1_000) < 10_000)
+    #expect(members.allSatisfy { $0.gaps.isEmpty })
+    #expect(first > 0 && dropped() - first < 72_000 / 20, "\(first), then \(dropped() - first)")
+  }
+
+  @Test("a sender shares its window with others of a like volume, not with slow ones, and not for long")
+  func competitors() {
+    var (volumes, now) = (SenderVolumes(), Instant(nanoseconds: 1_000_000_000))
+    for (place, count) in [(2, 5_000), (3, 900), (4, 100), (5, 10)] {
+      volumes.add(UInt64(count), to: place, now: now)
+    }
+    #expect(volumes.competitors(now: now) == 3)
+    volumes.add(2_000, to: 0, now: now)
+    #expect(volumes.competitors(now: now) == 2)
+    now = now + 2_000_000_000
+    #expect(volumes.competitors(now: now) == 0)
+  }
+
+  @Test("of origins that send at the same time only the least prunes links")
+  func shaper() {
+    var (tree, now) = (Plumtree(), Instant(nanoseconds: 1))
+    for origin: UInt64 in [7, 3, 9] { tree.didHear(origin, now: now) }
+    #expect([3, 7, 9].map { tree.isShaped(by: $0, now: now) } == [true, false, false])
+    now = now + 200_000_000
+    #expect(tree.isShaped(by: 9, now: now))
+  }
+}
