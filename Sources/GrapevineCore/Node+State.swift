@@ -14,6 +14,17 @@ package struct Backlog: Sendable, Equatable {
   package var linksAtLimit = 0
   /// Whether all neighbours have all broadcasts of any length.
   package var isHandedOver = true
+
+  /// Whether nothing waits.
+  package var isEmpty: Bool { self == Backlog() }
+}
+
+/// The entries that a node's tables cannot give to others now.
+package struct TableUse: Sendable, Equatable {
+  /// Members, the departed ones included.
+  package var members = 0
+  /// Streams with messages that this node or a neighbour lacks, or that are still to be announced.
+  package var streams = 0
 }
 
 /// A link to a neighbour.
@@ -64,6 +75,17 @@ extension Node {
     backlog.isHandedOver = broadcasts.isHandedOver(links) && transfers.isHandedOver(routes)
     backlog.linksAtLimit = limits.isOn ? ((limits.held | limits.heldControl) & links.up).count : 0
     return backlog
+  }
+
+  /// The entries of tables that are in use now.
+  package var tableUse: TableUse {
+    let streams = (0..<broadcasts.streams.placesUsed).count { place in
+      broadcasts.streams[place].isIncomplete
+        || links.up.contains {
+          broadcasts.dirty.contains(place, on: $0) || broadcasts.unsettled.contains(place, on: $0)
+        }
+    }
+    return TableUse(members: membership.table.livingCount + membership.table.goneCount, streams: streams)
   }
 
   /// Whether this node has all of a reliable message, or has skipped it.

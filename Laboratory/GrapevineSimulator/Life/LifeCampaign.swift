@@ -63,7 +63,7 @@ extension LifeCampaign {
   public func run(log: ((String) -> Void)?) throws(ConfigurationError) -> LifeReport {
     var (report, broken) = try live(plan, log: log)
     guard let promise = broken.min(), isShrinking, log == nil else { return report }
-    report.cause = try cause(of: promise, until: Int(report.days * 86_400)).map(\.description)
+    report.cause = try cause(of: promise, in: plan, until: Int(report.days * 86_400)).map(\.description)
     return report
   }
 
@@ -115,7 +115,9 @@ extension LifeCampaign {
     for second in plan.checks where run.failures.isEmpty { run.check(at: second) }
     var report = LifeReport()
     (report.failures, report.happenings) = (run.failures, plan.events.count)
-    (report.jobs, report.writes, report.reportedLosses) = (run.jobs, run.settings.count, run.reportedLosses)
+    (report.jobs, report.writes, report.reportedLosses) = (
+      run.jobStarts.count, run.settings.count, run.reportedLosses
+    )
     report.days = Double(simulation.now.nanoseconds) / 86_400e9
     (report.events, report.trace) = (simulation.eventCount, simulation.trace)
     return (report, run.broken)
@@ -123,7 +125,9 @@ extension LifeCampaign {
 
   /// The events without any of which a promise is not broken, found by leaving out ever smaller parts (Zeller and
   /// Hildebrandt, "Simplifying and isolating failure-inducing input", IEEE TSE 2002).
-  private func cause(of promise: LifePromise, until end: Int) throws(ConfigurationError) -> [TimedLifeEvent] {
+  func cause(of promise: LifePromise, in plan: LifePlan, until end: Int) throws(ConfigurationError)
+    -> [TimedLifeEvent]
+  {
     var plan = plan
     plan.events.removeAll { $0.second > end }
     plan.checks.removeAll { $0 > end }

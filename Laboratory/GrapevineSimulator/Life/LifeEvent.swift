@@ -4,7 +4,7 @@ import GrapevineCore
 
 /// The promises of the documentation that are checked.
 enum LifePromise: Comparable {
-  case oneCluster, settings, messages, removals, idle
+  case oneCluster, settings, messages, removals, space, idle
 }
 
 /// One thing that happens to a cluster. Times are in seconds.

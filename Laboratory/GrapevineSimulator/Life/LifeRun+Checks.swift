@@ -8,6 +8,9 @@ extension LifeRun {
   private static var patience: UInt64 { 180 }
   /// Seconds after the last removal until none is remembered.
   private static var releaseTime: UInt64 { 250 }
+  /// Seconds by which an entry may outlast the member memory: a newcomer learns of departures of the last ten minutes, and
+  /// dates them anew.
+  private static var memorySlack: UInt64 { 1_200 }
 
   /// Runs to a quiet time, and checks everything there.
   func check(at second: Int) {
@@ -20,6 +23,7 @@ extension LifeRun {
     for text in messages.missing() { fail(.messages, text) }
     checkRemovals()
     checkIdle()
+    checkSpace()
   }
 
   private func run(_ seconds: UInt64) {
@@ -63,26 +67,67 @@ extension LifeRun {
     else { return }
     while time < settings.lastRemoval + Self.releaseTime { run(1) }
     for index in up where simulation.tombstoneCount(at: members[index].process) > 0 {
-      fail(
-        .removals,
-        "member \(index) still remembers \(simulation.tombstoneCount(at: members[index].process)) removals")
+      let process = members[index].process
+      let (count, failed) = (
+        simulation.tombstoneCount(at: process), simulation.memberCounts(of: process).failed
+      )
+      fail(.removals, "member \(index) still remembers \(count) removals, and \(failed) failed members")
     }
   }
 
-  /// A quiet cluster costs what it cost when it was new.
+  /// Tables regain their space: no stream is in use, no work waits, and members that departed long ago have no entry.
+  private func checkSpace() {
+    let since = time - min(time, UInt64(plan.memory) + Self.memorySlack)
+    let most = members.count + replacements + jobStarts.count { $0 >= since }
+    for index in up {
+      guard let (tables, backlog) = simulation.use(of: members[index].process) else { continue }
+      if tables.members > most { fail(.space, "member \(index) has \(tables.members) members, not \(most)") }
+      guard !becomesFree(members[index].process) else { continue }
+      fail(.space, "member \(index) still uses \(tables.streams) streams, and has the \(backlog)")
+    }
+  }
+
+  /// Whether a node has no work and no stream in use, now or soon. It may just have sent a mark, and for a
+  /// minute after its start it announces the streams of its former run.
+  private func becomesFree(_ process: Int) -> Bool {
+    (0..<70).contains { attempt in
+      if attempt > 0 { run(1) }
+      guard case (let tables, var backlog)? = simulation.use(of: process) else { return true }
+      // Neighbours need not confirm messages that have left the log.
+      backlog.isHandedOver = true
+      return tables.streams == 0 && backlog.isEmpty
+    }
+  }
+
+  /// A quiet cluster costs what it cost when it was new: in datagrams, and in steps, which stand for processor time.
   private func checkIdle() {
     run(20)
-    let before = simulation.traffic.sent
-    run(60)
-    let rate = Double(simulation.traffic.sent - before) / 60 / Double(max(1, up.count))
+    let cost = measureIdleCost()
     guard members.allSatisfy({ simulation.now.since($0.start) > 120 * Self.second }) else { return }
     guard let baseline else {
       // Fewer members have fewer links, and send less.
-      if members.allSatisfy(\.isUp) { baseline = rate }
+      if members.allSatisfy(\.isUp) { baseline = cost }
       return
     }
-    if rate > baseline * 1.5 + 1 {
-      fail(.idle, "a member sends \(rate) datagrams a second, and \(baseline) when it was new")
+    // Members try to reach those that are away. A datagram costs up to three steps.
+    if cost.datagrams > baseline.datagrams * 1.5 + 1 || cost.steps > baseline.steps * 1.5 + 3 {
+      fail(.idle, "a second of a member has the \(cost); it had the \(baseline) when it was new")
     }
   }
+
+  private func measureIdleCost() -> IdleCost {
+    let (sent, steps, seconds) = (
+      simulation.traffic.sent, simulation.eventCount, Double(60 * max(1, up.count))
+    )
+    run(60)
+    return IdleCost(
+      datagrams: Double(simulation.traffic.sent - sent) / seconds,
+      steps: Double(simulation.eventCount - steps) / seconds)
+  }
+}
+
+/// The work of one member in a second without events.
+struct IdleCost {
+  var datagrams: Double
+  var steps: Double
 }

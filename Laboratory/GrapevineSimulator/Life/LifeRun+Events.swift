@@ -56,7 +56,7 @@ extension LifeRun {
   /// A short-lived sender: joins, says one line, leaves.
   private func runJob() {
     guard let contact = up.randomElement(using: &generator) else { return }
-    jobs += 1
+    jobStarts.append(time)
     lastDeparture = max(lastDeparture, simulation.now)
     let process = simulation.start(contacts: [members[contact].process])
     wait(0.05, limit: 200, until: { $0.simulation.lifecycle(of: process) == .connected }) { run in

@@ -14,6 +14,8 @@ struct LifeMember {
   /// When it stopped, and whether it was killed.
   var stop = Instant()
   var wasKilled = false
+  /// Whether another member was forgotten while its disk was full, so that its directory still lists that one.
+  var missedForget = false
   /// The second since which its clock is so far ahead that others refuse its writes.
   var aheadSince: UInt64?
   /// By key, the runs whose removals it has received since the last check.
@@ -42,11 +44,13 @@ final class LifeRun {
   var lastDeparture = Instant()
   /// When all members last stopped at once.
   var lastPowerCut = Instant()
-  var jobs = 0
+  /// The seconds at which short-lived senders started.
+  var jobStarts: [UInt64] = []
+  var replacements = 0
   /// Messages that nobody had received when their sender left and reported them.
   var reportedLosses = 0
-  /// Datagrams of a member in a second when nothing had happened yet.
-  var baseline: Double?
+  /// The cost of a member when nothing had happened yet.
+  var baseline: IdleCost?
 
   init(_ plan: LifePlan, _ simulation: Simulation, _ generator: Generator) {
     (self.plan, self.simulation, self.generator) = (plan, simulation, generator)
@@ -102,6 +106,7 @@ extension LifeRun {
       simulation.restart(members[index].process, contacts: others)
     }
     keepJoining(index)
+    if members[index].missedForget { lastDeparture = max(lastDeparture, simulation.now) }
     // It may not know of members that left while it was away.
     if simulation.now < lastDeparture + UInt64(plan.horizon) * Self.second {
       lastDeparture = max(lastDeparture, simulation.now)
@@ -165,6 +170,7 @@ extension LifeRun {
 
   private func save(_ index: Int, isComplete: Bool) {
     guard members[index].hasDirectory else { return }
+    if !members[index].directory.isFull { members[index].missedForget = false }
     simulation.save(
       members[index].process, to: &members[index].directory, since: members[index].boot,
       isComplete: isComplete)
@@ -179,9 +185,9 @@ extension LifeRun {
     let isKept = members[index].hasDirectory && !members[index].directory.isFull
     messages.end(index, since: isKept ? second - min(second, 1) : 0)
     if wasKilled { messages.loseUnheard(from: index) }
-    if wasKilled || !members[index].hasDirectory || members[index].directory.isFull {
-      settings.lose(member: index, since: min(members[index].aheadSince ?? time, time - min(time, 10)))
-    }
+    // Writes that others refuse for their date are only in its own store.
+    let refusedSince = isKept ? time : members[index].aheadSince ?? time
+    if wasKilled || !isKept { settings.lose(member: index, since: min(refusedSince, time - min(time, 10))) }
     if !members[index].hasDirectory {
       (members[index].directory, members[index].removers) = (ProcessDirectory(), [:])
     }
@@ -243,6 +249,8 @@ extension LifeRun {
 
   /// Gives a member another process, as another machine takes its place.
   func replace(_ index: Int) {
+    replacements += 1
+    for other in members.indices where members[other].directory.isFull { members[other].missedForget = true }
     memberOf[members[index].process] = nil
     messages.end(index, since: 0)
     let process = simulation.addProcess()

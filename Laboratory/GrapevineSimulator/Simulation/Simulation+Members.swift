@@ -20,6 +20,11 @@ extension Simulation {
     processes[process].node?.pointee.memberCounts ?? MemberCounts()
   }
 
+  /// The entries of tables that the node of a process uses, and its unfinished work; nil when it does not run.
+  package func use(of process: Int) -> (tables: TableUse, backlog: Backlog)? {
+    processes[process].node.map { ($0.pointee.tableUse, $0.pointee.backlog) }
+  }
+
   /// How much the node of a process doubts itself, Lifeguard's local health multiplier: 0, well, to 8.
   public func localHealth(of process: Int) -> Int { processes[process].node?.pointee.localHealth ?? 0 }
 

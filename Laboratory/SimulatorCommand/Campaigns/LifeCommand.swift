@@ -11,7 +11,7 @@ enum LifeCommand {
     summary: """
       Runs a small cluster in virtual time through ordinary events: rolling deploys, short-lived senders, members that are
       away, power cuts, wrong clocks, full disks, settings that are written and removed. After each quiet time it checks
-      every member: the settings, the messages, the members, free space and idle traffic.
+      every member: the settings, the messages, the members, free space in tables, idle traffic and steps.
       """,
     runs: 1_000,
     options: [

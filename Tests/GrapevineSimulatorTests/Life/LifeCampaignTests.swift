@@ -7,9 +7,9 @@ import Testing
 
 @Suite("Lives: a cluster stays well")
 struct LifeCampaignTests {
-  private func report(_ seed: UInt64, without ablations: Ablations = []) throws -> LifeReport {
+  private func report(_ seed: UInt64) throws -> LifeReport {
     var life = LifeCampaign(seed: seed, isShort: true)
-    (life.isShrinking, life.ablations) = (false, ablations)
+    life.isShrinking = false
     return try life.run()
   }
 
@@ -23,13 +23,29 @@ struct LifeCampaignTests {
   }
 
   @Test(
-    "a rule that is left out is noticed",
+    "a rule that is left out breaks its promise",
     arguments: [
-      (Ablations.continuity, 112), (.storeTime, 73), (.earlyRelease, 26), (.streamRelease, 41),
-      (.returning, 49),
-    ] as [(Ablations, UInt64)])
-  func brokenRules(rule: (ablation: Ablations, seed: UInt64)) throws {
-    #expect(try !report(rule.seed, without: rule.ablation).holds)
+      (Ablations.continuity, 112, .settings), (.storeTime, 73, .settings), (.earlyRelease, 26, .removals),
+      (.streamRelease, 41, .messages), (.returning, 49, .oneCluster),
+    ] as [(Ablations, UInt64, LifePromise)])
+  func brokenRules(rule: (ablation: Ablations, seed: UInt64, promise: LifePromise)) throws {
+    var life = LifeCampaign(seed: rule.seed, isShort: true)
+    life.ablations = rule.ablation
+    #expect(try life.live(life.plan).broken.contains(rule.promise))
+  }
+
+  @Test("a failing life is shrunk to the events that cause the failure")
+  func shrinking() throws {
+    var life = LifeCampaign(seed: 1, isShort: true)
+    life.ablations = .returning
+    var plan = life.plan
+    let cut = TimedLifeEvent(second: 30, event: .powerCut(network: 40, behind: 0, setAfter: 0))
+    plan.hasDirectory = [true, true, true]
+    plan.events = [
+      .init(second: 10, event: .settings(count: 3)), cut, .init(second: 90, event: .messages(count: 2)),
+    ]
+    plan.checks = [100]
+    #expect(try life.cause(of: .oneCluster, in: plan, until: 100) == [cut])
   }
 
   @Test("a lost write excuses the older value only while no other member has replaced it", arguments: [0, 1])
