@@ -278,7 +278,7 @@ enum AgentCommand {
       (
         ExitCode.failure,
         "the address cannot be bound, no contact answered, another member has the name, or --control, --http or --keys is unusable; "
-          + "with --exit-at-end also when a line may have reached nobody"
+          + "with --exit-at-end also when other members may lack a line"
       ),
       (
         ExitCode.usage,
