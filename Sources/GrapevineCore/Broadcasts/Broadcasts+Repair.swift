@@ -264,7 +264,8 @@ extension Broadcasts {
       streams[place].knownHigh = streams[place].floor
       return nil
     }
-    let mayBeHistory = isNewcomer && streams[place].floor < streams[place].firstHigh
+    let mayBeHistory =
+      isNewcomer && !streams[place].isRecalled && streams[place].floor < streams[place].firstHigh
     let lost = giveUp(
       place, supply, isNewcomer: mayBeHistory, links, now: now, counters: &counters, into: &effects)
     let others = supply.hopefuls | supply.others

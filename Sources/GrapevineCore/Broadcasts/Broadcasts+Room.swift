@@ -97,7 +97,7 @@ extension Broadcasts {
       && UInt64(streams[place].neededBytes) &* 2 <= part.halves &* free.bytes
   }
 
-  /// The number of missing messages of a stream that there is room for, at least one. More would be sent here in vain.
+  /// Frees room in the log, and returns how many missing messages of a stream fit, at least one. More would be sent in vain.
   mutating func roomForMissing(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64 {
     let (messages, bytes) = (UInt64(log.messageCount), UInt64(log.byteCount))
     while log.needed < log.head, releaseNext(links, now: nil) {}
@@ -115,18 +115,21 @@ extension Broadcasts {
     return max(1, room / UInt64(max(1, streams.incompleteCount)))
   }
 
-  /// Evicts all messages that every neighbour has, also those behind one that a neighbour lacks. The others keep their order.
+  /// Releases all messages that every neighbour has, also those behind one that a neighbour lacks. The others move to the end
+  /// of the log, in their order.
   ///
   /// Members whose logs have overrun would otherwise request one message at a time from each other, for minutes.
   private mutating func compact(_ links: borrowing Links, now: Instant) {
     guard urgent.isEmpty, hasMessageToForget(links, now: now) else { return }
     share = LogShare()
-    for _ in log.needed..<log.head where !releaseNext(links, now: nil) {
+    for _ in log.needed..<log.head {
+      if releaseNext(links, now: nil) { continue }
       while log.tail < log.needed { evictOldest() }
       var pending: SlotSet = []
       for slot in links.up where isPending(log.tail, on: slot) { pending.insert(slot) }
       log.moveOldestToEnd(targets: pending)
     }
+    // A pause, so that a series of requests copies the log only once.
     searchRoomAt = now + pace.usual / 8
   }
 

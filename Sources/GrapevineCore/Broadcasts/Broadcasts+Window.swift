@@ -28,8 +28,8 @@ extension Broadcasts {
 
   /// Returns this node's share of a log while others flood too; `max` otherwise.
   ///
-  /// All senders together get about an eighth of a log. Chosen here: with a quarter, nine processes on two cores still
-  /// overran each other's logs, since a message stays there until distant members have confirmed it.
+  /// A lone sender has a quarter of a log, two have a sixth together, and many an eighth. Chosen here: with a quarter,
+  /// nine processes on two cores still overran each other's logs, since a message stays there until distant members have confirmed it.
   private mutating func windowShare(now: Instant) -> UInt64 {
     let others = senders.competitors(now: now)
     return others == 0 ? .max : max(Self.leastWindow, log.capacityAtMeanSize / 4 / (2 * others + 1))

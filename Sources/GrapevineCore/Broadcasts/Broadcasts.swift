@@ -220,11 +220,13 @@ extension Broadcasts {
   }
 
   /// Records new reliable messages of a stream, for the pace of digests, the window and the tree.
+  ///
+  /// - Parameter isUrgent: Urgent messages prune nothing, so their origin must not keep others from pruning.
   @inline(__always)
-  mutating func didLog(_ count: UInt64, of place: Int, now: Instant) {
+  mutating func didLog(_ count: UInt64, of place: Int, isUrgent: Bool, now: Instant) {
     pace.didTake(now: now)
     senders.add(count, to: place, now: now)
-    tree.didHear(streams[place].origin, now: now)
+    if !isUrgent { tree.didHear(streams[place].origin, now: now) }
   }
 
   /// Schedules a digest of a changed stream for every neighbour.
@@ -290,7 +292,7 @@ extension Broadcasts {
       payload: payload)
     streams[place].didSend(sequence, bytes: payload.count)
     counters.broadcasts &+= 1
-    if level == .reliable { didLog(1, of: place, now: now) }
+    if level == .reliable { didLog(1, of: place, isUrgent: isUrgent, now: now) }
     announce(place, links, now: now)
     if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
     if isUrgent { hurry(except: [], links, counters: &counters) }

@@ -114,5 +114,6 @@ extension Broadcasts {
     }
     // None of it is in the log.
     streams[place].evictedHigh = streams[place].knownHigh
+    streams[place].isRecalled = true
   }
 }

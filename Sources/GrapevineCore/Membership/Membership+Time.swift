@@ -1,13 +1,16 @@
 // When membership has work.
 //
 // Each timer has one deadline. `advance` fires a timer when that has passed, and `nextDeadline` is the earliest of them, so
-// the two cannot disagree.
+// the two cannot disagree. Self-doubt has no timer: it is checked at each step, and `period` causes one in every period.
 
 extension Membership {
   /// The timers, in the order in which they fire within a step.
   private enum Timer: UInt8 {
     case claim, probe, calls, period, verdicts, suspects, reconnect, hints, sync, syncRetry, address,
       refutation
+
+    /// The number of cases; `allCases` would allocate.
+    static var count: UInt8 { refutation.rawValue + 1 }
   }
 
   /// The earliest time at which `advance` has work, or updates are to be sent.
@@ -38,7 +41,7 @@ extension Membership {
   private var firstDeadline: Instant {
     guard isActive else { return deadline(of: .claim) }
     var first = Instant.never
-    for number in 0..<Timer.refutation.rawValue + 1 {
+    for number in 0..<Timer.count {
       if let timer = Timer(rawValue: number) { first = min(first, deadline(of: timer)) }
     }
     return first
@@ -55,7 +58,9 @@ extension Membership {
     case .suspects: suspects.isAnyOurs && !ablations.contains(.selfDoubt) ? againAt : .never
     case .reconnect: reconnectAt
     case .hints: hintCount > 0 ? hintAt : .never
-    case .sync: sync.deadline != .never ? .never : isNewcomer && linkCount > 0 ? Instant() : sync.at
+    case .sync where sync.deadline != .never: .never
+    // A newcomer compares as soon as it has a neighbour.
+    case .sync: isNewcomer && linkCount > 0 ? Instant() : sync.at
     case .syncRetry: sync.deadline
     case .address: addresses.askAt
     case .refutation: refutedBy == nil ? .never : refuteAt
@@ -66,7 +71,7 @@ extension Membership {
   private mutating func fireTimers(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    for number in 0..<Timer.refutation.rawValue + 1 {
+    for number in 0..<Timer.count {
       guard let timer = Timer(rawValue: number), timer == .claim || isActive, now >= deadline(of: timer)
       else {
         continue

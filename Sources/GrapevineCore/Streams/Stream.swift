@@ -9,6 +9,8 @@ struct Stream: BitwiseCopyable {
   var isIncomplete = false
   /// Whether a request for missing messages is pending.
   var isRequestDue = false
+  /// Whether an earlier run of this node received messages of it. Then missing messages are losses from the start.
+  var isRecalled = false
   /// The slot on which the last new message was received.
   var parent: UInt8 = MessageLog.ownSource
   /// The slot to which the last request was sent, and the number of consecutive failed requests.
@@ -26,7 +28,7 @@ struct Stream: BitwiseCopyable {
   /// The highest number that somebody is known to hold.
   var knownHigh: UInt64 = 0
   /// The first value of `knownHigh`. A newcomer's neighbours may have evicted messages up to here before it
-  /// joined. It stays 0 when an earlier run received messages of the stream: missing ones are losses then.
+  /// joined.
   var firstHigh: UInt64 = 0
   /// The highest number evicted from the log.
   var evictedHigh: UInt64 = 0

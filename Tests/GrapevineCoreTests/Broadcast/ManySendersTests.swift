@@ -56,6 +56,22 @@ struct ManySendersTests {
     #expect(volumes.competitors(now: now) == 0)
   }
 
+  @Test("a steady sender of urgent messages keeps nobody from pruning")
+  func urgentSender() throws {
+    let world = World()
+    let members = try world.cluster(6)
+    for _ in 0..<10 {
+      _ = try [UInt8](repeating: 1, count: 8).withUnsafeBytes {
+        try members[0].node.broadcast(urgent: $0, now: world.now)
+      }
+      world.settle(members[0])
+      world.run(20)
+      try world.broadcast("usual", from: members[5])
+      world.run(20)
+    }
+    #expect(members.contains { $0.counters.prunesSent > 0 })
+  }
+
   @Test("of origins that send at the same time only the least prunes links")
   func shaper() {
     var (tree, now) = (Plumtree(), Instant(nanoseconds: 1))

@@ -61,13 +61,14 @@ struct RestartTests {
     #expect(deliveries(member).count == 7)
   }
 
-  @Test("what all have forgotten since the last run is a gap, and not history")
-  func gap() throws {
+  @Test("what all have forgotten since the last run is a gap, and not history", arguments: [true, false])
+  func gap(wasRead: Bool) throws {
     let world = World()
     let members = try world.cluster(3)
     try world.broadcast("taken", from: members[0])
     world.run(1_000)
-    let taken = members[2].node.takenMessages(without: [])
+    var taken = members[2].node.takenMessages(without: [])
+    if !wasRead { for index in taken.origins.indices { taken.origins[index].remove([1]) } }
     world.crash(members[2])
     world.run(10_000)
     let payload = String(repeating: "x", count: 900)
@@ -83,7 +84,7 @@ struct RestartTests {
     for case .gap(let origin, _, _, let count) in restarted.events where origin == members[0].id {
       missing += count
     }
-    #expect(missing > 0 && missing + UInt64(restarted.deliveries.count) == 200)
+    #expect(missing > 0 && missing + UInt64(restarted.deliveries.count) == (wasRead ? 200 : 201))
   }
 
   @Test("numbers that are taken out of ranges leave the others")
