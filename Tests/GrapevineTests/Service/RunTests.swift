@@ -9,6 +9,8 @@ struct RunTests {
     let node = try await cluster.node("web")
     let running = Task { try await node.run() }
     #expect(await node.waitUntilReady())
+    // A member that leaves within milliseconds is never listed.
+    #expect(await eventually { await cluster.status(of: "web") == .alive })
     try await node.broadcast("last words")
     running.cancel()
     try await running.value
