@@ -88,10 +88,9 @@ final class NodeDriver {
           transport.datagram(index).bytes, from: transport.source(index), now: now, into: &effects)
         settleFacts(now: now)
       }
+      // Answers to strangers cannot be written again later, so they are sent before they fill the buffer.
+      if effects.datagrams.count >= Self.batch / 2, sentCount == 0 { _ = send(now: now) }
     }
-    // Answers to strangers cannot be written again later, so a full buffer is sent before the next batch is
-    // received.
-    if !effects.datagrams.hasRoom { _ = send(now: now) }
     return end - first
   }
 
