@@ -197,7 +197,7 @@ extension Node {
     case MessageKind.coordinates:
       try onCoordinates(slot, from: &cursor)
     case MessageKind.prune:
-      broadcasts.tree.onPrune(slot)
+      broadcasts.onPrune(slot, now: now)
     case MessageKind.graft:
       broadcasts.tree.onGraft(slot)
     case MessageKind.rumourFeedback, MessageKind.rumourPull:

@@ -120,6 +120,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       return EventLoopWait(deadline: Instant(), wantsWritable: isBlocked, wantsReadable: !mustHold)
     }
     followContacts()
+    driver.node.startBurstsSlowly()
     // After receiving: acknowledgements may have made room for staged messages.
     if !keepsRoomForUrgent { takeStaged() }
     keepsRoomForUrgent = false

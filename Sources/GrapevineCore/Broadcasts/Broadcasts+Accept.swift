@@ -196,7 +196,9 @@ extension Broadcasts {
   mutating func settle(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     let (place, slot) = (run.place, run.slot)
     guard streams[place].level == .reliable else { return }
-    if run.hasNew { didLog(run.header.count, of: place, isUrgent: run.isUrgent, now: now) }
+    if run.hasNew {
+      didLog(run.header.count, from: run.header.first, of: place, isUrgent: run.isUrgent, now: now)
+    }
     announce(place, links, now: now)
     if volume.isFull(log) { announcePortion(links, now: now) }
     guard streams[place].floor < streams[place].knownHigh else { return }

@@ -14,11 +14,7 @@ extension Broadcasts {
 
   /// Asks neighbours that have not confirmed our own messages to do that now.
   func askForConfirmation(_ links: borrowing Links, now: Instant) {
-    for slot in links.up where streams[0, on: slot].floor < streams[0].floor {
-      markDirty(0, on: slot)
-      states[slot].asks = true
-      hasten(slot, to: now)
-    }
+    for slot in links.up where streams[0, on: slot].floor < streams[0].floor { requestDigest(slot, now: now) }
   }
 
   /// Whether every neighbour was pushed and has confirmed all that we hold of our own reliable stream.

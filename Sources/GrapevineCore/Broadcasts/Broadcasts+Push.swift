@@ -130,6 +130,7 @@ extension Broadcasts {
   }
 
   /// Whether an entry is still to be pushed on a link.
+  @inline(__always)
   func isPending(_ index: UInt64, on slot: Int) -> Bool {
     index >= states[slot].cursor && log[index].targets.contains(slot)
   }

@@ -12,7 +12,7 @@ extension Broadcasts {
     var next = dirty.first(on: slot, below: streams.placesUsed)
     while let place = next, count < .max, writer.remaining >= DigestEntry.headLimit + DigestEntry.rangeLimit {
       dirty.remove(place, on: slot)
-      writeEntry(place, below: firstPending(of: place, on: slot, links), to: &writer)
+      writeEntry(place, below: firstUnannounced(of: place, on: slot, links, now: now), to: &writer)
       count += 1
       let isConfirmed = streams[place, on: slot].floor >= streams[place].floor || isPast(place, now: now)
       if !isConfirmed { unsettled.insert(place, on: slot) }
@@ -40,6 +40,15 @@ extension Broadcasts {
     unsettled.first(on: slot, below: streams.placesUsed) != nil
   }
 
+  /// Returns the first message of a stream that a digest leaves out: one that is withheld, or still to be pushed. The
+  /// other end would request messages that are on their way.
+  private mutating func firstUnannounced(of place: Int, on slot: Int, _ links: borrowing Links, now: Instant)
+    -> UInt64?
+  {
+    let withheld = firstWithheld(of: place, links, now: now)
+    return firstPending(of: place, on: slot, links).map { min($0, withheld ?? .max) } ?? withheld
+  }
+
   /// Returns the first message of a stream that waits to be pushed on a link.
   ///
   /// Messages behind one that the other end has no room for do not count: they may wait long, so they can be requested.
@@ -65,8 +74,7 @@ extension Broadcasts {
     log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
   }
 
-  /// - Parameter pending: Messages from this number on are still to be pushed and are not announced: the other end
-  ///   would request messages that are on their way.
+  /// Writes the entry of a stream, without the messages from `pending` on.
   private func writeEntry(_ place: Int, below pending: UInt64?, to writer: inout Writer) {
     let stream = streams[place]
     let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
@@ -131,7 +139,7 @@ extension Broadcasts {
       let place = place(entry.origin, .reliable, links, now: now, counters: &counters)
     else { return }
     if entry.floor > streams[place, on: slot].floor {
-      streams[place, on: slot].raise(to: entry.floor)
+      raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
       states[slot].blockingSince = Instant()
       if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
       if states[slot].isLagging, entry.floor >= streams[place].evictedHigh {

@@ -190,7 +190,7 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     return links.up.allSatisfy { slot in
       states[slot].isLagging || index < states[slot].logBase
-        || isPushed(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
+        || !isPending(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
     }
   }
 
@@ -259,23 +259,15 @@ extension Broadcasts {
     for slot in links.up {
       guard !states[slot].isLagging else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
-      guard !isHeld || !isPushed(index, on: slot) else { continue }
+      guard !isHeld || isPending(index, on: slot) else { continue }
       if now.map({ isWorthWaitingFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
     }
     if isFree { findHeld(place, links) }
     return isFree
   }
 
-  @inline(__always)
-  private func isPushed(_ index: UInt64, on slot: Int) -> Bool {
-    states[slot].cursor > index || !log[index].targets.contains(slot)
-  }
-
   private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
-    for slot in links.up {
-      guard states[slot].isLagging || isPushed(index, on: slot) else { return false }
-    }
-    return true
+    links.up.allSatisfy { states[$0].isLagging || !isPending(index, on: $0) }
   }
 
   /// Whether the oldest message only stands in the way of others that can be evicted: those that are the first of their

@@ -1,7 +1,8 @@
-// The sender's window: how many of its reliable messages a neighbour may have left unconfirmed.
+// Flow control: how many reliable messages of a sender may be unconfirmed.
 //
-// A member drops a message that its log has no room for, and requests it later. That costs a timeout and a GRAFT. So members
-// that flood at the same time divide the window, and their messages together fit into each log.
+// A member drops a message that its log has no room for, and requests it later. That costs a timeout and a GRAFT. Two rules
+// keep a flood within the logs. Senders that flood at the same time divide the window. And a member confirms messages only a
+// little beyond its slowest neighbour, so that a slow member slows the sender over any number of hops.
 
 extension Broadcasts {
   /// Messages that are sent before the window is computed again. Chosen here: computing costs less than one of them.
@@ -11,28 +12,87 @@ extension Broadcasts {
 
   /// Whether the slowest neighbour can accept another reliable message of ours.
   @inline(__always)
-  mutating func hasWindow(_ links: borrowing Links, now: Instant) -> Bool {
-    streams[0].floor < windowEnd || findWindow(links, now: now)
+  mutating func hasWindow(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    streams[0].floor < windowEnd || findWindow(for: length, links, now: now)
   }
 
   @inline(never)
-  private mutating func findWindow(_ links: borrowing Links, now: Instant) -> Bool {
+  private mutating func findWindow(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
     let (sent, width) = (streams[0].floor, min(streams.windows.width, windowShare(now: now)))
     windowEnd = sent &+ Self.windowStep
     for slot in links.up where !states[slot].isLagging {
-      let end = max(streams[0, on: slot].floor, states[slot].ownBase) &+ width
+      let end = ownFloor(on: slot) &+ width
       if sent < end || isWorthWaitingFor(slot, hops: 0, links, now: now) { windowEnd = min(windowEnd, end) }
     }
+    if slowStart.applies(sent: sent, now: now) { limitToSlowStart(length: length, links, now: now) }
     return sent < windowEnd
+  }
+
+  /// Returns the number up to which a neighbour has confirmed our messages, or is not waited for.
+  func ownFloor(on slot: Int) -> UInt64 { max(streams[0, on: slot].floor, states[slot].ownBase) }
+
+  /// Narrows the window at the start of a burst, and requests the confirmations that will widen it.
+  private mutating func limitToSlowStart(length: Int, _ links: borrowing Links, now: Instant) {
+    let capacity = UInt64(min(log.messageCount, log.byteCount / max(1, length)))
+    let stepEnd = windowEnd
+    for slot in links.up where !states[slot].isLagging {
+      let end = slowStart.end(confirmed: ownFloor(on: slot), capacity: capacity)
+      guard end <= stepEnd else { continue }
+      windowEnd = min(windowEnd, end)
+      if streams[0].floor < end { requestDigest(slot, now: now) }
+    }
+  }
+
+  /// Asks a neighbour to confirm our own messages now.
+  func requestDigest(_ slot: Int, now: Instant) {
+    states[slot].asks = true
+    markDirty(0, on: slot)
+    hasten(slot, to: now)
   }
 
   /// Returns this node's share of a log while others flood too; `max` otherwise.
   ///
-  /// A lone sender has a quarter of a log, two have a sixth together, and many an eighth. Chosen here: with a quarter,
-  /// nine processes on two cores still overran each other's logs, since a message stays there until distant members have confirmed it.
+  /// Two senders have a sixth of a log together, and many an eighth. Chosen here: the rest is for the lead of each hop.
   private mutating func windowShare(now: Instant) -> UInt64 {
     let others = senders.competitors(now: now)
     return others == 0 ? .max : max(Self.leastWindow, log.capacityAtMeanSize / 4 / (2 * others + 1))
+  }
+}
+
+// Back pressure over several hops.
+extension Broadcasts {
+  /// Returns the first message of a stream that digests withhold because a neighbour is far behind; nil for none.
+  ///
+  /// Only a flood is held back, so a neighbour that has stopped delays confirmations by a second. The lead of all streams
+  /// is an eighth of a log. Chosen here: a window and the leads of four hops fit into the part of the log for others.
+  mutating func firstWithheld(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64? {
+    guard pace.isFlooded(now: now), streams[place].origin != identity else { return nil }
+    let slowest = slowestFloor(of: place, links)
+    let lead = max(Self.leastWindow, log.capacityAtMeanSize / 8 / max(1, senders.competitors(now: now)))
+    return streams[place].floor - slowest > lead ? slowest + lead + 1 : nil
+  }
+
+  /// Returns the least floor of a stream among this node and the neighbours that its log can supply.
+  private func slowestFloor(of place: Int, _ links: borrowing Links) -> UInt64 {
+    var slowest = streams[place].floor
+    for slot in links.up where !states[slot].isLagging && links[slot].peer != streams[place].origin {
+      let floor = streams[place, on: slot].floor
+      if floor >= streams[place].evictedHigh { slowest = min(slowest, floor) }
+    }
+    return slowest
+  }
+
+  /// Raises a neighbour's floor of a stream, and confirms at once the messages that were withheld for it.
+  mutating func raiseFloor(
+    of place: Int, on slot: Int, to floor: UInt64, _ links: borrowing Links, now: Instant
+  ) {
+    let withheld = firstWithheld(of: place, links, now: now)
+    streams[place, on: slot].raise(to: floor)
+    guard withheld != nil, firstWithheld(of: place, links, now: now) != withheld else { return }
+    for other in links.up {
+      markDirty(place, on: other)
+      hasten(other, to: now)
+    }
   }
 }
 

@@ -32,7 +32,7 @@ struct LinkState: BitwiseCopyable {
   var urgentPaid = Allowance()
   /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
-  /// When we last sent the other end a PRUNE, and a request.
+  /// When a PRUNE was last sent or received, and when we last sent a request.
   var prunedAt = Instant()
   var askedAt = Instant()
 
@@ -89,6 +89,7 @@ struct Broadcasts: ~Copyable {
   /// Our reliable messages up to this number may be sent without looking at the neighbours again.
   var windowEnd: UInt64 = 0
   var senders = SenderVolumes()
+  var slowStart = SlowStart()
   /// The room that was found in the log for the next messages of a stream.
   var share = LogShare()
   /// Entries of the log below this index were pushed on all links.
@@ -223,10 +224,10 @@ extension Broadcasts {
   ///
   /// - Parameter isUrgent: Urgent messages prune nothing, so their origin must not keep others from pruning.
   @inline(__always)
-  mutating func didLog(_ count: UInt64, of place: Int, isUrgent: Bool, now: Instant) {
+  mutating func didLog(_ count: UInt64, from first: UInt64, of place: Int, isUrgent: Bool, now: Instant) {
     pace.didTake(now: now)
     senders.add(count, to: place, now: now)
-    if !isUrgent { tree.didHear(streams[place].origin, now: now) }
+    if !isUrgent { tree.shaper.didLog((streams[place].origin, first), now: now) }
   }
 
   /// Schedules a digest of a changed stream for every neighbour.
@@ -282,7 +283,7 @@ extension Broadcasts {
     guard payload.count <= limit else { throw .tooLarge(limit: limit) }
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
-    guard level == .bestEffort || hasWindow(links, now: now),
+    guard level == .bestEffort || hasWindow(for: payload.count, links, now: now),
       makeRoom(for: payload.count, sequence, of: place, isUrgent: isUrgent, links, now: now)
     else { throw .wouldBlock }
     log.append(
@@ -292,8 +293,9 @@ extension Broadcasts {
       payload: payload)
     streams[place].didSend(sequence, bytes: payload.count)
     counters.broadcasts &+= 1
-    if level == .reliable { didLog(1, of: place, isUrgent: isUrgent, now: now) }
+    if level == .reliable { didLog(1, from: sequence, of: place, isUrgent: isUrgent, now: now) }
     announce(place, links, now: now)
+    if volume.isFull(log) { announcePortion(links, now: now) }
     if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
     if isUrgent { hurry(except: [], links, counters: &counters) }
     return sequence

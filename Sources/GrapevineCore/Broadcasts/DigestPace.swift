@@ -14,7 +14,7 @@ struct DigestPace: BitwiseCopyable {
   private var missedAt: Instant?
   /// When a message last arrived by the tree although it had been requested.
   private var lateAt: Instant?
-  /// Until when several senders count as flooding. Their windows are small, so they wait for digests.
+  /// Until when a flood counts as lasting. Its senders wait for digests.
   private var floodUntil = Instant()
 
   /// Messages that share a digest, and the longest time that one waits for them. Chosen here.
@@ -51,8 +51,11 @@ struct DigestPace: BitwiseCopyable {
     if losesFrames || !isLate(now: now) { missedAt = now }
   }
 
-  /// Records that several members flood at once.
+  /// Records that messages fill the log faster than the digest delay confirms them.
   mutating func didFlood(now: Instant) { floodUntil = now + Self.longest }
+
+  /// Whether there was a flood within the last second.
+  func isFlooded(now: Instant) -> Bool { now < floodUntil }
 
   /// Records that a requested message arrived by the tree: members may delay messages for a limit of theirs.
   mutating func didComeLate(now: Instant) { (missedAt, lateAt) = (nil, now) }
@@ -74,7 +77,7 @@ struct DigestPace: BitwiseCopyable {
   /// How long a digest waits for another message, and for all that follow.
   func delays(now: Instant) -> (next: Nanoseconds, all: Nanoseconds) {
     let (next, all) = usualDelays(now: now)
-    return (now < floodUntil ? min(next, Self.floodPause) : next, all)
+    return (isFlooded(now: now) ? min(next, Self.floodPause) : next, all)
   }
 
   @inline(__always)

@@ -37,11 +37,10 @@ struct DigestVolume: BitwiseCopyable {
 }
 
 extension Broadcasts {
-  /// Sends digests at once if a portion of the log has filled so fast that senders may wait for them.
+  /// Sends digests at once, because a portion of the log has filled. A portion that fills quickly is a flood.
   @inline(never)
   mutating func announcePortion(_ links: borrowing Links, now: Instant) {
-    guard volume.begin(log, now: now) < 2 * pace.delays(now: now).all else { return }
-    if senders.competitors(now: now) > 1 { pace.didFlood(now: now) }
+    if volume.begin(log, now: now) < 2 * pace.delays(now: now).all { pace.didFlood(now: now) }
     for slot in links.up where states[slot].digestAt != .never { hasten(slot, to: now) }
   }
 }

@@ -56,7 +56,7 @@ struct RefusedSenders {
 extension Broadcasts {
   /// Whether it is time to report that a neighbour accepts none of our messages: once for each link.
   fileprivate func isIgnored(by slot: Int, now: Instant) -> Bool {
-    let next = max(streams[0, on: slot].floor, states[slot].ownBase) &+ 1
+    let next = ownFloor(on: slot) &+ 1
     guard now.since(states[slot].confirmedAt) >= RefusedSenders.patience, hasWaited(from: next, now: now)
     else { return false }
     states[slot].confirmedAt = .never

@@ -14,8 +14,7 @@
 // - An end that loses an eager link grafts a lazy one at once, before a message is missing.
 // - Far links that others stand in for are quiet: they announce messages and never become eager.
 // - Where messages get lost, the tree keeps spare links.
-// - Of origins that send at the same time, only one prunes. Their copies meet at different links of a cycle, and the tree
-//   would fall apart.
+// - Of messages that travel at the same time, only one prunes (`TreeShaper`).
 
 /// Which links of a node belong to the tree.
 struct Plumtree {
@@ -27,21 +26,8 @@ struct Plumtree {
   /// Far links on which messages are only announced.
   private(set) var quiet: SlotSet = []
 
-  /// The least origin that has sent recently, and until when it counts as that.
-  private var shaper: (origin: UInt64, until: Instant) = (0, Instant())
-
-  /// The time for which an origin shapes the tree after a message. Chosen here: above most round trips.
-  private static var shapingTime: Nanoseconds { 100_000_000 }
-
-  /// Returns whether duplicates of an origin's messages may prune links: no lesser origin sends at the same time.
-  @inline(__always)
-  func isShaped(by origin: UInt64, now: Instant) -> Bool { origin <= shaper.origin || now >= shaper.until }
-
-  /// Records a message of an origin.
-  @inline(__always)
-  mutating func didHear(_ origin: UInt64, now: Instant) {
-    if isShaped(by: origin, now: now) { shaper = (origin, now + Self.shapingTime) }
-  }
+  /// The message that prunes links.
+  var shaper = TreeShaper()
 
   /// Replaces the set of links on which messages are only announced.
   mutating func setQuiet(_ slots: SlotSet) {
@@ -162,13 +148,25 @@ extension Broadcasts {
   /// Updates the tree when new messages of a stream were received on a link.
   @inline(__always)
   mutating func didBringFirst(_ slot: Int, _ place: Int, _ links: borrowing Links, now: Instant) {
+    let isLazy = strategy == .plumtree && streams[place].level == .reliable && !tree.isEager(slot)
+    guard !isLazy || rejoinTree(slot, origin: streams[place].origin, links, now: now) else { return }
     streams[place].parent = UInt8(truncatingIfNeeded: slot)
-    guard strategy == .plumtree, streams[place].level == .reliable, !tree.isEager(slot),
-      now >= states[slot].prunedAt + pruneSettles(slot, links)
-    else {
-      return
+  }
+
+  /// Makes a lazy link eager that has brought a new message; returns false for a copy that was in flight at a PRUNE.
+  ///
+  /// The message that shapes the tree from now on undoes such a PRUNE: it was for the tree of another message.
+  private mutating func rejoinTree(_ slot: Int, origin: UInt64, _ links: borrowing Links, now: Instant)
+    -> Bool
+  {
+    if now >= states[slot].prunedAt + pruneSettles(slot, links) {
+      tree.onFirst(slot)
+      return true
     }
-    tree.onFirst(slot)
+    guard tree.shaper.isReplaced(by: origin, now: now) else { return false }
+    states[slot].prunedAt = Instant()
+    tree.graft(slot)
+    return true
   }
 
   /// Removes a link from the tree. One that messages travelled on is replaced by a lazy one.
@@ -221,14 +219,14 @@ extension Broadcasts {
     _ slot: Int, _ header: GossipHeader, parent: UInt8, _ links: borrowing Links, now: Instant
   ) {
     guard strategy == .plumtree, header.level == .reliable, !links.configuration.ablations.contains(.prunes),
-      tree.isShaped(by: header.origin, now: now)
+      tree.shaper.mayPrune((header.origin, header.first), now: now)
     else { return }
     let isRedundant = Int(parent) != slot && (parent == MessageLog.ownSource || tree.isEager(Int(parent)))
     guard isRedundant, !expectsDuplicates(slot, links, now: now), !needsSpareLinks(now: now) else { return }
     prune(slot, now: now)
   }
 
-  /// Whether copies may still be in flight on a link, after a request or a PRUNE of ours.
+  /// Whether copies may still be in flight on a link, after a request of ours or a PRUNE.
   private func expectsDuplicates(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
     now < states[slot].askedAt + Self.requestSettles
       || now < states[slot].prunedAt + pruneSettles(slot, links)
@@ -239,9 +237,25 @@ extension Broadcasts {
     pace.isLossy(now: now) && tree.eager.count <= Self.spareLinks
   }
 
+  /// Handles a PRUNE.
+  mutating func onPrune(_ slot: Int, now: Instant) {
+    states[slot].prunedAt = now
+    tree.onPrune(slot)
+    cancelPushes(slot)
+  }
+
   private mutating func prune(_ slot: Int, now: Instant) {
     states[slot].prunedAt = now
     tree.prune(slot)
+    cancelPushes(slot)
+  }
+
+  /// Removes a link that has left the tree from the targets of pending reliable messages.
+  private mutating func cancelPushes(_ slot: Int) {
+    for index in max(states[slot].cursor, log.tail)..<log.head
+    where streams[Int(log[index].stream)].level == .reliable {
+      log[index].targets.remove(slot)
+    }
   }
 
   /// Replaces a stream's parent by a lazy neighbour that announces a message with far fewer hops (SRDS 2007 §3.8).

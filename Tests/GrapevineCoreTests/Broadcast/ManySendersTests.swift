@@ -43,6 +43,34 @@ struct ManySendersTests {
     #expect(first > 0 && dropped() - first < 72_000 / 20, "\(first), then \(dropped() - first)")
   }
 
+  @Test("nine members that start slowly drop nothing")
+  func slowStart() throws {
+    let world = World()
+    let members = try world.cluster(9)
+    for member in members { member.node.broadcasts.slowStart.members = 9 }
+    #expect(flood(world, count: 500) < 2_000)
+    #expect(members.allSatisfy { $0.counters.deferred == 0 })
+  }
+
+  @Test(
+    "a slow start asks for confirmations, and waits only briefly for a failed neighbour",
+    arguments: [false, true])
+  func slowStartDelay(hasFailure: Bool) throws {
+    let world = World()
+    let members = try world.cluster(4)
+    try world.broadcast("shapes the tree", from: members[1])
+    world.run(2_000)
+    members[0].node.broadcasts.slowStart.members = 4
+    if hasFailure { world.crash(members[3]) }
+    var sent = send(200, from: members[0], in: world)
+    #expect(sent == 64)
+    let isSent = world.run(hasFailure ? 260 : 20) {
+      sent += send(200 - sent, from: members[0], in: world)
+      return sent == 200
+    }
+    #expect(isSent)
+  }
+
   @Test("a sender shares its window with others of a like volume, not with slow ones, and not for long")
   func competitors() {
     var (volumes, now) = (SenderVolumes(), Instant(nanoseconds: 1_000_000_000))
@@ -74,10 +102,22 @@ struct ManySendersTests {
 
   @Test("of origins that send at the same time only the least prunes links")
   func shaper() {
-    var (tree, now) = (Plumtree(), Instant(nanoseconds: 1))
-    for origin: UInt64 in [7, 3, 9] { tree.didHear(origin, now: now) }
-    #expect([3, 7, 9].map { tree.isShaped(by: $0, now: now) } == [true, false, false])
+    var (shaper, now) = (TreeShaper(), Instant(nanoseconds: 1))
+    for origin: UInt64 in [7, 3, 9] { shaper.didLog((origin, 1), now: now) }
+    #expect([3, 7, 9].map { shaper.mayPrune(($0, 1), now: now) } == [true, false, false])
+    #expect([2, 3, 7].map { shaper.isReplaced(by: $0, now: now) } == [true, false, false])
     now = now + 200_000_000
-    #expect(tree.isShaped(by: 9, now: now))
+    #expect(shaper.mayPrune((9, 1), now: now))
+  }
+
+  @Test("only the first message of a burst prunes links, until it has had a second to travel")
+  func burst() {
+    var shaper = TreeShaper()
+    let mayPrune = (10..<35 as Range<UInt64>).map { sequence in
+      let now = Instant(nanoseconds: sequence * 50_000_000)
+      shaper.didLog((3, sequence), now: now)
+      return shaper.mayPrune((3, sequence), now: now)
+    }
+    #expect(mayPrune.indices.filter { mayPrune[$0] } == [0, 20, 21, 22, 23, 24])
   }
 }
