@@ -140,6 +140,7 @@ struct BrokenRuleTests {
     Self.crash(40, of: simulation, seed: 1)
     _ = Self.spread(5, over: simulation)
     let spread = Self.spread(3, over: simulation)
-    #expect(spread.soon > 0.99 && spread.late == 1 && spread.redundancy < 0.15, "\(spread)")
+    // Seeds 1 to 12 have a redundancy of 0.08 to 0.26; flooding has 2.9.
+    #expect(spread.soon > 0.99 && spread.late == 1 && spread.redundancy < 0.3, "\(spread)")
   }
 }

@@ -156,14 +156,14 @@ struct PlumtreeStageTests {
   func repeated() throws {
     var stage = try staged()
     var sequence: UInt64 = 1
-    for step in 1...20 {
+    for step in 1...115 {
       sequence += 1
       stage.send(0, message(sequence))
       stage.send(1, message(sequence))
       stage.pass(10)
-      if step == 8 { #expect(prunes(stage, 1) == 1, "copies were under way") }
+      if step == 90 { #expect(prunes(stage, 1) == 1, "only the first message of a burst prunes") }
     }
-    #expect((2...3).contains(prunes(stage, 1)), "\(prunes(stage, 1)) in 200 ms")
+    #expect((2...3).contains(prunes(stage, 1)), "\(prunes(stage, 1)) in 1.15 s")
     #expect(prunes(stage, 0) == 0)
   }
 

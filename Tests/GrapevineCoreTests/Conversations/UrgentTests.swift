@@ -64,6 +64,8 @@ struct UrgentTests {
   @Test func `one passes by messages, all of which arrive once, and none is taken for lost`() throws {
     let world = World()
     let members = try chain(3, Self.limited(50_000), in: world)
+    // A link between the ends would be a faster way, which the tree rightly grafts.
+    world.isLost = { Set([$0.source, $0.destination]) == [members[0].endpoint, members[2].endpoint] }
     for number in 0..<2_000 {
       try world.broadcast("\(number) " + String(repeating: ".", count: 100), from: members[0])
     }
