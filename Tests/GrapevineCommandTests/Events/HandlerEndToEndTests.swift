@@ -38,7 +38,9 @@ struct HandlerEndToEndTests {
       "question: asked load?", "joined: 1", "left: a has left",
     ]
     #expect(pair.second.wait { Set(outputs($0)) == expected }, "\(outputs(pair.second.printed))")
-    pair.end()
+    // A second signal would end the first agent with another code.
+    pair.second.signal(SIGTERM)
+    #expect([pair.first, pair.second].map { $0.finish().code } == [0, 0])
     let delivered = pair.second.printed.filter { $0["event"]?.text == "delivery" }
     #expect(delivered.map { $0["payload"]?.text } == ["hello"])
   }
