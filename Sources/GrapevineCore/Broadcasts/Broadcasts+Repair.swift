@@ -9,14 +9,14 @@ extension Broadcasts {
     writer.write(states[slot].asks ? MessageKind.digestAsking : MessageKind.digest)
     writer.write(UInt8(0))
     var count: UInt8 = 0
-    var next = dirty.first(on: slot, below: streams.placesUsed)
+    var next = digests.first(.dirty, on: slot, below: streams.placesUsed)
     while let place = next, count < .max, writer.remaining >= DigestEntry.headLimit + DigestEntry.rangeLimit {
-      dirty.remove(place, on: slot)
+      digests.remove(place, .dirty, on: slot)
       writeEntry(place, below: firstUnannounced(of: place, on: slot, links, now: now), to: &writer)
       count += 1
       let isConfirmed = streams[place, on: slot].floor >= streams[place].floor || isPast(place, now: now)
-      if !isConfirmed { unsettled.insert(place, on: slot) }
-      next = dirty.first(on: slot, from: place + 1, below: streams.placesUsed)
+      if !isConfirmed { digests.insert(place, .unsettled, on: slot) }
+      next = digests.first(.dirty, on: slot, from: place + 1, below: streams.placesUsed)
     }
     if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
     didWriteDigest(slot, isComplete: next == nil, now: now)
@@ -37,7 +37,7 @@ extension Broadcasts {
   }
 
   private func hasUnsettled(_ slot: Int) -> Bool {
-    unsettled.first(on: slot, below: streams.placesUsed) != nil
+    digests.first(.unsettled, on: slot, below: streams.placesUsed) != nil
   }
 
   /// Returns the first message of a stream that a digest leaves out: one that is withheld, or still to be pushed. The
@@ -111,7 +111,7 @@ extension Broadcasts {
   mutating func resend(_ slot: Int, now: Instant) {
     states[slot].resendAt = .never
     guard hasUnsettled(slot) else { return }
-    unsettled.move(to: dirty, on: slot, below: streams.placesUsed)
+    digests.retryUnsettled(on: slot, below: streams.placesUsed)
     states[slot].asks = true
     hasten(slot, to: now)
     states[slot].resendWait = min(states[slot].resendWait * 2, 1_000_000_000)
@@ -154,7 +154,7 @@ extension Broadcasts {
     let isOwn = place < 2
     if !isOwn { streams[place].show(high) }
     if streams[place, on: slot].floor >= streams[place].floor {
-      unsettled.remove(place, on: slot)
+      digests.remove(place, .unsettled, on: slot)
     } else {
       markDirty(place, on: slot)
       // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.

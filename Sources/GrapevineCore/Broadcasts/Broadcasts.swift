@@ -75,8 +75,7 @@ struct Broadcasts: ~Copyable {
   let states: FixedTable<LinkState>
   let repairs: RequestRing<Repair>
   /// The streams to announce on each link, and those that were announced and are not confirmed.
-  let dirty: StreamSets
-  let unsettled: StreamSets
+  let digests: StreamSets
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
   /// The earliest `LinkState.resendAt`, so that an idle step visits no link.
@@ -123,8 +122,7 @@ struct Broadcasts: ~Copyable {
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
     repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
-    dirty = StreamSets(streams: capacity, links: slots)
-    unsettled = StreamSets(streams: capacity, links: slots)
+    digests = StreamSets(streams: capacity, links: slots)
     _ = streams.add(identity.value, .reliable, now: Instant())
     _ = streams.add(identity.value, .bestEffort, now: Instant())
   }
@@ -134,7 +132,7 @@ struct Broadcasts: ~Copyable {
     let link =
       MemoryLayout<LinkState>.stride
       + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
-      + 2 * StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
+      + StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageLog.bytes(messages: configuration.logMessages, bytes: configuration.logBytes)
       + configuration.rumourBytes + UrgentMessages.bytes
@@ -191,8 +189,7 @@ extension Broadcasts {
     states[slot] = state
     repairs.removeAll(on: slot)
     let used = streams.placesUsed
-    dirty.removeAll(on: slot, below: used)
-    unsettled.removeAll(on: slot, below: used)
+    digests.removeAll(on: slot, below: used)
     for place in 0..<used where streams[place].floor > 0 || streams[place].ahead > 0 {
       markDirty(place, on: slot)
     }
@@ -217,7 +214,7 @@ extension Broadcasts {
   @inline(__always)
   func markDirty(_ place: Int, on slot: Int) {
     guard streams[place].level == .reliable else { return }
-    dirty.insert(place, on: slot)
+    digests.insert(place, .dirty, on: slot)
   }
 
   /// Records new reliable messages of a stream, for the pace of digests, the window and the tree.
@@ -347,13 +344,12 @@ extension Broadcasts {
   /// that have long been idle.
   private func isUntold(_ place: Int, _ links: borrowing Links, now: Instant) -> Bool {
     guard now < streams[place].lastActive + 2 * DigestPace.longest else { return false }
-    return links.up.contains { dirty.contains(place, on: $0) }
+    return links.up.contains { digests.contains(place, .dirty, on: $0) }
   }
 
   private mutating func forget(_ place: Int) {
     marked = -1
-    dirty.remove(place)
-    unsettled.remove(place)
+    digests.remove(place)
     streams.remove(place)
   }
 }

@@ -34,18 +34,19 @@ struct MemberPart {
   }
 }
 
-/// The members of one part: the exclusive or of their hashes, and the first index of their chain, plus 1.
+/// The part and the member with one index. They share a table, so that a small index uses one page.
 struct PartChain: BitwiseCopyable {
+  /// The exclusive or of the hashes of the part's members, and the first index of their chain, plus 1.
   var hash: UInt32 = 0
   var first: UInt32 = 0
+  /// The index after the member in its chain, plus 1.
+  var next: UInt32 = 0
 }
 
 /// Finds members by run and by part. A small table is scanned instead, and its indexes use no memory.
 struct MemberIndexes: ~Copyable {
   private var runs: GrowingIndex
   private let chains: FixedTable<PartChain>
-  /// The next index in each member's chain, plus 1.
-  private let next: FixedTable<UInt32>
   private let key: SecretKey
   /// The bits that select a chain; 0 while the table is small.
   private var bits: UInt8 = 0
@@ -55,15 +56,13 @@ struct MemberIndexes: ~Copyable {
 
   init(capacity: Int, key: SecretKey) {
     runs = GrowingIndex(capacity: capacity < Self.leastEntries ? 1 : capacity)
-    chains = FixedTable(count: 1 << Int(MemberPart.bits(members: capacity)))
-    next = FixedTable(count: capacity < Self.leastEntries ? 1 : capacity)
+    chains = FixedTable(count: capacity < Self.leastEntries ? 1 : capacity)
     self.key = key
   }
 
   /// Returns the bytes that the indexes of a full table use.
   static func bytes(capacity: Int) -> Int {
-    GrowingIndex.bytes(capacity: capacity) + capacity * MemoryLayout<UInt32>.stride
-      + MemoryLayout<PartChain>.stride << Int(MemberPart.bits(members: capacity))
+    GrowingIndex.bytes(capacity: capacity) + capacity * MemoryLayout<PartChain>.stride
   }
 
   /// Rebuilds the indexes when the table has outgrown them: each time that it doubles.
@@ -102,18 +101,18 @@ struct MemberIndexes: ~Copyable {
   }
 
   private func link(_ place: Int, _ entry: MemberEntry) {
-    next[place] = chains[chain(of: entry)].first
+    chains[place].next = chains[chain(of: entry)].first
     chains[chain(of: entry)].first = UInt32(place + 1)
   }
 
   private func unlink(_ place: Int, _ entry: MemberEntry) {
     var before = Int(chains[chain(of: entry)].first) - 1
     guard before != place else {
-      chains[chain(of: entry)].first = next[place]
+      chains[chain(of: entry)].first = chains[place].next
       return
     }
-    while Int(next[before]) - 1 != place { before = Int(next[before]) - 1 }
-    next[before] = next[place]
+    while Int(chains[before].next) - 1 != place { before = Int(chains[before].next) - 1 }
+    chains[before].next = chains[place].next
   }
 }
 
@@ -140,9 +139,9 @@ extension MemberIndexes {
     guard bits > 0 else { return ((previous ?? -1) + 1..<used).first { part.contains(entries[$0]) } }
     let overlap = part.overlap(bits: bits)
     var chain = previous.map { self.chain(of: entries[$0]) } ?? overlap.lowerBound
-    var link = previous.map { next[$0] } ?? chains[chain].first
+    var link = previous.map { chains[$0].next } ?? chains[chain].first
     while true {
-      while link != 0, !part.contains(entries[Int(link) - 1]) { link = next[Int(link) - 1] }
+      while link != 0, !part.contains(entries[Int(link) - 1]) { link = chains[Int(link) - 1].next }
       chain += 1
       guard link == 0, chain < overlap.upperBound else { return link == 0 ? nil : Int(link) - 1 }
       link = chains[chain].first

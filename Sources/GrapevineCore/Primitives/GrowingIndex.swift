@@ -7,8 +7,7 @@
 /// 32 bits of each hash are kept beside the chains. So the table itself is read only for a probable match,
 /// and never to move an entry to another bucket.
 struct GrowingIndex: ~Copyable {
-  /// The table index at the head of each bucket's chain, plus 1, and the link of each entry.
-  private let heads: FixedTable<UInt32>
+  /// Buckets and entries share a table, so that a small index uses one page.
   private let links: FixedTable<GrowingLink>
   private var count = 0
   private var buckets = GrowingIndex.leastBuckets
@@ -18,14 +17,11 @@ struct GrowingIndex: ~Copyable {
   private static var leastBuckets: Int { 16 }
 
   /// Creates an empty index for a table of `capacity` entries.
-  init(capacity: Int) {
-    heads = FixedTable(count: max(capacity, Self.leastBuckets))
-    links = FixedTable(count: capacity)
-  }
+  init(capacity: Int) { links = FixedTable(count: max(capacity, Self.leastBuckets)) }
 
   /// Returns the size in bytes of the index of a full table of `capacity` entries.
   static func bytes(capacity: Int) -> Int {
-    max(capacity, leastBuckets) * MemoryLayout<UInt32>.stride + capacity * MemoryLayout<GrowingLink>.stride
+    max(capacity, leastBuckets) * MemoryLayout<GrowingLink>.stride
   }
 
   /// Returns the bucket of a hash, or of its stored part: there are never 2^32 buckets.
@@ -38,7 +34,7 @@ struct GrowingIndex: ~Copyable {
   /// Returns the table index with this hash that satisfies `isIt`; nil when there is none.
   @inline(__always)
   func find(_ hash: UInt64, _ isIt: (Int) -> Bool) -> Int? {
-    var next = heads[bucket(hash)]
+    var next = links[bucket(hash)].head
     while next != 0 {
       let place = Int(next) - 1
       let link = links[place]
@@ -50,7 +46,7 @@ struct GrowingIndex: ~Copyable {
 
   /// Inserts a table index that is not there yet.
   mutating func enter(_ place: Int, _ hash: UInt64) {
-    if count >= buckets, buckets < heads.count { split() }
+    if count >= buckets, buckets < links.count { split() }
     links[place].hash = UInt32(truncatingIfNeeded: hash)
     link(place, to: bucket(hash))
     count += 1
@@ -59,13 +55,13 @@ struct GrowingIndex: ~Copyable {
   /// Removes a table index that was inserted with this hash.
   mutating func leave(_ place: Int, _ hash: UInt64) {
     let bucket = bucket(hash)
-    var next = heads[bucket]
+    var next = links[bucket].head
     var before: Int?
     while next != 0 {
       let found = Int(next) - 1
       next = links[found].next
       if found == place {
-        if let before { links[before].next = next } else { heads[bucket] = next }
+        if let before { links[before].next = next } else { links[bucket].head = next }
         links[found].next = 0
         count -= 1
         return
@@ -76,8 +72,8 @@ struct GrowingIndex: ~Copyable {
 
   @inline(__always)
   private func link(_ place: Int, to bucket: Int) {
-    links[place].next = heads[bucket]
-    heads[bucket] = UInt32(truncatingIfNeeded: place + 1)
+    links[place].next = links[bucket].head
+    links[bucket].head = UInt32(truncatingIfNeeded: place + 1)
   }
 
   /// Adds a bucket, and moves its entries out of the bucket that is split.
@@ -85,8 +81,8 @@ struct GrowingIndex: ~Copyable {
     let old = buckets - Int(truncatingIfNeeded: mask) - 1
     buckets += 1
     if UInt64(buckets) == (mask + 1) << 1 { mask = mask << 1 | 1 }
-    var next = heads[old]
-    heads[old] = 0
+    var next = links[old].head
+    links[old].head = 0
     while next != 0 {
       let place = Int(next) - 1
       next = links[place].next
@@ -95,8 +91,11 @@ struct GrowingIndex: ~Copyable {
   }
 }
 
-/// An entry in its bucket's chain: the next table index, plus 1, and the low bits of its hash.
+/// The bucket and the entry with one index.
 struct GrowingLink: BitwiseCopyable {
+  /// The table index at the head of the bucket's chain, plus 1.
+  var head: UInt32 = 0
+  /// The table index after the entry in its chain, plus 1, and the low bits of the entry's hash.
   var next: UInt32 = 0
   var hash: UInt32 = 0
 
