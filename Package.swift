@@ -346,3 +346,12 @@ if Context.environment["GRAPEVINE_RACE"] != nil {
   ]
   package.targets.removeAll { $0.isTest && !threaded.contains($0.name) }
 }
+
+/// `make test` optimizes the code that simulates clusters: its tests then need a tenth of the time.
+if Context.environment["GRAPEVINE_OPTIMIZE"] != nil {
+  let flags = ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
+  for target in package.targets where ["GrapevineCore", "GrapevineSimulator"].contains(target.name) {
+    target.swiftSettings =
+      settings + [.unsafeFlags(flags)]
+  }
+}

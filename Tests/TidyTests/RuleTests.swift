@@ -90,34 +90,11 @@ struct RuleTests {
     #expect(noFoundation(core("// import Foundation")).isEmpty)
   }
 
-  @Test(
-    "an import that points up is found",
-    arguments: [
-      ("GrapevineCore", "GrapevineTransport"), ("GrapevineCore", "Synchronization"),
-      ("GrapevineCore", "CGrapevineLinux"),
-      ("GrapevineTransport", "Grapevine"), ("GrapevineSimulator", "GrapevineTransport"),
-      ("Grapevine", "GrapevineSimulator"), ("GrapevineCommand", "CGrapevineAllocations"),
-    ])
-  func upwardImport(module: String, imported: String) {
-    let file = File(path: "Sources/\(module)/A.swift", text: "// Header.\n\n@testable import \(imported)\n")
-    #expect(importDirection(file).map(\.line) == [3])
-  }
-
-  @Test(
-    "an import that points down is not found",
-    arguments: [
-      ("GrapevineCore", "Glibc"), ("GrapevineTransport", "CGrapevineLinux"),
-      ("GrapevineTransport", "GrapevineCore"),
-      ("GrapevineSimulator", "GrapevineCore"), ("Grapevine", "Synchronization"),
-      ("GrapevineBenchmarks", "CGrapevineAllocations"),
-    ])
-  func downwardImport(module: String, imported: String) {
-    #expect(importDirection(File(path: "Sources/\(module)/A.swift", text: "import \(imported)\n")).isEmpty)
-  }
-
-  @Test("a module without a rule is found")
-  func unknownModule() {
-    #expect(importDirection(File(path: "Sources/Newcomer/A.swift", text: "")).count == 1)
+  @Test("an import of the core is found, unless it is the C library")
+  func importOfCore() {
+    let code = "import Glibc\n@testable import GrapevineTransport\nimport Synchronization\n"
+    #expect(coreImports(core(code)).map(\.line) == [2, 3])
+    #expect(coreImports(File(path: "Sources/Grapevine/A.swift", text: code)).isEmpty)
   }
 
   @Test(

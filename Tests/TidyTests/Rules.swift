@@ -61,7 +61,7 @@ let swiftRules = [
   SwiftRule(description: "files say what they are", check: headerComment),
   SwiftRule(description: "the core is pure", check: pureCore),
   SwiftRule(description: "the sources do without Foundation", check: noFoundation),
-  SwiftRule(description: "imports point down", check: importDirection),
+  SwiftRule(description: "the core imports the C library alone", check: coreImports),
   SwiftRule(description: "engines of the core stand apart", check: enginesApart),
   SwiftRule(description: "defaults name their source", check: sourcedDefaults),
   SwiftRule(description: "parts of public types are documented", check: documentedParts),
@@ -225,75 +225,11 @@ func noFoundation(_ file: File) -> [Finding] {
   }
 }
 
-/// The modules of ours that each module may import.
-let importsAllowed: [String: Set<String>] = [
-  "GrapevineCore": [],
-  "GrapevinePlatform": [],
-  "GrapevineTransport": ["GrapevinePlatform", "GrapevineCore", "CGrapevineLinux"],
-  "Grapevine": ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
-  "GrapevineServer": ["Grapevine", "GrapevineCore", "GrapevineTransport"],
-  "GrapevineActors": ["GrapevinePlatform", "Grapevine"],
-  "GrapevineStore": ["GrapevinePlatform", "Grapevine", "GrapevineCore", "CGrapevineSQLite"],
-  "GrapevineSecurity": [
-    "GrapevinePlatform", "GrapevineCore", "GrapevineTransport", "CGrapevineSodium", "CGrapevineCipher",
-  ],
-  "GrapevineCompression": ["GrapevineCore", "CGrapevineZstd"],
-  "GrapevineSimulator": ["GrapevinePlatform", "GrapevineCore"],
-  "GrapevineDialect": ["GrapevineCore"],
-  "GrapevineBridge": ["Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineDialect"],
-  "GrapevineDialectNode": ["GrapevineBridge"],
-  "GossipPython": ["GrapevineDialect", "GrapevineCore"],
-  "ClojureGossip": ["GrapevineDialect", "GrapevineCore"],
-  "Pittacus": ["GrapevineCore", "GrapevineDialect"],
-  "PittacusLibrary": ["Pittacus", "GrapevineCore", "GrapevineDialect", "CGrapevinePittacus"],
-  "ZGossip": ["GrapevineCore"],
-  "ZeroMQ": ["GrapevinePlatform", "CGrapevineZeroMQ"],
-  "ZGossipBridge": ["ZGossipNode"],
-  "ZGossipNode": [
-    "GrapevinePlatform", "ZGossip", "ZeroMQ", "Grapevine", "GrapevineTransport", "GrapevineCore",
-  ],
-  "GrapevineConsole": ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
-  "ZGossipCommand": [
-    "GrapevinePlatform", "Grapevine", "ZGossipNode", "ZGossip", "GrapevineConsole", "GrapevineTransport",
-    "GrapevineCore",
-    "GrapevineSecurity",
-  ],
-  "WebCommand": [
-    "GrapevinePlatform", "GrapevineConsole", "GrapevineCore", "GrapevineTransport", "CGrapevineMicroHTTPD",
-    "CGrapevineWebPage",
-  ],
-  "GrapevineCommand": [
-    "GrapevinePlatform", "GrapevineConsole", "Grapevine", "GrapevineCore", "GrapevineTransport",
-    "GrapevineStore", "GrapevineDialect", "GrapevineBridge", "Pittacus", "GossipPython", "ClojureGossip",
-    "GrapevineSecurity", "GrapevineCompression",
-  ],
-  "SimulatorCommand": [
-    "GrapevinePlatform", "GrapevineConsole", "GrapevineCore", "GrapevineTransport", "GrapevineSimulator",
-  ],
-  "GrapevineBenchmarks": [
-    "GrapevinePlatform", "CGrapevineLinux",
-    "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSimulator", "GrapevineStore",
-    "GrapevineDialect", "Pittacus", "PittacusLibrary", "CGrapevinePittacus", "CGrapevineAllocations",
-    "ZGossipNode", "ZeroMQ",
-    "GrapevineSecurity", "CGrapevineOpenSSL", "GrapevineActors",
-  ],
-]
-
-let coreImportsAllowed: Set<String> = ["Glibc", "Musl", "Darwin"]
-
-func importDirection(_ file: File) -> [Finding] {
-  guard let module = file.module else { return [] }
-  guard let allowed = importsAllowed[module] else {
-    return [file.finding(1, "module \(module) is unknown", "say in importsAllowed what it may import")]
-  }
-  let ours = importsAllowed.values.reduce(Set(importsAllowed.keys)) { $0.union($1) }
-  return imports(in: file.code).compactMap { line, imported in
-    let permitted = module == "GrapevineCore" ? coreImportsAllowed : allowed
-    guard ours.contains(imported) || module == "GrapevineCore", !permitted.contains(imported) else {
-      return nil
-    }
-    let list = permitted.sorted().joined(separator: ", ")
-    return file.finding(line, "\(module) imports \(imported)", "it may import only \(list)")
+/// The core imports the C library alone. The compiler checks other modules against `Package.swift`: see `Scripts/run-tests`.
+func coreImports(_ file: File) -> [Finding] {
+  guard file.module == "GrapevineCore" else { return [] }
+  return imports(in: file.code).filter { !["Glibc", "Musl", "Darwin"].contains($0.module) }.map {
+    file.finding($0.line, "the core imports \($0.module)", "it may import only the C library")
   }
 }
 

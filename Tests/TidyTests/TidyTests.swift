@@ -28,7 +28,7 @@ struct TidyTests {
   func walk() {
     let expected = ["Package.swift", "Makefile", ".ci/run", "Tests/TidyTests/TidyTests.swift"]
     #expect(Set(expected).subtracting(Self.files.map(\.path)) == [])
-    #expect(Set(Self.files.compactMap(\.module)).isSuperset(of: importsAllowed.keys))
+    #expect(Self.files.contains { $0.module == "GrapevineCore" })
   }
 
   @Test("every Swift file keeps the rule", arguments: swiftRules)
@@ -38,13 +38,13 @@ struct TidyTests {
 
   @Test("the library, its agent and the dialects use nothing of the laboratory")
   func laboratory() {
-    func modules(in house: String) -> Set<String> {
-      Set(Self.files.filter { $0.path.hasPrefix(house + "/") }.compactMap(\.module))
-    }
-    let laboratory = modules(in: "Laboratory")
+    let laboratory = Set(Self.files.filter { $0.path.hasPrefix("Laboratory/") }.compactMap(\.module))
     #expect(laboratory.count > 2)
-    for module in modules(in: "Sources").union(modules(in: "Dialects")) {
-      #expect(importsAllowed[module, default: []].isDisjoint(with: laboratory), "\(module)")
+    // C targets have a prefix that their folders lack.
+    let names = laboratory.union(laboratory.map { "CGrapevine" + $0.dropFirst() })
+    for file in Self.files where file.path.hasPrefix("Sources/") || file.path.hasPrefix("Dialects/") {
+      guard file.path.hasSuffix(".swift") else { continue }
+      #expect(names.isDisjoint(with: imports(in: file.code).map(\.module)), "\(file.path)")
     }
   }
 
