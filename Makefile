@@ -117,7 +117,6 @@ brokers:
 	$(CC) -std=gnu11 -O2 -Wall -Wextra -Werror -I Dialects/CPittacus/include $< -o $@ -ldl
 
 check: all-packages lint $(if $(LINUX),zgossip-peers fuzz-short)  ## Lint, build with warnings as errors, fuzz, run all tests
-	swift build --build-tests $(STRICT)
 	Scripts/run-tests $(TEST_SECONDS) $(STRICT)
 
 lint:  ## Check the format of all Swift code, and the shell scripts
