@@ -46,6 +46,7 @@ extension Broadcasts {
     -> UInt64?
   {
     let withheld = firstWithheld(of: place, links, now: now)
+    if withheld != nil { releaseAt = pace.floodUntil }
     return firstPending(of: place, on: slot, links).map { min($0, withheld ?? .max) } ?? withheld
   }
 

@@ -13,7 +13,13 @@ extension Broadcasts {
   /// Whether the slowest neighbour can accept another reliable message of ours.
   @inline(__always)
   mutating func hasWindow(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    streams[0].floor < windowEnd || findWindow(for: length, links, now: now)
+    streams[0].floor < windowEnd && !slowStart.isIdle(now: now) || findWindow(for: length, links, now: now)
+  }
+
+  /// Whether an urgent message may exceed the window: all before it were sent, so only confirmations are pending.
+  mutating func isAllPushed(_ links: borrowing Links) -> Bool {
+    for slot in links.up where hasPush(slot, links) || states[slot].cursor < log.head { return false }
+    return true
   }
 
   @inline(never)
@@ -34,13 +40,16 @@ extension Broadcasts {
   /// Narrows the window at the start of a burst, and requests the confirmations that will widen it.
   private mutating func limitToSlowStart(length: Int, _ links: borrowing Links, now: Instant) {
     let capacity = UInt64(min(log.messageCount, log.byteCount / max(1, length)))
+    var limiting: SlotSet = []
     let stepEnd = windowEnd
     for slot in links.up where !states[slot].isLagging {
       let end = slowStart.end(confirmed: ownFloor(on: slot), capacity: capacity)
-      guard end <= stepEnd else { continue }
+      if end <= stepEnd { limiting.insert(slot) }
       windowEnd = min(windowEnd, end)
-      if streams[0].floor < end { requestDigest(slot, now: now) }
     }
+    // A blocked sender has asked already.
+    guard streams[0].floor < windowEnd else { return }
+    for slot in limiting { requestDigest(slot, now: now) }
   }
 
   /// Asks a neighbour to confirm our own messages now.
@@ -63,8 +72,8 @@ extension Broadcasts {
 extension Broadcasts {
   /// Returns the first message of a stream that digests withhold because a neighbour is far behind; nil for none.
   ///
-  /// Only a flood is held back, so a neighbour that has stopped delays confirmations by a second. The lead of all streams
-  /// is an eighth of a log. Chosen here: a window and the leads of four hops fit into the part of the log for others.
+  /// Only a flood is held back, so a neighbour that has stopped delays confirmations until `floodUntil`. The lead of all
+  /// streams is an eighth of a log. Chosen here: a window and the leads of four hops fit into the part of the log for others.
   mutating func firstWithheld(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64? {
     guard pace.isFlooded(now: now), streams[place].origin != identity else { return nil }
     let slowest = slowestFloor(of: place, links)
@@ -88,10 +97,23 @@ extension Broadcasts {
   ) {
     let withheld = firstWithheld(of: place, links, now: now)
     streams[place, on: slot].raise(to: floor)
-    guard withheld != nil, firstWithheld(of: place, links, now: now) != withheld else { return }
-    for other in links.up {
-      markDirty(place, on: other)
-      hasten(other, to: now)
+    if withheld != nil, firstWithheld(of: place, links, now: now) != withheld {
+      confirm(place, links, now: now)
+    }
+  }
+
+  /// Confirms the messages that may have been withheld, once the flood has ended.
+  mutating func releaseWithheld(_ links: borrowing Links, now: Instant) {
+    guard now >= releaseAt else { return }
+    releaseAt = .never
+    for place in 0..<streams.placesUsed where streams[place].logged > 0 { confirm(place, links, now: now) }
+  }
+
+  /// Announces a stream to all neighbours at once.
+  private func confirm(_ place: Int, _ links: borrowing Links, now: Instant) {
+    for slot in links.up {
+      markDirty(place, on: slot)
+      hasten(slot, to: now)
     }
   }
 }

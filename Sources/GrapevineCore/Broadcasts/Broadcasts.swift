@@ -89,6 +89,8 @@ struct Broadcasts: ~Copyable {
   var windowEnd: UInt64 = 0
   var senders = SenderVolumes()
   var slowStart = SlowStart()
+  /// When to confirm withheld messages at the latest; `never` while none are.
+  var releaseAt = Instant.never
   /// The room that was found in the log for the next messages of a stream.
   var share = LogShare()
   /// Entries of the log below this index were pushed on all links.
@@ -151,7 +153,10 @@ struct Broadcasts: ~Copyable {
 // Due work.
 extension Broadcasts {
   /// When `Node.advanceBroadcasts` has work.
-  var nextDeadline: Instant { refused.unreported == 0 ? min(min(repairAt, cycleAt), resendAt) : Instant() }
+  var nextDeadline: Instant {
+    guard refused.unreported == 0 else { return Instant() }
+    return min(min(min(repairAt, cycleAt), resendAt), min(slowStart.until, releaseAt))
+  }
 
   /// Returns the earliest time to resend a digest on some links.
   func firstResend(on slots: SlotSet) -> Instant {
@@ -280,7 +285,9 @@ extension Broadcasts {
     guard payload.count <= limit else { throw .tooLarge(limit: limit) }
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
-    guard level == .bestEffort || hasWindow(for: payload.count, links, now: now),
+    guard
+      level == .bestEffort || hasWindow(for: payload.count, links, now: now)
+        || isUrgent && isAllPushed(links),
       makeRoom(for: payload.count, sequence, of: place, isUrgent: isUrgent, links, now: now)
     else { throw .wouldBlock }
     log.append(

@@ -15,7 +15,7 @@ struct DigestPace: BitwiseCopyable {
   /// When a message last arrived by the tree although it had been requested.
   private var lateAt: Instant?
   /// Until when a flood counts as lasting. Its senders wait for digests.
-  private var floodUntil = Instant()
+  private(set) var floodUntil = Instant()
 
   /// Messages that share a digest, and the longest time that one waits for them. Chosen here.
   private static var messages: UInt64 { 10 }
@@ -28,6 +28,10 @@ struct DigestPace: BitwiseCopyable {
 
   /// The pause in a flood after which its senders count as waiting. Chosen here: longer than most pauses of a busy member.
   private static var floodPause: Nanoseconds { 2_000_000 }
+
+  /// The time for which a flood counts after its last portion. Chosen here: longer than a busy member waits for a processor,
+  /// and short beside `leaveTimeout`, since confirmations may be withheld for so long.
+  private static var floodTime: Nanoseconds { 250_000_000 }
 
   /// How much sooner a digest is sent then. Chosen here. Rumours have their time, since they arrive on their own.
   private let haste: UInt64
@@ -52,9 +56,9 @@ struct DigestPace: BitwiseCopyable {
   }
 
   /// Records that messages fill the log faster than the digest delay confirms them.
-  mutating func didFlood(now: Instant) { floodUntil = now + Self.longest }
+  mutating func didFlood(now: Instant) { floodUntil = now + Self.floodTime }
 
-  /// Whether there was a flood within the last second.
+  /// Whether a flood lasts, or has just ended.
   func isFlooded(now: Instant) -> Bool { now < floodUntil }
 
   /// Records that a requested message arrived by the tree: members may delay messages for a limit of theirs.

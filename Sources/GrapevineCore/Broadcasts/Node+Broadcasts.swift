@@ -56,6 +56,8 @@ extension Node {
   /// Resends digests, begins a cycle of rumours, and requests missing messages, as far as these are due.
   mutating func advanceBroadcasts(now: Instant, into effects: inout Effects) {
     resend(now: now, into: &effects)
+    broadcasts.slowStart.advance(now: now)
+    broadcasts.releaseWithheld(links, now: now)
     broadcasts.advanceRumours(links, now: now, counters: &counters)
     if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
   }

@@ -8,9 +8,9 @@
 struct SlowStart {
   /// The members that may start a burst at once; 0 disables the slow start.
   var members = 0
-  /// The last number before the burst, and when its slow start ends.
+  /// The last number before the burst, and when its slow start ends; `never` outside of one.
   private var base: UInt64 = 0
-  private var until = Instant()
+  private(set) var until = Instant.never
   /// When the window was last computed.
   private var computedAt = Instant()
 
@@ -21,12 +21,20 @@ struct SlowStart {
   /// The part of a log that the first window has at least. Chosen here: 256 short messages by default.
   private static var leastShare: UInt64 { 128 }
 
+  /// Whether the next message begins a burst.
+  @inline(__always)
+  func isIdle(now: Instant) -> Bool { now >= computedAt + Self.pause }
+
   /// Returns whether a burst is in its slow start. Call it whenever the window is computed.
   mutating func applies(sent: UInt64, now: Instant) -> Bool {
-    if now.since(computedAt) >= Self.pause { (base, until) = (sent, now + Self.duration) }
+    if members > 2, isIdle(now: now) { (base, until) = (sent, now + Self.duration) }
     computedAt = now
-    return members > 2 && now < until
+    advance(now: now)
+    return until != .never
   }
+
+  /// Ends a slow start that has timed out.
+  mutating func advance(now: Instant) { if now >= until { until = .never } }
 
   /// Returns the last number that may be sent. The first windows of all members fill a quarter of a log.
   ///

@@ -34,9 +34,25 @@ private final class BusyCluster {
     var left = count
     while world.now < end, receivers.contains(where: { $0.deliveries.count < count }) {
       left -= send(min(left, 32))
-      runTurn(of: members[Int(generator.next() % UInt64(members.count))])
+      runTurn()
     }
     return world.now < end
+  }
+
+  /// Sends messages until the first member has accepted none for 30 ms, and returns their number.
+  func floodUntilBlocked() -> Int {
+    var (count, sentAt) = (0, world.now)
+    while world.now < sentAt + 30 * World.millisecond, count < 10_000 {
+      let sent = send(32)
+      if sent > 0 { (count, sentAt) = (count + sent, world.now) }
+      runTurn()
+    }
+    return count
+  }
+
+  func run(milliseconds: UInt64) {
+    let end = world.now + milliseconds * World.millisecond
+    while world.now < end { runTurn() }
   }
 
   private func send(_ most: Int) -> Int {
@@ -48,7 +64,8 @@ private final class BusyCluster {
     return count
   }
 
-  private func runTurn(of member: Member) {
+  private func runTurn() {
+    let member = members[Int(generator.next() % UInt64(members.count))]
     let packets = unread[member.endpoint, default: []].prefix(reads(member))
     unread[member.endpoint]?.removeFirst(packets.count)
     for packet in packets { world.inject(packet.bytes, into: member, from: packet.source) }
@@ -90,5 +107,26 @@ struct FloodTests {
     let others = cluster.members.dropFirst().filter { $0 !== stopped }
     #expect(cluster.flood(2_000, within: 5, receivers: others))
     #expect(others.allSatisfy { $0.gaps.isEmpty })
+  }
+
+  @Test("behind a stopped member two hops away, urgent messages pass at once, and confirmations follow soon")
+  func withheld() throws {
+    let cluster = try BusyCluster(12, seed: 7)
+    let (sender, stopped) = (cluster.members[0], try #require(cluster.distant))
+    cluster.world.crash(stopped)
+    cluster.reads = { $0 === stopped ? 0 : .max }
+    let others = cluster.members.dropFirst().filter { $0 !== stopped }
+    let count = cluster.floodUntilBlocked()
+    #expect(others.allSatisfy { $0.deliveries.count == count })
+    let wasConfirmed = sender.node.broadcasts.isHandedOver(sender.node.links)
+    #expect(!wasConfirmed)
+    _ = try [UInt8](repeating: 2, count: 8).withUnsafeBytes {
+      try sender.node.broadcast(urgent: $0, now: cluster.world.now)
+    }
+    cluster.world.settle(sender)
+    cluster.run(milliseconds: 250)
+    #expect(others.allSatisfy { $0.deliveries.count == count + 1 })
+    let isConfirmed = sender.node.broadcasts.isHandedOver(sender.node.links)
+    #expect(isConfirmed)
   }
 }

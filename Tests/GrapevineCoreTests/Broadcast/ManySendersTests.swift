@@ -58,12 +58,12 @@ struct ManySendersTests {
   func slowStartDelay(hasFailure: Bool) throws {
     let world = World()
     let members = try world.cluster(4)
-    try world.broadcast("shapes the tree", from: members[1])
+    try world.broadcast("shapes the tree, and leaves room in the window", from: members[0])
     world.run(2_000)
     members[0].node.broadcasts.slowStart.members = 4
     if hasFailure { world.crash(members[3]) }
     var sent = send(200, from: members[0], in: world)
-    #expect(sent == 64)
+    #expect(sent == 64 && members[0].node.broadcasts.nextDeadline <= world.now + 250 * World.millisecond)
     let isSent = world.run(hasFailure ? 260 : 20) {
       sent += send(200 - sent, from: members[0], in: world)
       return sent == 200
