@@ -1,4 +1,6 @@
 // Commands of `--on` that wait while their agent stops.
+//
+// These tests keep their thread. After an `await`, other tests may hold all threads for longer than a command waits.
 
 import Foundation
 import GrapevineConsole
@@ -55,19 +57,19 @@ private struct GatedAgent {
 @Suite("Queued commands of --on outlast their agent", .timeLimit(.minutes(5)))
 struct HandlerRestartTests {
   @Test("queued commands run after a restart, marked as repeated")
-  func restart() async throws {
+  func restart() throws {
     let directory = try TemporaryDirectory()
     let data = ["--data", directory.file("data")]
     let first = try GatedAgent(in: directory, data)
     try first.send(["one", "two", "three"])
-    #expect(await eventually { first.ran == ["one"] })
+    #expect(blockUntil { first.ran == ["one"] })
     let late = first.stop()
     #expect(first.reports("kept") == [.integer(2 - Int64(late))])
     let second = try GatedAgent(in: directory, data)
     let expected = ["one", late > 0 ? "two" : "two1", "three1"]
-    #expect(await eventually { second.ran == expected }, "\(second.ran)")
+    #expect(blockUntil { second.ran == expected }, "\(second.ran)")
     try second.send(["four"])
-    #expect(await eventually { second.ran.last == "four" })
+    #expect(blockUntil { second.ran.last == "four" })
     second.agent.signal(SIGTERM)
     #expect(second.agent.finish().code == 0)
     let files = try FileManager.default.contentsOfDirectory(atPath: directory.file("data/commands"))
@@ -75,16 +77,16 @@ struct HandlerRestartTests {
   }
 
   @Test("a killed agent runs its commands again, and drops one that is running each time that it ends")
-  func kill() async throws {
+  func kill() throws {
     let directory = try TemporaryDirectory()
     let data = ["--data", directory.file("data")]
     for start in 0..<3 {
       let agent = try GatedAgent(in: directory, data)
       if start == 0 { try agent.send(["one", "two"]) }
-      #expect(await eventually { agent.ran.count == start + 1 })
+      #expect(blockUntil { agent.ran.count == start + 1 })
       // Its start must be on the disk, and so must the queued command.
       #expect(
-        await eventually {
+        blockUntil {
           let files =
             (try? FileManager.default.contentsOfDirectory(atPath: directory.file("data/commands"))) ?? []
           return files.contains("1.\(start + 1)") && files.contains("2.0")
@@ -94,28 +96,28 @@ struct HandlerRestartTests {
     }
     let last = try GatedAgent(in: directory, data)
     last.openGate()
-    #expect(await eventually { last.ran == ["one", "one1", "one1", "two1"] }, "\(last.ran)")
+    #expect(blockUntil { last.ran == ["one", "one1", "one1", "two1"] }, "\(last.ran)")
     #expect(last.reports("missed") == [.integer(1)])
     last.agent.signal(SIGTERM)
     #expect(last.agent.finish().code == 0)
   }
 
   @Test("without a data directory, the agent reports how many events it left out")
-  func noData() async throws {
+  func noData() throws {
     let agent = try GatedAgent(in: try TemporaryDirectory())
     try agent.send(["one", "two", "three"])
-    #expect(await eventually { agent.ran == ["one"] })
+    #expect(blockUntil { agent.ran == ["one"] })
     let late = agent.stop()
     #expect(agent.reports("missed") == [.integer(2 - Int64(late))])
     #expect(agent.reports("reason") == [.string("stopped")])
   }
 
   @Test("events whose command has gone stay until an agent has one for them")
-  func otherOptions() async throws {
+  func otherOptions() throws {
     let directory = try TemporaryDirectory()
     let first = try GatedAgent(in: directory, ["--data", directory.file("data")])
     try first.send(["one", "two", "three"])
-    #expect(await eventually { first.ran == ["one"] })
+    #expect(blockUntil { first.ran == ["one"] })
     let left = Int64(2 - first.stop())
     let without = try WatchedAgent(["--data", directory.file("data")])
     #expect(without.wait { $0.contains { $0["event"]?.text == "handler" && $0["missed"] == .integer(left) } })
