@@ -351,7 +351,6 @@ if Context.environment["GRAPEVINE_RACE"] != nil {
 if Context.environment["GRAPEVINE_OPTIMIZE"] != nil {
   let flags = ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
   for target in package.targets where ["GrapevineCore", "GrapevineSimulator"].contains(target.name) {
-    target.swiftSettings =
-      settings + [.unsafeFlags(flags)]
+    target.swiftSettings = settings + [.unsafeFlags(flags)]
   }
 }

@@ -30,7 +30,7 @@ struct SlowStart {
     if members > 2, isIdle(now: now) { (base, until) = (sent, now + Self.duration) }
     computedAt = now
     advance(now: now)
-    return until != .never
+    return members > 2 && until != .never
   }
 
   /// Ends a slow start that has timed out.

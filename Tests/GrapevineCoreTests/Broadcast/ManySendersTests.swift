@@ -71,6 +71,17 @@ struct ManySendersTests {
     #expect(isSent)
   }
 
+  @Test("a slow start ends when all members have left meanwhile")
+  func slowStartAlone() {
+    var (start, now) = (SlowStart(), Instant(nanoseconds: 2_000_000_000))
+    let applies = [3, 0].map { members in
+      start.members = members
+      now = now + 1
+      return start.applies(sent: 0, now: now)
+    }
+    #expect(applies == [true, false])
+  }
+
   @Test("a sender shares its window with others of a like volume, not with slow ones, and not for long")
   func competitors() {
     var (volumes, now) = (SenderVolumes(), Instant(nanoseconds: 1_000_000_000))
