@@ -20,14 +20,16 @@ struct ReleasedFilesTests {
     let upgradedFrom: Int?
     /// The versions of the tuples, by key.
     let versions: [String: String]
-    /// Up to when the neighbours of the stopped agent had its tuples.
-    let sharedAt: UInt64
+    /// What the stopped and the killed agent knew of removals.
+    let stoppedHistory, killedHistory: TupleHistory
     /// The members by their names, and the unnamed one.
     let greenfinch, unnamed, jackdaw: MemberID
     /// The incarnation of `greenfinch` that the killed agent knew.
     let incarnation: UInt32
     /// The messages that the stopped and the killed agent took; nil for an agent that keeps none.
     let messages: [String: TakenMessages]?
+    /// The members that the stopped agent noted as failed.
+    var gone: [GoneMember] = []
     let keys: [String]
     let identity: String
 
@@ -51,7 +53,8 @@ struct ReleasedFilesTests {
         "text": "1763055396216.0@dc5576ce4f92bab7",
         "third": "1763055457837.0@0703e0116fdf8f99",
       ],
-      sharedAt: 115_543_599_100_526_592, greenfinch: MemberID(0x9f73_5ef1_62b4_17d1),
+      stoppedHistory: TupleHistory(sharedAt: TupleClock(bits: 115_543_599_100_526_592)),
+      killedHistory: TupleHistory(), greenfinch: MemberID(0x9f73_5ef1_62b4_17d1),
       unnamed: MemberID(0xe720_9c32_fe18_5014), jackdaw: MemberID(0x9875_e17a_59bc_f519), incarnation: 1,
       messages: nil, keys: ["4382e1cb", "a7c9092a"],
       identity: "21ce43a8537fdef691107b45e4a3d70c5e907d3d8b67a370bfa8c012b184514e"),
@@ -71,7 +74,8 @@ struct ReleasedFilesTests {
         "text": "1763425051661.0@714be380912dee3b",
         "third": "1763425114757.0@aecb1d307daf5caa",
       ],
-      sharedAt: 115_567_824_154_263_552, greenfinch: MemberID(0x24f6_907d_d632_eb3b),
+      stoppedHistory: TupleHistory(sharedAt: TupleClock(bits: 115_567_824_154_263_552)),
+      killedHistory: TupleHistory(), greenfinch: MemberID(0x24f6_907d_d632_eb3b),
       unnamed: MemberID(0xb460_9419_934e_7102), jackdaw: MemberID(0xa5ee_ca69_9073_aeab), incarnation: 2,
       messages: [
         "stopped": taken((0x714b_e380_912d_ee3b, 9), (0x24f6_907d_d632_eb3b, 5), (0xb460_9419_934e_7102, 1)),
@@ -81,6 +85,39 @@ struct ReleasedFilesTests {
       ],
       keys: ["a2c9be56", "9206c1a9"],
       identity: "c3c0e14e60a573a2e9d2080ef8195b220bf1e9d46b9544018cc2246296a88f8a"),
+    Release(
+      commit: "3072f1b5", upgradedFrom: nil,
+      versions: [
+        "binary": "1763720343619.0@7d506f37a92ffd83",
+        "empty": "1763720343560.0@7d506f37a92ffd83",
+        "ephemeral": "1763720343645.0@9abd274db569a852",
+        "expiring": "1763720343587.0@7d506f37a92ffd83",
+        "first": "1763720405108.0@061c9bd6fc7b3f15",
+        "long": "1763720343596.0@7d506f37a92ffd83",
+        "removed": "1763720403725.0@7d506f37a92ffd83",
+        "replaced": "1763720343583.0@7d506f37a92ffd83",
+        "schlüssel": "1763720343651.0@9abd274db569a852",
+        "second": "1763720405115.0@061c9bd6fc7b3f15",
+        "text": "1763720343552.0@7d506f37a92ffd83",
+        "third": "1763720405119.0@061c9bd6fc7b3f15",
+      ],
+      stoppedHistory: TupleHistory(
+        sharedAt: TupleClock(bits: 115_587_180_452_315_136),
+        sharedSince: TupleClock(bits: 115_587_176_397_930_496), doubt: 86_398_985),
+      killedHistory: TupleHistory(
+        sharedAt: TupleClock(bits: 115_587_180_463_194_112),
+        sharedSince: TupleClock(bits: 115_587_176_397_930_496), doubt: 86_399_782),
+      greenfinch: MemberID(0x9abd_274d_b569_a852), unnamed: MemberID(0x27bd_fc49_f916_58ed),
+      jackdaw: MemberID(0xe9fd_b9b0_d689_ae9d), incarnation: 2,
+      messages: [
+        "stopped": taken((0x7d50_6f37_a92f_fd83, 9), (0x9abd_274d_b569_a852, 5), (0x27bd_fc49_f916_58ed, 1)),
+        "killed": taken(
+          (0x061c_9bd6_fc7b_3f15, 3), (0x9191_890d_1024_4c56, 2), (0x7d50_6f37_a92f_fd83, 9),
+          (0x27bd_fc49_f916_58ed, 1), (0x9abd_274d_b569_a852, 8)),
+      ],
+      gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_a5ed_9f0a)],
+      keys: ["2fafa61c", "09eb58b1"],
+      identity: "6561faa8ae7e60150fb022bc7c2a498844554956565b7f4e90712c318b36e72f"),
   ]
 
   /// All messages of each run up to a number.
@@ -150,7 +187,7 @@ struct ReleasedFilesTests {
     let loaded = try copy.store("stopped", of: release)
     #expect(loaded.damage == nil && loaded.findings.damaged == 0)
     #expect(loaded.findings.upgradedFrom == release.upgradedFrom)
-    #expect(loaded.sharedAt == TupleClock(bits: release.sharedAt))
+    #expect(loaded.history == release.stoppedHistory)
     let names = [
       "binary", "empty", "ephemeral", "expiring", "long", "removed", "replaced", "schlüssel", "text",
     ]
@@ -162,7 +199,7 @@ struct ReleasedFilesTests {
   func killedStore(release: Release) throws {
     let loaded = try copy.store("killed", of: release)
     #expect(loaded.damage == nil && loaded.findings.damaged == 0)
-    #expect(loaded.sharedAt == TupleClock(bits: 0))
+    #expect(loaded.history == release.killedHistory)
     let names = [
       "binary", "empty", "ephemeral", "expiring", "first", "long", "removed", "replaced", "schlüssel",
       "second", "text", "third",
@@ -206,6 +243,8 @@ struct ReleasedFilesTests {
       #expect(loaded.setAside == nil)
       #expect(loaded.stored?.taken == release.messages?[directory])
       #expect(loaded.stored?.isComplete == release.messages.map { _ in directory == "stopped" })
+      let gone = loaded.stored?.gone ?? []
+      #expect(gone == (directory == "stopped" ? release.gone : []))
     }
   }
 
@@ -253,5 +292,42 @@ struct ReleasedFilesTests {
     agent.signal(SIGTERM)
     let ended = agent.finish()
     #expect(ended.code == 0, "\(ended.error)")
+  }
+
+  /// Prints the variables of an event, and its input in hexadecimal.
+  private static let printEvent =
+    "echo $GRAPEVINE_REPEATED $GRAPEVINE_EVENT $GRAPEVINE_TOPIC $GRAPEVINE_KEY $GRAPEVINE_CHANGE "
+    + "$GRAPEVINE_NAME $GRAPEVINE_ADDRESS $GRAPEVINE_SENDER $GRAPEVINE_TIME $(od -An -tx1)"
+
+  /// What that prints for the queued commands of each data directory: those of messages, then those of tuples.
+  private static let queued = [
+    "3072f1b5/queued": [
+      "1 message jobs Zeisig 127.77.0.7:7946 56a0b2df4d91dabe 1798280407267 6a 6f 62 20 34",
+      "1 message jobs Zeisig 127.77.0.7:7946 56a0b2df4d91dabe 1798280407271 00 ff 0a 80",
+    ],
+    "3072f1b5/killed": [
+      "1 message jobs Grünfink 127.77.0.2:7946 9abd274db569a852 1763720405138 6a 6f 62 20 31",
+      "1 message jobs Grünfink 127.77.0.2:7946 9abd274db569a852 1763720405143 6a 6f 62 20 32",
+      "1 tuple third published 1763720405120 33",
+    ],
+  ]
+
+  @Test(
+    "queued commands run in order, with their variables and input, marked as repeated",
+    arguments: queued.keys.sorted())
+  func commands(directory: String) throws {
+    let handlers = ["message:jobs", "tuple:third"]
+    let options = handlers.flatMap { ["--on", $0 + "=" + Self.printEvent] }
+    let agent = try WatchedAgent(["--data", copy.file(directory), "--join-timeout", "1"] + options)
+    let spool = copy.file(directory + "/commands")
+    #expect(blockUntil { (try? FileManager.default.contentsOfDirectory(atPath: spool)) == [] })
+    let expected = try #require(Self.queued[directory])
+    #expect(agent.wait { $0.count { $0["output"] != nil } >= expected.count })
+    let outputs = handlers.flatMap { handler in
+      agent.printed.compactMap { $0["on"]?.text == handler ? $0["output"]?.text : nil }
+    }
+    #expect(outputs == expected)
+    agent.signal(SIGTERM)
+    #expect(agent.finish().code == 0)
   }
 }
