@@ -105,7 +105,7 @@ public struct GossipPythonConfiguration: Sendable {
 
   /// The memory that a peer takes at most, in bytes; the actual use depends on the traffic.
   public var memoryBound: Int {
-    let origin = PythonOrigin.windowBytes + logLimit * (PythonDatagram.lengthLimit + 32)
+    let origin = PythonOrigin.windowBytes + logLimit * (PythonDatagram.lengthLimit + 48)
     return (originLimit + 1) * origin
       + (outboundLimit + textLimit + PythonFirstHand.limit + recentLimit) * PythonDatagram.lengthLimit
       + memberLimit * (512 + PythonDatagram.lengthLimit + 64 * PythonDatagram.idLimit)

@@ -56,12 +56,13 @@ extension GossipPythonEngine {
     case .memberList(let members):
       acknowledge(received.sequence, to: source, now: now)
       noteConnected(source, now: now)
+      if received.isOfOriginal { noteOrphan(source, now: now) }
       onMemberList(members, from: source, now: now)
     case .data(let record, let payload):
-      let isMarked = received.reserved == PythonEnvelope.evictionMark
-      if take(record, payload, isMarked: isMarked, from: source, now: now, into: &effects) {
+      if take(record, payload, reserved: received.reserved, from: source, now: now, into: &effects) {
         acknowledge(received.sequence, to: source, now: now)
         noteConnected(source, now: now)
+        if received.isOfOriginal { noteOrphan(source, now: now) }
       }
     case .status(let clock):
       acknowledge(received.sequence, to: source, now: now)
@@ -69,7 +70,7 @@ extension GossipPythonEngine {
         counters.droppedExcess &+= 1
         return
       }
-      if received.sequence == 0 { noteOrphan(index, now: now) }
+      if received.isOfOriginal { noteOrphan(source, now: now) }
       onStatus(clock, from: index, now: now)
     default: break
     }
@@ -96,7 +97,7 @@ extension GossipPythonEngine {
   ///
   /// - Returns: Whether it is to be acknowledged; false leaves it as if it had been lost.
   private mutating func take(
-    _ record: PythonRecord, _ payload: [UInt8], isMarked: Bool, from source: Endpoint, now: Instant,
+    _ record: PythonRecord, _ payload: [UInt8], reserved: Int, from source: Endpoint, now: Instant,
     into effects: inout DialectEffects
   ) -> Bool {
     guard effects.deliveries.hasRoom(for: payload.count + PythonDatagram.idLimit) else {
@@ -128,21 +129,33 @@ extension GossipPythonEngine {
     if let index = self.place(of: source), peers[index].kind != .sound {
       peers[index].learn([record.id])
     }
-    if isMarked { origins[place].noteEviction(before: record.sequence, now: now) }
+    if reserved == PythonEnvelope.evictionMark {
+      origins[place].noteEviction(before: record.sequence, now: now)
+    }
     guard !origins[place].contains(record.sequence) else {
       counters.duplicates &+= 1
       return true
     }
-    origins[place].insert(record.sequence, payload, now: now)
+    let age = PythonAge(field: reserved, now: now)
+    origins[place].insert(record.sequence, payload, age: age, now: now)
     if origins[place].isBehind { missSomething(of: place, from: source, now: now) }
     deliver(record.id, UInt64(record.sequence), payload, into: &effects)
+    passOn(record, payload, age: age, from: source, now: now)
+    return true
+  }
+
+  /// Passes a new message on to some peers, and to originals unless it is older than this peer's membership. Older ones
+  /// were relayed by earlier hosts, or were sent before an original joined this one.
+  private mutating func passOn(
+    _ record: PythonRecord, _ payload: [UInt8], age: PythonAge, from source: Endpoint, now: Instant
+  ) {
     let body = PythonMessage.data(record, payload).body
     for index in drawSound(configuration.fanout, except: source) {
-      sendData(body, to: index, now: now)
+      sendData(body, to: index, age: age, now: now)
     }
-    let isOfOriginal = self.place(of: source).map { peers[$0].kind == .original } ?? false
+    guard age.value(at: now) <= now.since(connectedAt) else { return }
+    let isOfOriginal = place(of: source).map { peers[$0].kind == .original } ?? false
     relay(PythonRecent.Entry(payload: payload, original: isOfOriginal ? source : nil), now: now)
-    return true
   }
 
   /// A message without a usable number: an original's own, or one that a peer passes on for it under the

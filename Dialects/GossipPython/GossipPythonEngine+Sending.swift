@@ -17,11 +17,11 @@ extension GossipPythonEngine {
   @discardableResult
   mutating func enqueue(
     _ type: PythonMessageType, _ body: [UInt8], to recipient: Endpoint, sequence: Int? = nil,
-    reserved: Int = 0, attempts: Int, now: Instant
+    age: PythonAge? = nil, isMarked: Bool = false, attempts: Int, now: Instant
   ) -> Int {
     let sequence = sequence ?? nextSequence()
     let envelope = PythonEnvelope(
-      recipient: recipient, type: type, sequence: sequence, body: body, reserved: reserved,
+      recipient: recipient, type: type, sequence: sequence, body: body, age: age, isMarked: isMarked,
       attempts: max(1, attempts), nextAt: now)
     let isKnown = place(of: recipient).map { peers[$0].isProven } ?? false
     guard
@@ -46,12 +46,12 @@ extension GossipPythonEngine {
 
   /// Sends a message to a peer that is no original. `number` is that of a message of this peer.
   mutating func sendData(
-    _ body: [UInt8], to index: Int, isReplay: Bool = false, isMarked: Bool = false,
+    _ body: [UInt8], to index: Int, age: PythonAge, isReplay: Bool = false, isMarked: Bool = false,
     number: Int? = nil, now: Instant
   ) {
     let sequence = enqueue(
-      .data, body, to: peers[index].endpoint, reserved: isMarked ? PythonEnvelope.evictionMark : 0,
-      attempts: isReplay ? 1 : configuration.attempts.data, now: now)
+      .data, body, to: peers[index].endpoint, age: peers[index].kind == .sound ? age : nil,
+      isMarked: isMarked, attempts: isReplay ? 1 : configuration.attempts.data, now: now)
     if let number { receipts.expect(number, sequence, from: peers[index].endpoint) }
   }
 
@@ -81,7 +81,8 @@ extension GossipPythonEngine {
       envelope in
       guard effects.datagrams.hasRoom else { return false }
       let datagram =
-        PythonDatagram.header(envelope.type, reserved: envelope.reserved, sequence: envelope.sequence)
+        PythonDatagram.header(
+          envelope.type, reserved: envelope.reserved(at: now), sequence: envelope.sequence)
         + envelope.body
       let isTaken = datagram.withUnsafeBytes { effects.datagrams.append($0, to: envelope.recipient) }
       // A datagram that is too long for the sink can never leave: it counts as sent and lost.

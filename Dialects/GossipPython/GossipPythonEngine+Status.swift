@@ -124,12 +124,12 @@ extension GossipPythonEngine {
     for (place, after) in ahead {
       var last = after
       while left > 0, let next = origins[place].nextLogged(after: last) {
-        guard let payload = origins[place].payload(next) else { break }
+        guard let (payload, age) = origins[place].logged(next) else { break }
         let body = PythonMessage.data(PythonRecord(sequence: next, id: origins[place].id), payload).body
         let isMarked =
           peers[index].kind == .sound && next > last + 1 && origins[place].hasEvicted(before: next)
         sendData(
-          body, to: index, isReplay: true, isMarked: isMarked,
+          body, to: index, age: age, isReplay: true, isMarked: isMarked,
           number: place == origins.own ? next : nil, now: now)
         last = next
         left -= 1

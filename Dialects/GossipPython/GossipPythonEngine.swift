@@ -46,6 +46,8 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
   var broadcastCount: UInt64 = 0
   /// The number of the last datagram, 1 to 9,999.
   var lastSequence = 0
+  /// When it became a member.
+  var connectedAt = Instant()
   var tickAt = Instant.never
   /// When to look for missing messages.
   var repairAt = Instant.never
@@ -124,7 +126,7 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
   }
 
   mutating func connect(now: Instant) {
-    lifecycle = .connected
+    (lifecycle, connectedAt) = (.connected, now)
     if !contacts.isEmpty { firstHand.begin(now: now) }
     tickAt = now + configuration.tickInterval.asNanoseconds
   }
@@ -160,10 +162,11 @@ public struct GossipPythonEngine: ~Copyable, DialectEngine {
     guard let place = origins.own else { throw .wouldBlock }
     origins[place].heardAt = now
     let sequence = origins[place].highest + 1
-    origins[place].insert(sequence, text, now: now)
+    let age = PythonAge(now: now)
+    origins[place].insert(sequence, text, age: age, now: now)
     let body = PythonMessage.data(PythonRecord(sequence: sequence, id: memberID), text).body
     receipts.open(sequence)
-    for index in recipients { sendData(body, to: index, number: sequence, now: now) }
+    for index in recipients { sendData(body, to: index, age: age, number: sequence, now: now) }
     relay(PythonRecent.Entry(payload: text, ownNumber: sequence), now: now)
     broadcastCount += 1
     counters.broadcasts += 1

@@ -32,7 +32,7 @@ struct PythonOrigin {
   /// How often it was asked for without anything coming.
   var vainAsks = 0
   private var seen: [UInt64]
-  private var log: [(sequence: Int, payload: [UInt8])?]
+  private var log: [(sequence: Int, payload: [UInt8], age: PythonAge)?]
 
   init(id: [UInt8], isOwn: Bool, logLimit: Int, now: Instant) {
     (self.id, self.isOwn) = (id, isOwn)
@@ -49,14 +49,14 @@ struct PythonOrigin {
   }
 
   /// Takes a message that did not come before; `sequence` is from 1 to `lastSequence`.
-  mutating func insert(_ sequence: Int, _ payload: [UInt8], now: Instant) {
+  mutating func insert(_ sequence: Int, _ payload: [UInt8], age: PythonAge, now: Instant) {
     // Messages that are only claimed may have been missing for long. A gap among received ones has its own time.
     if highest <= floor { missingSince = now }
     seen[sequence >> 6] |= 1 << UInt64(sequence & 63)
     highest = max(highest, sequence)
     vainAsks = 0
     let place = sequence % log.count
-    if sequence >= log[place]?.sequence ?? 0 { log[place] = (sequence, payload) }
+    if sequence >= log[place]?.sequence ?? 0 { log[place] = (sequence, payload, age) }
     raiseFloor(now: now)
   }
 
@@ -102,10 +102,10 @@ struct PythonOrigin {
     raiseFloor(now: now)
   }
 
-  /// The payload of a message, while it is in the log.
-  func payload(_ sequence: Int) -> [UInt8]? {
+  /// A message, while it is in the log.
+  func logged(_ sequence: Int) -> (payload: [UInt8], age: PythonAge)? {
     guard let entry = log[sequence % log.count], entry.sequence == sequence else { return nil }
-    return entry.payload
+    return (entry.payload, entry.age)
   }
 
   /// Whether the messages before a number have left the log.
@@ -115,7 +115,7 @@ struct PythonOrigin {
   func nextLogged(after sequence: Int) -> Int? {
     var next = max(sequence, highest - log.count) + 1
     while next <= highest {
-      if payload(next) != nil { return next }
+      if logged(next) != nil { return next }
       next += 1
     }
     return nil

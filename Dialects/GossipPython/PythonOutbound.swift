@@ -8,8 +8,10 @@ struct PythonEnvelope {
   let type: PythonMessageType
   let sequence: Int
   let body: [UInt8]
-  /// The second field of the header; see `evictionMark`.
-  var reserved = 0
+  /// The age of its message, for a peer that is no original.
+  var age: PythonAge?
+  /// Whether it has `evictionMark`.
+  var isMarked = false
   /// How often it is still to be sent.
   var attempts: Int
   var nextAt: Instant
@@ -21,6 +23,9 @@ extension PythonEnvelope {
   /// In the header of a message from the log, for peers that are no originals: earlier messages have left the log.
   /// The field means nothing on the wire.
   static let evictionMark = 1
+
+  /// The second field of the header, for an attempt that leaves now.
+  func reserved(at now: Instant) -> Int { isMarked ? Self.evictionMark : age?.field(at: now) ?? 0 }
 }
 
 /// The queue of envelopes, bounded.

@@ -62,7 +62,7 @@ struct PythonPeer {
   var spokeAt: Instant
   /// Of an original that this peer took over: the last report of its former host.
   var inherited: PythonProgress?
-  /// Whether it sent a Status as originals do before it introduced itself.
+  /// Whether it sent as originals do before it introduced itself.
   var isOrphan = false
   /// Of an original: the originators that are in its clock, as far as is known.
   var clock: Set<[UInt8]> = []

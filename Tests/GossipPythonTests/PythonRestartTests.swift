@@ -91,6 +91,107 @@ struct PythonRestartTests {
     #expect(original.repeats == repeats)
   }
 
+  /// Starts three peers of ours and an original of the first, which receives 100 messages.
+  private func originalWithHistory() throws -> ScriptedOriginal {
+    try start(3)
+    let original = try ScriptedOriginal(8_080, joining: cluster[0], on: cluster)
+    try run(2, original)
+    for text in texts("old", 100) { try cluster.broadcast(text, from: cluster[2]) }
+    try run(5, original)
+    return original
+  }
+
+  @Test("an original gets every message once when its text is the first thing that its restarted host hears")
+  func textBeforeStatus() throws {
+    let original = try originalWithHistory()
+    try run(1, original)
+    original.turn()
+    cluster.run(for: .milliseconds(100))
+    cluster[0].isRunning = false
+    try cluster.broadcast("meanwhile", from: cluster[2])
+    cluster.run(for: .milliseconds(100))
+    try restart(0, through: 1)
+    cluster.run(for: .milliseconds(3))
+    original.say("theirs")
+    try run(20, original) { try cluster.broadcast("new \($0)", from: cluster[2]) }
+    #expect(original.texts == texts("old", 100) + ["meanwhile"] + texts("new", 20))
+  }
+
+  @Test("a restarted host that nobody replaces does not send its original the history that it fetches")
+  func historyOfHost() throws {
+    try start(1)
+    let original = try ScriptedOriginal(8_080, joining: cluster[0], on: cluster)
+    try run(2, original)
+    for text in texts("old", 100) { try cluster.broadcast(text, from: cluster[0]) }
+    try run(2, original)
+    // This peer has the history, and has had no report yet.
+    try cluster.add(7_001).engine.join([local(7_000)], now: cluster.now)
+    cluster.run(for: .milliseconds(600))
+    try restart(0, through: 1)
+    cluster.run(for: .milliseconds(3))
+    original.say("theirs")
+    try run(20, original) { try cluster.broadcast("new \($0)", from: cluster[0]) }
+    #expect(original.texts == texts("old", 100) + texts("new", 20))
+  }
+
+  @Test("an original misses nothing when its new host is younger than the first Status that it hears")
+  func resentStatus() throws {
+    let original = try originalWithHistory()
+    try restart(1, through: 2)
+    try run(5, original)
+    cluster[0].isRunning = false
+    let resent = PythonDatagram(
+      sequence: 0, .status(PythonClock(records: [PythonRecord(sequence: 90, id: Array("~0".utf8))])))
+    var isResent = false
+    cluster.onSend = { [unowned cluster, earlier = cluster.onSend] datagram in
+      earlier(datagram)
+      guard !isResent, datagram.source == original.endpoint, datagram.text.hasPrefix("02") else { return }
+      isResent = true
+      cluster.send(resent.bytes, from: original.endpoint, to: datagram.destination)
+    }
+    try run(10, original) { try cluster.broadcast("new \($0)", from: cluster[2]) }
+    #expect(isResent)
+    #expect(original.texts == texts("old", 100) + texts("new", 10))
+  }
+
+  @Test("an original that joins a peer which is still fetching the history gets none of it")
+  func historyOfContact() throws {
+    _ = try originalWithHistory()
+    try restart(1, through: 2)
+    cluster.run(for: .milliseconds(10))
+    let fresh = try ScriptedOriginal(8_081, joining: cluster[1], on: cluster)
+    try run(5, fresh) { try cluster.broadcast("new \($0)", from: cluster[2]) }
+    #expect(fresh.texts == texts("new", 5))
+    #expect(Set(cluster[1].texts).isSuperset(of: texts("old", 100)))
+  }
+
+  @Test("five originals get each message once while one of five peers restarts every 20 s", arguments: 0..<2)
+  func steadyRestarts(seed: UInt64) throws {
+    var generator = Generator(seed: seed)
+    try start(5)
+    let originals = try (0..<5).map { try ScriptedOriginal(8_080 + $0, joining: cluster[$0], on: cluster) }
+    var sent: [String] = []
+    for step in 1...2_300 {
+      if step % 200 == 0 {
+        let index = generator.below(5)
+        try restart(index, through: (index + 1 + generator.below(4)) % 5)
+      } else if (30..<2_150).contains(step), generator.chance(0.5) {
+        sent.append("ours \(step)")
+        try cluster.broadcast("ours \(step)", from: cluster[generator.below(5)])
+      }
+      cluster.run(for: .milliseconds(50))
+      if generator.chance(0.3) { originals[generator.below(5)].say("theirs \(step)") }
+      for original in originals { original.turn() }
+      cluster.run(for: .milliseconds(50))
+      cluster.strays = []
+    }
+    for original in originals {
+      let ours = original.texts.filter { $0.hasPrefix("ours") }
+      let (repeated, skipped) = (ours.count - Set(ours).count, sent.count - Set(ours).count)
+      #expect([repeated, skipped] == [0, 0])
+    }
+  }
+
   @Test("an original's messages arrive while all peers are restarted, round after round")
   func rollingRestarts() throws {
     try start(3)

@@ -127,15 +127,15 @@ extension GossipPythonEngine {
 
   // MARK: A restarted host
 
-  /// Notes a Status without a number from an unknown peer: an original that still sends to an earlier run of this
+  /// Notes an unknown peer that sends as originals do: an original that still sends to an earlier run of this
   /// peer. It is greeted only if no other peer takes it over, since those know which messages it lacks.
-  mutating func noteOrphan(_ index: Int, now: Instant) {
-    guard peers[index].kind == .unknown, !peers[index].isOrphan else { return }
+  mutating func noteOrphan(_ source: Endpoint, now: Instant) {
+    guard let index = place(of: source), peers[index].kind == .unknown, !peers[index].isOrphan else { return }
     peers[index].isOrphan = true
     guard peers[index].helloSequence == 0, !peers[index].isMarked else { return }
     peers[index].helloAt = now + configuration.introductionDelay.asNanoseconds
-    // Without other peers, all messages so far are this run's own.
-    if origins.all.allSatisfy(\.isOwn) { peers[index].relay.cursor = recent.start }
+    // It lacks all messages of this run, unless it turns up so late that it may have been served meanwhile.
+    if now.since(connectedAt) < takeoverDelay(rank: 0) { peers[index].relay.cursor = recent.start }
   }
 
   /// When an orphan may be greeted; nil when no other peer could take it over.
@@ -144,5 +144,13 @@ extension GossipPythonEngine {
       peers.contains(where: { $0.isReady && $0.kind == .sound })
     else { return nil }
     return peers[index].metAt + takeoverDelay(rank: 2)
+  }
+}
+
+extension PythonDatagram {
+  /// Whether only an original sends such a datagram: one without a number, or a host's message that it sends back.
+  var isOfOriginal: Bool {
+    if case .data(let record, _) = message, PythonRelay.number(record) != nil { return true }
+    return sequence == 0
   }
 }

@@ -36,10 +36,14 @@ struct PythonRecent {
     (max(start, position)..<end).lazy.filter { self[$0].original != original }
   }
 
+  /// Returns the positions of the messages for an original before a position.
+  func positions(before position: Int, for original: Endpoint) -> [Int] {
+    (start..<max(start, position)).filter { self[$0].original != original }
+  }
+
   /// Returns the position that lies `count` messages for an original after another one; before it for a negative count.
   func position(_ position: Int, movedBy count: Int, for original: Endpoint) -> Int {
     guard count < 0 else { return positions(from: position, for: original).dropFirst(count).first ?? end }
-    let earlier = (start..<max(start, position)).filter { self[$0].original != original }
-    return earlier.suffix(-count).first ?? position
+    return positions(before: position, for: original).suffix(-count).first ?? position
   }
 }

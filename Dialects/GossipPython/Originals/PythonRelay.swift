@@ -41,7 +41,11 @@ struct PythonRelay {
 
   /// Reads the original's clock: the last message that it has, and its room for another name.
   mutating func read(_ clock: PythonClock, of original: Endpoint, recent: PythonRecent) {
-    let shown = clock.records.compactMap(Self.number).max() ?? 0
+    var shown = clock.records.compactMap(Self.number).max() ?? 0
+    if let number, !isSynchronized {
+      // A resent Status may reach back beyond this peer's first message. The others keep their numbers.
+      shown = max(shown, number - recent.positions(before: cursor, for: original).count)
+    }
     if let number, shown > number || !isSynchronized {
       cursor = recent.position(cursor, movedBy: shown - number, for: original)
       turn = nil

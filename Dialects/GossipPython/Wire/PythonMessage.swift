@@ -9,7 +9,8 @@ import GrapevineDialect
 
 /// One datagram: its header and its message.
 public struct PythonDatagram: Equatable, Sendable {
-  /// The second field of the header, 0 to 99; originals write 0 and do not look at it.
+  /// The second field of the header, 0 to 99; originals write 0 and do not look at it. Other peers tell the age of a
+  /// message in it.
   public var reserved = 0
   /// The number in the header, 0 to 9,999.
   public var sequence: Int
