@@ -150,9 +150,13 @@ extension GossipPythonEngine {
       counters.droppedUnexpected &+= 1
       return
     }
-    let isFirst = !peers[index].isReady
     let isRestarted = peers[index].uid != host.uid
-    if peers[index].uid != nil, isRestarted { peers[index].restart(position: recent.end) }
+    if peers[index].uid != nil, isRestarted {
+      // A new run is met anew: an original has joined through another peer, which is its host.
+      peers[index].restart(position: recent.end)
+      peers[index].metAt = now
+    }
+    let isFirst = !peers[index].isReady
     peers[index].kind = if case .fraction = host.uid { .original } else { .sound }
     // This is its first datagram, unless it had other members before; then it repeats unacknowledged ones.
     if isRestarted, peers[index].kind == .original { beginTally(of: index, run: host.uid.run, now: now) }

@@ -33,8 +33,8 @@ struct PythonPeer {
   var owed: PythonClock?
   /// Whether it got the messages that came from originals before it was met.
   var isUpToDate = false
-  /// When it was first heard of.
-  let metAt: Instant
+  /// When it was first heard of, or last answered a Hello as a new run.
+  var metAt: Instant
   /// Whether it came with a Hello, and it and the members are still to be told of each other.
   var isNewcomer = false
   var heardAt: Instant

@@ -154,6 +154,27 @@ struct PythonRestartTests {
     #expect(original.texts == texts("old", 100) + texts("new", 10))
   }
 
+  @Test(
+    "an original that restarts through another peer gets no message from its former host too",
+    arguments: 1...4)
+  func formerHost(pause: Int) throws {
+    try start(1)
+    // A busy peer, whose reports are late.
+    var slow = GossipPythonConfiguration()
+    slow.tickInterval = .seconds(4)
+    try cluster.add(7_001, slow).engine.join([local(7_000)], now: cluster.now)
+    try run(4, ScriptedOriginal(8_080, joining: cluster[0], on: cluster))
+    cluster.run(for: .seconds(pause) - .milliseconds(500))
+    let original = try ScriptedOriginal(8_080, joining: cluster[1], on: cluster, uid: "1795272099.001")
+    for text in texts("new", 100) {
+      original.turn()
+      cluster.run(for: .milliseconds(100))
+      try cluster.broadcast(text, from: cluster[1])
+    }
+    try run(5, original)
+    #expect(original.texts == texts("new", 100))
+  }
+
   @Test("an original that joins a peer which is still fetching the history gets none of it")
   func historyOfContact() throws {
     _ = try originalWithHistory()

@@ -39,10 +39,10 @@ final class ScriptedOriginal {
   /// Datagrams that were sent more than once.
   private(set) var repeats = 0
 
-  init(_ port: Int, joining host: Host, on network: Cluster) throws {
+  init(_ port: Int, joining host: Host, on network: Cluster, uid: String = "1795272028.547") throws {
     (endpoint, self.network, current) = (local(port), network, host.endpoint)
     record = PythonMember(
-      uid: .fraction(Array("1795272028.547".utf8)), address: try address("/ip4/127.0.0.1/udp/\(port)"))
+      uid: .fraction(Array(uid.utf8)), address: try address("/ip4/127.0.0.1/udp/\(port)"))
     network.onSend = { [weak self, earlier = network.onSend] datagram in
       earlier(datagram)
       if let self, datagram.destination == endpoint { take(datagram) }
