@@ -67,8 +67,11 @@ struct ProxyTests {
     #expect(made.code == 0, "\(made.error)")
     if name == "haproxy" { try directory.write(directory.text("pem") + directory.text("key"), to: "pem") }
     let lines = Repository.blocks(name, in: "web.md").joined(separator: "\n")
-      .replacing("127.0.0.1:7980", with: "127.0.0.1:\(page)")
-      .replacing("listen 443", with: "listen 127.0.0.1:\(port)").replacing(":443", with: "127.0.0.1:\(port)")
+      // In one pass, so that no port is replaced that has just been inserted.
+      .replacing(#/127\.0\.0\.1:7980|listen 443|:443/#) { match in
+        match.output.hasSuffix("7980")
+          ? "127.0.0.1:\(page)" : (match.output == ":443" ? "" : "listen ") + "127.0.0.1:\(port)"
+      }
       .replacing("/etc/ssl/grapevine.", with: directory.file(""))
     let file = try directory.write(settings(name, lines, in: directory.path, port: port), to: "settings")
     let arguments = [

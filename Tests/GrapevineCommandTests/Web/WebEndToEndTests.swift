@@ -223,7 +223,12 @@ struct WebEndToEndTests {
     let check = try start("--check", "--http", "127.0.0.1:\(web.port)")
     #expect(check.code == 0, "\(check)")
     let alone = directory.file("grapevine")
-    try FileManager.default.copyItem(at: RunningProgram.grapevine, to: URL(filePath: alone))
+    // By another process: a child of another test would inherit a descriptor for writing, and a program that is open for
+    // writing cannot start (execve(2), ETXTBSY).
+    let copied = try RunningProgram(
+      [RunningProgram.grapevine.path, alone], program: URL(filePath: "/bin/cp")
+    ).finish()
+    try #require(copied.code == 0, "\(copied.error)")
     let missing = try start("--http", "127.0.0.1:0", program: URL(filePath: alone))
     #expect(missing.code == 1 && missing.error.contains("grapevine-web is missing"), "\(missing)")
     web.end()
