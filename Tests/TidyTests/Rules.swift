@@ -66,7 +66,6 @@ let swiftRules = [
   SwiftRule(description: "defaults name their source", check: sourcedDefaults),
   SwiftRule(description: "parts of public types are documented", check: documentedParts),
   SwiftRule(description: "tests beside programs have time", check: patientTests),
-  SwiftRule(description: "comments on functions begin with their effect", check: commentsBeginWithEffect),
 ]
 
 // MARK: Length

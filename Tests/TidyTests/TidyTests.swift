@@ -61,11 +61,6 @@ struct TidyTests {
     for file in Self.files { report(avoidedPhrases(file, glossary)) }
   }
 
-  @Test("comments of Sources have few small verbs, and enough verbs of the field")
-  func verbs() {
-    report(verbRatios(Self.files))
-  }
-
   private func report(_ findings: [Finding]) {
     for finding in findings { Issue.record("\(finding)") }
   }

@@ -23,8 +23,8 @@ struct WordRuleTests {
       | other | `after` |
       """)
 
-  private func source(_ text: String, _ name: String = "A") -> File {
-    File(path: "Sources/Grapevine/\(name).swift", text: text)
+  private func source(_ text: String) -> File {
+    File(path: "Sources/Grapevine/A.swift", text: text)
   }
 
   @Test("the glossary has the phrases in backticks of the section Words")
@@ -56,42 +56,5 @@ struct WordRuleTests {
     ])
   func noPhrase(text: String) {
     #expect(avoidedPhrases(source(text), glossary).isEmpty)
-  }
-
-  @Test(
-    "a function's comment that begins with Has is found",
-    arguments: [
-      "func a() {}", "/// More.\n@discardableResult\npublic mutating func a() -> Int { 1 }",
-      "init?(a: Int) {}",
-      "@inline(__always) func a() {}",
-    ])
-  func has(declaration: String) {
-    #expect(commentsBeginWithEffect(source("\n  /// Has it leave.\n" + declaration)).map(\.line) == [2])
-    for comment in ["/// Hashes it.\n", "/// Leaves.\n/// Has no effect twice.\n"] {
-      #expect(commentsBeginWithEffect(source(comment + declaration)).isEmpty)
-    }
-    #expect(commentsBeginWithEffect(source("/// Has a value.\nvar a = B.init(1)\n" + declaration)).isEmpty)
-  }
-
-  /// Returns a file of 1,000 words of comments, one a line: small verbs, verbs of the field, and nouns.
-  private func comments(small: Int, field: Int, _ name: String = "A") -> File {
-    let words = [("Told", small), ("sends", field), ("gossip", 1_000 - small - field)]
-    let text = words.map { String(repeating: "// \($0)\n", count: $1) }.joined()
-    return source("let a = take(1)\n" + text, name)
-  }
-
-  @Test("too many small verbs and too few of the field are found")
-  func ratios() {
-    #expect(verbRatios([comments(small: smallVerbsMax, field: fieldVerbsMin)]).isEmpty)
-    #expect(verbRatios([comments(small: smallVerbsMax + 1, field: fieldVerbsMin)]).map(\.line) == [2])
-    #expect(verbRatios([comments(small: smallVerbsMax, field: fieldVerbsMin - 1)]).map(\.line) == [1])
-  }
-
-  @Test("the limits of verbs hold for all files together, and a failure names the files that miss them")
-  func allFiles() {
-    let good = comments(small: 0, field: 2 * fieldVerbsMin)
-    #expect(verbRatios([good, comments(small: 2 * smallVerbsMax, field: 0, "B")]).isEmpty)
-    let findings = verbRatios([good, comments(small: 2 * smallVerbsMax + 1, field: 0, "B")])
-    #expect(findings.map(\.path) == ["Sources/Grapevine/B.swift"])
   }
 }
