@@ -70,7 +70,7 @@ web: toolchain  ## Build the web page of agents beside `grapevine`
 examples: toolchain  ## Build the programs of Examples into .build/release
 	for name in $(EXAMPLES); do $(RELEASE) --product $$name || exit 1; done
 
-test: all-packages $(if $(LINUX),libpittacus zgossip-peers web-readers)  ## Run all tests (SERIAL=1: one by one, to time them)
+test: all-packages $(if $(LINUX),libpittacus zgossip-peers web-readers)  ## Run all tests (ONLY=pattern: some; SERIAL=1: one by one)
 	$(if $(LINUX),.build/pittacus/api && .build/pittacus/api-static && .build/pittacus/beside)
 	Scripts/run-tests $(TEST_SECONDS)
 
