@@ -91,9 +91,10 @@ extension Inbox {
     state.withLock { $0.spare.popLast() } ?? DeliveryBatch()
   }
 
-  /// Returns a batch to the pool, once none of its messages is referenced.
-  func recycle(_ batch: DeliveryBatch) {
-    guard !batch.isSmall else { return }
+  /// Releases a batch. It returns to the pool unless a program has kept one of its messages, which are views of it.
+  func recycle(_ released: inout DeliveryBatch?) {
+    let isUnique = isKnownUniquelyReferenced(&released)
+    guard let batch = released.take(), isUnique, !batch.isSmall else { return }
     batch.removeAll()
     state.withLock { if $0.spare.count < Self.batchLimit { $0.spare.append(batch) } }
   }
@@ -109,7 +110,7 @@ extension Inbox {
   ///   beyond their limits.
   func deliver(_ batch: consuming DeliveryBatch, missed: inout MissedMessages?) {
     var carried: DeliveryBatch? = consume batch
-    let displaced = state.withLock { state -> DeliveryBatch? in
+    var displaced = state.withLock { state -> DeliveryBatch? in
       guard let batch = carried.take() else { return nil }
       if !state.claims.isEmpty { Self.give(batch, to: state.claims, missed: &missed) }
       if missed != nil, mailbox.isFull {
@@ -124,7 +125,7 @@ extension Inbox {
       }
       return displaced
     }
-    if let displaced { recycle(displaced) }
+    recycle(&displaced)
   }
 
   /// Whether a batch's unread messages count as unread. They do not in a program that reads `allMessages` alone.

@@ -62,8 +62,7 @@ final class ReadingPlace: @unchecked Sendable {
   private func recycle() {
     (records, payloads, progress, end, claims) = (nil, nil, nil, 0, 0)
     if let batch { inbox.didRead(batch) }
-    if isKnownUniquelyReferenced(&batch), let used = batch.take() { inbox.recycle(used) }
-    batch = nil
+    inbox.recycle(&batch)
   }
 
   private func giveBack() {
