@@ -175,7 +175,8 @@ final class NodeTarget: FuzzTarget {
     effects.removeDatagrams()
     open(endpoint) {
       Connect(
-        nonce: 5, cookie: cookie, sender: id, need: .high, window: 64, extensions: .compression
+        nonce: 5, cookie: cookie, sender: id, need: .high, window: 64, extensions: [.compression, .slices],
+        slicedLimit: 8_192
       ).write(to: &$0)
     }
     settle()

@@ -121,7 +121,8 @@ public struct Configuration: Sendable, Equatable {
   /// Payload bytes kept for repair; a power of two from 1 KiB to 2 GiB, and no less than a datagram.
   ///
   /// This node's messages that a neighbour lacks use at most a third of it, and of `logMessages`. The rest is
-  /// for the messages of others. Beyond that `broadcast` throws `BroadcastError.wouldBlock`.
+  /// for the messages of others. Beyond that `broadcast` throws `BroadcastError.wouldBlock`. A message of more than a
+  /// sixteenth of it, or of 256 KiB, travels as a transfer.
   ///
   /// Default: 4 MiB, chosen here: 30 s of 1,000 messages of 100 bytes a second.
   public var logBytes = 4 << 20
@@ -214,8 +215,15 @@ public struct Configuration: Sendable, Equatable {
 
   /// How long `leave` waits for neighbours to receive the messages that they lack.
   ///
+  /// Unless a program sets it, it begins anew whenever neighbours receive more, for up to a minute in all.
+  ///
   /// Default: 2 s, chosen here: several repair round trips.
-  public var leaveTimeout = Duration.seconds(2)
+  public var leaveTimeout = Duration.seconds(2) { didSet { leaveLimit = leaveTimeout } }
+
+  /// How long `leave` waits for messages at most, while neighbours keep receiving.
+  ///
+  /// Default: 60 s, chosen here: the longest message at 10 Mbit/s, and less than service managers wait.
+  package private(set) var leaveLimit = Duration.seconds(60)
 
   /// The list of members: the parameters of SWIM and Lifeguard; nil for a node that keeps no list.
   ///
@@ -238,7 +246,7 @@ public struct Configuration: Sendable, Equatable {
   /// Default: `OrderRules()`, chosen here: the tables cost nothing until ordered messages arrive.
   public var order = OrderRules()
 
-  /// Large messages; nil for a node that neither accepts nor forwards any.
+  /// Large messages; nil for a node that neither accepts nor forwards any message that exceeds a datagram.
   ///
   /// Default: up to 64 MiB, chosen here: memory is allocated as they arrive.
   public var transfers: TransferRules? = TransferRules()
@@ -311,140 +319,8 @@ public enum BroadcastStrategy: Sendable, Equatable {
   case rumour(RumourRules)
 }
 
-/// A configuration that cannot work.
-public struct ConfigurationError: Error, Equatable, CustomStringConvertible {
-  /// The value found, and the values allowed.
-  public let description: String
-
-  /// Creates an error with a description.
-  package init(description: String) { self.description = description }
-}
-
+// Sizes and features that follow from the options.
 extension Configuration {
-  /// Checks every value against its limits.
-  ///
-  /// - Throws: `ConfigurationError` naming the first value out of its limits.
-  public func validate() throws(ConfigurationError) {
-    try check("datagramLimit", datagramLimit + datagramOverhead, 512...2_048)
-    try check("messagesPerDatagram", messagesPerDatagram, 1...Int.max)
-    try check("fanout", fanout, 1...56)
-    try check("rounds", rounds, 1...Int(GossipHeader.hopsLimit))
-    try check("viewTarget", viewTarget, 1...56)
-    try check("viewCapacity", viewCapacity, viewTarget...56)
-    try check("activeWalkLength", activeWalkLength, 1...Int(Walk.hopsLimit))
-    try check("passiveWalkLength", passiveWalkLength, 0...activeWalkLength)
-    try check("shuffleActiveCount", shuffleActiveCount, 0...PeerRecord.countLimit)
-    try check(
-      "shufflePassiveCount", shufflePassiveCount, 0...PeerRecord.countLimit - shuffleActiveCount)
-    if case .scamp(let rules) = overlay { try validate(rules) }
-    if let membership { try validate(membership) }
-    if let tuples { try validate(tuples) }
-    try direct?.validate()
-    try order.validate()
-    if let transfers { try transfers.validate() }
-    try sending.validate()
-    try coordinates?.validate()
-    try check("passiveCapacity", passiveCapacity, 8...4_096)
-    try check("streamCapacity", streamCapacity, 8...1 << 20)
-    try check("sequenceWindow", sequenceWindow, 64...65_536)
-    try check("logBytes", logBytes, max(1 << 10, datagramLimit)...2 << 30)
-    try check("logMessages", logMessages, 16...1 << 24)
-    try check("optimisationThreshold", optimisationThreshold, 1...15)
-    try check("handshakeAttempts", handshakeAttempts, 1...100)
-    if case .rumour(let rules) = broadcast { try rules.validate() }
-    for (name, value) in [
-      ("sequenceWindow", sequenceWindow), ("logMessages", logMessages), ("logBytes", logBytes),
-    ] where value & (value - 1) != 0 {
-      throw ConfigurationError(description: "\(name) is \(value); it must be a power of two")
-    }
-    for (name, value) in [
-      ("digestDelay", digestDelay), ("graftTimeout", graftTimeout), ("repairTimeout", repairTimeout),
-      ("keepaliveInterval", keepaliveInterval),
-      ("linkTimeout", linkTimeout), ("handshakeTimeout", handshakeTimeout),
-      ("shuffleInterval", shuffleInterval), ("exploreInterval", exploreInterval),
-      ("gapPatience", gapPatience),
-      ("stallLimit", stallLimit), ("leaveTimeout", leaveTimeout),
-    ] where value < .milliseconds(1) || value > .seconds(1_000_000) {
-      throw ConfigurationError(description: "\(name) is \(value); it must be between 1 ms and 10^6 s")
-    }
-    guard joinTimeout >= .milliseconds(1) else {
-      throw ConfigurationError(description: "joinTimeout is \(joinTimeout); it must be at least 1 ms")
-    }
-    guard linkTimeout >= keepaliveInterval * 2 else {
-      throw ConfigurationError(
-        description: "linkTimeout is \(linkTimeout); it must be at least twice keepaliveInterval")
-    }
-  }
-
-  private func validate(_ rules: ScampRules) throws(ConfigurationError) {
-    try check("viewCapacity", viewCapacity, 8...56)
-    try check("copies", rules.copies, 0...16)
-    try check("hopLimit", rules.hopLimit, 1...255)
-    try check("walkLength", rules.walkLength, 0...Int(IndirectWalk.stepsLimit))
-    for (name, value) in [("isolationTime", rules.isolationTime), ("lease", rules.lease ?? .seconds(1))]
-    where value < .seconds(1) || value > .seconds(1_000_000) {
-      throw ConfigurationError(description: "\(name) is \(value); it must be between 1 s and 10^6 s")
-    }
-  }
-
-  private func validate(_ rules: MembershipRules) throws(ConfigurationError) {
-    do {
-      try MemberData.check(name: rules.name)
-      _ = try MemberData.encode(rules.tags)
-    } catch {
-      throw ConfigurationError(description: error.description)
-    }
-    try check("capacity", rules.capacity, 4...1 << 20)
-    if rules.signs {
-      let length = SignedFact.keyLength
-      try check("the length of identityKey", rules.identityKey.count, length...length)
-      // So that the longest fact fits into a frame with a question.
-      try check("datagramLimit of members that sign, less what carries it takes", datagramLimit, 512...2_048)
-    }
-    try check("indirectProbes", rules.indirectProbes, 0...8)
-    try check("retransmitFactor", rules.retransmitFactor, 1...16)
-    try check("suspicionFactor", rules.suspicionFactor, 1...100)
-    try check("suspicionMaximum", rules.suspicionMaximum, 1...100)
-    for (name, value) in [
-      ("probeInterval", rules.probeInterval), ("probeTimeout", rules.probeTimeout),
-      ("reconnectInterval", rules.reconnectInterval), ("memory", rules.memory),
-      ("syncInterval", rules.syncInterval),
-    ] where value < .milliseconds(1) || value > .seconds(10_000_000) {
-      throw ConfigurationError(description: "\(name) is \(value); it must be between 1 ms and 10^7 s")
-    }
-    guard rules.probeTimeout * 2 <= rules.probeInterval else {
-      throw ConfigurationError(
-        description:
-          "probeTimeout is \(rules.probeTimeout); it must be at most half of probeInterval, \(rules.probeInterval)"
-      )
-    }
-  }
-
-  private func validate(_ rules: TupleRules) throws(ConfigurationError) {
-    try check("tuples.capacity", rules.capacity, 16...1 << 24)
-    try check("tuples.valueLimit", rules.valueLimit, 1...0xff_ffff)
-    try check("tuples.bytes", rules.bytes, max(64 << 10, 2 * (rules.valueLimit + 512))...4 << 30)
-    try check("tuples.symbolLimit", rules.symbolLimit, 64...1 << 22)
-    guard rules.symbolLimit & (rules.symbolLimit - 1) == 0 else {
-      throw ConfigurationError(
-        description: "tuples.symbolLimit is \(rules.symbolLimit); it must be a power of two")
-    }
-    for (name, value) in [
-      ("clockSkew", rules.clockSkew), ("horizon", rules.horizon), ("syncInterval", rules.syncInterval),
-      ("handoverTimeout", rules.handoverTimeout),
-      ("ephemeralGrace", rules.ephemeralGrace),
-    ] where value < .milliseconds(1) || value > .seconds(1_000_000_000) {
-      throw ConfigurationError(description: "tuples.\(name) is \(value); it must be between 1 ms and 10^9 s")
-    }
-  }
-
-  private func check(_ name: String, _ value: Int, _ allowed: ClosedRange<Int>) throws(ConfigurationError) {
-    guard allowed.contains(value) else {
-      throw ConfigurationError(
-        description: "\(name) is \(value); it must be from \(allowed.lowerBound) to \(allowed.upperBound)")
-    }
-  }
-
   /// The maximum number of links: neighbours, pending handshakes, and links between gateways.
   var linkSlots: Int { viewSlots + bridgeSlots }
 
@@ -463,6 +339,7 @@ extension Configuration {
   var extensions: Extensions {
     Extensions([.ages, .urgency, .lateAcknowledgements])
       .union(tellsCoordinates ? .coordinates : []).union(compression != nil ? .compression : [])
+      .union(slicedLimit > 0 ? .slices : [])
   }
 
   /// Whether the node considers distances between members.

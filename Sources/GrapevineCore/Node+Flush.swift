@@ -67,17 +67,26 @@ extension Node {
 
   /// Writes requested messages, rumours and pushes, as many as fit.
   ///
-  /// - Returns: The number of messages written.
+  /// - Returns: The number of messages and slices written.
   @inline(__always)
   mutating func writeMessages(_ slot: Int, to writer: inout Writer, now: Instant) -> Int {
     let repaired = broadcasts.writeRepairs(slot, to: &writer, links, now: now, counters: &counters)
-    let spread = broadcasts.writeRumours(
-      slot, limit: configuration.messagesPerDatagram - repaired, to: &writer, links, now: now,
+    var count = repaired.count
+    if let index = repaired.unsliced, writeAnnouncement(of: index, on: slot, to: &writer, now: now) {
+      broadcasts.didRepair(on: slot)
+      count += 1
+    }
+    count += broadcasts.writeRumours(
+      slot, limit: configuration.messagesPerDatagram - count, to: &writer, links, now: now,
       counters: &counters)
-    let limit = configuration.messagesPerDatagram - repaired - spread
-    let pushed =
-      limit > 0 ? broadcasts.writePushes(slot, to: &writer, links, now: now, counters: &counters) : 0
-    return repaired + spread + pushed
+    let pushed = broadcasts.writePushes(
+      slot, limit: configuration.messagesPerDatagram - count, to: &writer, links, now: now,
+      counters: &counters)
+    if let index = pushed.unsliced, writeAnnouncement(of: index, on: slot, to: &writer, now: now) {
+      broadcasts.didPush(on: slot)
+      count += 1
+    }
+    return count + pushed.count
   }
 
   /// Times a frame that is answered at once: one with a probe, or now and then one that gets a probe for that.

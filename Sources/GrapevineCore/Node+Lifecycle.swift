@@ -75,7 +75,7 @@ extension Node {
   }
 
   /// Leaves: sends neighbours the messages that they lack, notifies them, and becomes disconnected within
-  /// `leaveTimeout`, or later while tuples are handed over that only this node has.
+  /// `leaveTimeout`, or later while neighbours keep receiving its messages, or tuples that only this node has.
   public mutating func leave(now: Instant, into effects: inout Effects) {
     switch lifecycle {
     case .connected:
@@ -84,7 +84,8 @@ extension Node {
       broadcasts.handOverRumours(links)
       broadcasts.askForConfirmation(links, now: now)
       membership.leave(now: now, counters: &counters, into: &effects)
-      phaseDeadline = now + configuration.leaveTimeout.asNanoseconds
+      handover.start(configuration, progress: handoverProgress, now: now)
+      phaseDeadline = handover.deadline
       tuples.beginHandover(up: links.up, now: now)
       finishLeaving(now: now, into: &effects)
     case .joining:
@@ -133,6 +134,7 @@ extension Node {
   mutating func becomeConnected(now: Instant, into effects: inout Effects) {
     phaseDeadline = .never
     if broadcasts.past.joinedAt == .never { broadcasts.past.joinedAt = now }
+    if broadcasts.hasHadNeighbours, now >= newcomerUntil { broadcasts.past.isReturning = true }
     if membership.isEnabled, !membership.isNewcomer { tuples.found(now: now) }
     if links.up.isEmpty { tuples.becomeReady(now: now) }
     newcomerUntil = now + Self.newcomerPeriod
@@ -143,7 +145,8 @@ extension Node {
   private mutating func finishLeaving(now: Instant, into effects: inout Effects) {
     let isHandedOver =
       broadcasts.isHandedOver(links) && isInherited(now: now) && membership.hasTold(links.up)
-      && transfers.isHandedOver(routes)
+      && transfers.isHandedOver(routes, heirs: heirs)
+    if phaseDeadline != .never { phaseDeadline = handoverDeadline(now: now) }
     let isOver = now >= phaseDeadline || phaseDeadline == .never
     // First, so that a handover whose time is over ends, also while messages have more.
     let haveTuples = tuples.mayLeave(up: links.up, now: now, into: &effects)
@@ -180,7 +183,7 @@ extension Node {
     membership.shut()
     direct.shut(into: &effects)
     applyViewChanges(now: now, into: &effects)
-    phaseDeadline = .never
+    (phaseDeadline, handover, unsentMessages) = (.never, HandoverTimer(), 0)
     enter(.disconnected, into: &effects)
   }
 

@@ -109,7 +109,12 @@ extension Node {
     let kind = try cursor.read(UInt8.self)
     guard kind & MessageKind.gossip != 0 else {
       if try prefix.read(kind, from: &cursor) { return false }
-      return try onControl(kind, slot, from: &cursor, now: now, into: &effects)
+      guard kind == MessageKind.slice else {
+        return try onControl(kind, slot, from: &cursor, now: now, into: &effects)
+      }
+      try receiveSlice(age: prefix.age, from: slot, &cursor, now: now, into: &effects)
+      prefix = GossipPrefix()
+      return true
     }
     let header = try GossipHeader(kind: kind, sender: links[slot].peer, from: &cursor)
     try receiveGossip(header, prefix, from: slot, payloads: &cursor, now: now, into: &effects)

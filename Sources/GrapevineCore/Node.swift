@@ -12,7 +12,8 @@
 //   as failed.
 // - Tuples: writes are broadcast and the latest wins. Neighbours compare their maps by sketches that are as long as their
 //   differences.
-// - Large messages: fragments travel along the same tree as they arrive.
+// - Long messages are entries of the same log, which links cut into slices.
+// - Large messages, which exceed the log: fragments travel along the same tree as they arrive.
 // - Messages to one member: sent to its address until it confirms them.
 // - Distances and regions (Vivaldi): near members become neighbours, and a message crosses to other regions once.
 //
@@ -76,6 +77,9 @@ public struct Node: ~Copyable {
   var strangers = KnownStrangers()
   var limits: SendingLimits
   var phaseDeadline = Instant.never
+  var handover = HandoverTimer()
+  /// Messages that the driver had accepted and could not pass on before leaving.
+  package var unsentMessages: Int = 0
   var newcomerUntil = Instant.never
   var nextSlot = 0
   /// Slots with news of members in their last frame and no room for a waiting message. The next frame has no news.
@@ -192,6 +196,9 @@ extension Node {
     case MessageKind.request:
       try broadcasts.onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
       return true
+    case MessageKind.slicesWanted:
+      try broadcasts.onSlicesWanted(from: slot, cursor: &cursor, links, now: now, counters: &counters)
+      return true
     case MessageKind.probe:
       links[slot].received.acknowledgeProbe(now: now)
     case MessageKind.coordinates:
@@ -284,7 +291,7 @@ extension Node {
       if writer.count > before { elicits = true }
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
-    // Whether it holds tuples or a part of a large message.
+    // Whether it holds tuples, or a part of a message that exceeds a datagram.
     var isBulky = false
     let sendsNews = agenda.has(.news) && (!agenda.has(.records) || !newsYields.contains(slot))
     newsYields.remove(slot)
@@ -293,10 +300,11 @@ extension Node {
         slot, limit: agenda.has(.records) ? newsShare : .max, to: &writer, counters: &counters)
     }
     if agenda.has(.records) {
+      let slicesBefore = counters.fragmentsSent
       let messages = agenda.has(.messages) ? writeMessages(slot, to: &writer, now: now) : 0
       let hasTuples =
         agenda.has(.tuples) && tuples.writeTuples(slot, to: &writer, now: now, counters: &counters)
-      isBulky = hasTuples
+      isBulky = hasTuples || counters.fragmentsSent != slicesBefore
       if messages > 0 || hasTuples {
         elicits = true
       } else if sendsNews {

@@ -2,6 +2,7 @@
 
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 extension GossipNode {
   /// Broadcasts bytes, text or a value to all other members, or to the subscribers of a topic. Waits while
@@ -14,8 +15,8 @@ extension GossipNode {
   /// try await node.broadcast(Commit(key: "a", value: [1]), topic: "commits", order: .causal)
   /// ```
   ///
-  /// A message that is longer than a datagram travels as fragments, at the reliable level, and is delivered
-  /// whole; `transfer(_:topic:order:)` can also watch and cancel it. Returns when the node has queued the
+  /// A message that is longer than a datagram is always reliable, and is delivered whole;
+  /// `transfer(_:topic:order:)` can also watch and cancel it. Returns when the node has queued the
   /// message, not when others have received it. Call `leave` before the program ends, or its last messages
   /// are lost.
   ///
@@ -47,6 +48,7 @@ extension GossipNode {
   public nonisolated func tryBroadcast(_ payload: [UInt8], level: DeliveryLevel = .reliable)
     throws(BroadcastError)
   {
+    guard payload.count <= payloadLimit else { throw .tooLarge(limit: payloadLimit) }
     guard try stage(EncodedMessage(payload), level: level) else { throw .wouldBlock }
   }
 
@@ -54,8 +56,8 @@ extension GossipNode {
   nonisolated(nonsending) func stageWaiting(
     _ message: EncodedMessage, topic: [UInt8], order: MessageOrder, level: DeliveryLevel
   ) async throws {
-    let isPlain = topic.isEmpty && order == .unordered
-    guard message.bytes.count <= (isPlain ? payloadLimit : orderedPayloadLimit - topic.count) else {
+    let length = message.bytes.count
+    guard length <= outbox.shortLimit(topicLength: topic.count, order: order) || logsLong(length) else {
       guard level == .reliable || order == .unordered else { throw BroadcastError.unordered }
       let handling = LargeHandling(isTagged: message.isTagged, topic: topic, order: order)
       _ = try await broadcastLarge(message.bytes, handling)
@@ -65,6 +67,11 @@ extension GossipNode {
       await outbox.stage.waitForRoom()
       try Task.checkCancellation()
     }
+  }
+
+  /// Whether a message that exceeds a datagram is sent from the log, and not as a transfer.
+  nonisolated func logsLong(_ length: Int) -> Bool {
+    outbox.stagesLong(length) && !client.followsTransfers.load(ordering: .relaxed)
   }
 
   /// Stages a message for the node's thread.

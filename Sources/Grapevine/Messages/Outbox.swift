@@ -23,34 +23,40 @@ final class Outbox: Sendable {
 
   let stage: Stage
   private let payloadLimit: Int
-  /// The same for messages with a topic or an order, the topic among it.
-  private let orderedLimit: Int
+  private let core: GrapevineCore.Configuration
+  /// The longest payload that exceeds a datagram and is staged, since the log keeps it; 0 when there is none.
+  private let longLimit: Int
 
-  init(payloadLimit: Int, orderedLimit: Int) {
-    self.payloadLimit = payloadLimit
-    self.orderedLimit = orderedLimit
-    stage = Stage(capacity: max(Self.stageBytes, payloadLimit * 4), isOpen: false)
+  init(_ core: GrapevineCore.Configuration) {
+    (self.core, payloadLimit) = (core, core.payloadLimit)
+    longLimit = core.loggedLimit > payloadLimit ? core.loggedLimit : 0
+    // With room for its head and its topic.
+    stage = Stage(capacity: max(Self.stageBytes, longLimit + 512), isOpen: false)
   }
+
+  /// Returns the longest payload of a message that travels in one datagram.
+  func shortLimit(topicLength: Int, order: MessageOrder) -> Int {
+    core.shortLimit(topicLength: topicLength, order: order)
+  }
+
+  /// Whether a payload that exceeds a datagram is staged too.
+  func stagesLong(_ length: Int) -> Bool { length <= longLimit }
 
   /// Stages a message.
   ///
   /// - Throws: `tooLarge`, `notConnected`, `topicTooLong`, `unordered`.
   func push(_ payload: UnsafeRawBufferPointer, _ handling: Handling) throws(BroadcastError) -> Stage.Outcome {
-    if handling.isPlain {
-      guard payload.count <= payloadLimit else { throw .tooLarge(limit: payloadLimit) }
-    } else {
-      try check(payload, handling)
-    }
+    if !handling.isPlain || payload.count > payloadLimit { try check(payload, handling) }
     let outcome = stage.push(StagedHead(handling, length: payload.count).word, handling.topic, payload)
     if case .closed = outcome { throw .notConnected }
     return outcome
   }
 
-  /// Checks the limits of messages with a topic or an order, which the core would refuse otherwise.
+  /// Checks the limits of long messages and of those with a topic or an order, which the core would refuse otherwise.
   private func check(_ payload: UnsafeRawBufferPointer, _ handling: Handling) throws(BroadcastError) {
     guard handling.topic.count <= 255 else { throw .topicTooLong }
     guard handling.level == .reliable || handling.order == .unordered else { throw .unordered }
-    let limit = orderedLimit - handling.topic.count
+    let limit = max(longLimit, shortLimit(topicLength: handling.topic.count, order: handling.order))
     guard payload.count <= limit else { throw .tooLarge(limit: limit) }
   }
 }

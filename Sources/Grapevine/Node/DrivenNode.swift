@@ -158,8 +158,8 @@ public final class DrivenNode {
   }
 
   /// Leaves after handing over what neighbours lack; `lifecycle` becomes `disconnected` within
-  /// `leaveTimeout`. With a data directory, the call that reports this waits until the members are on the
-  /// disk.
+  /// `leaveTimeout`, or later while they keep receiving. With a data directory, the call that reports this waits
+  /// until the members are on the disk.
   public func leave() {
     driver.leave()
     report()
@@ -178,13 +178,15 @@ public final class DrivenNode {
   @discardableResult
   public func receive() -> Int {
     guard !isReporting else { return 0 }
+    driver.effects.reportsLongMessages = onTransfer != nil
     let count = driver.receive()
     report()
     return count
   }
 
   /// Queues a message for all members or for a topic; the next `send` sends it. A message that exceeds a
-  /// datagram is sent as fragments by that and later calls of `send`, always at the reliable level.
+  /// datagram is sent by that and later calls of `send`, always at the reliable level. While `onTransfer` is set,
+  /// it is a transfer, which can be followed and cancelled; otherwise only one of more than 256 KiB is.
   ///
   /// - Parameters:
   ///   - payload: Up to `largeLimit` bytes.
@@ -199,24 +201,17 @@ public final class DrivenNode {
     _ payload: UnsafeRawBufferPointer, topic: String = "", order: MessageOrder = .unordered,
     level: DeliveryLevel = .reliable
   ) throws(BroadcastError) -> UInt64 {
-    let isPlain = topic.isEmpty && order == .unordered
-    guard payload.count <= (isPlain ? payloadLimit : orderedPayloadLimit - topic.utf8.count) else {
-      return try broadcastLarge(payload, topic: topic, order: order, level: level)
-    }
+    let isShort =
+      payload.count <= driver.node.configuration.shortLimit(topicLength: topic.utf8.count, order: order)
     return try Array(topic.utf8).withRawBytes { topic throws(BroadcastError) in
-      try driver.broadcast(
-        payload, Outbox.Handling(level: level, order: order, topic: topic), now: MonotonicClock.now())
+      let now = MonotonicClock.now()
+      guard !isShort, onTransfer != nil, level == .reliable || order == .unordered else {
+        return try driver.broadcast(
+          payload, Outbox.Handling(level: level, order: order, topic: topic), now: now)
+      }
+      return try driver.node.transfer(
+        payload, topic: topic, order: order, isTagged: false, now: now, into: &driver.effects)
     }
-  }
-
-  private func broadcastLarge(
-    _ payload: UnsafeRawBufferPointer, topic: String, order: MessageOrder, level: DeliveryLevel
-  ) throws(BroadcastError) -> UInt64 {
-    guard level == .reliable || order == .unordered else { throw .unordered }
-    guard payload.count <= largeLimit else { throw .tooLarge(limit: max(largeLimit, payloadLimit)) }
-    guard let content = LargeContent(copying: payload) else { throw .wouldBlock }
-    return try driver.broadcast(large: content, LargeHandling(topic: Array(topic.utf8), order: order))
-      .sequence
   }
 
   /// Cancels a large message. This node's own is cancelled wherever it is incomplete; another member's only

@@ -1,4 +1,4 @@
-// Events, member changes, transfer updates and notices, from the node's thread to their readers.
+// Member changes, transfer updates and notices, from the node's thread to their readers.
 
 import GrapevineTransport
 import Synchronization

@@ -389,7 +389,8 @@ extension GossipNode {
   private func giveUpJoining() { client.giveUpJoining() }
 
   /// Leaves the cluster. First sends the messages that were broadcast and those that neighbours lack, each within
-  /// `leaveTimeout`. Tuples that no neighbour has are handed over within `TupleRules.handoverTimeout`.
+  /// `leaveTimeout`, or longer while neighbours keep receiving. Tuples that no neighbour has are handed over within
+  /// `TupleRules.handoverTimeout`.
   ///
   /// Ends all sequences of the node. When it returns, the port, the data directory and the store of tuples are free for
   /// another node. It also works in a task that is cancelled.
@@ -435,7 +436,8 @@ extension GossipNode {
   /// Returns all later events: the lifecycle (which is `initialized` until the first of them), neighbours,
   /// members, gaps. Ends when the node has left, with `.lifecycle(.destroyed)`.
   ///
-  /// A reader that falls 1,024 behind loses the oldest, which `Statistics.eventsLost` counts.
+  /// A reader that falls 1,024 behind loses the oldest, which `Statistics.eventsLost` counts. It loses no gap: those
+  /// of one origin merge.
   public func events() -> AsyncStream<Event> {
     guard lifecycle == .destroyed else { return client.events.subscribe() }
     return AsyncStream { continuation in

@@ -2,6 +2,7 @@
 
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// Drives a core from the event loop: mailboxes on one side, the transport on the other.
 ///
@@ -31,7 +32,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// The deadline for sending staged messages before leaving.
   private var leaveLatest = Instant.never
   /// The readers of events.
-  let events = Feed<Event>()
+  let events = EventFeed()
   /// The readers of changes of members.
   let members = Feed<MemberEvent>()
   /// The readers of changes of tuples.
@@ -40,6 +41,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let directInbox = DirectInbox()
   /// The readers of updates about large messages.
   let transfers = Feed<TransferUpdate>()
+  /// Whether the program has asked for the updates of all messages that exceed a datagram.
+  let followsTransfers = Atomic<Bool>(false)
   /// The readers of notices.
   let notices: Feed<Notice>
   /// The queue of the application's logger; nil without one.
@@ -87,8 +90,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       tupleKeeper: tupleKeeper, signer: signer)
     // Uses the node's configuration, since a layer around the transport occupies part of each datagram.
     let core = driver.node.configuration
-    outbox = Outbox(
-      payloadLimit: core.payloadLimit, orderedLimit: core.orderedPayloadLimit(topicLength: 0))
+    outbox = Outbox(core)
     staged = outbox.stage.emptyBuffer()
     patience = ReaderPatience(core)
     driver.unreadHandedOver = { [inbox] in inbox.unread(atWork: true) }
@@ -114,6 +116,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     // Whether writers that found no room may find some now. A step that only follows their own attempts makes none.
     var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue || hasYielded
     driver.wantChanges(tuples.isRead)
+    driver.effects.reportsLongMessages = followsTransfers.load(ordering: .relaxed)
     // Other steps find nothing to receive. Deadlines count because streams close old connections while they receive.
     if !mustHold, readable || isDue || driver.hasArrived, receiveBatches() { hasProgress = true }
     if yieldsToAskers() {
@@ -395,17 +398,19 @@ extension NodeClient {
     leaveWaiters.append(continuation)
     outbox.stage.setOpen(false)
     isLeaveWanted = true
-    leaveLatest = MonotonicClock.now() + driver.node.configuration.leaveTimeout.asNanoseconds
+    leaveLatest = driver.node.handoverDeadline(now: MonotonicClock.now())
   }
 
   /// Leaves once the core has accepted all staged messages, or on timeout.
   private func leaveWhenSent() {
-    guard staged.isRead && !isBlocked || MonotonicClock.now() >= leaveLatest else { return }
-    leaveNow()
-  }
-
-  private func leaveNow() {
+    leaveLatest = driver.node.handoverDeadline(now: MonotonicClock.now())
+    guard takeStaged() || MonotonicClock.now() >= leaveLatest else { return }
     isLeaveWanted = false
+    while !staged.isRead || outbox.stage.exchange(&staged) {
+      let (payload, handling) = staged.readMessage()
+      let isLong = payload.count > outbox.shortLimit(topicLength: handling.topic.count, order: handling.order)
+      if handling.level == .reliable || isLong { driver.node.unsentMessages += 1 }
+    }
     driver.leave()
     _ = driver.advance()
     report()

@@ -52,7 +52,9 @@ final class NodeDriver {
     node = try Node(
       configuration: configuration, identity: MemberID(entropy.next()), seed: entropy.next(),
       receiveWindow: transport.receiveWindow, advertised: self.advertised)
-    effects = Effects(for: configuration)
+    effects = Effects(
+      for: configuration,
+      datagrams: DatagramBuffer(datagrams: Self.sendBatch, datagramLimit: configuration.datagramLimit))
     if let keeper {
       node.recall(keeper.recalled)
       keeper.taken.recall(into: &node, now: MonotonicClock.now())
@@ -63,6 +65,10 @@ final class NodeDriver {
   /// The most datagrams that the core receives in one batch. Chosen here: as many as most transports do.
   /// There is room for the messages of some batches before they are handed over.
   private static var batch: Int { 64 }
+
+  /// The most datagrams that are sent together. Chosen here: four trains of 54 full ones. With 64, every second train would
+  /// have ten.
+  private static var sendBatch: Int { 216 }
 
   /// Whether datagrams were read from the socket that the core has not received.
   var hasArrived: Bool { isInBatch || trains?.hasMore == true }
@@ -200,12 +206,9 @@ final class NodeDriver {
   func broadcast(
     _ payload: UnsafeRawBufferPointer, _ handling: Outbox.Handling, now: Instant
   ) throws(BroadcastError) -> UInt64 {
-    guard !handling.isPlain else {
-      return try node.broadcast(payload, level: handling.level, isTagged: handling.isTagged, now: now)
-    }
-    return try node.broadcast(
-      payload, topic: handling.topic, order: handling.order, level: handling.level,
-      isTagged: handling.isTagged, now: now)
+    try node.broadcast(
+      anyLength: payload, topic: handling.topic, order: handling.order, level: handling.level,
+      isTagged: handling.isTagged, now: now, into: &effects)
   }
 
   /// When to advance at the latest.

@@ -37,13 +37,17 @@ extension MachineTime {
 enum TakenFormat {
   static let magic = Array("GVMSGSV2".utf8)
   private static let earlierMagic = Array("GVMSGSV1".utf8)
-  /// Ranges kept of one origin; messages beyond them come again. Chosen here: more holes than this are rare.
-  static let rangeLimit = 64
+  /// The ranges in a file: as many as the format holds for one origin, in 1 MiB. A file that omits some counts as
+  /// incomplete, so the messages that come again are marked.
+  static let rangeLimit = Int(UInt16.max)
 
   static func encode(_ stored: StoredMessages) -> [UInt8] {
     var writer = SnapshotBytes()
     writer.bytes += magic
-    writer.append(UInt8(stored.isComplete ? 1 : 0))
+    let isComplete =
+      stored.isComplete && stored.taken.origins.reduce(0) { $0 + $1.ranges.count } <= rangeLimit
+    var rangesLeft = rangeLimit
+    writer.append(UInt8(isComplete ? 1 : 0))
     writer.append(stored.writtenAt)
     writer.append(stored.uptime)
     writer.append(stored.joinedAt)
@@ -51,7 +55,8 @@ enum TakenFormat {
     for origin in stored.taken.origins {
       writer.append(origin.member.value)
       writer.append(origin.floor)
-      let ranges = origin.ranges.prefix(rangeLimit)
+      let ranges = origin.ranges.prefix(rangesLeft)
+      rangesLeft -= ranges.count
       writer.append(UInt16(ranges.count))
       for range in ranges {
         writer.append(range.lowerBound)

@@ -1,6 +1,7 @@
 // The public interface for messages that are longer than a datagram.
 
 import GrapevineCore
+import Synchronization
 
 /// A large message of this node on its way.
 ///
@@ -47,11 +48,20 @@ extension GossipNode {
   /// completion, cancellation, failure. Ends when the node has left.
   ///
   /// Each read returns a new sequence. A reader that falls 1,024 updates behind loses the oldest.
-  public nonisolated var transfers: AsyncStream<TransferUpdate> { client.transfers.subscribe() }
-
-  /// Broadcasts bytes of any length up to `largeLimit` as fragments, and returns a handle to watch and to cancel it.
   ///
-  /// `broadcast` does the same with bytes that are longer than `payloadLimit`, without a handle.
+  /// From the first read on, this node sends every message that exceeds a datagram as a transfer, so that it can be followed
+  /// and cancelled. That is slower for messages of up to 256 KiB. Those of other members report only their completion.
+  public nonisolated var transfers: AsyncStream<TransferUpdate> {
+    client.followsTransfers.store(true, ordering: .relaxed)
+    return transferUpdates
+  }
+
+  /// Updates of the messages that travel as transfers anyway.
+  package nonisolated var transferUpdates: AsyncStream<TransferUpdate> { client.transfers.subscribe() }
+
+  /// Broadcasts bytes of any length up to `largeLimit` as a transfer, and returns a handle to watch and to cancel it.
+  ///
+  /// `broadcast` does the same with more than 256 KiB, without a handle.
   ///
   /// - Parameters:
   ///   - payload: One byte at least; copied once.

@@ -45,6 +45,8 @@ actor Agent {
   private nonisolated let parting = Mutex<Task<Farewell, Never>?>(nil)
   /// Whether the agent has a rate limit.
   nonisolated let isLimited: Mutex<Bool>
+  /// Whether the node is leaving right now.
+  nonisolated let isLeaving = Mutex<Bool>(false)
   /// The control socket, which must be removed however the process exits.
   nonisolated let control = Mutex<ControlSocket?>(nil)
   private var readers: [Task<Void, Never>] = []
@@ -94,7 +96,7 @@ actor Agent {
       // In this order, so that `memberEvents` has every change of a member that `events` has.
       let memberEvents = options.printsMembers ? node.members.events : nil
       let events = await node.events()
-      let transfers = node.transfers
+      let transfers = node.transferUpdates
       guard !isEnding else { return }
       // The preference keeps the tasks on this thread where they wait: no pool of threads is started for
       // them.
@@ -260,7 +262,9 @@ actor Agent {
         if !farewell.isHandedOver { farewell.warnings.append(Self.lackOfMessages) }
         if let loss = await Self.loss(with: node) { farewell.warnings.append(loss) }
         farewell.warnings.forEach(log.complain)
+        self.isLeaving.withLock { $0 = true }
         await farewell.leave(node)
+        self.isLeaving.withLock { $0 = false }
         return farewell
       }
       task = new

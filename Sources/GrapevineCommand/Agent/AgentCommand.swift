@@ -246,7 +246,7 @@ enum AgentCommand {
       sent, in milliseconds since 1970. It has "history": true when that was before this member first joined, and
       "repeated": true when a run that was killed may have printed it already.
 
-      A line that is longer than a datagram, up to 64 MiB, travels in fragments, always at the reliable level; its event
+      A line that is longer than a datagram, up to 64 MiB, travels in several, always at the reliable level; its event
       broadcast has its "length" and not its "text".
 
       The control socket is $XDG_RUNTIME_DIR/grapevine/PORT.sock, or /tmp/grapevine-UID/PORT.sock without that variable,
@@ -372,9 +372,23 @@ enum AgentCommand {
     let handover = agent.isLimited.withLock { $0 } ? Agent.longestHandover : .zero
     let tuples = options.node.core.tuples?.handoverTimeout ?? .zero
     let limit = options.node.core.leaveTimeout * 2 + .seconds(2) + handover + tuples + Handlers.stopLimit
-    let code = Signals.waitForSecond(limit: limit) == nil ? ExitCode.success : ExitCode.interrupted
+    let isInterrupted =
+      Signals.waitForSecond(limit: limit) != nil || waitForHandover(of: agent, options.node.core.leaveLimit)
     agent.removeSockets()
-    _exit(code)
+    _exit(isInterrupted ? ExitCode.interrupted : ExitCode.success)
+  }
+
+  /// Waits while the node still hands over messages, and two seconds more for the last output.
+  ///
+  /// - Returns: Whether a second signal arrived.
+  private static func waitForHandover(of agent: Agent, _ limit: Duration) -> Bool {
+    let end = ContinuousClock.now + limit
+    var wasLeaving = agent.isLeaving.withLock { $0 }
+    while wasLeaving, .now < end {
+      wasLeaving = agent.isLeaving.withLock { $0 }
+      if Signals.waitForSecond(limit: .seconds(2)) != nil { return true }
+    }
+    return false
   }
 
   /// Returns the options from a command line and the lines of its files.

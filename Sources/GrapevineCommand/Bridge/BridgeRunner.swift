@@ -37,6 +37,8 @@ actor BridgeRunner {
     if var configuration = options.native {
       do {
         configuration.layer = try options.keyFile.map { try ClusterKeys(file: $0) }
+        // Setting it bounds leaving, which must end before the command stops waiting for it.
+        configuration.core.leaveTimeout = Configuration().leaveTimeout
         let node = try await GossipNode(configuration)
         let port = NativePort(node: node)
         try await node.join(options.contacts)

@@ -7,6 +7,8 @@ struct GossipPrefix {
   private(set) var age: UInt32 = 0
   private(set) var isUrgent = false
 
+  init(age: UInt32 = 0) { self.age = age }
+
   /// Reads a message if it is AGE or URGENT, and returns whether it was.
   @inline(__always)
   mutating func read(_ kind: UInt8, from cursor: inout Cursor) throws(DecodeError) -> Bool {
@@ -37,6 +39,8 @@ struct GossipRun: ~Copyable {
   let last: UInt64
   /// Whether one of them was new.
   var hasNew = false
+  /// The messages in it, where a long one counts once for each of its datagrams.
+  var volume: UInt64
   /// Whether it is a message that passes by others.
   let isUrgent: Bool
   /// When the messages were sent, and whether they are history.
@@ -53,6 +57,7 @@ struct GossipRun: ~Copyable {
     hops = min(header.hops &+ 1, GossipHeader.hopsLimit)
     sequence = header.first
     last = header.last
+    volume = header.count
   }
 }
 
@@ -92,8 +97,9 @@ extension Broadcasts {
     counters.copiesReceived &+= 1
     switch streams.windows.judge(run.sequence, in: streams[run.place], at: run.place) {
     case .new:
-      if makeRoom(for: payload.count, run.sequence, of: run.place, links, now: now),
-        payload.count <= links.configuration.payloadLimit
+      if !streams[run.place].isNextDeferred || isInTurn(run),
+        payload.count <= links.configuration.payloadLimit || acceptsLong(payload, run, links),
+        makeRoom(for: payload.count, run.sequence, of: run.place, links, now: now)
       {
         return true
       }
@@ -109,6 +115,19 @@ extension Broadcasts {
       counters.deferred &+= 1
     }
     return false
+  }
+
+  /// Records that the application had no room for the next message of a run.
+  func didDefer(_ run: borrowing GossipRun) {
+    guard run.header.level == .reliable, run.sequence == streams[run.place].floor &+ 1 else { return }
+    streams[run.place].isNextDeferred = true
+  }
+
+  /// Whether a message may use the room that is kept for its stream's first missing one.
+  @inline(never)
+  private func isInTurn(_ run: borrowing GossipRun) -> Bool {
+    if run.sequence == streams[run.place].floor &+ 1 { streams[run.place].isNextDeferred = false }
+    return run.isUrgent || !streams[run.place].isNextDeferred
   }
 
   /// Records that messages are late, when a requested one is received from the tree, too.
@@ -132,7 +151,7 @@ extension Broadcasts {
       counters.messagesUnwanted &+= 1
       return true
     }
-    guard effects.deliveries.hasRoom(for: payload.count) else { return false }
+    guard effects.deliveries.accepts(payload.count) else { return false }
     effects.deliveries.append(
       origin: run.header.origin, sequence: run.sequence, level: run.header.level,
       isTagged: run.header.isTagged, hops: run.hops, run.arrival, payload: payload)
@@ -155,7 +174,9 @@ extension Broadcasts {
       isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
     streams.windows.insert(run.sequence, in: &streams[place], at: place)
     streams[place].didLog(bytes: payload.count)
+    if streams[place].hasRecalled { absorbRecalled(place) }
     run.hasNew = true
+    if payload.count > links.configuration.payloadLimit { run.volume = Self.datagrams(payload.count, links) }
     if run.isUrgent {
       streams[place].knownHigh = max(streams[place].knownHigh, streams[place].floor)
       passOnUrgent(from: run.slot, links, now: now, counters: &counters)
@@ -197,7 +218,7 @@ extension Broadcasts {
     let (place, slot) = (run.place, run.slot)
     guard streams[place].level == .reliable else { return }
     if run.hasNew {
-      didLog(run.header.count, from: run.header.first, of: place, isUrgent: run.isUrgent, now: now)
+      didLog(run.volume, from: run.header.first, of: place, isUrgent: run.isUrgent, now: now)
     }
     announce(place, links, now: now)
     if volume.isFull(log) { announcePortion(links, now: now) }
@@ -205,16 +226,20 @@ extension Broadcasts {
     if !streams[place].isIncomplete {
       becomeIncomplete(place, seenBy: slot, links, now: now)
     } else if streams[place].floor > run.floorBefore {
-      // Progress: requested messages arrive. After the last of them, the rest is requested at once.
-      streams[place].fruitlessRequests = 0
-      streams[place].unsuppliedSince = Instant()
-      streams[place].missingSince = now
       let isAnswered = streams[place].floor >= streams[place].requestedThrough
-      scheduleRequest(
-        place,
-        at: isAnswered
-          ? now + requestGrace(slot, links) : now + answerTime(slot, links, now: now))
+      didProgress(place, isAnswered: isAnswered, from: slot, links, now: now)
     }
+  }
+
+  /// Postpones the next request, because requested messages arrive. After the last of them, the rest is requested at once.
+  mutating func didProgress(
+    _ place: Int, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
+  ) {
+    streams[place].fruitlessRequests = 0
+    streams[place].unsuppliedSince = Instant()
+    streams[place].missingSince = now
+    scheduleRequest(
+      place, at: now + (isAnswered ? requestGrace(slot, links) : answerTime(slot, links, now: now)))
   }
 
   /// Skips messages that are not accepted, and counts those that are there.

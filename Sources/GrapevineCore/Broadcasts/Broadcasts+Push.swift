@@ -1,5 +1,13 @@
 // Sending messages out: pushes, and answers to requests.
 
+/// What was written into a frame.
+struct WrittenMessages {
+  /// Messages and slices.
+  var count: Int = 0
+  /// The long entry that is next, if the neighbour accepts no slices of it.
+  var unsliced: UInt64?
+}
+
 extension Broadcasts {
   /// Whether the link has something to push now; moves its cursor past messages that need no push.
   @inline(__always)
@@ -35,24 +43,62 @@ extension Broadcasts {
     return floor != 0 && entry.sequence &- floor > streams.windows.width ? .blocked : .wanted
   }
 
-  /// Writes as many runs of messages to push as fit into the datagram.
-  ///
-  /// - Returns: The number of messages written.
+  /// Writes as many messages to push as fit into the datagram, and slices of long ones.
   mutating func writePushes(
-    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
-  ) -> Int {
-    var written = 0
-    while written < links.configuration.messagesPerDatagram, hasPush(slot, links) {
-      let count = writeRun(
-        slot, from: states[slot].cursor, limit: links.configuration.messagesPerDatagram - written,
-        to: &writer, links, now: now)
-      guard count > 0 else { break }
-      states[slot].cursor &+= UInt64(count)
-      written += count
+    _ slot: Int, limit: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
+  ) -> WrittenMessages {
+    var written = WrittenMessages()
+    while written.count < limit, hasPush(slot, links) {
+      let index = states[slot].cursor
+      switch form(of: index, on: slot, links) {
+      case .whole:
+        let count = writeRun(slot, from: index, limit: limit - written.count, to: &writer, links, now: now)
+        guard count > 0 else { return written }
+        states[slot].cursor &+= UInt64(count)
+        written.count += count
+        counters.copiesSent &+= UInt64(count)
+      case .sliced:
+        guard pushSlice(slot, to: &writer, links, now: now, counters: &counters) else { return written }
+        written.count += 1
+      case .announced:
+        written.unsliced = index
+        return written
+      }
     }
-    counters.copiesSent &+= UInt64(written)
     return written
   }
+
+  /// How an entry travels on a link.
+  enum Form { case whole, sliced, announced }
+
+  @inline(__always)
+  func form(of index: UInt64, on slot: Int, _ links: borrowing Links) -> Form {
+    let length = log[index].length
+    return length <= links.configuration.payloadLimit
+      ? .whole : length <= links[slot].slicedLimit ? .sliced : .announced
+  }
+
+  /// Writes the next slice of the long entry at a link's cursor; returns whether one fitted.
+  private mutating func pushSlice(
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) -> Bool {
+    let index = states[slot].cursor
+    let offset = states[slot].slicedIndex == index ? states[slot].slicedBytes : 0
+    let length = Int(log[index].length)
+    guard
+      let end = writeSlice(
+        of: index, from: offset, to: length, on: slot, to: &writer, links, now: now, counters: &counters)
+    else { return false }
+    (states[slot].slicedIndex, states[slot].slicedBytes) = (index, end)
+    // On a slow link one message takes longer than `stallLimit`, and the window admits a slice only after progress.
+    states[slot].blockingSince = Instant()
+    if end == length { didPush(on: slot) }
+    return true
+  }
+
+  /// Moves a link's cursor past the entry that was sent.
+  func didPush(on slot: Int) { states[slot].cursor &+= 1 }
 
   /// Writes the longest run that begins at an entry and fits.
   ///
@@ -68,6 +114,7 @@ extension Broadcasts {
     var index = start
     var count = 0
     let end = min(log.head, start &+ UInt64(min(limit, 65_536)))
+    let longest = links.configuration.payloadLimit
     while index < end {
       let entry = log[index]
       let size = variableLength(UInt64(entry.length)) + Int(entry.length)
@@ -76,7 +123,9 @@ extension Broadcasts {
       let isNext = entry.stream == first.stream && entry.sequence == first.sequence &+ UInt64(count)
       let sharesHeader = entry.hops == first.hops && entry.isTagged == first.isTagged
       let sharesAge = age == 0 || entry.sentAt == first.sentAt
-      guard isNext, sharesHeader, sharesAge, entry.targets.contains(slot) else { break }
+      guard isNext, sharesHeader, sharesAge, entry.length <= longest, entry.targets.contains(slot) else {
+        break
+      }
       room -= size
       count += 1
       index &+= 1
@@ -92,41 +141,70 @@ extension Broadcasts {
     return count
   }
 
-  private func header(of entry: MessageLog.Entry, count: Int) -> GossipHeader {
+  func header(of entry: MessageLog.Entry, count: Int) -> GossipHeader {
     let stream = streams[Int(entry.stream)]
     return GossipHeader(
       origin: stream.origin, level: stream.level, isTagged: entry.isTagged, hops: entry.hops,
       first: entry.sequence, count: UInt64(count))
   }
 
-  /// Writes as many of the messages that the neighbour asked for as fit.
-  ///
-  /// - Returns: The number of messages written.
+  /// Writes as many of the messages and slices that the neighbour asked for as fit.
   mutating func writeRepairs(
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
-  ) -> Int {
-    var written = 0
-    var looked = 0
-    while !repairs.isEmpty(slot), written < links.configuration.messagesPerDatagram,
+  ) -> WrittenMessages {
+    var (written, looked) = (WrittenMessages(), 0)
+    while !repairs.isEmpty(slot), written.count < links.configuration.messagesPerDatagram,
       looked < Self.lookupsPerDatagram
     {
       let repair = repairs[first: slot]
       looked += 1
-      if let index = log.find(stream: Int(repair.stream), sequence: repair.next),
-        !isPending(index, on: slot) || !hasPush(slot, links)
-      {
-        guard writeSingle(index, hops: log[index].hops, on: slot, to: &writer, links, now: now) else { break }
-        written += 1
+      guard let index = log.find(stream: Int(repair.stream), sequence: repair.next),
+        !isPending(index, on: slot) || !hasPush(slot, links),
+        repair.offset < log[index].length || form(of: index, on: slot, links) != .sliced
+      else {
+        didRepair(on: slot)
+        continue
       }
-      if repair.next < repair.last {
-        repairs[first: slot].next = repair.next &+ 1
-      } else {
-        repairs.removeFirst(on: slot)
+      guard form(of: index, on: slot, links) != .announced else {
+        written.unsliced = index
+        break
       }
+      guard writeRepair(index, on: slot, to: &writer, links, now: now, counters: &counters) else { break }
+      written.count += 1
     }
-    counters.copiesSent &+= UInt64(written)
-    counters.repairs &+= UInt64(written)
     return written
+  }
+
+  /// Writes the entry that a link's first repair is at, or its next slice; returns whether that fitted.
+  private mutating func writeRepair(
+    _ index: UInt64, on slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
+  ) -> Bool {
+    let (repair, entry) = (repairs[first: slot], log[index])
+    if form(of: index, on: slot, links) == .whole {
+      guard writeSingle(index, hops: entry.hops, on: slot, to: &writer, links, now: now) else { return false }
+      counters.copiesSent &+= 1
+    } else {
+      let end = Int(min(repair.end, entry.length))
+      guard
+        let next = writeSlice(
+          of: index, from: Int(repair.offset), to: end, on: slot, to: &writer, links, now: now,
+          counters: &counters)
+      else { return false }
+      counters.fragmentsRepaired &+= 1
+      repairs[first: slot].offset = UInt32(truncatingIfNeeded: next)
+      guard next == end else { return true }
+    }
+    counters.repairs &+= 1
+    didRepair(on: slot)
+    return true
+  }
+
+  /// Moves a link's first repair on to its next message.
+  func didRepair(on slot: Int) {
+    let repair = repairs[first: slot]
+    guard repair.next < repair.last else { return repairs.removeFirst(on: slot) }
+    repairs[first: slot] = Repair(stream: repair.stream, next: repair.next &+ 1, last: repair.last)
   }
 
   /// Whether an entry is still to be pushed on a link.
@@ -138,20 +216,33 @@ extension Broadcasts {
   /// Messages looked up for one datagram at most, found or not. This bounds the work that a request can cause.
   private static var lookupsPerDatagram: Int { 1_024 }
 
+  /// The bytes of a single message besides its payload, at most.
+  static var singleOverhead: Int { GossipHeader.lengthLimit + 3 }
+
   /// Writes one message with a count of `hops`, which for a rumour are cycles.
   func writeSingle(
     _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, _ links: borrowing Links,
     now: Instant
   ) -> Bool {
     let entry = log[index]
-    let size = GossipHeader.lengthLimit + 3 + Int(entry.length)
-    guard writer.remaining >= size else { return false }
+    return writeSingle(
+      index, as: log.payload(of: entry), isTagged: entry.isTagged, hops: hops, on: slot, to: &writer, links,
+      now: now)
+  }
+
+  /// Writes a payload with the origin, number and age of an entry.
+  func writeSingle(
+    _ index: UInt64, as payload: UnsafeRawBufferPointer, isTagged: Bool, hops: UInt8, on slot: Int,
+    to writer: inout Writer, _ links: borrowing Links, now: Instant
+  ) -> Bool {
+    let entry = log[index]
+    guard writer.remaining >= Self.singleOverhead + payload.count else { return false }
     write(age: age(of: entry, for: slot, links, now: now), to: &writer)
     var head = header(of: entry, count: 1)
-    head.hops = hops
+    (head.hops, head.isTagged) = (hops, isTagged)
     head.write(to: &writer)
-    writer.writeVariable(UInt64(entry.length))
-    writer.write(log.payload(of: entry))
+    writer.writeVariable(UInt64(payload.count))
+    writer.write(payload)
     return true
   }
 
@@ -169,21 +260,19 @@ extension Broadcasts {
   /// One unit less than was counted, so that the ages that several members add up are never too long. It uses six of
   /// the bytes that `GossipHeader.lengthLimit` leaves free before a number of up to 49 bits.
   @inline(__always)
-  private func age(of entry: MessageLog.Entry, for slot: Int, _ links: borrowing Links, now: Instant)
-    -> UInt32
-  {
+  func age(of entry: MessageLog.Entry, for slot: Int, _ links: borrowing Links, now: Instant) -> UInt32 {
     let units = entry.sentAt.units(until: now)
     guard units > 1, links[slot].extensions.contains(.ages), entry.sequence < 1 << 49 else { return 0 }
     return units &- 1
   }
 
   @inline(__always)
-  private static func length(ofAge age: UInt32) -> Int {
+  static func length(ofAge age: UInt32) -> Int {
     age == 0 ? 0 : 1 + variableLength(UInt64(age))
   }
 
   @inline(__always)
-  private func write(age: UInt32, to writer: inout Writer) {
+  func write(age: UInt32, to writer: inout Writer) {
     guard age > 0 else { return }
     writer.write(MessageKind.age)
     writer.writeVariable(UInt64(age))

@@ -255,6 +255,7 @@ extension Broadcasts {
     into effects: inout Effects
   ) -> GivenUpMessages? {
     let supply = supply(of: place, links)
+    if supply.holders.isEmpty { streams[place].isNextDeferred = false }
     let hasHope = !supply.hopefuls.isEmpty && streams[place].fruitlessRequests < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
@@ -273,8 +274,7 @@ extension Broadcasts {
       streams[place].knownHigh = streams[place].floor
       return nil
     }
-    let mayBeHistory =
-      isNewcomer && !streams[place].isRecalled && streams[place].floor < streams[place].firstHigh
+    let mayBeHistory = isNewcomer && streams[place].floor < streams[place].firstHigh
     let lost = giveUp(
       place, supply, isNewcomer: mayBeHistory, links, now: now, counters: &counters, into: &effects)
     let others = supply.hopefuls | supply.others
@@ -336,17 +336,20 @@ extension Broadcasts {
     }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
     let usual = links.configuration.gapPatience.asNanoseconds
-    let timeout = !isCertain ? Self.partitionFactor * usual : isNewcomer ? 0 : usual
+    // A newcomer skips at once what most neighbours have forgotten. Otherwise their digests may still be on their way.
+    let brief = supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
+    let timeout = !isCertain ? Self.partitionFactor * usual : isNewcomer ? brief : usual
     guard now >= streams[place].unsuppliedSince + timeout else { return nil }
     let first = streams[place].floor &+ 1
     let held = streams.windows.nextRange(
       held: true, after: streams[place].floor, through: streams[place].knownHigh, in: streams[place],
       at: place)
-    let resume = min(held?.first ?? .max, supply.lowest)
+    let resume = min(held?.first ?? .max, supply.lowest, recalled.first(of: streams[place].origin) ?? .max)
     guard resume != .max else { return nil }
     let last = min(resume &- 1, isNewcomer ? streams[place].firstHigh : streams[place].knownHigh)
     let missing = streams.windows.skip(to: last, in: &streams[place], at: place)
     streams[place].evictedHigh = max(streams[place].evictedHigh, last)
+    if streams[place].hasRecalled { absorbRecalled(place) }
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
     streams[place].requestAt = now
     if !isNewcomer && missing > 0 {
@@ -376,85 +379,6 @@ extension Broadcasts {
     }
   }
 
-  /// Writes the requests due on a link, as many as fit.
-  mutating func writeRequests(
-    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
-  ) {
-    for position in 0..<streams.incompleteCount {
-      let place = Int(streams.incomplete[position])
-      guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
-      guard writer.remaining >= 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit else { return }
-      streams[place].isRequestDue = false
-      let limit = supply(of: place, links).holders.isEmpty ? .max : roomForMissing(of: place, links, now: now)
-      writeRequest(place, limit: limit, to: &writer)
-      counters.requestsSent &+= 1
-    }
-  }
-
-  private func writeRequest(_ place: Int, limit: UInt64, to writer: inout Writer) {
-    let stream = streams[place]
-    writer.write(MessageKind.request)
-    writer.write(stream.origin)
-    writer.writeVariable(stream.floor)
-    let countAt = writer.count
-    writer.write(UInt8(0))
-    var position = stream.floor
-    var ranges: UInt8 = 0
-    var end = stream.floor
-    var left = limit
-    while left > 0, ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit,
-      var range = streams.windows.nextRange(
-        held: false, after: position, through: stream.knownHigh, in: stream, at: place)
-    {
-      let count = min(range.last &- range.first &+ 1, left)
-      range.last = range.first &+ count &- 1
-      left &-= count
-      range.write(after: &position, to: &writer)
-      end = range.last
-      ranges += 1
-    }
-    writer.overwrite(at: countAt, with: ranges)
-    streams[place].requestedThrough = end
-  }
-
-  /// Handles a neighbour's request, and queues the requested messages up to the limit.
-  mutating func onRequest(
-    from slot: Int, cursor: inout Cursor, _ links: borrowing Links, now: Instant, counters: inout Counters
-  ) throws(DecodeError) {
-    let origin = try cursor.read(UInt64.self)
-    guard origin != 0 else { throw .outOfRange }
-    var position = try cursor.readVariable(in: 0...UInt64.max / 2)
-    let ranges = try cursor.read(UInt8.self)
-    guard ranges <= DigestEntry.rangesLimit else { throw .outOfRange }
-    let place = streams.find(origin, .reliable) ?? recollect(origin, links, now: now, counters: &counters)
-    pace.didMiss(losesFrames: links[slot].window.losesFrames, now: now)
-    for _ in 0..<ranges {
-      let range = try SequenceRange(after: &position, from: &cursor)
-      guard let place else { continue }
-      // Messages that have left the log cannot be supplied. The other end learns from our digest where the log
-      // begins.
-      if range.first <= streams[place].evictedHigh { tell(place, slot, links, now: now) }
-      let first = max(range.first, streams[place].evictedHigh &+ 1)
-      let last = min(range.last, streams[place].floor &+ streams.windows.width)
-      guard first <= last else { continue }
-      queueRepair(Repair(stream: UInt32(place), next: first, last: last), on: slot)
-    }
-  }
-
-  /// Finds a stream that was forgotten here. A neighbour that still asks for its messages learns that they are lost,
-  /// and does not ask for ever.
-  private mutating func recollect(
-    _ origin: UInt64, _ links: borrowing Links, now: Instant, counters: inout Counters
-  ) -> Int? {
-    guard origin != identity, streams.rememberedFloor(origin, .reliable) > 0 else { return nil }
-    return place(origin, .reliable, links, now: now, counters: &counters)
-  }
-
-  /// Queues requested messages, unless an earlier request covers them.
-  func queueRepair(_ repair: Repair, on slot: Int) {
-    let isCovered = repairs.contains(on: slot) { known in
-      known.stream == repair.stream && known.next <= repair.next && known.last >= repair.last
-    }
-    if !isCovered { repairs.append(repair, on: slot) }
-  }
+  /// Whether a neighbour is known to hold a stream's first missing message.
+  func hasHolder(_ place: Int, _ links: borrowing Links) -> Bool { !supply(of: place, links).holders.isEmpty }
 }

@@ -197,7 +197,7 @@ extension Broadcasts {
   /// Records that nobody needs the first message that may be needed.
   private mutating func release(_ entry: MessageLog.Entry) {
     streams[Int(entry.stream)].needed &-= 1
-    streams[Int(entry.stream)].neededBytes &-= UInt32(entry.length)
+    streams[Int(entry.stream)].neededBytes &-= entry.length
     log.release()
   }
 
@@ -245,7 +245,7 @@ extension Broadcasts {
     for index in log.tail..<log.needed {
       let entry = log[index]
       streams[Int(entry.stream)].needed &+= 1
-      streams[Int(entry.stream)].neededBytes &+= UInt32(entry.length)
+      streams[Int(entry.stream)].neededBytes &+= entry.length
     }
     log.needAll()
   }

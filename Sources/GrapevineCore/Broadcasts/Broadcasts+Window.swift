@@ -7,8 +7,12 @@
 extension Broadcasts {
   /// Messages that are sent before the window is computed again. Chosen here: computing costs less than one of them.
   private static var windowStep: UInt64 { 256 }
-  /// The smallest share of a window. Chosen here: about a datagram of short messages.
-  private static var leastWindow: UInt64 { 16 }
+
+  /// The smallest share of a window, in messages. Chosen here: about a datagram of short ones; of long ones, as many as fill
+  /// that number of datagrams.
+  private func leastWindow(_ links: borrowing Links) -> UInt64 {
+    max(1, min(16, 16 * UInt64(links.configuration.datagramLimit) / log.meanSize))
+  }
 
   /// Whether the slowest neighbour can accept another reliable message of ours.
   @inline(__always)
@@ -24,7 +28,7 @@ extension Broadcasts {
 
   @inline(never)
   private mutating func findWindow(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    let (sent, width) = (streams[0].floor, min(streams.windows.width, windowShare(now: now)))
+    let (sent, width) = (streams[0].floor, min(streams.windows.width, windowShare(links, now: now)))
     windowEnd = sent &+ Self.windowStep
     for slot in links.up where !states[slot].isLagging {
       let end = ownFloor(on: slot) &+ width
@@ -62,9 +66,9 @@ extension Broadcasts {
   /// Returns this node's share of a log while others flood too; `max` otherwise.
   ///
   /// Two senders have a sixth of a log together, and many an eighth. Chosen here: the rest is for the lead of each hop.
-  private mutating func windowShare(now: Instant) -> UInt64 {
+  private mutating func windowShare(_ links: borrowing Links, now: Instant) -> UInt64 {
     let others = senders.competitors(now: now)
-    return others == 0 ? .max : max(Self.leastWindow, log.capacityAtMeanSize / 4 / (2 * others + 1))
+    return others == 0 ? .max : max(leastWindow(links), log.capacityAtMeanSize / 4 / (2 * others + 1))
   }
 }
 
@@ -77,7 +81,7 @@ extension Broadcasts {
   mutating func firstWithheld(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64? {
     guard pace.isFlooded(now: now), streams[place].origin != identity else { return nil }
     let slowest = slowestFloor(of: place, links)
-    let lead = max(Self.leastWindow, log.capacityAtMeanSize / 8 / max(1, senders.competitors(now: now)))
+    let lead = max(leastWindow(links), log.capacityAtMeanSize / 8 / max(1, senders.competitors(now: now)))
     return streams[place].floor - slowest > lead ? slowest + lead + 1 : nil
   }
 

@@ -9,6 +9,9 @@
 struct LinkState: BitwiseCopyable {
   /// The index of the log entry to look at next for pushing.
   var cursor: UInt64 = 0
+  /// The long entry that was pushed last, and how many of its bytes.
+  var slicedIndex: UInt64 = 0
+  var slicedBytes: Int = 0
   /// When the digest is due; `never` while nothing changed.
   var digestAt = Instant.never
   /// When it is due at the latest, however many messages arrive until then.
@@ -39,11 +42,20 @@ struct LinkState: BitwiseCopyable {
   init() {}
 }
 
-/// Consecutive messages that a neighbour asked for.
+/// Consecutive messages that a neighbour asked for, or some bytes of a long one.
 struct Repair: BitwiseCopyable {
   var stream: UInt32
   var next: UInt64
   var last: UInt64
+  /// The bytes of `next` that are still to be sent, if it is a long message.
+  var offset: UInt32 = 0
+  var end: UInt32 = .max
+
+  /// Whether it includes all of another repair.
+  func covers(_ other: Repair) -> Bool {
+    stream == other.stream && (next, offset) <= (other.next, other.offset)
+      && (last, end) >= (other.last, other.end)
+  }
 }
 
 /// Why a message cannot be broadcast now.
@@ -72,6 +84,11 @@ struct Broadcasts: ~Copyable {
   var streams: StreamTable
   var refused = RefusedSenders()
   var log: MessageLog
+  var partials: PartialMessages
+  var recalled = RecalledRanges()
+  /// The slices of our own messages that were sent.
+  var ownSlices: UInt64 = 0
+  private(set) var hasHadNeighbours = false
   let states: FixedTable<LinkState>
   let repairs: RequestRing<Repair>
   /// The streams to announce on each link, and those that were announced and are not confirmed.
@@ -105,8 +122,12 @@ struct Broadcasts: ~Copyable {
   var past = MemberPast()
   var urgent = UrgentMessages()
 
-  /// Repairs remembered for one link; more are asked for again. Chosen here: no more than there are streams.
-  static func repairsPerLink(_ configuration: Configuration) -> Int { min(32, configuration.streamCapacity) }
+  /// Repairs remembered for one link; more are asked for again. Chosen here: the ranges of one stream's requests, and no
+  /// more than there are streams.
+  static func repairsPerLink(_ configuration: Configuration) -> Int {
+    let holes = configuration.slicedLimit > 0 ? SlicesWanted.rangesLimit : 0
+    return min(Int(DigestEntry.rangesLimit) + holes, configuration.streamCapacity)
+  }
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
     let digestDelay = max(configuration.digestDelay.asNanoseconds, configuration.rumourSettling / 4)
@@ -121,6 +142,7 @@ struct Broadcasts: ~Copyable {
       capacity: capacity, window: configuration.sequenceWindow, slots: configuration.linkSlots,
       seed: generator.next())
     log = MessageLog(messages: configuration.logMessages, bytes: configuration.logBytes)
+    partials = PartialMessages(bytes: configuration.partialBytes)
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
     repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
@@ -137,7 +159,8 @@ struct Broadcasts: ~Copyable {
       + StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageLog.bytes(messages: configuration.logMessages, bytes: configuration.logBytes)
-      + configuration.rumourBytes + UrgentMessages.bytes
+      + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
+      + UrgentMessages.bytes
   }
 
   /// This run, which is the origin of the first stream.
@@ -182,7 +205,7 @@ extension Broadcasts {
       slot, isShaped: hasMessages && !links.surroundings.bridges.contains(slot),
       mayGraft: !links.configuration.ablations.contains(.grafts))
     if strategy == .rumour { rumours.forget(partner: slot) }
-    (windowEnd, marked) = (0, -1)
+    (windowEnd, marked, hasHadNeighbours) = (0, -1, true)
     forgetHeld()
     var state = LinkState()
     (state.cursor, state.logBase) = (log.head, log.head)
@@ -224,7 +247,9 @@ extension Broadcasts {
 
   /// Records new reliable messages of a stream, for the pace of digests, the window and the tree.
   ///
-  /// - Parameter isUrgent: Urgent messages prune nothing, so their origin must not keep others from pruning.
+  /// - Parameters:
+  ///   - count: Their number; a long message counts once for each of its datagrams.
+  ///   - isUrgent: Urgent messages prune nothing, so their origin must not keep others from pruning.
   @inline(__always)
   mutating func didLog(_ count: UInt64, from first: UInt64, of place: Int, isUrgent: Bool, now: Instant) {
     pace.didTake(now: now)
@@ -274,35 +299,43 @@ extension Broadcasts {
 
   /// Logs a message of our own.
   ///
+  /// - Parameter long: The body of a long message, which follows `payload`; up to `Configuration.loggedLimit` bytes.
   /// - Returns: Its number.
   /// - Throws: `wouldBlock` or `tooLarge`; nothing changed.
   mutating func broadcast(
     _ payload: UnsafeRawBufferPointer, level: DeliveryLevel, isTagged: Bool, isUrgent: Bool = false,
-    _ links: borrowing Links, now: Instant,
-    counters: inout Counters
+    long: UnsafeRawBufferPointer? = nil, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) throws(BroadcastError) -> UInt64 {
-    let limit = links.configuration.payloadLimit
+    let (limit, length) = (links.configuration.payloadLimit, payload.count &+ (long?.count ?? 0))
     guard payload.count <= limit else { throw .tooLarge(limit: limit) }
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
     guard
-      level == .bestEffort || hasWindow(for: payload.count, links, now: now)
+      level == .bestEffort || hasWindow(for: length, links, now: now)
         || isUrgent && isAllPushed(links),
-      makeRoom(for: payload.count, sequence, of: place, isUrgent: isUrgent, links, now: now)
+      makeRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
     else { throw .wouldBlock }
     log.append(
       stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level, links),
       hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
-      payload: payload)
-    streams[place].didSend(sequence, bytes: payload.count)
+      payload: payload, rest: long)
+    streams[place].didSend(sequence, bytes: length)
     counters.broadcasts &+= 1
-    if level == .reliable { didLog(1, from: sequence, of: place, isUrgent: isUrgent, now: now) }
+    if level == .reliable {
+      let count = long == nil ? 1 : Self.datagrams(length, links)
+      didLog(count, from: sequence, of: place, isUrgent: isUrgent, now: now)
+    }
     announce(place, links, now: now)
     if volume.isFull(log) { announcePortion(links, now: now) }
     if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
     if isUrgent { hurry(except: [], links, counters: &counters) }
     return sequence
+  }
+
+  /// Returns the datagrams that a long message needs, roughly.
+  static func datagrams(_ length: Int, _ links: borrowing Links) -> UInt64 {
+    UInt64(1 + length / links.configuration.payloadLimit)
   }
 
   /// Finds or adds the stream of a peer's message.
@@ -356,6 +389,7 @@ extension Broadcasts {
 
   private mutating func forget(_ place: Int) {
     marked = -1
+    recalled.remove(streams[place].origin)
     digests.remove(place)
     streams.remove(place)
   }

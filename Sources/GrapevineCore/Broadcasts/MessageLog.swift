@@ -14,9 +14,9 @@ struct MessageLog: ~Copyable {
     /// The index of its stream.
     var stream: UInt32
     var sentAt: CoarseTime
+    var length: UInt32
     /// The links that it is to be pushed on.
     var targets: SlotSet
-    var length: UInt16
     /// The hop count to send it with.
     var hops: UInt8
     var isTagged: Bool
@@ -59,11 +59,11 @@ struct MessageLog: ~Copyable {
   var messageCount: Int { entries.count }
   var byteCount: Int { bytes.count }
 
+  /// The mean length of the present messages; at least 1.
+  var meanSize: UInt64 { isEmpty ? 1 : max(1, (bytesHead &- bytesTail) / (head &- tail)) }
+
   /// The number of messages that fit, if they are as long as the present ones on average.
-  var capacityAtMeanSize: UInt64 {
-    let size = isEmpty ? 0 : (bytesHead &- bytesTail) / (head &- tail)
-    return min(UInt64(messageCount), UInt64(byteCount) / max(1, size))
-  }
+  var capacityAtMeanSize: UInt64 { min(UInt64(messageCount), UInt64(byteCount) / meanSize) }
 
   subscript(index: UInt64) -> Entry {
     @inline(__always) _read { yield entries[Int(truncatingIfNeeded: index & mask)] }
@@ -124,7 +124,7 @@ struct MessageLog: ~Copyable {
     let first = needed
     var bytes: UInt32 = 0
     while needed < end, Int(self[needed].stream) == stream, self[needed].sequence <= sequence {
-      bytes &+= UInt32(self[needed].length)
+      bytes &+= self[needed].length
       needed &+= 1
     }
     return (UInt32(truncatingIfNeeded: needed &- first), bytes)
@@ -147,26 +147,31 @@ struct MessageLog: ~Copyable {
 
   /// Appends a message; call only when `hasRoom(for:)` its payload.
   ///
-  /// - Parameter isFindable: Whether `find` is to find it. Best-effort messages are not looked for, and their
-  ///   numbers, which may be any, could all fall into one bucket.
+  /// - Parameters:
+  ///   - isFindable: Whether `find` is to find it. Best-effort messages are not looked for, and their
+  ///     numbers, which may be any, could all fall into one bucket.
+  ///   - rest: Further bytes of the payload.
   @inline(__always)
   mutating func append(
     stream: Int, sequence: UInt64, targets: SlotSet, hops: UInt8, isTagged: Bool,
-    isFindable: Bool, sentAt: CoarseTime = CoarseTime(), payload: UnsafeRawBufferPointer
+    isFindable: Bool, sentAt: CoarseTime = CoarseTime(), payload: UnsafeRawBufferPointer,
+    rest: UnsafeRawBufferPointer? = nil
   ) {
+    let length = payload.count &+ (rest?.count ?? 0)
     let place = UInt32(truncatingIfNeeded: stream)
     let bucket = bucket(place, sequence)
-    let position = start(payload.count)
+    let position = start(length)
     self[head] = Entry(
       position: position, sequence: sequence, older: buckets[bucket], stream: place, sentAt: sentAt,
-      targets: targets, length: UInt16(truncatingIfNeeded: payload.count), hops: hops, isTagged: isTagged)
+      length: UInt32(truncatingIfNeeded: length), targets: targets, hops: hops, isTagged: isTagged)
     if isFindable { buckets[bucket] = UInt32(truncatingIfNeeded: head) }
     if isEmpty { bytesTail = position }
-    if let from = payload.baseAddress {
-      let to = bytes.pointer(at: Int(truncatingIfNeeded: position & bytesMask))
-      UnsafeMutableRawPointer(to).copyMemory(from: from, byteCount: payload.count)
+    let to = UnsafeMutableRawPointer(bytes.pointer(at: Int(truncatingIfNeeded: position & bytesMask)))
+    if let from = payload.baseAddress { to.copyMemory(from: from, byteCount: payload.count) }
+    if let rest, let from = rest.baseAddress {
+      (to + payload.count).copyMemory(from: from, byteCount: rest.count)
     }
-    bytesHead = position &+ UInt64(payload.count)
+    bytesHead = position &+ UInt64(length)
     head &+= 1
   }
 

@@ -22,6 +22,7 @@ extension Node {
           if order.held.count > 0 { letFollow(run, into: &effects) }
         } else {
           counters.deferred &+= 1
+          if !effects.deliveries.accepts(payload.count) { broadcasts.didDefer(run) }
         }
       }
       run.sequence &+= 1
@@ -65,10 +66,12 @@ extension Node {
   /// Requests missing messages. Ordered messages no longer wait for those that are skipped.
   private mutating func repair(now: Instant, into effects: inout Effects) {
     broadcasts.repairAt = .never
+    // A member that returns was one when the messages were sent, whether it knows their origin or not.
+    let isNewcomer = now < newcomerUntil && !broadcasts.past.isReturning
     var position = 0
     while position < broadcasts.streams.incompleteCount {
       let lost = broadcasts.repair(
-        &position, isNewcomer: now < newcomerUntil, links, now: now, counters: &counters, into: &effects)
+        &position, isNewcomer: isNewcomer, links, now: now, counters: &counters, into: &effects)
       guard let lost else { continue }
       order.didGiveUp(lost, broadcasts.streams, counters: &counters, into: &effects)
     }

@@ -1,4 +1,4 @@
-// Reports messages that may be lost because this node leaves.
+// Waits for neighbours before this node leaves, and reports messages that may be lost with it.
 
 extension Node {
   /// The time after joining in which a contact that is no member may still turn out to be one. Chosen here: several attempts
@@ -12,38 +12,72 @@ extension Node {
     return isNew && links.contacts.contains { !membership.hasMember(at: $0) }
   }
 
+  /// A number that rises when neighbours receive more of the messages that depend on this node.
+  var handoverProgress: UInt64 {
+    let confirmed = links.up.reduce(0) { $0 &+ broadcasts.streams[0, on: $1].floor }
+    return confirmed &+ broadcasts.ownSlices &+ transfers.handoverProgress
+  }
+
+  /// Returns until when a node that is about to leave waits for its neighbours. The first call starts the wait.
+  package mutating func handoverDeadline(now: Instant) -> Instant {
+    if handover.deadline == .never { handover.start(configuration, progress: handoverProgress, now: now) }
+    handover.update(configuration, progress: handoverProgress, now: now)
+    return handover.deadline
+  }
+
   /// Adds a notice if no member that stays is known to hold some messages.
   ///
   /// - Parameter heirs: The links to members that stay.
   func reportUnsafeMessages(heirs: SlotSet, now: Instant, into effects: inout Effects) {
     let counts = membership.table.counts
-    guard mayHaveOthers(now: now) || counts.failed > 0 else { return }
-    var notice = Notice(.messagesNotHandedOver)
+    guard mayHaveOthers(now: now) || counts.failed > 0 || broadcasts.hasHadNeighbours else { return }
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
-    notice.count = broadcasts.unsafeCount(heirs: counts.alive > 0 ? heirs : nil, up: links.up, now: now)
+    let heirs = counts.alive > 0 ? heirs : nil
+    let recent = Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, Broadcasts.handoverPeriod))
+    let large = transfers.unsafe(heirs: heirs, confirmedSince: recent)
+      .filter { !broadcasts.isConfirmedInSlices($0, by: heirs ?? links.up, links) }
+    var notice = Notice(.messagesNotHandedOver)
+    notice.count =
+      unsentMessages + large.count
+      + broadcasts.unsafeCount(heirs: heirs, up: links.up, besides: large, now: now)
     if notice.count != 0 { effects.add(notice) }
   }
 }
 
 extension Broadcasts {
-  /// Counts the application's messages that no neighbour has confirmed, and the recent ones that no heir has.
-  fileprivate func unsafeCount(heirs: SlotSet?, up: SlotSet, now: Instant) -> Int {
-    let confirmed = up.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].floor) }
-    return (log.tail..<log.head).count { index in
-      let (place, sequence) = (Int(log[index].stream), log[index].sequence)
-      guard isFromApplication(index) else { return false }
-      guard place != 0 || sequence <= confirmed else { return true }
-      let isNew = log[index].sentAt.age(at: now) < Self.handoverPeriod
-      guard let heirs, isNew, isRecent(place, now: now) else { return false }
-      return !heirs.contains { streams[place, on: $0].floor >= sequence }
+  /// Whether one of some neighbours has confirmed a long message of ours, and not only the announcement that stands for it.
+  fileprivate func isConfirmedInSlices(_ sequence: UInt64, by slots: SlotSet, _ links: borrowing Links)
+    -> Bool
+  {
+    guard let index = log.find(stream: 0, sequence: sequence) else { return false }
+    return slots.contains {
+      form(of: index, on: $0, links) == .sliced && streams[0, on: $0].floor >= sequence
     }
+  }
+
+  /// Counts the application's messages that no neighbour has confirmed, and the recent ones that no heir has.
+  ///
+  /// - Parameter counted: Numbers of our own messages to omit.
+  fileprivate func unsafeCount(heirs: SlotSet?, up: SlotSet, besides counted: [UInt64], now: Instant) -> Int {
+    let confirmed = up.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].floor) }
+    // Without neighbours, the log has dropped messages that nobody received.
+    let dropped = Int(clamping: streams[0].evictedHigh - min(confirmed, streams[0].evictedHigh))
+    return dropped
+      + (log.tail..<log.head).count { index in
+        let (place, sequence) = (Int(log[index].stream), log[index].sequence)
+        guard isFromApplication(index), place != 0 || !counted.contains(sequence) else { return false }
+        guard place != 0 || sequence <= confirmed else { return true }
+        let isNew = log[index].sentAt.age(at: now) < Self.handoverPeriod
+        guard let heirs, isNew, isRecent(place, now: now) else { return false }
+        return !heirs.contains { streams[place, on: $0].floor >= sequence }
+      }
   }
 
   /// Returns whether a log entry is a message of the application, and not a tuple or a control message.
   private func isFromApplication(_ index: UInt64) -> Bool {
     let payload = log.payload(of: log[index])
     guard log[index].isTagged, payload.count > 1, payload[0] == 0 else { return true }
-    return SystemMessage.ordered.contains(payload[1])
+    return SystemMessage.ordered.contains(payload[1]) || payload[1] == SystemMessage.announcement
   }
 }
 

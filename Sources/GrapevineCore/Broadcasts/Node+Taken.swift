@@ -28,6 +28,7 @@ extension Node {
   ) {
     broadcasts.past.recalledAt = now
     broadcasts.past.memberFor = memberFor
+    broadcasts.past.isReturning = memberFor > 0 || !taken.origins.isEmpty
     broadcasts.past.killedFor = killedFor
     broadcasts.recall(taken, now: now)
   }

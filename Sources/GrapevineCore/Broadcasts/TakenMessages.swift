@@ -89,7 +89,7 @@ extension Broadcasts {
       ranges.append(range.first...range.last)
       position = range.last
     }
-    return ranges
+    return ranges + recalled.ranges(of: stream.origin)
   }
 
   mutating func recall(_ taken: TakenMessages, now: Instant) {
@@ -104,16 +104,62 @@ extension Broadcasts {
     }
   }
 
-  private func recall(_ origin: TakenMessages.Origin, at place: Int) {
-    let floor = origin.floor
-    (streams[place].floor, streams[place].knownHigh) = (floor, floor)
-    for range in origin.ranges where range.lowerBound > floor {
-      guard range.upperBound - floor <= streams.windows.width else { break }
-      for sequence in range { streams.windows.insert(sequence, in: &streams[place], at: place) }
-      streams[place].knownHigh = range.upperBound
-    }
+  private mutating func recall(_ origin: TakenMessages.Origin, at place: Int) {
+    let high = max(origin.floor, origin.ranges.last?.upperBound ?? 0)
+    streams[place].floor = origin.floor
     // None of it is in the log.
-    streams[place].evictedHigh = streams[place].knownHigh
-    streams[place].isRecalled = true
+    (streams[place].knownHigh, streams[place].evictedHigh) = (high, high)
+    recalled.add(origin.ranges, of: origin.member.value)
+    absorbRecalled(place)
   }
+
+  /// Marks the recalled messages of a stream as received, as far as its window reaches now.
+  @inline(never)
+  mutating func absorbRecalled(_ place: Int) {
+    let origin = streams[place].origin
+    while let range = recalled.removeFirst(of: origin, through: streams[place].floor &+ streams.windows.width)
+    {
+      if range.lowerBound <= streams[place].floor &+ 1 {
+        // A range that the floor has reached counts as a whole, however long it is.
+        let rest =
+          recalled.first(of: origin) == range.upperBound &+ 1 ? recalled.removeFirst(of: origin) : nil
+        _ = streams.windows.skip(to: (rest ?? range).upperBound, in: &streams[place], at: place)
+      }
+      for sequence in range where streams.windows.judge(sequence, in: streams[place], at: place) == .new {
+        streams.windows.insert(sequence, in: &streams[place], at: place)
+      }
+    }
+    streams[place].hasRecalled = recalled.first(of: origin) != nil
+  }
+}
+
+/// Messages that an earlier run received, and that lie beyond the windows of their streams.
+///
+/// A run may have received any number of messages after one that it did not deliver. The next run's floor is below that one.
+struct RecalledRanges {
+  /// By origin, the last range first.
+  private var ranges: [UInt64: [ClosedRange<UInt64>]] = [:]
+
+  /// Adds an origin's ranges, which ascend.
+  mutating func add(_ new: [ClosedRange<UInt64>], of origin: UInt64) {
+    if !new.isEmpty { ranges[origin] = new.reversed() }
+  }
+
+  /// Returns an origin's ranges, ascending.
+  func ranges(of origin: UInt64) -> [ClosedRange<UInt64>] { ranges[origin]?.reversed() ?? [] }
+
+  /// Returns an origin's first number.
+  func first(of origin: UInt64) -> UInt64? { ranges[origin]?.last?.lowerBound }
+
+  /// Removes and returns an origin's first range, or its part up to a number.
+  mutating func removeFirst(of origin: UInt64, through end: UInt64 = .max) -> ClosedRange<UInt64>? {
+    guard let first = ranges[origin]?.last, first.lowerBound <= end else { return nil }
+    ranges[origin]?.removeLast()
+    if first.upperBound > end { ranges[origin]?.append(end + 1...first.upperBound) }
+    if ranges[origin]?.isEmpty == true { remove(origin) }
+    return first.lowerBound...min(end, first.upperBound)
+  }
+
+  /// Removes all of an origin.
+  mutating func remove(_ origin: UInt64) { if !ranges.isEmpty { ranges[origin] = nil } }
 }

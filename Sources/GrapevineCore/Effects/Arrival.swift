@@ -41,6 +41,9 @@ struct MemberPast {
   /// delivery.
   var killedFor: Nanoseconds?
 
+  /// Whether the member had joined before it did so last: in an earlier run, or earlier in this one.
+  var isReturning = false
+
   /// How much too short a reported age may be: two units for each member that held the message. Chosen here:
   /// two members.
   private static var slack: Nanoseconds { 4 << CoarseTime.shift }

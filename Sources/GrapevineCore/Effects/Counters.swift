@@ -213,11 +213,11 @@ public struct Counters: Sendable, Equatable {
   public var transfersDamaged: UInt64 = 0
   /// Requests for fragments sent.
   public var transferRequests: UInt64 = 0
-  /// Fragments of large messages sent.
+  /// Fragments of large messages, and slices of long ones, sent.
   public var fragmentsSent: UInt64 = 0
   /// Fragments sent because a neighbour requested them.
   public var fragmentsRepaired: UInt64 = 0
-  /// Fragments of large messages received.
+  /// Fragments of large messages, and slices of long ones, received.
   public var fragmentsReceived: UInt64 = 0
   /// Fragments received that were here already.
   public var fragmentsDuplicate: UInt64 = 0

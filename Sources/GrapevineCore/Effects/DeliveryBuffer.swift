@@ -72,6 +72,12 @@ public struct DeliveryBuffer: ~Copyable {
     count < records.count && storage.count &- bytesUsed >= length
   }
 
+  /// Whether a payload fits, or exceeds even an empty buffer and can be held like a large one.
+  @inline(__always)
+  func accepts(_ length: Int) -> Bool {
+    hasRoom(for: length) || length > storage.count && count < records.count && largeBytes == 0
+  }
+
   /// How full the buffer is: the greater share of its two limits, from 0 to 1.
   public var fill: Double {
     max(
@@ -111,7 +117,7 @@ public struct DeliveryBuffer: ~Copyable {
   public mutating func removeAll() {
     count = 0
     bytesUsed = 0
-    guard largeBytes > 0 else { return }
+    guard !larges.isEmpty else { return }
     larges.removeAll()
     largeBytes = 0
   }
@@ -141,12 +147,29 @@ public struct DeliveryBuffer: ~Copyable {
     count &+= 1
   }
 
-  /// Appends a message; call only when `hasRoom(for:)` its payload.
+  /// Appends a copy of a payload that exceeds the whole buffer.
+  @inline(never)
+  private mutating func appendApart(
+    origin: UInt64, sequence: UInt64, level: DeliveryLevel, isTagged: Bool, hops: UInt8, _ arrival: Arrival,
+    topic: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer
+  ) {
+    precondition(accepts(topic.count + payload.count), "no room in the delivery buffer")
+    append(
+      LargeContent(payload), origin: origin, sequence: sequence, isTagged: isTagged, hops: hops, arrival,
+      topic: topic)
+    records[count &- 1].level = level
+  }
+
+  /// Appends a message; call only when the buffer `accepts` its payload.
   mutating func append(
     origin: UInt64, sequence: UInt64, level: DeliveryLevel, isTagged: Bool, hops: UInt8,
     _ arrival: Arrival = Arrival(), payload: UnsafeRawBufferPointer
   ) {
-    precondition(hasRoom(for: payload.count), "no room in the delivery buffer")
+    guard hasRoom(for: payload.count) else {
+      return appendApart(
+        origin: origin, sequence: sequence, level: level, isTagged: isTagged, hops: hops, arrival,
+        topic: UnsafeRawBufferPointer(start: nil, count: 0), payload: payload)
+    }
     records[count] = Record(
       origin: MemberID(origin), sequence: sequence, offset: UInt32(truncatingIfNeeded: bytesUsed),
       length: UInt32(truncatingIfNeeded: payload.count), sentAt: arrival.sentAt,
@@ -160,12 +183,16 @@ public struct DeliveryBuffer: ~Copyable {
     count &+= 1
   }
 
-  /// Appends a message with a topic; call only when `hasRoom(for:)` both together.
+  /// Appends a message with a topic; call only when the buffer `accepts` both together.
   mutating func append(
     origin: UInt64, sequence: UInt64, level: DeliveryLevel, isTagged: Bool, hops: UInt8,
     _ arrival: Arrival = Arrival(), topic: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer
   ) {
-    precondition(hasRoom(for: topic.count + payload.count), "no room in the delivery buffer")
+    guard hasRoom(for: topic.count + payload.count) else {
+      return appendApart(
+        origin: origin, sequence: sequence, level: level, isTagged: isTagged, hops: hops, arrival,
+        topic: topic, payload: payload)
+    }
     if let source = topic.baseAddress {
       UnsafeMutableRawPointer(storage.pointer(at: bytesUsed)).copyMemory(from: source, byteCount: topic.count)
     }

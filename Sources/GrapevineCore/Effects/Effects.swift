@@ -17,6 +17,8 @@ public struct Effects: ~Copyable {
   public internal(set) var outcomes: [DirectOutcome] = []
   /// Updates on large messages, in order.
   public internal(set) var transfers: [TransferUpdate] = []
+  /// Whether `transfers` also reports the completion of long messages, which are no transfers.
+  package var reportsLongMessages = false
   /// Facts with unverified signatures. The driver verifies them and returns them to the node; see
   /// `Node.settleFacts`.
   public internal(set) var facts: [SignedFact] = []
@@ -38,9 +40,14 @@ public struct Effects: ~Copyable {
 
   /// Creates an empty sink with buffers of the default size for `configuration`.
   public init(for configuration: Configuration) {
+    self.init(for: configuration, datagrams: DatagramBuffer(datagramLimit: configuration.datagramLimit))
+  }
+
+  /// The same with a given buffer for datagrams.
+  package init(for configuration: Configuration, datagrams: consuming DatagramBuffer) {
     let valueLimit = configuration.tuples?.valueLimit ?? 0
     self.init(
-      datagrams: DatagramBuffer(datagramLimit: configuration.datagramLimit), deliveries: DeliveryBuffer(),
+      datagrams: datagrams, deliveries: DeliveryBuffer(),
       changes: ChangeBuffer(bytes: max(1 << 20, 4 * (valueLimit + 256))))
   }
 

@@ -23,6 +23,13 @@ public final class LargeContent: @unchecked Sendable {
     base.copyMemory(from: source, byteCount: bytes.count)
   }
 
+  /// Copies a payload of the log. Such payloads are short, so a lack of memory is as fatal as for an array.
+  init(_ payload: UnsafeRawBufferPointer) {
+    base = ZeroedMemory.allocate(bytes: Self.margin + payload.count) + Self.margin
+    count = payload.count
+    UnsafeMutableRawBufferPointer(start: base, count: count).copyMemory(from: payload)
+  }
+
   /// Allocates `count` bytes, which become resident as they are written; returns nil when that fails.
   init?(count: Int) {
     guard count > 0, let memory = ZeroedMemory.tryAllocate(bytes: Self.margin + count) else { return nil }

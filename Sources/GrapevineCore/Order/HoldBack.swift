@@ -13,8 +13,8 @@ struct OrderScan: BitwiseCopyable {
   var end: UInt32 = 0
   var isPastPredecessor = false
   var isCausal = false
-  /// Whether some dependencies were discarded before this node joined, and will never arrive.
-  var namesHistory = false
+  /// Whether some dependencies were lost, or discarded before this node joined, and will never arrive.
+  var namesMissing = false
 
   init() {}
 
@@ -53,7 +53,7 @@ struct HeldMessage: BitwiseCopyable {
   var arrival = Arrival()
   /// Whether its topic has no subscription here. It is held without its body, to order later messages.
   var isGhost = false
-  /// Whether it announces a large message, and also waits for the complete content.
+  /// Whether its body is held apart: that of a long message, or the content of a large one, which it also waits for.
   var isLarge = false
   /// Whether it is released although dependencies are missing.
   var isForced = false
@@ -120,11 +120,14 @@ struct HoldBack: ~Copyable {
     return hash.finish()
   }
 
-  func contains(_ origin: UInt64, _ sequence: UInt64) -> Bool {
-    guard count > 0 else { return false }
-    return byName.find(hash(origin, sequence)) { place in
-      messages[place].sequence == sequence && messages[place].origin == origin
-    } != nil
+  func contains(_ origin: UInt64, _ sequence: UInt64) -> Bool { place(of: (origin, sequence)) != nil }
+
+  /// Returns the index of a message; nil when it is not held.
+  func place(of name: MessageName) -> Int? {
+    guard count > 0 else { return nil }
+    return byName.find(hash(name.origin, name.sequence)) { place in
+      messages[place].sequence == name.sequence && messages[place].origin == name.origin
+    }
   }
 
   /// Returns the number of a held message of `origin` before `sequence`; nil when there is none.

@@ -49,11 +49,14 @@ extension Node {
   }
 
   /// Sends a message with a topic or an order. Dependencies that do not fit are sent ahead in barriers.
+  ///
+  /// - Parameter isLong: Whether the body may exceed a datagram, up to `Configuration.loggedLimit`.
   mutating func send(
     _ body: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, _ wanted: MessageOrder,
-    _ level: DeliveryLevel = .reliable, isTagged: Bool, isUrgent: Bool = false, now: Instant
+    _ level: DeliveryLevel = .reliable, isTagged: Bool, isUrgent: Bool = false, isLong: Bool = false,
+    now: Instant
   ) throws(BroadcastError) -> UInt64 {
-    let limit = order.bodyLimit(topic)
+    let limit = isLong ? configuration.loggedLimit : order.bodyLimit(topic)
     guard body.count <= limit else { throw .tooLarge(limit: limit) }
     guard level == .reliable || wanted == .unordered else { throw .unordered }
     if wanted == .causal { order.forgetGone(broadcasts.streams) }
@@ -71,7 +74,9 @@ extension Node {
     _ message: WrittenMessage, _ level: DeliveryLevel, isUrgent: Bool = false, now: Instant
   ) throws(BroadcastError) -> UInt64 {
     let sequence = try broadcasts.broadcast(
-      message.payload, level: level, isTagged: true, isUrgent: isUrgent, links, now: now, counters: &counters)
+      message.payload, level: level, isTagged: true, isUrgent: isUrgent, long: message.longBody, links,
+      now: now,
+      counters: &counters)
     order.didSend(message, as: sequence)
     counters.orderBytesSent &+= UInt64(message.overhead)
     return sequence

@@ -49,6 +49,20 @@ extension OrderKeeper {
     }
   }
 
+  /// The index of the long message that has been held longest.
+  var oldestLong: Int? { contents.first { $0.longBytes > 0 }.flatMap { held.place(of: $0.name) } }
+
+  /// Keeps the body of a long message that is held back; returns whether there was room.
+  mutating func holdBody(of message: OrderedMessage, _ name: MessageName) -> Bool {
+    let count = message.body.count
+    guard longBytes + count <= longLimit else { return false }
+    contents.append(
+      SettledContent(
+        name: name, content: LargeContent(message.body), isTagged: message.isTagged, longBytes: count))
+    longBytes += count
+    return true
+  }
+
   /// Returns the content of a message that is complete or lost; nil while it is pending.
   private func settledContent(_ name: MessageName) -> SettledContent? { contents.first { $0.name == name } }
 
@@ -65,7 +79,10 @@ extension OrderKeeper {
   }
 
   /// Removes the content of a message that was delivered or is unwanted.
-  private mutating func dropContent(_ name: MessageName) { contents.removeAll { $0.name == name } }
+  private mutating func dropContent(_ name: MessageName) {
+    guard let index = contents.firstIndex(where: { $0.name == name }) else { return }
+    longBytes -= contents.remove(at: index).longBytes
+  }
 
   /// Delivers a held large message, or reports a gap if its content is lost or still pending. Call only when
   /// there is room for it.

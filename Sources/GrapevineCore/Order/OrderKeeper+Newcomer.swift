@@ -28,8 +28,9 @@ extension OrderKeeper {
 
   /// Records the release of a causal message, whose missing dependencies were all reported.
   mutating func didGoOn(_ name: MessageName, _ streams: borrowing StreamTable) {
-    guard !history.isEmpty, let place = place(of: name.origin, in: streams) else { return }
+    guard !history.isEmpty || hasLost, let place = place(of: name.origin, in: streams) else { return }
     history.note(name.sequence, at: place)
+    if hasLost, name.sequence > givenUp[place] { losses[place].isPassed = true }
   }
 
   /// Records messages of a stream as history. Messages that depend on them wait for all that neighbours have

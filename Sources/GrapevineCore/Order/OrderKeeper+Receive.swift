@@ -31,19 +31,24 @@ extension OrderKeeper {
       let awaited = obstacle(of: source.name, payload, &scan, streams)
         ?? (awaitsContent ? Self.content(of: source.name) : nil)
     {
-      let bytes = isWanted ? payload : UnsafeRawBufferPointer(rebasing: payload[..<message.headLength])
-      if held.hasRoom(for: bytes.count) {
+      // A long body is held apart, as the content of a large message is: a few would fill the buffer.
+      let isLong = isWanted && payload.count > payloadLimit
+      let bytes =
+        isWanted && !isLong ? payload : UnsafeRawBufferPointer(rebasing: payload[..<message.headLength])
+      if held.hasRoom(for: bytes.count), !isLong || holdBody(of: message, source.name) {
         var new = HeldMessage(source)
-        (new.scan, new.isGhost, new.isLarge) = (scan, !isWanted, awaitsContent)
+        (new.scan, new.isGhost, new.isLarge) = (scan, !isWanted, awaitsContent || isLong)
         held.hold(new, bytes, awaiting: awaited, now: now)
         // A message that waits only for its own content is not out of order.
         if awaited.sequence != Self.content(of: source.name).sequence { counters.heldBack &+= 1 }
         return true
       }
-      guard makeRoom(for: source.name.origin, bytes.count, streams, counters: &counters, into: &effects)
-      else { return false }
+      let victim =
+        held.hasRoom(for: bytes.count)
+        ? oldestLong : held.victim(for: source.name.origin, length: bytes.count)
+      guard makeRoom(releasing: victim, streams, counters: &counters, into: &effects) else { return false }
     }
-    if scan.namesHistory {
+    if scan.namesMissing {
       guard hasRoom(for: message, isWanted, in: effects) else { return false }
       reportGaps(
         of: message, source.name, isForced: false, streams, counters: &counters, into: &effects)
@@ -92,7 +97,7 @@ extension OrderKeeper {
 
   /// Whether a message fits into the delivery buffer, or is unwanted.
   func hasRoom(for message: OrderedMessage, _ isWanted: Bool, in effects: borrowing Effects) -> Bool {
-    !isWanted || effects.deliveries.hasRoom(for: message.body.count + message.topic.count)
+    !isWanted || effects.deliveries.accepts(message.body.count + message.topic.count)
   }
 
   /// Records a delivered causal message as a dependency of our next one, in place of its own dependencies.

@@ -19,7 +19,12 @@ extension OrderKeeper {
     let origin = streams[lost.place].origin
     claim(lost.place, for: origin)
     givenUp[lost.place] = max(givenUp[lost.place], lost.range.upperBound)
-    if lost.isHistory { didForget(lost.range, at: lost.place, streams) }
+    if lost.isHistory {
+      didForget(lost.range, at: lost.place, streams)
+    } else {
+      let first = losses[lost.place].first
+      (hasLost, losses[lost.place]) = (true, StreamLosses(first: first > 0 ? first : lost.range.lowerBound))
+    }
     guard held.count > 0 else { return }
     held.wake(origin: origin, through: streams[lost.place].floor)
     releaseReady(streams, counters: &counters, into: &effects)
@@ -68,7 +73,7 @@ extension OrderKeeper {
       if retryAt == .never { retryAt = Instant() }
       return false
     }
-    if waiting.isForced || scan.namesHistory {
+    if waiting.isForced || scan.namesMissing {
       reportGaps(
         of: message, waiting.name, isForced: waiting.isForced, streams, counters: &counters, into: &effects)
     }
@@ -83,15 +88,15 @@ extension OrderKeeper {
     return true
   }
 
-  /// Makes room for a message of `origin`: releases the oldest message of the origin with the largest share.
+  /// Makes room for a message: releases a held one, if there is any.
   ///
   /// - Returns: Whether it made progress, which needs room in the application's buffer.
   mutating func makeRoom(
-    for origin: UInt64, _ length: Int, _ streams: borrowing StreamTable, counters: inout Counters,
+    releasing victim: Int?, _ streams: borrowing StreamTable, counters: inout Counters,
     into effects: inout Effects
   ) -> Bool {
     // Ready messages are delivered first.
-    guard retryAt == .never, held.ready == nil, let victim = held.victim(for: origin, length: length) else {
+    guard retryAt == .never, held.ready == nil, let victim else {
       return false
     }
     return goOn(victim, streams, counters: &counters, into: &effects)
@@ -115,7 +120,7 @@ extension OrderKeeper {
   /// depend on, and few enough that a forged message cannot bury the reports of others.
   private static var namesLimit: Int { 8 }
 
-  /// Reports a released message's missing dependencies, and those discarded before this node joined. The
+  /// Reports a released message's missing or lost dependencies, and those discarded before this node joined. The
   /// newest of an origin stands for all earlier ones.
   mutating func reportGaps(
     of message: OrderedMessage, _ name: MessageName, isForced: Bool, _ streams: borrowing StreamTable,
@@ -136,12 +141,14 @@ extension OrderKeeper {
       }
     }
     if isForced, let before = predecessor(message.predecessor, of: name, streams) { add(before) }
+    if isCausal, let before = lostPredecessor(message.predecessor, of: name, streams) { add(before) }
     if isCausal, let before = forgottenPredecessor(message.predecessor, of: name, streams) {
       namesForgotten = true
       if let last = newHistory(of: before.origin, streams) { forgotten.append(last) }
     }
     message.forEachDependency { origin, sequence in
       if isForced, let one = pending((origin, sequence), streams) { add(one) }
+      if isLost((origin, sequence), streams) { add((origin, sequence)) }
       if isHistory((origin, sequence), streams) {
         namesForgotten = true
         if let last = newHistory(of: origin, streams) { forgotten.append(last) }

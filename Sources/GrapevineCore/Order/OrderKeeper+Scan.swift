@@ -10,7 +10,10 @@ extension OrderKeeper {
       if let before = predecessor(scan.predecessor, of: name, streams) { return before }
       if scan.isCausal, forgottenPredecessor(scan.predecessor, of: name, streams) != nil {
         if history.isCatchingUp { return historyName }
-        scan.namesHistory = true
+        scan.namesMissing = true
+      }
+      if scan.isCausal, lostPredecessor(scan.predecessor, of: name, streams) != nil {
+        scan.namesMissing = true
       }
       scan.isPastPredecessor = true
     }
@@ -23,8 +26,9 @@ extension OrderKeeper {
       if let awaited = pending(dependency, streams) { return awaited }
       if isHistory(dependency, streams) {
         if history.isCatchingUp { return historyName }
-        scan.namesHistory = true
+        scan.namesMissing = true
       }
+      if isLost(dependency, streams) { scan.namesMissing = true }
       scan.position = UInt32(truncatingIfNeeded: start + cursor.offset)
     }
     return nil
@@ -65,6 +69,28 @@ extension OrderKeeper {
     default:
       return pending((name.origin, name.sequence &- (predecessor &- 1)), streams)
     }
+  }
+
+  /// Whether a gap event named a message, or messages of its origin before and after it. Its dependencies are unknown, so a
+  /// causal message that follows it may pass them.
+  mutating func isLost(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
+    guard hasLost, let place = place(of: name.origin, in: streams), losses[place].first > 0 else {
+      return false
+    }
+    return losses[place].first <= name.sequence && name.sequence <= givenUp[place]
+  }
+
+  /// Returns the predecessor from the same origin if it was lost; otherwise nil.
+  mutating func lostPredecessor(
+    _ predecessor: UInt64, of name: MessageName, _ streams: borrowing StreamTable
+  ) -> MessageName? {
+    guard hasLost, predecessor != OrderedMessage.Predecessor.none,
+      let place = place(of: name.origin, in: streams)
+    else { return nil }
+    let isForAll = predecessor == OrderedMessage.Predecessor.everything
+    guard !isForAll || !losses[place].isPassed else { return nil }
+    let before = (name.origin, isForAll ? givenUp[place] : name.sequence &- (predecessor &- 1))
+    return before.1 < name.sequence && isLost(before, streams) ? before : nil
   }
 
   /// Returns the predecessor from the same origin if it was discarded before this node joined; otherwise nil.

@@ -4,6 +4,8 @@
 struct WrittenMessage {
   /// Its bytes, valid until the next one is written.
   var payload: UnsafeRawBufferPointer
+  /// The body of a long message, which follows `payload` and was not copied.
+  var longBody: UnsafeRawBufferPointer?
   var order: MessageOrder
   /// The hash of its topic; nil for a barrier.
   var topic: UInt64?
@@ -17,6 +19,12 @@ extension OrderKeeper {
   /// Returns the maximum length of the body of a message with a topic or an order.
   func bodyLimit(_ topic: UnsafeRawBufferPointer) -> Int {
     payloadLimit - OrderedMessage.headLimit - topic.count
+  }
+
+  /// Returns the bytes of a datagram that a body takes from its head. A long one takes those of the announcement that stands
+  /// in for it where a neighbour accepts no slices.
+  private func share(ofBody length: Int, _ topic: UnsafeRawBufferPointer) -> Int {
+    length <= bodyLimit(topic) ? length : Announcement.byteCount
   }
 
   /// Encodes a message. A causal one includes all dependencies that fit.
@@ -45,7 +53,7 @@ extension OrderKeeper {
   func writeBarrier(
     before length: Int, topic: UnsafeRawBufferPointer, as sequence: UInt64
   ) -> WrittenMessage? {
-    let used = length + OrderedMessage.headLimit + topic.count
+    let used = share(ofBody: length, topic) + OrderedMessage.headLimit + topic.count
     guard dependenciesFitting(in: payloadLimit - used + 1) < past.count else { return nil }
     var barrier = OrderedMessage()
     barrier.order = .causal
@@ -64,12 +72,13 @@ extension OrderKeeper {
   private func write(
     _ message: OrderedMessage, _ body: UnsafeRawBufferPointer, _ topic: UInt64?
   ) -> WrittenMessage {
+    let isLong = body.count > bodyLimit(message.topic)
     var writer = Writer(
       UnsafeMutableRawBufferPointer(start: scratch.pointer(at: 0), count: payloadLimit))
     message.writePrefix(to: &writer)
     var named = 0
     if message.order == .causal {
-      named = dependenciesFitting(in: writer.remaining - body.count)
+      named = dependenciesFitting(in: writer.remaining - share(ofBody: body.count, message.topic))
       writer.writeVariable(UInt64(named))
       for step in 0..<named {
         let name = dependency(past.count - 1 - step)
@@ -78,9 +87,10 @@ extension OrderKeeper {
       }
     }
     let overhead = message.order == .unordered ? 0 : writer.count - message.topicBytes
-    writer.write(body)
+    if !isLong { writer.write(body) }
     return WrittenMessage(
-      payload: writer.written(from: 0), order: message.order, topic: topic, named: named, overhead: overhead)
+      payload: writer.written(from: 0), longBody: isLong ? body : nil, order: message.order, topic: topic,
+      named: named, overhead: overhead)
   }
 
   /// Returns how many dependencies, from the last one backwards, fit into `room` bytes with their count.

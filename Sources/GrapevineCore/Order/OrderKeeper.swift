@@ -10,12 +10,22 @@
 // implies that all earlier messages of subscribed topics were delivered. This follows by induction along the
 // dependencies, which point to messages sent earlier.
 
-/// A held large message whose content is complete or lost.
+/// The body of a held long message, or the content of a held large one that is complete or lost.
 struct SettledContent {
   var name: MessageName
   /// The complete content; nil when it is lost.
   var content: LargeContent?
   var isTagged: Bool
+  /// Its bytes that count towards `OrderKeeper.longLimit`; transfers count those of large messages.
+  var longBytes: Int = 0
+}
+
+/// The messages of a stream that gap events named: those from `first` to the highest abandoned one, some of which arrived.
+struct StreamLosses: BitwiseCopyable {
+  /// 0 for none.
+  var first: UInt64 = 0
+  /// Whether a causal message after them was released. Its successors follow no loss that is not reported.
+  var isPassed = false
 }
 
 /// A node's subscriptions, its held-back messages, and the dependencies of the next messages that it sends.
@@ -29,13 +39,20 @@ struct OrderKeeper: ~Copyable {
   var held: HoldBack
   var past: CausalPast
   var tails = TopicTails()
-  /// By stream index: the origin that the other tables describe, and the highest abandoned sequence number.
+  /// By stream index: the origin that the other tables describe, the highest abandoned sequence number, and the messages
+  /// that gap events named.
   private let origins: FixedTable<UInt64>
   let givenUp: FixedTable<UInt64>
+  let losses: FixedTable<StreamLosses>
+  /// Whether any stream has had a gap.
+  var hasLost = false
   /// Messages that were discarded everywhere before this node joined.
   var history: OrderHistory
-  /// Held large messages whose content is complete or lost.
+  /// The bodies of held messages that exceed a datagram.
   var contents: [SettledContent] = []
+  /// The bytes of long messages among these, and their limit.
+  var longBytes: Int = 0
+  let longLimit: Int
   let patience: Nanoseconds
   /// The buffer for encoding an outgoing message.
   let scratch: FixedTable<UInt8>
@@ -61,17 +78,20 @@ struct OrderKeeper: ~Copyable {
     past = CausalPast(streams: configuration.streamCapacity)
     origins = FixedTable(count: configuration.streamCapacity)
     givenUp = FixedTable(count: configuration.streamCapacity)
+    losses = FixedTable(count: configuration.streamCapacity)
     history = OrderHistory(streams: configuration.streamCapacity)
     patience = configuration.order.patience.asNanoseconds
+    longLimit = configuration.partialBytes
     scratch = FixedTable(rarelyWritten: configuration.payloadLimit)
   }
 
   /// Returns the size of the full tables in bytes.
   static func bytes(_ configuration: Configuration) -> Int {
     let (rules, streams) = (configuration.order, configuration.streamCapacity)
-    return HoldBack.bytes(rules) + CausalPast.bytes(streams: streams) + 16 * streams
+    return HoldBack.bytes(rules) + CausalPast.bytes(streams: streams)
+      + (16 + MemoryLayout<StreamLosses>.stride) * streams
       + OrderHistory.bytes(streams: streams) + TopicTails.bytes + TopicSet.bytes(limit: rules.topics)
-      + configuration.payloadLimit
+      + configuration.payloadLimit + configuration.partialBytes
   }
 
   /// Returns the index of an origin's reliable stream, nil when there is none. Resets the index's state if it
@@ -86,6 +106,7 @@ struct OrderKeeper: ~Copyable {
     guard origins[place] != origin else { return }
     past.forget(place)
     givenUp[place] = 0
+    if hasLost { losses[place] = StreamLosses() }
     history.forget(place)
     origins[place] = origin
   }

@@ -9,8 +9,11 @@ struct Stream: BitwiseCopyable {
   var isIncomplete = false
   /// Whether a request for missing messages is pending.
   var isRequestDue = false
-  /// Whether an earlier run of this node received messages of it. Then missing messages are losses from the start.
-  var isRecalled = false
+  /// Whether an earlier run of this node received messages of it that lie beyond the window; see `RecalledRanges`.
+  var hasRecalled = false
+  /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones
+  /// would use it up each time, and neighbours would stop waiting for a member whose floor stands still.
+  var isNextDeferred = false
   /// The slot on which the last new message was received.
   var parent: UInt8 = MessageLog.ownSource
   /// The slot to which the last request was sent, and the number of consecutive failed requests.

@@ -255,12 +255,11 @@ extension StreamTable {
     place(of: origin, .reliable).map { streams[$0].floor } ?? rememberedFloor(origin, .reliable)
   }
 
-  /// Whether a message was received or skipped, by the lower 32 bits of its number. They stand for the number
-  /// nearest to the floor.
-  func hasTaken(_ number: UInt32, of origin: UInt64) -> Bool {
+  /// Returns the number of an origin's message from its lower 32 bits: the one nearest to the floor.
+  func sequence(_ number: UInt32, of origin: UInt64) -> UInt64 {
     let floor = floor(of: origin)
     let distance = Int64(Int32(bitPattern: number &- UInt32(truncatingIfNeeded: floor)))
-    return hasTaken((origin, floor &+ UInt64(bitPattern: distance)))
+    return floor &+ UInt64(bitPattern: distance)
   }
 
   /// Whether a neighbour is known to have a message and all before it.

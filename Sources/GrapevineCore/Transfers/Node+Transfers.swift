@@ -21,12 +21,10 @@ extension Node {
     guard topic.count <= OrderedMessage.topicLimit else { throw .topicTooLong }
     guard transfers.isEnabled else { throw .tooLarge(limit: configuration.payloadLimit) }
     guard content.count <= transfers.limit else { throw .tooLarge(limit: transfers.limit) }
+    let head = nextHead(length: content.count)
+    guard transfers.hasRoom(for: head) else { throw .wouldBlock }
     var announcement = Announcement(
-      head: TransferHead(
-        origin: identity.value, number: 0, length: UInt32(truncatingIfNeeded: content.count),
-        unit: transfers.unit),
-      isTagged: isTagged && content.bytes.first != 0, checksum: content.checksum)
-    guard transfers.hasRoom(for: announcement.head) else { throw .wouldBlock }
+      head: head, isTagged: isTagged && content.bytes.first != 0, checksum: content.checksum)
     announcement.sequence = try announcement.withPayload { payload throws(BroadcastError) in
       guard topic.isEmpty, order == .unordered else {
         return try send(payload, topic: topic, order, isTagged: true, now: now)
@@ -34,8 +32,35 @@ extension Node {
       return try broadcasts.broadcast(
         payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
     }
-    _ = transfers.start(content, announcement, routes, now: now, counters: &counters, into: &effects)
+    let hasStarted = transfers.start(
+      content, announcement, routes, now: now, counters: &counters, into: &effects)
+    assert(hasStarted, "there was room for the transfer")
     return TransferID(origin: identity, sequence: announcement.sequence)
+  }
+
+  /// Returns the head of this node's next transfer.
+  private func nextHead(length: Int) -> TransferHead {
+    TransferHead(
+      origin: identity.value, number: UInt32(truncatingIfNeeded: broadcasts.nextSequence),
+      length: UInt32(truncatingIfNeeded: length), unit: transfers.unit)
+  }
+
+  /// Broadcasts a copy of a payload as a transfer; returns its number.
+  @inline(never)
+  package mutating func transfer(
+    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, order: MessageOrder, isTagged: Bool,
+    now: Instant, into effects: inout Effects
+  ) throws(BroadcastError) -> UInt64 {
+    let limit = transfers.isEnabled ? transfers.limit : configuration.payloadLimit
+    guard payload.count <= limit else { throw .tooLarge(limit: limit) }
+    let head = nextHead(length: payload.count)
+    // Before the copy, since the caller retries.
+    guard lifecycle != .connected || transfers.hasRoom(for: head),
+      let content = LargeContent(copying: payload)
+    else { throw .wouldBlock }
+    return try broadcast(
+      large: content, topic: topic, order: order, isTagged: isTagged, now: now, into: &effects
+    ).sequence
   }
 
   /// Cancels a large message. One of this node is withdrawn everywhere where it is not complete yet; of one of another
@@ -75,13 +100,16 @@ extension Node {
     _ kind: UInt8, _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
     let head = try TransferHead(from: &cursor)
-    let isSettled =
-      transfers.place(of: head.origin, head.number) == nil
-      && broadcasts.streams.hasTaken(head.number, of: head.origin)
-      && !transfers.isWaiting(head.origin, head.number)
+    var status = TransferReply.Status.unknown
+    if transfers.place(of: head.origin, head.number) == nil, !transfers.isWaiting(head.origin, head.number),
+      broadcasts.streams.hasTaken((head.origin, broadcasts.streams.sequence(head.number, of: head.origin)))
+    {
+      let index = longEntry(for: head)
+      status = index == nil ? .gone : .logged
+      if let index, kind == MessageKind.want { offer(index, to: slot, now: now) }
+    }
     return try transfers.onLinkMessage(
-      kind, head, from: slot, &cursor, isSettled: isSettled, routes, now: now, counters: &counters,
-      into: &effects)
+      kind, head, from: slot, &cursor, status: status, routes, now: now, counters: &counters, into: &effects)
   }
 
   /// Delivers large messages with a topic or an order at their position among the others.

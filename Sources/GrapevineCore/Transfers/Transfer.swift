@@ -141,6 +141,10 @@ final class Transfer {
 
   /// Links that belonged to the tree when it began.
   var tree: SlotSet = []
+  /// Neighbours that it is kept for: those that were there when it began, and those that asked for it.
+  var audience: SlotSet = []
+  /// Neighbours that have reported how much of it they have.
+  var answered: SlotSet = []
   /// Neighbours that asked for it.
   var wanting: SlotSet = []
   /// Neighbours that want no more of it.
@@ -187,6 +191,8 @@ final class Transfer {
   var wasUnannounced = false
   /// Own: every neighbour has it, and that was reported.
   var isHandedOver = false
+  /// When a neighbour last reported to have all of it.
+  var confirmedAt: Instant?
   /// Hundredths of it that were reported to the application, and sixteenths reported to the parent.
   var toldShare = 0
   var toldParent = 0
@@ -199,6 +205,15 @@ final class Transfer {
   }
 
   var received: Int { store?.count ?? 0 }
+
+  /// The neighbours that it is kept for, and that still lack it.
+  var fetchers: SlotSet { audience - satisfied - gone }
+
+  /// Whether its announcement had waited in a log, perhaps for longer than anybody has kept the content.
+  var isLate: Bool { announcement.map { $0.arrival.sentAt.units(until: startedAt) > 0 } ?? false }
+
+  /// Whether it was announced, and fragments are missing.
+  var isAwaited: Bool { announcement != nil && (phase == .waiting || phase == .receiving) }
 
   /// Whether the application is still to receive it.
   var awaitsDelivery: Bool { phase == .waiting || phase == .receiving || isUndelivered }
@@ -236,7 +251,7 @@ final class Transfer {
   func forget(_ slot: Int) {
     for path in [
       \Transfer.tree, \.wanting, \.stopped, \.satisfied, \.gone, \.owesStop, \.owesHave,
-      \.asksHave, \.owesWant, \.tried,
+      \.asksHave, \.owesWant, \.tried, \.audience, \.answered,
     ] { self[keyPath: path].remove(slot) }
     if parent == slot { parent = nil }
     links[slot] = TransferLink()

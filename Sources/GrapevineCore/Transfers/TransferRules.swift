@@ -1,6 +1,6 @@
 // The limits and times of large messages.
 
-/// The parameters of transfers: messages longer than a datagram, which travel as fragments.
+/// The parameters of transfers: messages that are too long for the log, which travel as fragments.
 public struct TransferRules: Sendable, Equatable {
   /// The longest message, direct ones included, in bytes; 64 KiB to 1 GiB. Members refuse longer ones, so all should
   /// have the same.
@@ -10,8 +10,8 @@ public struct TransferRules: Sendable, Equatable {
 
   /// Bytes of messages held at most, own ones, those under way and those kept for late neighbours; no less than `limit`.
   ///
-  /// When they are used up, messages that are only kept are forgotten, oldest first. When that is not enough, an own
-  /// message is refused with `wouldBlock`, and one of another member waits until there is room, counted in
+  /// When they are used up, messages that no neighbour still fetches are forgotten, oldest first. When that is not
+  /// enough, an own message is refused with `wouldBlock`, and one of another member waits until there is room, counted in
   /// `Counters.transfersRefused`. One origin uses at most half of them, or one message of `limit`. Memory becomes
   /// resident as fragments arrive. Long direct messages may use as much again in each direction.
   ///
@@ -24,7 +24,8 @@ public struct TransferRules: Sendable, Equatable {
   /// Default: 30 s, chosen here: longer than links need to notice a failure and to be replaced.
   public var linger = Duration.seconds(30)
 
-  /// Time without any new fragment after which a message is dropped and reported as failed.
+  /// Time without any new fragment after which a message is dropped and reported as failed. A neighbour that makes
+  /// no progress for so long is no longer waited for.
   ///
   /// Default: 30 s, chosen here: as long as neighbours keep a message.
   public var patience = Duration.seconds(30)

@@ -16,7 +16,7 @@ public struct TransferID: Hashable, Sendable {
 
 /// Why a large message did not become complete.
 public enum TransferFailure: UInt8, Sendable {
-  /// No neighbour brought any of it for `TransferRules.patience`.
+  /// The neighbours no longer have it, or none brought any of it for `TransferRules.patience`.
   case unavailable
   /// Its bytes were damaged, and damaged again when they were fetched once more.
   case damaged

@@ -4,7 +4,7 @@ extension Transfers {
   /// Announcements that wait at most, and those of one origin. Chosen here: more than a datagram holds.
   private static var waitingLimit: Int { 128 }
   private static var waitingOfOne: Int { 64 }
-  /// How often those that wait are looked at. Chosen here.
+  /// How often those that wait are looked at, besides when an entry becomes free. Chosen here.
   private static var admitDelay: Nanoseconds { 250_000_000 }
 
   /// Whether another announcement of an origin could wait.
@@ -30,15 +30,19 @@ extension Transfers {
     guard !onAnnouncement(announcement, routes, now: now, counters: &counters, into: &effects) else { return }
     counters.transfersRefused &+= 1
     waiting.append(announcement)
+    waiting[waiting.count - 1].hasWaited = true
     admitAt = min(admitAt, now + Self.admitDelay)
   }
+
+  /// Schedules the announcements that wait, since an entry has become free.
+  mutating func didMakeRoom(now: Instant) { if !waiting.isEmpty { admitAt = now } }
 
   /// Admits the queued announcements for which there is room.
   mutating func admitWaiting(
     _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     guard now >= admitAt else { return }
-    let candidates = waiting
+    let candidates = waiting.sorted { $0.sequence < $1.sequence }
     waiting.removeAll(keepingCapacity: true)
     for announcement in candidates
     where !onAnnouncement(announcement, routes, now: now, counters: &counters, into: &effects) {
@@ -88,7 +92,7 @@ extension Transfers {
     }
     guard Int(announcement.length) <= limit else {
       counters.transfersRefused &+= 1
-      effects.transfers.append(.failed(id, .noMemory))
+      report(.noMemory, of: announcement, counters: &counters, into: &effects)
       noteLost(id)
       lose(announcement)
       return true
@@ -98,7 +102,8 @@ extension Transfers {
       remove(place)
       found = nil
     }
-    guard
+    // Its fragments may have an entry already, which counts towards its origin's share from now on.
+    guard isInTurn(announcement), found == nil || hasPlace(for: announcement.head, isAnnounced: true),
       let place = found ?? add(announcement.head, isOwn: false, isAnnounced: true, now: now),
       let transfer = places[place]
     else { return false }
@@ -118,8 +123,15 @@ extension Transfers {
     }
     if transfer.received == transfer.count {
       complete(transfer, routes, now: now, counters: &counters, into: &effects)
+    } else if transfer.received == 0, transfer.isLate || announcement.hasWaited {
+      ask(routes.up, about: transfer, routes)
     }
     return true
+  }
+
+  /// Whether no earlier message of its origin waits. Later ones would use up the entries, and then wait for that one.
+  private func isInTurn(_ announcement: Announcement) -> Bool {
+    !waiting.contains { $0.origin == announcement.origin && $0.sequence < announcement.sequence }
   }
 
   /// Large messages that were announced and not delivered.

@@ -30,5 +30,6 @@ extension Transfers {
     guard let transfer = places[place], transfer.isHeldBack else { return }
     (transfer.isUndelivered, transfer.isHeldBack) = (false, false)
     schedule(transfer, at: max(now, transfer.endsAt))
+    didMakeRoom(now: now)
   }
 }

@@ -3,13 +3,15 @@
 extension Transfers {
   /// Reads the rest of a message about a transfer.
   ///
-  /// - Parameter isSettled: Whether the transfer is not known because it has ended already.
+  /// - Parameter status: What the node knows of the message, in case the transfer is not in the table.
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onLinkMessage(
-    _ kind: UInt8, _ head: TransferHead, from slot: Int, _ cursor: inout Cursor, isSettled: Bool,
+    _ kind: UInt8, _ head: TransferHead, from slot: Int, _ cursor: inout Cursor,
+    status: TransferReply.Status,
     _ routes: Routes, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Bool {
+    let status = isRefused(head) && status == .unknown ? .gone : status
     switch kind {
     case MessageKind.fragment:
       let index = Int(try cursor.read(UInt32.self))
@@ -18,7 +20,7 @@ extension Transfers {
       counters.fragmentsReceived &+= 1
       guard
         let transfer = try admit(
-          head, from: slot, isSettled: isSettled, routes, now: now, counters: &counters, into: &effects)
+          head, from: slot, status: status, routes, now: now, counters: &counters, into: &effects)
       else { return true }
       onFragment(transfer, index, bytes, from: slot, routes, now: now, counters: &counters, into: &effects)
     case MessageKind.parity:
@@ -31,11 +33,12 @@ extension Transfers {
       counters.parityReceived &+= 1
       guard
         let transfer = try admit(
-          head, from: slot, isSettled: isSettled, routes, now: now, counters: &counters, into: &effects)
+          head, from: slot, status: status, routes, now: now, counters: &counters, into: &effects)
       else { return true }
       onParity(transfer, block, row, bytes, from: slot, routes, now: now, counters: &counters, into: &effects)
     case MessageKind.want:
       try onWant(head, from: slot, &cursor, routes, now: now)
+      if status == .gone, place(of: head.origin, head.number) == nil { reply(status, about: head, to: slot) }
     case MessageKind.stop:
       guard let transfer = try known(head) else { return true }
       transfer.stopped.insert(slot)
@@ -45,11 +48,8 @@ extension Transfers {
       let held = try cursor.read(UInt32.self)
       let flags = try cursor.read(UInt8.self)
       guard Int(held) <= head.count else { throw .outOfRange }
-      if flags & TransferHave.asks != 0, place(of: head.origin, head.number) == nil,
-        isRefused(head) || isSettled
-      {
-        // Neighbours that wait for this node learn that it will not send it.
-        refuse(head, slot, forGood: true)
+      if flags & TransferHave.asks != 0, status != .unknown, place(of: head.origin, head.number) == nil {
+        reply(status, about: head, to: slot)
       }
       try onHave(
         head, held: held, flags: flags, from: slot, routes, now: now, counters: &counters, into: &effects)
@@ -67,7 +67,7 @@ extension Transfers {
 
   /// Returns the transfer that a fragment belongs to, which may be the first of it; nil when it is refused.
   private mutating func admit(
-    _ head: TransferHead, from slot: Int, isSettled: Bool, _ routes: Routes, now: Instant,
+    _ head: TransferHead, from slot: Int, status: TransferReply.Status, _ routes: Routes, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) -> Transfer? {
     if let transfer = try known(head) {
@@ -79,19 +79,18 @@ extension Transfers {
       begin(transfer, routes, now: now)
       return transfer
     }
-    let isRefused = isRefused(head) || isSettled
-    guard !isRefused, head.origin != identity,
+    guard status == .unknown, head.origin != identity,
       let place = add(head, isOwn: false, isAnnounced: false, now: now),
       let transfer = places[place]
     else {
       counters.fragmentsUnwanted &+= 1
-      refuse(head, slot, forGood: isRefused && head.origin != identity)
+      reply(head.origin == identity && status == .gone ? .unknown : status, about: head, to: slot)
       return nil
     }
     guard allocate(transfer) else {
       remove(place)
       counters.fragmentsUnwanted &+= 1
-      refuse(head, slot, forGood: false)
+      reply(.unknown, about: head, to: slot)
       return nil
     }
     begin(transfer, routes, now: now)
@@ -101,10 +100,13 @@ extension Transfers {
   /// Whether no message like it is ever accepted here.
   private func isRefused(_ head: TransferHead) -> Bool { !isEnabled || Int(head.length) > limit }
 
-  private mutating func refuse(_ head: TransferHead, _ slot: Int, forGood: Bool) {
-    peers[slot].refusal = head
+  /// Schedules the answer about a transfer that is not in the table.
+  private mutating func reply(_ status: TransferReply.Status, about head: TransferHead, to slot: Int) {
+    let wants = self.wants ?? WantTable(slots: slots)
+    self.wants = wants
     refusing.insert(slot)
-    peers[slot].refusesForGood = forGood
+    guard !wants.replies.contains(on: slot, where: { $0.head == head && $0.status == status }) else { return }
+    wants.replies.append(TransferReply(head: head, status: status), on: slot)
   }
 
   /// Starts to receive the fragments of a transfer that has memory.
@@ -112,6 +114,7 @@ extension Transfers {
     transfer.phase = .receiving
     transfer.lastNew = now
     transfer.tree |= routes.eager
+    transfer.audience |= routes.up
     // Neighbours off the tree hear that it can be had here too.
     oweHave(transfer, routes.up - routes.eager, routes)
     schedule(transfer, at: now + stallTime(transfer, routes))
@@ -138,7 +141,7 @@ extension Transfers {
     if transfer.parent == nil { transfer.parent = slot }
     take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot), routes)
     if index > transfer.highest { transfer.highest = index }
-    transfer.lastNew = now
+    (transfer.lastNew, progressAt) = (now, now)
     if transfer.fruitless > 0 { (transfer.fruitless, transfer.tried) = (0, []) }
     let block = index / ErasureCode.blockLength
     if store.rowCount > 0, store.missing[block] > 0 {
@@ -260,6 +263,8 @@ extension Transfers {
         transfer.links[slot].blocks = UInt32(truncatingIfNeeded: transfer.store?.finishedCount ?? 0)
       }
       transfer.wanting.insert(slot)
+      transfer.audience.insert(slot)
+      if transfer.phase == .complete { schedule(transfer, at: now + Self.askInterval) }
       transfer.stopped.remove(slot)
       transfer.satisfied.remove(slot)
       transfer.gone.remove(slot)
@@ -295,8 +300,13 @@ extension Transfers {
     if flags & TransferHave.asks != 0, peers[slot].questions.pay(interval: 2_000_000, burst: 64, now: now) {
       oweHave(transfer, bit, routes)
     }
+    transfer.answered.insert(slot)
     if flags & TransferHave.isGone != 0 {
+      if transfer.fetchers.contains(slot) { didProgress(slot, with: transfer, now: now) }
       transfer.gone.insert(slot)
+      if transfer.isAwaited, isGoneEverywhere(transfer, routes) {
+        return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
+      }
       if transfer.parent == slot, transfer.phase == .receiving {
         transfer.parent = nil
         transfer.askAt = now
@@ -306,7 +316,14 @@ extension Transfers {
       transfer.gone.remove(slot)
       if held > transfer.links[slot].held {
         transfer.links[slot].held = held
+        didProgress(slot, with: transfer, now: now)
         if transfer.isOwn, transfer.phase == .complete { keep(transfer, now: now) }
+      }
+      // Nobody pushes it any more, so the first neighbour that has some of it is asked.
+      if held > 0, transfer.phase == .receiving, transfer.parent == nil,
+        transfer.announcement?.hasWaited == true
+      {
+        seek(transfer, routes, now: now)
       }
       if flags & TransferHave.isPushed != 0, transfer.phase == .receiving, transfer.parent == slot {
         transfer.isPushed = true
@@ -314,10 +331,12 @@ extension Transfers {
         schedule(transfer, at: transfer.askAt)
       }
       if Int(held) == head.count {
+        if !transfer.satisfied.contains(slot) { transfer.confirmedAt = now }
         transfer.satisfied.insert(slot)
         if let place = place(of: transfer) { forgetWants(slot, of: place) }
       }
     }
     noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
+    if Self.isOnlyKept(transfer) { didMakeRoom(now: now) }
   }
 }

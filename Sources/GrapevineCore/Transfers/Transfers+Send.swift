@@ -30,15 +30,7 @@ extension Transfers {
   /// - Returns: Whether any was written: they are to be acknowledged.
   mutating func writeControl(_ slot: Int, to writer: inout Writer, counters: inout Counters) -> Bool {
     let start = writer.count
-    if refusing.contains(slot), writer.remaining >= 1 + TransferHead.byteCount + TransferHave.byteCount {
-      refusing.remove(slot)
-      peers[slot].refusal.write(MessageKind.stop, to: &writer)
-      if peers[slot].refusesForGood {
-        peers[slot].refusal.write(MessageKind.have, to: &writer)
-        writer.write(UInt32(0))
-        writer.write(TransferHave.isGone)
-      }
-    }
+    if refusing.contains(slot) { writeReplies(slot, to: &writer) }
     for place in peers[slot].controlDue {
       guard let transfer = places[place] else { continue }
       if transfer.owesStop.contains(slot) {
@@ -72,6 +64,21 @@ extension Transfers {
       peers[slot].controlDue.remove(place)
     }
     return writer.count > start
+  }
+
+  /// Writes a STOP for each transfer that is not in the table, and a HAVE where it will not be.
+  private mutating func writeReplies(_ slot: Int, to writer: inout Writer) {
+    while let wants, !wants.replies.isEmpty(slot) {
+      guard writer.remaining >= 1 + TransferHead.byteCount + TransferHave.byteCount else { return }
+      let reply = wants.replies[first: slot]
+      wants.replies.removeFirst(on: slot)
+      reply.head.write(MessageKind.stop, to: &writer)
+      guard reply.status != .unknown else { continue }
+      reply.head.write(MessageKind.have, to: &writer)
+      writer.write(UInt32(reply.status == .logged ? reply.head.count : 0))
+      writer.write(reply.status == .logged ? 0 : TransferHave.isGone)
+    }
+    refusing.remove(slot)
   }
 
   /// Asks for missing fragments, as far as the request fits.

@@ -50,7 +50,7 @@ extension Transfers {
       if allocate(transfer) {
         begin(transfer, routes, now: now)
         seek(transfer, routes, now: now)
-      } else if now >= transfer.lastNew + patience {
+      } else if now >= max(transfer.lastNew, progressAt) + patience {
         fail(transfer, .noMemory, routes, now: now, counters: &counters, into: &effects)
       } else {
         schedule(transfer, at: now + 250_000_000)
@@ -64,14 +64,16 @@ extension Transfers {
       // The last that did not have it may have disconnected.
       noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
       let isWaitedFor = transfer.isOwn && transfer.phase == .complete && !transfer.isHandedOver
-      if isWaitedFor { askHandover(transfer, routes, now: now) }
+      if transfer.phase == .complete { askFetchers(transfer, routes, now: now) }
+      let isFetched = transfer.phase == .complete && !transfer.fetchers.isEmpty
+      if isFetched { schedule(transfer, at: now + Self.askInterval) }
       // `didRelease` schedules it again.
       guard !transfer.isHeldBack else { return }
       if transfer.isUndelivered {
         schedule(transfer, at: now + 100_000_000)
       } else if now < transfer.endsAt {
-        schedule(transfer, at: isWaitedFor ? min(transfer.endsAt, now + 500_000_000) : transfer.endsAt)
-      } else {
+        schedule(transfer, at: isWaitedFor ? min(transfer.endsAt, now + Self.askInterval) : transfer.endsAt)
+      } else if !isFetched {
         // A message that was not handed over in all this time has failed.
         if isWaitedFor, let id = transfer.id {
           counters.transfersFailed &+= 1
@@ -98,7 +100,15 @@ extension Transfers {
     let stallAt = transfer.lastNew + stallTime(transfer, routes)
     let hasLostParent = transfer.parent == nil && transfer.received > 0
     if now >= stallAt || hasLostParent && now >= transfer.askAt {
+      if transfer.isAwaited, now >= stallAt, isHopeless(transfer, routes) {
+        return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
+      }
       seek(transfer, routes, now: now)
+      // A WANT is a question too, but members of 0.3.0 and before answer none about a message that they have dropped.
+      let asked = transfer.fruitless > 1 ? [] : transfer.owesWant
+      if transfer.isAwaited {
+        ask(routes.up - transfer.gone - transfer.satisfied - asked, about: transfer, routes)
+      }
       return schedule(transfer, at: max(now + stallTime(transfer, routes), transfer.askAt))
     }
     var next = min(stallAt, giveUpAt)
@@ -161,14 +171,6 @@ extension Transfers {
     transfer.isPushed = false
     ask(transfer, best, end: transfer.count, routes, now: now)
   }
-
-  /// Asks neighbours how far they are with a message of this node.
-  private func askHandover(_ transfer: Transfer, _ routes: Routes, now: Instant) {
-    let others = routes.up - transfer.satisfied - transfer.gone
-    guard transfer.phase == .complete, !others.isEmpty else { return }
-    transfer.asksHave |= others
-    markControl(transfer, on: others, routes)
-  }
 }
 
 // Beginnings and ends.
@@ -193,12 +195,12 @@ extension Transfers {
     transfer.announcement = announcement
     transfer.phase = .complete
     transfer.floor = transfer.count
-    transfer.tree = routes.eager
+    (transfer.tree, transfer.audience) = (routes.eager, routes.up)
     keep(transfer, now: now)
     counters.transfersSent &+= 1
     markReady(place, on: transfer.targets(eager: routes.eager), routes)
     oweHave(transfer, routes.up - routes.eager, routes)
-    schedule(transfer, at: now + 500_000_000)
+    schedule(transfer, at: now + Self.askInterval)
     guard !routes.up.isEmpty else {
       // There is nobody to hand it to.
       didHandOver(transfer, now: now)
@@ -235,13 +237,10 @@ extension Transfers {
   /// Whether a message of this length could begin now, after forgetting messages that are only kept.
   func hasRoom(for head: TransferHead) -> Bool {
     var needed = used + TransferStore.bytes(head) - memory
-    var places = Self.capacity - occupied.count
-    for case let other? in self.places {
-      guard other.phase == .ended || Self.isOnlyKept(other) || Self.isUnannounced(other) else { continue }
-      if other.store != nil { needed -= TransferStore.bytes(other.head) }
-      places += 1
+    for case let other? in places where other.store != nil {
+      if Self.isOnlyKept(other) || Self.isUnannounced(other) { needed -= TransferStore.bytes(other.head) }
     }
-    return places > 0 && (needed <= 0 || used == 0)
+    return (needed <= 0 || used == 0) && hasPlace(for: head, isAnnounced: true)
   }
 
   /// All fragments are here.
@@ -281,7 +280,8 @@ extension Transfers {
         bytes: Int(transfer.head.length)))
     transfer.isUndelivered = true
     deliver(transfer, counters: &counters, into: &effects)
-    schedule(transfer, at: transfer.isUndelivered ? now + 100_000_000 : transfer.endsAt)
+    schedule(transfer, at: now + (transfer.isUndelivered ? 100_000_000 : Self.askInterval))
+    didMakeRoom(now: now)
   }
 
   /// Delivers a complete message to the application, if it has room.
@@ -291,6 +291,8 @@ extension Transfers {
     guard let announcement = transfer.announcement, let store = transfer.store else { return }
     // One that nobody here wants ends there too.
     guard announcement.isPlain, deliversHistory || !announcement.arrival.traits.contains(.history) else {
+      // A step may look at it again before the node has passed it on.
+      guard !settled.contains(where: { $0.content === store.content }) else { return }
       return settled.append((announcement, store.content))
     }
     guard effects.deliveries.hasRoom(forLarge: store.content) else { return }
@@ -314,9 +316,25 @@ extension Transfers {
     into effects: inout Effects
   ) {
     counters.transfersFailed &+= 1
-    end(
-      transfer, transfer.id.map { .failed($0, failure) }, routes, now: now, counters: &counters,
-      into: &effects)
+    if let announcement = transfer.announcement {
+      // A newcomer gets what its neighbours still have; the rest is no loss.
+      let isHistory = announcement.arrival.traits.contains(.history) && transfer.received == 0
+      if !isHistory || failure != .unavailable {
+        report(failure, of: announcement, counters: &counters, into: &effects)
+      }
+    }
+    end(transfer, nil, routes, now: now, counters: &counters, into: &effects)
+  }
+
+  /// Reports that a message of another member will not arrive: to those who follow transfers, and as a gap like any other.
+  func report(
+    _ failure: TransferFailure, of announcement: Announcement, counters: inout Counters,
+    into effects: inout Effects
+  ) {
+    let (origin, sequence) = (MemberID(announcement.origin), announcement.sequence)
+    effects.transfers.append(.failed(TransferID(origin: origin, sequence: sequence), failure))
+    counters.messagesLost &+= 1
+    effects.events.append(.gap(origin: origin, first: sequence, last: sequence, missing: 1))
   }
 
   /// Ends a transfer, and remembers it for a while.
@@ -335,7 +353,7 @@ extension Transfers {
     transfer.isUndelivered = false
     transfer.isHeldBack = false
     transfer.endsAt = now + linger
-    transfer.parent = nil
+    (transfer.parent, transfer.asksHave) = (nil, [])
     // Neighbours that send it can stop, and those that hoped to get it from here learn that they will not.
     if !transfer.isOwn {
       oweHave(transfer, routes.up, routes)
@@ -344,6 +362,7 @@ extension Transfers {
       }
     }
     schedule(transfer, at: transfer.endsAt)
+    didMakeRoom(now: now)
     if let update { effects.transfers.append(update) }
   }
 

@@ -13,9 +13,8 @@ struct TransferPeer: BitwiseCopyable {
   var controlDue: SlotSet = []
   /// The transfer to look at first.
   var turn: UInt8 = 0
-  /// The unknown transfer to send a STOP for, and whether there is nothing to wait for.
-  var refusesForGood = false
-  var refusal = TransferHead(origin: 0, number: 0, length: 0, unit: 0)
+  /// When the other end was first asked how far it is, since its last progress; zero when it was not.
+  var askedAt = Instant()
   /// Questions that the other end may ask.
   var questions = Allowance()
 }
@@ -27,11 +26,30 @@ struct WantedRange: BitwiseCopyable {
   var end: UInt32
 }
 
-/// The ranges that all links asked for: a ring for each.
+/// The answer about a transfer that is not in the table.
+struct TransferReply: BitwiseCopyable {
+  enum Status: UInt8 {
+    /// Its announcement has not arrived, or waits for room.
+    case unknown
+    /// It has ended here, or is never accepted.
+    case gone
+    /// It is a long message in the log.
+    case logged
+  }
+
+  var head: TransferHead
+  var status: Status
+}
+
+/// The ranges that all links asked for, and the replies that they are due: a ring of each for each link.
 final class WantTable {
   let ranges: RequestRing<WantedRange>
+  let replies: RequestRing<TransferReply>
 
-  init(slots: Int) { ranges = RequestRing(links: slots, capacity: Transfers.wantsPerLink) }
+  init(slots: Int) {
+    ranges = RequestRing(links: slots, capacity: Transfers.wantsPerLink)
+    replies = RequestRing(links: slots, capacity: Transfers.capacity)
+  }
 }
 
 /// All large messages of a node.
@@ -50,7 +68,7 @@ struct Transfers: ~Copyable {
   /// By index, which is also its number in sets of transfers. Empty until there is one.
   var places: [Transfer?]
   var occupied: SlotSet = []
-  /// Links with a refusal to send.
+  /// Links with a reply to send.
   var refusing: SlotSet = []
   let peers: FixedTable<TransferPeer>
   /// Requests of neighbours; nil before the first one.
@@ -58,6 +76,10 @@ struct Transfers: ~Copyable {
   /// Bytes that stores use.
   private(set) var used = 0
   var nextCheck = Instant.never
+  /// When a fragment last arrived, or a neighbour reported progress.
+  var progressAt = Instant()
+  /// Rises when neighbours receive more of messages that only this node is known to have.
+  var handoverProgress: UInt64 = 0
   /// The index that was looked for last.
   private var lastFound = 0
 
@@ -68,9 +90,8 @@ struct Transfers: ~Copyable {
   /// The share of the memory that messages may use which nobody has announced. Chosen here: a neighbour that makes
   /// messages up cannot keep out others.
   static let unannouncedShare = 4
-  /// Entries that unannounced messages may use, and those of one other member under way.
+  /// Entries that unannounced messages may use.
   static let unannouncedLimit = capacity / 4
-  static let originLimit = capacity / 2
 
   init(identity: MemberID, configuration: Configuration) {
     self.identity = identity.value
@@ -94,7 +115,7 @@ struct Transfers: ~Copyable {
     guard let rules = configuration.transfers else { return peers }
     let link =
       RequestRing<WantedRange>.bytes(links: 1, capacity: wantsPerLink) + capacity
-      * MemoryLayout<TransferLink>.stride
+      * MemoryLayout<TransferLink>.stride + RequestRing<TransferReply>.bytes(links: 1, capacity: capacity)
     return peers + rules.memory + capacity * LargeContent.margin + configuration.linkSlots * link
   }
 
@@ -128,14 +149,6 @@ struct Transfers: ~Copyable {
 
   /// When work is due, apart from output that waits for a link.
   var nextDeadline: Instant { min(nextCheck, admitAt) }
-
-  /// Whether this node's messages have reached all neighbours.
-  func isHandedOver(_ routes: Routes) -> Bool {
-    !places.contains { transfer in
-      guard let transfer, transfer.isOwn, transfer.phase == .complete else { return false }
-      return !(routes.up - transfer.satisfied - transfer.gone).isEmpty
-    }
-  }
 }
 
 // The table.
@@ -159,7 +172,7 @@ extension Transfers {
   /// Adds a transfer. In a full table it uses the entry of one that is only remembered, or, if it is announced,
   /// of one that is not.
   mutating func add(_ head: TransferHead, isOwn: Bool, isAnnounced: Bool, now: Instant) -> Int? {
-    guard isOwn || hasPlaces(head, isAnnounced: isAnnounced) else { return nil }
+    guard isOwn || hasPlace(for: head, isAnnounced: isAnnounced) else { return nil }
     if occupied == .all {
       guard
         let oldest = oldest(where: { $0.phase == .ended }) ?? oldest(where: Self.isOnlyKept)
@@ -198,30 +211,39 @@ extension Transfers {
 
   /// Whether nobody but late neighbours would miss it.
   static func isOnlyKept(_ transfer: Transfer) -> Bool {
-    transfer.phase == .complete && !transfer.isUndelivered && (!transfer.isOwn || transfer.isHandedOver)
+    transfer.phase == .complete && !transfer.isUndelivered && transfer.fetchers.isEmpty
+      && (!transfer.isOwn || transfer.isHandedOver)
   }
 
-  /// Whether there is an entry for it: one origin, and all unannounced messages together, can use only a part of
-  /// them.
-  private func hasPlaces(_ head: TransferHead, isAnnounced: Bool) -> Bool {
-    var count = 0
+  /// Whether there is an entry for it. All unannounced messages together can use only a part of them.
+  ///
+  /// An origin may use twice as many entries as stay free, up to half of all, and this node half as many as stay free. These
+  /// are the thresholds of the log's shares: they leave an entry for the next message of another origin, so that members
+  /// which keep messages for each other do not wait for each other.
+  func hasPlace(for head: TransferHead, isAnnounced: Bool) -> Bool {
+    var (alike, free) = (0, Self.capacity)
     for case let other? in places where other.phase != .ended && !Self.isOnlyKept(other) {
       // Fragments that a member makes up in the name of another one do not count against that one.
-      let isAlike =
-        isAnnounced
-        ? other.announcement != nil && other.head.origin == head.origin : Self.isUnannounced(other)
-      if isAlike { count += 1 }
+      guard !Self.isUnannounced(other) else {
+        if !isAnnounced { alike += 1 }
+        continue
+      }
+      free -= 1
+      if isAnnounced, other.head.origin == head.origin { alike += 1 }
     }
-    return count < (isAnnounced ? Self.originLimit : Self.unannouncedLimit) || isWaitedFor(head)
+    let share = head.origin == identity ? (free + 1) / 2 : min(2 * free, Self.capacity / 2)
+    return alike < (isAnnounced ? share : Self.unannouncedLimit) || isWaitedFor(head)
   }
 
-  /// Whether all that an origin has here is complete and held back, behind this message for all that is known: one that
-  /// found no entry because of these would never arrive, and they would wait for it.
+  /// Whether all that an origin has here is complete and later than this message. Those may wait for it: in their order, or
+  /// for a neighbour whose entries are used up in the same way.
   private func isWaitedFor(_ head: TransferHead) -> Bool {
     var isAwaited = false
     for case let other? in places where other.head.origin == head.origin && other.head != head {
       if other.phase == .ended || Self.isOnlyKept(other) { continue }
-      guard other.isHeldBack, Int32(bitPattern: head.number &- other.head.number) < 0 else { return false }
+      guard other.phase == .complete, Int32(bitPattern: head.number &- other.head.number) < 0 else {
+        return false
+      }
       isAwaited = true
     }
     return isAwaited
@@ -310,6 +332,7 @@ extension Transfers {
   mutating func linkDown(_ slot: Int, now: Instant) {
     peers[slot] = TransferPeer()
     wants?.ranges.removeAll(on: slot)
+    wants?.replies.removeAll(on: slot)
     refusing.remove(slot)
     for case let transfer? in places {
       let wasParent = transfer.parent == slot

@@ -53,7 +53,7 @@ struct Extensions: OptionSet, BitwiseCopyable {
   static let urgency = Extensions(rawValue: 2)
   /// Acknowledgements may be delayed by up to half a second while messages keep arriving.
   static let lateAcknowledgements = Extensions(rawValue: 4)
-  // 8: `coordinates`, 16: `compression`; each is defined with its feature.
+  // 8: `coordinates`, 16: `compression`, 32: `slices`; each is defined with its feature.
 }
 
 /// The kinds of messages, by their first byte.
@@ -84,7 +84,7 @@ enum MessageKind {
 
   /// The message of the next run is urgent. Only for members with `Extensions.urgency` in their handshake.
   static let urgent: UInt8 = 0x1b
-  // 0x1c: `coordinates`, 0x1d: `compressed`; each is defined with its feature.
+  // 0x1c: `coordinates`, 0x1d: `compressed`, 0x1e: `slice`, 0x1f: `slicesWanted`; each is defined with its feature.
 
   /// Plumtree: push no more on this link.
   static let prune: UInt8 = 0x18

@@ -2,8 +2,8 @@
 //
 //   HELLO      version(1)  nonce(8)  sender(8)
 //   CHALLENGE  nonce(8)  sender(8)  cookie(8)
-//   CONNECT    version(1)  nonce(8)  cookie(8)  sender(8)  need(1)  window(v)  [extensions(1)]
-//   ACCEPT     nonce(8)  sender(8)  window(v)  records  [extensions(1)]
+//   CONNECT    version(1)  nonce(8)  cookie(8)  sender(8)  need(1)  window(v)  [extensions(1)]  [longest(v)]
+//   ACCEPT     nonce(8)  sender(8)  window(v)  records  [extensions(1)]  [longest(v)]
 //   REFUSE     nonce(8)  sender(8)  reason(v)  records
 //
 // A HELLO leaves no state behind and its reply is hardly larger than it is, so a forged source gains nothing.
@@ -95,12 +95,14 @@ struct Connect: Equatable {
   var window: UInt64
   /// The features that the sender understands besides version 1.
   var extensions: Extensions = []
+  /// The longest payload that the sender accepts in slices.
+  var slicedLimit: UInt32 = 0
 
   init(
     nonce: UInt64, cookie: UInt64, sender: UInt64, need: LinkNeed, window: UInt64,
-    extensions: Extensions = []
+    extensions: Extensions = [], slicedLimit: UInt32 = 0
   ) {
-    self.extensions = extensions
+    (self.extensions, self.slicedLimit) = (extensions, slicedLimit)
     version = Frame.version
     self.nonce = nonce
     self.cookie = cookie
@@ -118,6 +120,7 @@ struct Connect: Equatable {
     self.need = need
     window = try cursor.readVariable()
     extensions = try Extensions(atEndOf: &cursor)
+    slicedLimit = try extensions.readSlicedLimit(from: &cursor)
     guard sender != 0 else { throw .outOfRange }
   }
 
@@ -129,7 +132,7 @@ struct Connect: Equatable {
     writer.write(sender)
     writer.write(need.rawValue)
     writer.writeVariable(window)
-    extensions.write(to: &writer)
+    extensions.write(slicedLimit: slicedLimit, to: &writer)
   }
 }
 
@@ -178,9 +181,5 @@ extension Extensions {
   /// Reads the extensions at the end of a handshake message; members without any write nothing there.
   init(atEndOf cursor: inout Cursor) throws(DecodeError) {
     self.init(rawValue: cursor.remaining > 0 ? try cursor.read(UInt8.self) : 0)
-  }
-
-  func write(to writer: inout Writer) {
-    if !isEmpty { writer.write(rawValue) }
   }
 }

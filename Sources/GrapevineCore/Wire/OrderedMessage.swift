@@ -23,7 +23,7 @@ struct OrderedMessage {
   /// The first kind of these.
   static let kind: UInt8 = 0x10
   private static let topicBit: UInt8 = 2
-  private static let tagBit: UInt8 = 1
+  static let tagBit: UInt8 = 1
   private static let barrierOrder: UInt8 = 3
   /// Bytes before the body at most, without topic and dependencies.
   static let headLimit = 2 + 1 + 10 + 1

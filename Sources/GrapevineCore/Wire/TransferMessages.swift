@@ -105,6 +105,8 @@ struct Announcement {
   var arrival = Arrival()
   /// Whether the order has already skipped it, because it is unwanted here; not on the wire.
   var isPassedOver = false
+  /// Whether it has waited for room here, so that its pushes were refused; not on the wire.
+  var hasWaited = false
 
   static let byteCount = SystemMessage.header + 1 + 1 + 4 + 8
 

@@ -91,10 +91,13 @@ struct CompressionTests {
     func told(_ configuration: Configuration) throws -> [UInt8] {
       let world = World()
       _ = try world.cluster(2, configuration: configuration)
-      return world.sent.filter { $0.handshake == MessageKind.connect }.compactMap(\.bytes.last)
+      return world.sent.compactMap { packet in
+        guard case .connect(let connect) = messages(in: packet.bytes, sender: 1)?.first else { return nil }
+        return connect.extensions.rawValue
+      }
     }
     let (without, with) = (try told(World.small), try told(World.small.compressing()))
-    #expect(Set(without) == [0x07] && Set(with) == [0x17])
+    #expect(Set(without) == [0x27] && Set(with) == [0x37])
     let stage = try Stage()
     var neighbour = try Intruder(
       100, id: 100, linksWith: stage.member, extensions: Extensions(rawValue: 0xff), in: stage.world)

@@ -175,6 +175,8 @@ struct RumourConversationTests {
   @Test("the memory bound counts the rumours")
   func memory() {
     var configuration = Configuration()
+    // With rumours, the log keeps no long messages, which would change the sum too.
+    configuration.transfers = nil
     let without = configuration.memoryBound
     configuration.broadcast = .rumour(RumourRules())
     #expect(configuration.memoryBound > without + 4_096 * MemoryLayout<Rumour>.stride)

@@ -278,7 +278,7 @@ struct HostilePeerTests {
   @Test("a payload longer than any of ours is not taken in")
   func longPayload() throws {
     var (pair, intruder) = try besieged()
-    let limit = World.small.payloadLimit
+    let limit = Int(World.small.slicedLimit)
     intruder.send(.own(66, 1, String(repeating: "x", count: limit + 1)), in: pair.world)
     intruder.send(.own(66, 2, String(repeating: "y", count: limit)), in: pair.world)
     #expect(intruder.victim.deliveries.filter { $0.origin == 66 }.map(\.sequence) == [2])

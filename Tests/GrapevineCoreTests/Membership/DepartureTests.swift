@@ -51,8 +51,10 @@ struct DepartureTests {
     #expect(members[1].texts == ["line"] && losses(of: members[2]).isEmpty)
   }
 
-  @Test("the last member leaves at once and reports no loss, though one of its contacts never ran")
-  func absentContact() throws {
+  @Test(
+    "the last member leaves at once, though one of its contacts never ran, and reports only a message to nobody",
+    arguments: [false, true])
+  func absentContact(sends: Bool) throws {
     let world = World()
     let members = try (1...2).map { try world.add($0, configuration: World.listing()) }
     world.join(members[0], [])
@@ -60,10 +62,10 @@ struct DepartureTests {
     world.run(70_000)
     world.leave(members[0])
     world.run(1_000)
-    try world.broadcast("to nobody", from: members[1])
+    if sends { try world.broadcast("to nobody", from: members[1]) }
     world.leave(members[1])
     world.run(100)
-    #expect(members[1].node.lifecycle == .disconnected && losses(of: members[1]).isEmpty)
+    #expect(members[1].node.lifecycle == .disconnected && members[1].notHandedOver == (sends ? 1 : 0))
   }
 
   @Test("a member that was always alone reports no loss")

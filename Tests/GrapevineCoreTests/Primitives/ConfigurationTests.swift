@@ -152,7 +152,9 @@ struct ConfigurationTests {
     let held = rules.holdBackMessages * (MemoryLayout<HeldMessage>.stride + 2 * 2 * 4)
     let shares = rules.holdBackMessages * (MemoryLayout<HoldShare>.stride + 2 * 2 * 4 + 2 * 4)
     let topics = rules.topics * (255 + 40 + 2 * 4)
-    let past = streams * (8 + 4 + 4 + 2 * 8 + MemoryLayout<StreamHistory>.stride + 8)
+    let past =
+      streams
+      * (8 + 4 + 4 + 2 * 8 + MemoryLayout<StreamLosses>.stride + MemoryLayout<StreamHistory>.stride + 8)
     return held + shares + 2 * rules.holdBackBytes + past + topics
       + 1_024 * MemoryLayout<TopicTail>.stride + configuration.payloadLimit
   }

@@ -174,7 +174,8 @@ extension WireMessage {
     case MessageKind.connect: self = .connect(try Connect(from: &cursor))
     case MessageKind.accept:
       self = .accept(try Answer(from: &cursor), try Self.records(from: &cursor))
-      _ = try Extensions(atEndOf: &cursor)
+      let extensions = try Extensions(atEndOf: &cursor)
+      _ = try extensions.readSlicedLimit(from: &cursor)
     case MessageKind.refuse: self = .refuse(try Answer(from: &cursor), try Self.records(from: &cursor))
     case MessageKind.acknowledge:
       self = .acknowledge(highest: try cursor.read(UInt16.self), count: try cursor.read(UInt16.self))

@@ -103,7 +103,7 @@ struct TransferVectorTests {
       let head = try TransferHead(from: &cursor)
       #expect(head == Self.head)
       let elicits = try receiver.onLinkMessage(
-        kind, head, from: 0, &cursor, isSettled: false, routes, now: now, counters: &counters, into: &effects)
+        kind, head, from: 0, &cursor, status: .unknown, routes, now: now, counters: &counters, into: &effects)
       #expect(elicits && cursor.remaining == 0)
     }
     func words(_ receiver: inout Transfers) -> [UInt8] {
@@ -120,7 +120,7 @@ struct TransferVectorTests {
     var cursor = Cursor(middle.span.bytes)
     _ = try cursor.readBytes(UInt64(1 + TransferHead.byteCount))
     _ = try receiver.onLinkMessage(
-      MessageKind.fragment, Self.head, from: 0, &cursor, isSettled: false, routes, now: now,
+      MessageKind.fragment, Self.head, from: 0, &cursor, status: .unknown, routes, now: now,
       counters: &counters,
       into: &effects)
     _ = words(&receiver)
@@ -167,7 +167,7 @@ struct TransferVectorTests {
         let kind = try cursor.read(UInt8.self)
         let head = try TransferHead(from: &cursor)
         _ = try receiver.onLinkMessage(
-          kind, head, from: 0, &cursor, isSettled: false, routes, now: Instant(), counters: &counters,
+          kind, head, from: 0, &cursor, status: .unknown, routes, now: Instant(), counters: &counters,
           into: &effects)
       }
     }

@@ -138,10 +138,10 @@ struct TopicNodeTests {
     try await member.broadcast([UInt8](repeating: 0, count: limit), topic: "t", order: .causal)
     var messages = founder.messages.makeAsyncIterator()
     #expect(await messages.next()?.payload.count == limit)
-    // One byte more travels in fragments.
+    // One byte more is a long message of the log.
     try await member.broadcast([UInt8](repeating: 0, count: limit + 1), topic: "t", order: .causal)
     #expect(await messages.next()?.payload.count == limit + 1)
-    #expect(await founder.statistics.core.transfersReceived == 1)
+    #expect(await founder.statistics.core.transfersReceived == 0)
     await #expect(throws: TopicError.invalidLength) { try await member.subscribe("") }
     for node in [member, founder] { await node.leave() }
   }

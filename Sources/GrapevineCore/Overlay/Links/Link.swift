@@ -20,6 +20,8 @@ struct Link: BitwiseCopyable {
   var phase: Phase = .free
   /// The features that the other end understands besides version 1.
   var extensions: Extensions = []
+  /// The longest payload that the other end accepts in slices; 0 when it accepts none.
+  var slicedLimit: UInt32 = 0
   var received = ReceivedFrames()
   var probes = Probes()
   var endpoint = Endpoint(high: 0, low: 0, port: 0)

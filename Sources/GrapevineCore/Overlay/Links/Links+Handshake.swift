@@ -173,7 +173,7 @@ extension Links {
     link.handshake.cookie = connect.cookie
     link.sendKey = keys.fromResponder
     link.receiveKey = keys.fromInitiator
-    link.extensions = connect.extensions
+    (link.extensions, link.slicedLimit) = (connect.extensions, connect.slicedLimit)
     link.establish(peerWindow: connect.window, now: now)
     links.occupy(slot, with: link)
     didComeUp(slot, counters: &counters, into: &effects)
@@ -223,7 +223,7 @@ extension Links {
     Frame.begin(Frame.open, in: &writer)
     answer.write(kind, to: &writer)
     writeSample(excluding: endpoint, to: &writer)
-    extensions.write(to: &writer)
+    extensions.write(slicedLimit: slicedLimit, to: &writer)
     Frame.finish(&writer, key: openKey)
     effects.datagrams.commit(length: writer.count, to: endpoint)
     counters.datagramsSent &+= 1
@@ -257,6 +257,7 @@ extension Links {
     guard links[slot].phase == .up else { return nil }
     try readSample(from: &cursor, now: now)
     links[slot].extensions = try Extensions(atEndOf: &cursor)
+    links[slot].slicedLimit = try links[slot].extensions.readSlicedLimit(from: &cursor)
     return slot
   }
 
@@ -362,7 +363,7 @@ extension Links {
         Connect(
           nonce: link.handshake.nonce, cookie: link.handshake.cookie, sender: identity,
           need: link.handshake.need, window: windowShare,
-          extensions: extensions
+          extensions: extensions, slicedLimit: slicedLimit
         ).write(to: &writer)
       }
     }

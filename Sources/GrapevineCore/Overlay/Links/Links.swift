@@ -37,6 +37,8 @@ struct Links: ~Copyable {
   let openKey: UInt64
   /// The features that this node understands besides version 1.
   let extensions: Extensions
+  /// The longest payload that this node accepts in slices; 0 when it accepts none.
+  let slicedLimit: UInt32
   let keepalive: Nanoseconds
   let linkTimeout: Nanoseconds
   let acknowledgeDelay: Nanoseconds
@@ -88,7 +90,7 @@ struct Links: ~Copyable {
     secret = SecretKey(using: &generator)
     nonceKey = SecretKey(using: &generator)
     openKey = Self.openKey(clusterName: configuration.clusterName)
-    extensions = configuration.extensions
+    (extensions, slicedLimit) = (configuration.extensions, configuration.slicedLimit)
     keepalive = configuration.keepaliveInterval.asNanoseconds
     linkTimeout = configuration.linkTimeout.asNanoseconds
     acknowledgeDelay = configuration.digestDelay.asNanoseconds

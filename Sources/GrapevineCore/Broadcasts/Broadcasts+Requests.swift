@@ -1,0 +1,112 @@
+// Requests for missing messages: writing them, and queueing those of neighbours.
+
+extension Broadcasts {
+  /// The room that a request needs to be worth writing.
+  private static var requestRoom: Int { 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit }
+
+  /// Writes the requests due on a link, as many as fit.
+  mutating func writeRequests(
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) {
+    for position in 0..<streams.incompleteCount {
+      let place = Int(streams.incomplete[position])
+      guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
+      guard writer.remaining >= Self.requestRoom else { return }
+      streams[place].isRequestDue = false
+      let limit = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
+      let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
+      let holesThrough = asksBytes ? writeSlicesWanted(place, to: &writer) : 0
+      let through = writeRequest(place, limit: limit, omitsPartials: asksBytes, to: &writer)
+      streams[place].requestedThrough = max(holesThrough, through)
+      counters.requestsSent &+= 1
+    }
+  }
+
+  /// Writes a request for up to `limit` whole messages, and returns the last number in it.
+  private func writeRequest(_ place: Int, limit: UInt64, omitsPartials: Bool, to writer: inout Writer)
+    -> UInt64
+  {
+    let floor = streams[place].floor
+    guard writer.remaining >= Self.requestRoom else { return floor }
+    writer.write(MessageKind.request)
+    writer.write(streams[place].origin)
+    writer.writeVariable(floor)
+    let countAt = writer.count
+    writer.write(UInt8(0))
+    var (position, ranges, left) = (floor, UInt8(0), limit)
+    while left > 0, ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit,
+      var range = missingRange(of: place, after: position, omitsPartials: omitsPartials)
+    {
+      let count = min(range.last &- range.first &+ 1, left)
+      range.last = range.first &+ count &- 1
+      left &-= count
+      range.write(after: &position, to: &writer)
+      ranges += 1
+    }
+    writer.overwrite(at: countAt, with: ranges)
+    return position
+  }
+
+  /// Returns the next range of missing messages; optionally only of those without any slice here.
+  private func missingRange(of place: Int, after position: UInt64, omitsPartials: Bool) -> SequenceRange? {
+    let (stream, origin) = (streams[place], streams[place].origin)
+    var position = position
+    while var range = streams.windows.nextRange(
+      held: false, after: position, through: stream.knownHigh, in: stream, at: place)
+    {
+      guard omitsPartials else { return range }
+      while range.first <= range.last, partials.find((origin, range.first)) != nil { range.first += 1 }
+      position = range.last
+      guard range.first <= range.last else { continue }
+      if let next = partials.first(of: origin, from: range.first) {
+        range.last = min(range.last, next.sequence - 1)
+      }
+      return range
+    }
+    return nil
+  }
+
+  /// Handles a neighbour's request, and queues the requested messages up to the limit.
+  mutating func onRequest(
+    from slot: Int, cursor: inout Cursor, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) throws(DecodeError) {
+    let origin = try cursor.read(UInt64.self)
+    guard origin != 0 else { throw .outOfRange }
+    var position = try cursor.readVariable(in: 0...UInt64.max / 2)
+    let ranges = try cursor.read(UInt8.self)
+    guard ranges <= DigestEntry.rangesLimit else { throw .outOfRange }
+    let place = requestedStream(origin, from: slot, links, now: now, counters: &counters)
+    for _ in 0..<ranges {
+      let range = try SequenceRange(after: &position, from: &cursor)
+      guard let place else { continue }
+      supply(Repair(stream: UInt32(place), next: range.first, last: range.last), to: slot, links, now: now)
+    }
+  }
+
+  /// Records a request, and finds its stream, also one that was forgotten here. A neighbour that still asks for its messages
+  /// then learns that they are lost, and does not ask for ever.
+  mutating func requestedStream(
+    _ origin: UInt64, from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) -> Int? {
+    pace.didMiss(losesFrames: links[slot].window.losesFrames, now: now)
+    if let place = streams.find(origin, .reliable) { return place }
+    guard origin != identity, streams.rememberedFloor(origin, .reliable) > 0 else { return nil }
+    return place(origin, .reliable, links, now: now, counters: &counters)
+  }
+
+  /// Queues the requested messages that the log may hold. For those that have left it, the other end learns from our digest
+  /// where the log begins.
+  func supply(_ wanted: Repair, to slot: Int, _ links: borrowing Links, now: Instant) {
+    let place = Int(wanted.stream)
+    if wanted.next <= streams[place].evictedHigh { tell(place, slot, links, now: now) }
+    var repair = wanted
+    repair.next = max(wanted.next, streams[place].evictedHigh &+ 1)
+    repair.last = min(wanted.last, streams[place].floor &+ streams.windows.width)
+    if repair.next <= repair.last { queueRepair(repair, on: slot) }
+  }
+
+  /// Queues requested messages, unless an earlier request covers them.
+  func queueRepair(_ repair: Repair, on slot: Int) {
+    if !repairs.contains(on: slot, where: { $0.covers(repair) }) { repairs.append(repair, on: slot) }
+  }
+}

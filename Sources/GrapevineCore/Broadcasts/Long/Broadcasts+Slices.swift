@@ -1,0 +1,220 @@
+// Long messages: those of the log that exceed a datagram.
+//
+// A long message has one number and one entry in the log, like any other. Only a link knows the difference: the sender cuts
+// the entry into slices, and the receiver assembles them, requests the missing bytes, and then receives the message.
+
+extension Configuration {
+  /// Returns the longest message that travels in one datagram, in bytes.
+  @inline(__always)
+  package func shortLimit(topicLength: Int, order: MessageOrder) -> Int {
+    topicLength == 0 && order == .unordered ? payloadLimit : orderedPayloadLimit(topicLength: topicLength)
+  }
+
+  /// The longest message that the log keeps, in bytes. Longer ones are transfers.
+  ///
+  /// Chosen here: a sixteenth of the log, so that a sender has five unconfirmed. Beyond 256 KiB, transfers are faster over
+  /// several hops, since members forward their fragments before they have all. Rumours are single datagrams.
+  package var loggedLimit: Int {
+    guard let transfers, rumourRules == nil else { return payloadLimit }
+    return max(payloadLimit, min(256 << 10, logBytes / 16, transfers.limit))
+  }
+
+  /// The longest payload that is accepted in slices, with its topic and dependencies; 0 when none is.
+  var slicedLimit: UInt32 { loggedLimit > payloadLimit ? UInt32(loggedLimit + payloadLimit) : 0 }
+
+  /// The bytes of long messages that are being assembled at most. Chosen here: a neighbour sends no more than a log holds.
+  var partialBytes: Int { slicedLimit > 0 ? logBytes : 0 }
+}
+
+// Receiving.
+extension Broadcasts {
+  /// Whether a payload that exceeds a datagram of this node can be logged and forwarded.
+  @inline(never)
+  func acceptsLong(_ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, _ links: borrowing Links)
+    -> Bool
+  {
+    run.header.level == .reliable && payload.count <= links.slicedLimit
+      && LongPayload(
+        payload, sequence: run.sequence, isTagged: run.header.isTagged,
+        payloadLimit: links.configuration.payloadLimit) != nil
+  }
+
+  /// Stores a slice.
+  ///
+  /// - Returns: The index of its message among `partials`, if the slice had new bytes.
+  @inline(__always)
+  mutating func store(
+    _ slice: Slice, from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) -> Int? {
+    let name = (origin: slice.header.origin, sequence: slice.header.first)
+    counters.fragmentsReceived &+= 1
+    guard let place = place(name.origin, .reliable, links, now: now, counters: &counters) else { return nil }
+    streams[place].lastActive = now
+    streams[place, on: slot].show(name.sequence, through: name.sequence)
+    let verdict = streams.windows.judge(name.sequence, in: streams[place], at: place)
+    guard verdict != .duplicate else {
+      didBringAgain(slice, of: place, from: slot, links, now: now, counters: &counters)
+      return nil
+    }
+    guard verdict == .new, let index = partial(name, length: slice.length, links, now: now) else {
+      if slice.isLast { counters.deferred &+= 1 }
+      expect(after: slice, isNew: false, of: place, from: slot, links, now: now)
+      return nil
+    }
+    let isNew = partials.store(slice.bytes, at: slice.offset, in: index, now: now)
+    if !isNew { counters.fragmentsDuplicate &+= 1 }
+    if partials.encoded(index) == nil {
+      expect(after: slice, isNew: isNew, of: place, from: slot, links, now: now)
+    }
+    return isNew ? index : nil
+  }
+
+  /// Finds or adds the entry of a message that is being assembled.
+  @inline(__always)
+  private mutating func partial(_ name: MessageName, length: Int, _ links: borrowing Links, now: Instant)
+    -> Int?
+  {
+    if let index = partials.find(name) {
+      guard partials.length(index) != length else { return index }
+      partials.remove(index)
+    }
+    return partials.add(name, length: length, now: now)
+      ?? displace(for: name, length: length, links, now: now)
+  }
+
+  @inline(never)
+  private mutating func displace(for name: MessageName, length: Int, _ links: borrowing Links, now: Instant)
+    -> Int?
+  {
+    let idle = min(now.nanoseconds, links.configuration.gapPatience.asNanoseconds)
+    let (idleBefore, new) = (Instant(nanoseconds: now.nanoseconds - idle), Self.need(of: name, streams))
+    while partials.evict(for: new, idleBefore: idleBefore, need: { Self.need(of: $0, streams) }) {
+      if let index = partials.add(name, length: length, now: now) { return index }
+    }
+    return nil
+  }
+
+  private static func need(of name: MessageName, _ streams: borrowing StreamTable) -> PartialMessages.Need {
+    streams.hasTaken(name) ? .none : name.sequence == streams.floor(of: name.origin) &+ 1 ? .next : .later
+  }
+
+  /// Schedules requests after a slice that left its message incomplete.
+  ///
+  /// The message counts as missing only after its last slice. New bytes of the first missing message are progress, as a
+  /// new message is: on a slow link they take longer than any timeout.
+  @inline(__always)
+  private mutating func expect(
+    after slice: Slice, isNew: Bool, of place: Int, from slot: Int, _ links: borrowing Links, now: Instant
+  ) {
+    let sequence = slice.header.first
+    streams[place].show(slice.isLast ? sequence : sequence &- 1)
+    guard streams[place].floor < streams[place].knownHigh else { return }
+    if !streams[place].isIncomplete {
+      becomeIncomplete(place, seenBy: slot, links, now: now)
+    } else if isNew, sequence == streams[place].floor &+ 1 {
+      let isAnswered = slice.isLast && sequence >= streams[place].requestedThrough
+      didProgress(place, isAnswered: isAnswered, from: slot, links, now: now)
+    }
+  }
+
+  /// Handles a slice of a message that is here. The first one prunes its link: the two ends may stop sending the message to
+  /// each other before its end.
+  private mutating func didBringAgain(
+    _ slice: Slice, of place: Int, from slot: Int, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
+  ) {
+    counters.fragmentsDuplicate &+= 1
+    if slice.offset == 0 {
+      counters.copiesReceived &+= 1
+      counters.duplicates &+= 1
+    }
+    if let index = log.find(stream: place, sequence: slice.header.first) { log[index].targets.remove(slot) }
+    didBringDuplicate(slot, slice.header, parent: streams[place].parent, links, now: now)
+  }
+}
+
+// Requests for missing bytes.
+extension Broadcasts {
+  /// Writes requests for the holes in a stream's partial messages, the earliest first.
+  ///
+  /// - Returns: The number of the last message that they cover; 0 for none.
+  func writeSlicesWanted(_ place: Int, to writer: inout Writer) -> UInt64 {
+    let origin = streams[place].origin
+    var (last, next, left) = (UInt64(0), streams[place].floor &+ 1, SlicesWanted.rangesLimit)
+    while left > 0, writer.remaining >= SlicesWanted.headLimit + SlicesWanted.rangeLimit,
+      let partial = partials.first(of: origin, from: next), partial.sequence <= streams[place].knownHigh
+    {
+      next = partial.sequence &+ 1
+      guard !streams.hasTaken((origin, partial.sequence)) else { continue }
+      writer.write(MessageKind.slicesWanted)
+      writer.write(origin)
+      writer.writeVariable(partial.sequence)
+      left -= writeHoles(of: partial.index, limit: left, to: &writer)
+      last = partial.sequence
+    }
+    return last
+  }
+
+  private func writeHoles(of index: Int, limit: Int, to writer: inout Writer) -> Int {
+    let countAt = writer.count
+    writer.write(UInt8(0))
+    var (count, position) = (0, 0)
+    while count < limit, writer.remaining >= SlicesWanted.rangeLimit,
+      let hole = partials.hole(in: index, from: position)
+    {
+      writer.writeVariable(UInt64(hole.lowerBound - position))
+      writer.writeVariable(UInt64(hole.count))
+      (count, position) = (count + 1, hole.upperBound)
+    }
+    writer.overwrite(at: countAt, with: UInt8(truncatingIfNeeded: count))
+    return count
+  }
+
+  /// Handles a request for the missing bytes of a message.
+  mutating func onSlicesWanted(
+    from slot: Int, cursor: inout Cursor, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) throws(DecodeError) {
+    let origin = try cursor.read(UInt64.self)
+    let sequence = try cursor.readVariable(in: 1...UInt64.max / 2)
+    let ranges = try cursor.read(UInt8.self)
+    guard origin != 0, ranges <= SlicesWanted.rangesLimit else { throw .outOfRange }
+    let place = requestedStream(origin, from: slot, links, now: now, counters: &counters)
+    var end: UInt64 = 0
+    for _ in 0..<ranges {
+      let offset = end + (try cursor.readVariable(in: 0...UInt64(UInt32.max)))
+      end = offset + (try cursor.readVariable(in: 1...UInt64(UInt32.max)))
+      guard end < UInt32.max else { throw .outOfRange }
+      guard let place else { continue }
+      let repair = Repair(
+        stream: UInt32(place), next: sequence, last: sequence, offset: UInt32(offset), end: UInt32(end))
+      supply(repair, to: slot, links, now: now)
+    }
+  }
+}
+
+// Sending.
+extension Broadcasts {
+  /// Writes the bytes of a long entry from an offset on, as many as fit.
+  ///
+  /// - Returns: The offset after them; nil when none fits.
+  @inline(__always)
+  mutating func writeSlice(
+    of index: UInt64, from offset: Int, to end: Int, on slot: Int, to writer: inout Writer,
+    _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) -> Int? {
+    let entry = log[index]
+    let (header, age) = (header(of: entry, count: 1), age(of: entry, for: slot, links, now: now))
+    // A byte stays free for the probe that measures the round trip.
+    let room =
+      writer.remaining - Self.length(ofAge: age) - (links[slot].path.isDue(now: now) ? 1 : 0)
+      - Slice.overhead(header, length: Int(entry.length), offset: offset)
+    guard room > 0 else { return nil }
+    let range = offset..<min(end, offset + room)
+    write(age: age, to: &writer)
+    Slice.write(range, of: log.payload(of: entry), header, to: &writer)
+    counters.fragmentsSent &+= 1
+    if entry.stream == 0 { ownSlices &+= 1 }
+    if range.upperBound == entry.length { counters.copiesSent &+= 1 }
+    return range.upperBound
+  }
+}

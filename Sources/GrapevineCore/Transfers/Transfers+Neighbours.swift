@@ -1,0 +1,129 @@
+// What neighbours have of a large message: whom it is kept for, and when nobody has it.
+//
+// A member keeps a message while a neighbour still fetches it. Its table then fills, announcements wait, and in the end the
+// sender does. A neighbour that reports no progress for `TransferRules.patience` is no longer waited for.
+
+// Keeping messages for neighbours.
+extension Transfers {
+  /// How often neighbours that lack a message are asked how far they are, since a HAVE may be lost. Chosen here.
+  static var askInterval: Nanoseconds { 500_000_000 }
+
+  /// Asks the neighbours that lack a complete message how far they are, and stops waiting for those that are stuck.
+  func askFetchers(_ transfer: Transfer, _ routes: Routes, now: Instant) {
+    for slot in transfer.fetchers {
+      if peers[slot].askedAt == Instant() { peers[slot].askedAt = now }
+      if now >= peers[slot].askedAt + patience { transfer.audience.remove(slot) }
+    }
+    let isOpen = transfer.isOwn && !transfer.isHandedOver
+    ask(isOpen ? routes.up - transfer.satisfied - transfer.gone : transfer.fetchers, about: transfer, routes)
+  }
+
+  /// Asks neighbours how much of a message they have.
+  func ask(_ slots: SlotSet, about transfer: Transfer, _ routes: Routes) {
+    transfer.asksHave |= slots & routes.up
+    markControl(transfer, on: slots, routes)
+  }
+
+  /// Records that a neighbour has received more of a message, or needs no more of it.
+  mutating func didProgress(_ slot: Int, with transfer: Transfer, now: Instant) {
+    peers[slot].askedAt = Instant()
+    progressAt = now
+    if transfer.head.origin == identity || transfer.satisfied.isEmpty { handoverProgress &+= 1 }
+  }
+
+  /// Whether this node's messages have reached all neighbours, and each message that a neighbour still fetches one of
+  /// `heirs`.
+  func isHandedOver(_ routes: Routes, heirs: SlotSet = .all) -> Bool {
+    !places.contains { transfer in
+      guard let transfer, transfer.phase == .complete else { return false }
+      guard !transfer.isOwn else { return !(routes.up - transfer.satisfied - transfer.gone).isEmpty }
+      guard transfer.head.origin != identity else { return !transfer.fetchers.isEmpty }
+      return !(transfer.fetchers & heirs).isEmpty && (transfer.satisfied & heirs).isEmpty
+    }
+  }
+
+  /// Returns the numbers of this node's messages that no neighbour has confirmed, or of late only others than `heirs`.
+  func unsafe(heirs: SlotSet?, confirmedSince: Instant) -> [UInt64] {
+    places.compactMap { transfer in
+      guard let transfer, transfer.head.origin == identity, transfer.phase == .complete else { return nil }
+      let isInherited = heirs.map { !(transfer.satisfied & $0).isEmpty } ?? true
+      let isSafe = transfer.confirmedAt.map { $0 < confirmedSince || isInherited } ?? false
+      return isSafe ? nil : transfer.id?.sequence
+    }
+  }
+}
+
+// Messages that nobody has.
+extension Transfers {
+  /// Turns without a fragment after which a neighbour that has not answered counts as lacking the message. Chosen here.
+  private static var unansweredTurns: Int { 4 }
+
+  /// Whether every neighbour has dropped a message.
+  func isGoneEverywhere(_ transfer: Transfer, _ routes: Routes) -> Bool {
+    !routes.up.isEmpty && (routes.up - transfer.gone).isEmpty
+  }
+
+  /// Whether half of the neighbours have dropped a message that was announced late, and the others have none of it either.
+  /// Members that returned at the same time would wait for each other.
+  func isHopeless(_ transfer: Transfer, _ routes: Routes) -> Bool {
+    let others = routes.up - transfer.gone
+    guard transfer.isLate, transfer.received == 0, others != routes.up, 2 * others.count <= routes.up.count
+    else { return false }
+    return others.allSatisfy { slot in
+      transfer.links[slot].held == 0
+        && (transfer.answered.contains(slot) || transfer.fruitless >= Self.unansweredTurns)
+    }
+  }
+}
+
+// Long messages of the log, for neighbours that accept no slices.
+extension Transfers {
+  /// Begins to send a neighbour a message that was delivered here.
+  ///
+  /// - Returns: Its announcement; nil when there is no room.
+  mutating func offer(
+    _ bytes: UnsafeRawBufferPointer, _ name: MessageName, isTagged: Bool, to slot: Int, _ routes: Routes,
+    now: Instant
+  ) -> Announcement? {
+    let head = TransferHead(
+      origin: name.origin, number: UInt32(truncatingIfNeeded: name.sequence),
+      length: UInt32(truncatingIfNeeded: bytes.count), unit: unit)
+    if let place = place(of: head.origin, head.number), places[place]?.phase != .complete { remove(place) }
+    guard
+      let place = place(of: head.origin, head.number)
+        ?? adopt(bytes, head, name.sequence, isTagged: isTagged, now: now),
+      let transfer = places[place]
+    else { return nil }
+    transfer.audience.insert(slot)
+    transfer.wanting.insert(slot)
+    markReady(place, on: SlotSet(slot), routes)
+    schedule(transfer, at: now + Self.askInterval)
+    return transfer.announcement
+  }
+
+  private mutating func adopt(
+    _ bytes: UnsafeRawBufferPointer, _ head: TransferHead, _ sequence: UInt64, isTagged: Bool, now: Instant
+  ) -> Int? {
+    guard hasRoom(for: head), let place = add(head, isOwn: false, isAnnounced: true, now: now),
+      let transfer = places[place]
+    else { return nil }
+    let content = LargeContent(bytes)
+    var announcement = Announcement(head: head, isTagged: isTagged, checksum: content.checksum)
+    announcement.sequence = sequence
+    transfer.announcement = announcement
+    guard allocate(transfer, content: content) else {
+      remove(place)
+      return nil
+    }
+    (transfer.phase, transfer.floor, transfer.endsAt) = (.complete, transfer.count, now + linger)
+    return place
+  }
+
+  /// Forgets the fragments of a message that was received in slices: its announcement counts as a duplicate.
+  mutating func dropUnannounced(_ name: MessageName) {
+    guard let place = place(of: name.origin, UInt32(truncatingIfNeeded: name.sequence)),
+      places[place]?.announcement == nil
+    else { return }
+    remove(place)
+  }
+}
