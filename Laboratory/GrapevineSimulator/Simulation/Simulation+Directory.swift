@@ -24,15 +24,20 @@ extension Simulation {
 
   /// Writes the state of a process's node as its driver does.
   ///
-  /// - Parameter isComplete: Whether the node has ended.
-  func save(_ process: Int, to directory: inout ProcessDirectory, since boot: Instant, isComplete: Bool) {
+  /// - Parameters:
+  ///   - isComplete: Whether the node has ended.
+  ///   - unread: Messages that were delivered and not read.
+  func save(
+    _ process: Int, to directory: inout ProcessDirectory, since boot: Instant, isComplete: Bool,
+    unread: [MessageID] = []
+  ) {
     guard let node = processes[process].node else { return }
     directory.commit(node.pointee.tupleHistory)
     guard !directory.isFull else { return }
     if !isComplete { directory.members = node.pointee.memberSnapshot }
     let time = machineTime(of: process, since: boot)
     var messages = directory.messages ?? StoredMessages(joinedAt: time.timeOfDay)
-    (messages.isComplete, messages.taken) = (isComplete, node.pointee.takenMessages(without: []))
+    (messages.isComplete, messages.taken) = (isComplete, node.pointee.takenMessages(without: unread))
     _ = messages.noteGone(node.pointee, at: time, now: clock(of: process))
     directory.messages = messages
   }

@@ -56,15 +56,28 @@ extension Simulation {
     traffic.arrived &+= 1
     traffic.bytesArrived &+= UInt64(datagram.count)
     tellTimeOfDay(target)
-    processes[target].node?.pointee.receive(
-      datagram.bytes, from: source, now: clock(of: target), into: &effects)
+    withReaders(of: target) {
+      processes[target].node?.pointee.receive(
+        datagram.bytes, from: source, now: clock(of: target), into: &effects)
+    }
   }
 
-  /// Does a driver's steps after each input: advance, flush, send, deliver, arm the one timer.
+  /// Does a driver's steps after each input: advance, flush, send, deliver, retry waiting messages, arm the one timer.
   func settle(_ process: Int) {
     guard let node = processes[process].node, !isPaused(process) else { return }
     let now = clock(of: process)
     tellTimeOfDay(process)
+    if startsBurstsSlowly { node.pointee.startBurstsSlowly() }
+    repeat {
+      withReaders(of: process) { advance(node, of: process, now: now) }
+      if checksInvariants { checkInvariants(process, now: now) }
+      report(process)
+    } while takeWaiting(process)
+    arm(process)
+  }
+
+  /// Does the work that is due, and sends all datagrams.
+  private func advance(_ node: UnsafeMutablePointer<Node>, of process: Int, now: Instant) {
     node.pointee.advance(now: now, into: &effects)
     var more = true
     while more {
@@ -74,9 +87,6 @@ extension Simulation {
       }
       effects.removeDatagrams()
     }
-    if checksInvariants { checkInvariants(process, now: now) }
-    report(process)
-    arm(process)
   }
 
   private func checkInvariants(_ process: Int, now: Instant) {
@@ -92,6 +102,7 @@ extension Simulation {
     for index in 0..<effects.deliveries.count {
       let record = effects.deliveries.record(index)
       mix(record.origin.value ^ record.sequence)
+      deliveryObserver?(process, record, effects.deliveries.topic(index), effects.deliveries.payload(index))
       observer?(
         .delivery(
           node: process, origin: record.origin, sequence: record.sequence, level: record.level,

@@ -44,6 +44,8 @@ public final class Simulation {
     var linkFree = Instant()
     /// State that only some processes have, so that the others pay eight bytes for it.
     var special: Special?
+    /// The application of the node, once it has queued a message or fallen behind.
+    var application: Application?
 
     /// Puts a node into the place, instead of one that may be there.
     mutating func start(_ next: consuming Node) {
@@ -58,7 +60,7 @@ public final class Simulation {
       guard let node else { return }
       node.deinitialize(count: 1)
       node.deallocate()
-      self.node = nil
+      (self.node, application) = (nil, nil)
     }
   }
 
@@ -112,6 +114,11 @@ public final class Simulation {
   @exclusivity(unchecked) public var noticeObserver: ((Int, Notice) -> Void)?
   /// Called for every datagram that passes from one site to another, with its bytes.
   @exclusivity(unchecked) package var crossingObserver: ((UnsafeRawBufferPointer) -> Void)?
+  /// Called for every delivery, with its process, its record, its topic and its payload.
+  @exclusivity(unchecked) package var deliveryObserver:
+    ((Int, DeliveryBuffer.Record, UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void)?
+  /// Whether nodes start bursts slowly, as those of the library do. For senders that wait for room; see `enqueue`.
+  @exclusivity(unchecked) package var startsBurstsSlowly: Bool = false
   /// Changes the configuration of a process's node before each of its starts.
   package var adjustment: ((Int, inout Configuration) -> Void)?
   /// The time of day at the beginning, in milliseconds since 1970; nil while nodes are not told.
