@@ -52,26 +52,49 @@ final class Ledger {
     _ number: Int, bytes count: Int, _ level: DeliveryLevel, isUrgent: Bool = false, from process: Int,
     in simulation: Simulation
   ) -> Bool {
-    guard process < simulation.processCount, simulation.lifecycle(of: process) == .connected,
-      let origin = simulation.identity(of: process)
-    else { return false }
-    var bytes = Generator(seed: UInt64(number) &* 0x9e37 &+ 1)
-    let payload = (0..<count).map { _ in UInt8(truncatingIfNeeded: bytes.next()) }
-    let stream = Stream(origin: origin, level: level)
-    let next = UInt64(index[stream]?.count ?? 0) + 1
+    guard process < simulation.processCount, simulation.lifecycle(of: process) == .connected else {
+      return false
+    }
+    let payload = Self.payload(number, bytes: count)
     crossings?.expect(payload, number: broadcasts.count)
     let sent =
       isUrgent
       ? simulation.broadcast(urgent: payload, from: process)
       : simulation.broadcast(anyLength: payload, from: process, level: level)
     guard let sent else { return false }
-    precondition(sent.sequence == next, "sequence numbers have no gaps")
-    index[stream, default: [:]][sent.sequence] = broadcasts.count
-    broadcasts.append(
+    enter(
       Broadcast(
-        process: process, origin: origin, sequence: sent.sequence, level: level, isUrgent: isUrgent,
+        process: process, origin: sent.origin, sequence: sent.sequence, level: level, isUrgent: isUrgent,
         time: simulation.now, payload: payload))
     return true
+  }
+
+  /// Broadcasts as `broadcast` does, but waits while the node has no room.
+  func enqueue(
+    _ number: Int, bytes count: Int, _ level: DeliveryLevel, from process: Int, in simulation: Simulation
+  ) {
+    guard process < simulation.processCount, simulation.lifecycle(of: process) == .connected else { return }
+    let payload = Self.payload(number, bytes: count)
+    let message = OutgoingMessage(payload[...], level: level) { [unowned self, unowned simulation] id in
+      enter(
+        Broadcast(
+          process: process, origin: id.origin, sequence: id.sequence, level: level, isUrgent: false,
+          time: simulation.now, payload: payload))
+    }
+    simulation.enqueue(message, from: process)
+  }
+
+  private static func payload(_ number: Int, bytes count: Int) -> [UInt8] {
+    var bytes = Generator(seed: UInt64(number) &* 0x9e37 &+ 1)
+    return (0..<count).map { _ in UInt8(truncatingIfNeeded: bytes.next()) }
+  }
+
+  private func enter(_ broadcast: Broadcast) {
+    let stream = Stream(origin: broadcast.origin, level: broadcast.level)
+    let next = UInt64(index[stream]?.count ?? 0) + 1
+    precondition(broadcast.sequence == next, "sequence numbers have no gaps")
+    index[stream, default: [:]][broadcast.sequence] = broadcasts.count
+    broadcasts.append(broadcast)
   }
 
   /// Expects nothing more of a process: its node is gone.

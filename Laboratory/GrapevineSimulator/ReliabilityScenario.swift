@@ -102,6 +102,7 @@ extension ReliabilityScenario {
   public func run(progress: (Int) -> Void = { _ in }) throws(ConfigurationError) -> ReliabilityReport {
     let simulation = try Simulation(
       seed: seed, configuration: configuration, model: .hostile(loss: loss))
+    simulation.startsBurstsSlowly = true
     let ledger = Ledger(hidden: hiddenSequence)
     simulation.observer = { observation, payload in
       ledger.observe(observation, payload, in: simulation)
@@ -160,7 +161,7 @@ extension ReliabilityScenario {
       let origin = origins[(index / 10) % origins.count]
       let filler = generator.below(200)
       let level: DeliveryLevel = index < messages ? .reliable : .bestEffort
-      simulation.at(burst) { ledger.broadcast(index, bytes: filler + 1, level, from: origin, in: $0) }
+      simulation.at(burst) { ledger.enqueue(index, bytes: filler + 1, level, from: origin, in: $0) }
     }
   }
 }

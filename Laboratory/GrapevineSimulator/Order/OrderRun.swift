@@ -11,7 +11,8 @@ final class OrderRun {
   /// When processes start again, in ticks.
   private var returns: [Int?]
   private var partitionEnd: Int?
-  private var lastNumbers: [MemberID: UInt64] = [:]
+  /// The number of each origin's last message, and its bytes for order until then.
+  private var lastSent: [MemberID: (sequence: UInt64, orderBytes: UInt64)] = [:]
   private var causal = 0
   private var causalBytes: UInt64 = 0
   private var faults = 0
@@ -156,39 +157,36 @@ extension OrderRun {
     }
   }
 
+  /// Sends a message as soon as its node has room. A large one has the place of its announcement in the order.
   private func send(_ order: MessageOrder, in topic: Int, from process: Int) {
-    guard simulation.lifecycle(of: process) == .connected, let identity = simulation.identity(of: process)
-    else { return }
-    let before = simulation.counters(of: process).orderBytesSent
+    guard simulation.lifecycle(of: process) == .connected else { return }
     let isLarge = generator.chance(0.02)
-    guard
-      let sequence = isLarge
-        ? sendLarge(order, in: topic, from: process) : sendSmall(order, in: topic, from: process)
-    else { return }
-    let ahead = sequence - lastNumbers[identity, default: 0] - 1
-    lastNumbers[identity] = sequence
+    let payload = ArraySlice<UInt8>(repeating: 7, count: length(isLarge: isLarge, in: topic))
+    let message = OutgoingMessage(payload, topic: name(topic), order: order) { [unowned self] id in
+      didSend(id, order, in: topic, isLarge: isLarge, from: process)
+    }
+    simulation.enqueue(message, from: process)
+  }
+
+  private func length(isLarge: Bool, in topic: Int) -> Int {
+    guard !isLarge else { return 2_000 + generator.below(14_000) }
+    // Now and then there is no room for dependencies in the message itself.
+    return generator.chance(0.1)
+      ? simulation.configuration.orderedPayloadLimit(topicLength: name(topic).count) : generator.below(40)
+  }
+
+  private func didSend(
+    _ id: MessageID, _ order: MessageOrder, in topic: Int, isLarge: Bool, from process: Int
+  ) {
+    let before = lastSent[id.origin] ?? (0, 0)
+    let orderBytes = simulation.counters(of: process).orderBytesSent
+    lastSent[id.origin] = (id.sequence, orderBytes)
     ledger.didSend(
-      sequence, ahead: ahead, topic: topic, order: order, isLarge: isLarge, from: process,
-      members: running.count, at: simulation.now)
+      id.sequence, ahead: id.sequence - before.sequence - 1, topic: topic, order: order, isLarge: isLarge,
+      from: process, members: running.count, at: simulation.now)
     guard order == .causal else { return }
     causal += 1
-    causalBytes += simulation.counters(of: process).orderBytesSent - before
-  }
-
-  private func sendSmall(_ order: MessageOrder, in topic: Int, from process: Int) -> UInt64? {
-    // Now and then there is no room for dependencies in the message itself.
-    let length =
-      generator.chance(0.1)
-      ? simulation.configuration.orderedPayloadLimit(topicLength: name(topic).count) : generator.below(40)
-    let payload = [UInt8](repeating: 7, count: length)
-    return simulation.broadcast(payload, topic: name(topic), order: order, from: process)?.sequence
-  }
-
-  /// Sends a message of some fragments. Its place in the order is that of its announcement.
-  private func sendLarge(_ order: MessageOrder, in topic: Int, from process: Int) -> UInt64? {
-    let payload = [UInt8](repeating: 7, count: 2_000 + generator.below(14_000))
-    guard let content = payload.withUnsafeBytes({ LargeContent(copying: $0) }) else { return nil }
-    return simulation.broadcast(large: content, topic: name(topic), order: order, from: process)?.sequence
+    causalBytes += orderBytes - before.orderBytes
   }
 
   /// Enters a node's observation, and has some messages answered.
