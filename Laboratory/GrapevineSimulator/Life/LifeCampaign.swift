@@ -106,6 +106,7 @@ extension LifeCampaign {
     let simulation = try Simulation(seed: seed, configuration: configuration(plan), model: model)
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
+    simulation.startsBurstsSlowly = true
     let run = LifeRun(plan, simulation, Generator(seed: seed))
     run.log = simulation.timed(log)
     simulation.observer = { [unowned run] in run.observe($0, $1) }

@@ -84,26 +84,26 @@ struct SettingsLedger {
 /// The messages that were sent, and who got them.
 struct MessageLedger {
   private struct Sent {
+    var id: MessageID
     /// The member that sent it; nil for others.
     var sender: Int?
     var process: Int
     var number: Int
-    /// Members that were there when it was sent.
+    /// Members that must still get it or report it: they were there when it was sent, or away with their data.
     var due: Set<Int>
   }
 
   private var sent: [[UInt8]: Sent] = [:]
   /// By member, when each message came.
   private var came: [Int: [[UInt8]: UInt64]] = [:]
-  /// Losses that members reported.
-  private var reported: [Int: UInt64] = [:]
   private var noted = 0
   private(set) var twice: [String] = []
   var count: Int { sent.count }
 
-  mutating func note(_ text: [UInt8], from sender: Int?, process: Int, to members: Set<Int>) {
+  mutating func note(_ text: [UInt8], as id: MessageID, from sender: Int?, process: Int, to members: Set<Int>)
+  {
     noted += 1
-    sent[text] = Sent(sender: sender, process: process, number: noted, due: members)
+    sent[text] = Sent(id: id, sender: sender, process: process, number: noted, due: members)
   }
 
   /// A sender was killed. What nobody has heard is gone with it, as when it was cut off.
@@ -124,32 +124,38 @@ struct MessageLedger {
   }
 
   mutating func noteDelivery(_ text: [UInt8], to member: Int, second: UInt64) {
+    sent[text]?.due.remove(member)
     if came[member, default: [:]].updateValue(second, forKey: text) != nil {
       twice.append("member \(member) got \(String(decoding: text, as: UTF8.self)) twice")
     }
   }
 
-  mutating func noteLoss(_ missing: UInt64, at member: Int) { reported[member, default: 0] += missing }
+  /// A member reported a gap.
+  mutating func noteLoss(_ numbers: ClosedRange<UInt64>, of origin: MemberID, at member: Int) {
+    for (text, message) in sent where message.id.origin == origin && numbers.contains(message.id.sequence) {
+      sent[text]?.due.remove(member)
+    }
+  }
 
-  /// A member that ends takes nothing more. What it got since `second` may come again.
-  mutating func end(_ member: Int, since second: UInt64) {
+  /// A member ends. What it got since `second` may come again.
+  ///
+  /// - Parameter returns: Whether it returns with its data directory, so that its messages stay due.
+  mutating func end(_ member: Int, since second: UInt64, returns: Bool) {
     came[member] = came[member]?.filter { $0.value < second }
+    guard !returns else { return }
     for text in sent.keys { sent[text]?.due.remove(member) }
   }
 
-  /// The messages that members neither got nor reported as lost; later ones are asked for the next time.
-  mutating func missing() -> [String] {
+  /// The messages that present members neither got nor reported as lost. Absent members are asked the next time.
+  mutating func missing(at present: Set<Int>) -> [String] {
     var missing: [String] = []
     for (text, message) in sent.sorted(by: { $0.value.number < $1.value.number }) {
-      for member in message.due.sorted() where came[member]?[text] == nil {
-        if let left = reported[member], left > 0 {
-          reported[member] = left - 1
-        } else {
-          missing.append("member \(member) lacks \(String(decoding: text, as: UTF8.self))")
-        }
+      for member in message.due.intersection(present).sorted() {
+        missing.append("member \(member) lacks \(String(decoding: text, as: UTF8.self))")
       }
+      sent[text]?.due.subtract(present)
     }
-    sent = [:]
+    sent = sent.filter { !$0.value.due.isEmpty }
     defer { twice = [] }
     return missing + twice
   }

@@ -20,7 +20,7 @@ extension LifeRun {
     while !isWhole, time < start + Self.patience { run(2) }
     checkMembers()
     checkSettings()
-    for text in messages.missing() { fail(.messages, text) }
+    for text in messages.missing(at: Set(up)) { fail(.messages, text) }
     checkRemovals()
     checkIdle()
     checkSpace()

@@ -76,8 +76,11 @@ extension LifeRun {
   private func send(_ kind: String, from process: Int, except sender: Int? = nil) {
     let text = text(kind)
     log?("process \(process) sends \(name(text))")
-    guard simulation.broadcast(text, from: process) != nil else { return }
-    messages.note(text, from: sender, process: process, to: Set(up.filter { $0 != sender }))
+    let message = OutgoingMessage(text[...]) { [unowned self] id in
+      let due = members.indices.filter { $0 != sender && (isConnected($0) || members[$0].remembersMessages) }
+      messages.note(text, as: id, from: sender, process: process, to: Set(due))
+    }
+    simulation.enqueue(message, from: process)
   }
 
   /// Writes or removes a setting at any member.

@@ -20,6 +20,9 @@ struct LifeMember {
   var aheadSince: UInt64?
   /// By key, the runs whose removals it has received since the last check.
   var removers: [[UInt8]: Set<MemberID>] = [:]
+
+  /// Whether its next run knows which messages it has, and so gets those that it missed.
+  var remembersMessages: Bool { directory.messages != nil }
 }
 
 /// A life that is going on.
@@ -183,7 +186,8 @@ extension LifeRun {
     members[index].isUp = false
     (members[index].stop, members[index].wasKilled) = (simulation.now, wasKilled)
     let isKept = members[index].hasDirectory && !members[index].directory.isFull
-    messages.end(index, since: isKept ? second - min(second, 1) : 0)
+    messages.end(
+      index, since: isKept ? second - min(second, 1) : 0, returns: members[index].remembersMessages)
     if wasKilled { messages.loseUnheard(from: index) }
     // Writes that others refuse for their date are only in its own store.
     let refusedSince = isKept ? time : members[index].aheadSince ?? time
@@ -224,8 +228,11 @@ extension LifeRun {
     switch observation {
     case .delivery(let process, _, _, _, _):
       if let member = memberOf[process] { messages.noteDelivery(Array(payload), to: member, second: time) }
-    case .event(let process, .gap(_, _, _, let missing)):
-      if let member = memberOf[process] { messages.noteLoss(missing, at: member) }
+    case .event(let process, .gap(let origin, let first, let last, _)):
+      log?("process \(process) gives up \(first) to \(last) of \(origin)")
+      if let member = memberOf[process] {
+        messages.noteLoss(first...max(first, last), of: origin, at: member)
+      }
     case .event: break
     }
   }
@@ -254,7 +261,7 @@ extension LifeRun {
     if let since = members[index].aheadSince { settings.lose(member: index, since: since) }
     for other in members.indices where members[other].directory.isFull { members[other].missedForget = true }
     memberOf[members[index].process] = nil
-    messages.end(index, since: 0)
+    messages.end(index, since: 0, returns: false)
     let process = simulation.addProcess()
     members[index] = LifeMember(process: process, hasDirectory: members[index].hasDirectory)
     memberOf[process] = index

@@ -59,6 +59,22 @@ struct LifeCampaignTests {
     #expect(wrong.count == lastWriter)
   }
 
+  @Test("a gap excuses only the messages that it names, and a restart with data none")
+  func exactGaps() {
+    var ledger = MessageLedger()
+    for number in 1...2 as ClosedRange<UInt8> {
+      let id = MessageID(origin: MemberID(7), sequence: UInt64(number))
+      ledger.note(Array("line \(number)".utf8), as: id, from: 0, process: 0, to: [1, 2])
+    }
+    ledger.noteLoss(1...1, of: MemberID(7), at: 1)
+    ledger.noteLoss(2...2, of: MemberID(8), at: 1)
+    ledger.end(1, since: 0, returns: true)
+    ledger.end(2, since: 0, returns: false)
+    let (whileAway, afterReturn) = (ledger.missing(at: [0, 2]), ledger.missing(at: [0, 1, 2]))
+    #expect(whileAway.isEmpty)
+    #expect(afterReturn == ["member 1 lacks line 2"])
+  }
+
   @Test("a life repeats to the byte")
   func repeats() throws { #expect(try report(2) == report(2)) }
 }
