@@ -18,6 +18,7 @@ SHORT_RUNS ?= 20000
 CAMPAIGN_RUNS ?= 200
 TUPLE_RUNS ?= 10000
 ORDER_RUNS ?= 10000
+MESSAGE_RUNS ?= 1000
 LIFE_ARGUMENTS ?=
 PREFIX ?= /usr/local
 
@@ -176,6 +177,10 @@ order: toolchain  ## Check topics and order in 10,000 simulated clusters (ORDER_
 	$(RELEASE) --product grapevine-simulate
 	$(SIMULATE) --order --runs $(ORDER_RUNS)
 
+messages: toolchain  ## Check messages of every length and rate in 1,000 simulated clusters (MESSAGE_RUNS=...)
+	$(RELEASE) --product grapevine-simulate
+	$(SIMULATE) --messages --runs $(MESSAGE_RUNS)
+
 model:  ## Check the rules of tuples in all interleavings of a small model (spin)
 	@Scripts/need spin gcc
 	Scripts/model
@@ -271,4 +276,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: help run web examples test picture bench check lint api upgrade released deb release race fuzz fuzz-short campaign tuples order model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: help run web examples test picture bench check lint api upgrade released deb release race fuzz fuzz-short campaign tuples order messages model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages

@@ -20,6 +20,9 @@ enum SimulateCommand {
       The same seed gives the same run on every machine, to the byte: its trace, a hash over everything that
       happened, is printed for a single run. A seed that fails is printed with the command that repeats it.
 
+      Without a number, --messages puts messages of every length and rate to the test instead;
+      'grapevine simulate --messages --help' explains it.
+
       With a scenario, only \(scenarioOptions.joined(separator: ", ")) are allowed besides. A scenario is text in
       UTF-8 or UTF-16 with one of these on each line, and # before comments; Docs/simulator.md explains them:
 
@@ -88,6 +91,7 @@ enum SimulateCommand {
     if list.contains(TupleCampaign.flag) { return try TupleCommand.main(list) }
     if list.contains(OrderCampaign.flag) { return try OrderCommand.main(list) }
     if list.contains(LifeCampaign.flag) { return try LifeCommand.main(list) }
+    if MessageCommand.isChosen(by: list) { return try MessageCommand.main(list) }
     if list.contains(RegionsCommand.flag) { return try RegionsCommand.main(list) }
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     let seeds = try SeedRange(arguments, table)

@@ -1,0 +1,152 @@
+// Keeps the history of a run, and judges each delivery as it happens.
+
+import GrapevineCore
+
+/// The account of every message at every member. Members are the numbers of their processes.
+final class DeliveryLedger {
+  private(set) var history: MessageHistory = MessageHistory()
+  private var failures: FailureList = FailureList()
+  private(set) var deliveries: Int = 0
+  private var witness: OrderWitness = OrderWitness()
+  /// The messages of each origin, by ascending numbers.
+  private var streams: [MemberID: [Int]] = [:]
+  /// The latest run of each member.
+  private var latest: [Int: Int] = [:]
+
+  func fail(_ kind: MessageFailure, _ example: @autoclosure () -> String) { failures.add(kind, example()) }
+
+  /// Judges the run once its faults have ended.
+  ///
+  /// - Parameter leastRate: Bytes a second that the cluster carries at least; nil when delays are not judged.
+  /// - Returns: The failures, and the number of messages that members lack and have reported.
+  func judge(leastRate: Double?) -> (failures: FailureList, reported: Int) {
+    var failures = failures
+    for inversion in witness.unannounced {
+      let member = history.lives[history.runs[inversion.run].life].member
+      failures.add(
+        .disorder,
+        "member \(member) got \(history.name(inversion.late)) at \(inversion.time.text), "
+          + "after \(history.name(inversion.early))")
+    }
+    let reported = MessageVerdict(history, leastRate: leastRate).judge(into: &failures)
+    return (failures, reported)
+  }
+
+  /// The index of a message in the history; nil when no application sent it.
+  func index(of id: MessageID) -> Int? { indices(of: id.origin, id.sequence...id.sequence).first }
+
+  private func indices(of origin: MemberID, _ numbers: ClosedRange<UInt64>) -> ArraySlice<Int> {
+    let stream = streams[origin] ?? []
+    let start = stream.boundary { history.messages[$0].id.sequence >= numbers.lowerBound }
+    return stream[start...].prefix { history.messages[$0].id.sequence <= numbers.upperBound }
+  }
+}
+
+// Members.
+extension DeliveryLedger {
+  /// Begins a run. With a data directory it continues the life of the member's last run.
+  func didStart(_ member: Int, _ planned: PlannedMember, at time: Instant) {
+    let earlier = planned.hasDirectory ? latest[member].map { history.runs[$0].life } : nil
+    let life = earlier ?? history.lives.count
+    if earlier == nil { history.lives.append(MemberLife(member: member, topics: planned.topics)) }
+    witness.addRun(after: history.lives[life].runs.last)
+    latest[member] = history.runs.count
+    history.lives[life].runs.append(history.runs.count)
+    history.runs.append(MemberRun(life: life, start: time))
+  }
+
+  func didConnect(_ member: Int, at time: Instant) {
+    guard let run = latest[member] else { return }
+    let life = history.runs[run].life
+    history.runs[run].connectedAt = min(history.runs[run].connectedAt, time)
+    history.lives[life].joinedAt = min(history.lives[life].joinedAt, time)
+  }
+
+  /// Ends a run.
+  ///
+  /// - Parameters:
+  ///   - time: From the beginning of its leave to its end.
+  ///   - unread: Messages that its node delivered and its application did not take.
+  func didEnd(_ member: Int, _ ending: MemberRun.Ending, during time: ClosedRange<Instant>, unread: [Int]) {
+    guard let run = latest[member] else { return }
+    (history.runs[run].stop, history.runs[run].end) = (time.lowerBound, time.upperBound)
+    history.runs[run].ending = ending
+    for message in unread { history.lives[history.runs[run].life][message].isHad = false }
+  }
+
+  func note(_ outage: Outage) { history.outages.append(outage) }
+}
+
+// Messages.
+extension DeliveryLedger {
+  func didSend(_ id: MessageID, _ shape: Burst.Message, from member: Int, waiting time: ClosedRange<Instant>)
+  {
+    guard let run = latest[member] else { return }
+    let message = SentMessage(
+      id: id, run: run, shape: shape, queuedAt: time.lowerBound, sentAt: time.upperBound)
+    streams[id.origin, default: []].append(history.messages.count)
+    history.lives[history.runs[run].life][history.messages.count].isHad = true
+    history.messages.append(message)
+    witness.didSend(message)
+  }
+
+  /// Enters and judges a delivery.
+  ///
+  /// - Parameters:
+  ///   - isIntact: Whether its payload and its topic are those that were sent.
+  ///   - isMarked: Whether it has the trait `repeated`.
+  /// - Returns: Whether it is new to the application.
+  @discardableResult
+  func didDeliver(_ message: Int, to member: Int, isIntact: Bool, isMarked: Bool, at time: Instant) -> Bool {
+    guard let run = latest[member] else { return false }
+    let life = history.runs[run].life
+    let fate = history.lives[life][message]
+    var text: String { "member \(member) got \(history.name(message)) at \(time.text)" }
+    deliveries += 1
+    if !isIntact { fail(.wrong, "\(text) with other bytes") }
+    if !history.lives[life].topics.contains(history.messages[message].shape.topic) {
+      fail(.wrong, "\(text) without a subscription")
+    }
+    if fate.isHad, !isMarked || !wasKilled(since: fate.run ?? history.messages[message].run, before: run) {
+      let first = min(fate.deliveredAt, time).text
+      fail(.twice, "\(text), first at \(first); \(isMarked ? "marked, but not killed" : "not marked")")
+    }
+    witness.didDeliver(message, at: run, isRepeated: fate.isHad, time: time)
+    history.lives[life][message].deliveredAt = min(fate.deliveredAt, time)
+    history.lives[life][message].run = run
+    history.lives[life][message].isHad = true
+    return !fate.isHad
+  }
+
+  /// Whether a life had a kill from one of its runs on, before a later one.
+  private func wasKilled(since first: Int, before run: Int) -> Bool {
+    history.lives[history.runs[run].life].runs.contains {
+      $0 >= first && $0 < run && history.runs[$0].ending == .killed
+    }
+  }
+
+  /// Enters a gap or a failed transfer.
+  ///
+  /// - Parameter neighbours: The member's neighbours at that time.
+  func didLose(
+    _ numbers: ClosedRange<UInt64>, of origin: MemberID, at member: Int, neighbours: [Int], time: Instant
+  ) {
+    guard let run = latest[member] else { return }
+    let life = history.runs[run].life
+    let since = neighbours.compactMap { latest[$0].map { history.runs[$0].connectedAt } }.min() ?? .never
+    for message in indices(of: origin, numbers) where history.lives[life][message].reportedAt == .never {
+      history.lives[life][message].reportedAt = time
+      history.lives[life][message].neighboursSince = since
+    }
+  }
+
+  /// Enters an `orderGap`. A number that no application sent carries dependencies ahead of the next message.
+  func didPass(_ passing: MessageID, without missing: MessageID, at member: Int, time: Instant) {
+    guard let run = latest[member] else { return }
+    func message(_ id: MessageID) -> Int? {
+      let stream = streams[id.origin] ?? []
+      return stream.dropFirst(stream.boundary { history.messages[$0].id.sequence >= id.sequence }).first
+    }
+    witness.didReportGap(passing: message(passing), missing: message(missing), at: run, time: time)
+  }
+}

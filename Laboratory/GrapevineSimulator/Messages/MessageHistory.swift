@@ -1,0 +1,143 @@
+// The facts of a run: who ran when, what was sent, and what became of it at each member.
+
+import GrapevineCore
+
+/// A message that a node has taken from its application.
+struct SentMessage {
+  var id: MessageID
+  /// The run that sent it.
+  var run: Int
+  var shape: Burst.Message
+  /// When the application wanted to send it, and when the node took it.
+  var queuedAt: Instant
+  var sentAt: Instant
+}
+
+/// One run of a member's node.
+struct MemberRun {
+  /// How a run ended.
+  enum Ending {
+    case left
+    /// It left with the notice `messagesNotHandedOver`.
+    case warned
+    case killed
+  }
+
+  var life: Int
+  var start: Instant
+  var connectedAt: Instant = .never
+  /// When it began to leave or was killed, and when it was gone.
+  var stop: Instant = .never
+  var end: Instant = .never
+  var ending: Ending?
+}
+
+/// What became of a message in the life of a member.
+struct Fate {
+  /// When the node first delivered it, and the run that did so last.
+  var deliveredAt: Instant = .never
+  var run: Int?
+  /// Whether the application has it, or will take it.
+  var isHad: Bool = false
+  /// When a gap or a failed transfer named it, and since when the oldest neighbour of that time had run.
+  var reportedAt: Instant = .never
+  var neighboursSince: Instant = .never
+}
+
+/// The runs of a member that share a data directory; one run of a member without.
+struct MemberLife {
+  var member: Int
+  var topics: Set<Int>
+  var runs: [Int] = []
+  /// When it first became a member.
+  var joinedAt: Instant = .never
+  private var fates: [Fate] = []
+
+  init(member: Int, topics: Set<Int>) { (self.member, self.topics) = (member, topics) }
+
+  /// The fate of a message, by its index in the history.
+  subscript(message: Int) -> Fate {
+    get { message < fates.count ? fates[message] : Fate() }
+    set {
+      if message >= fates.count { fates += repeatElement(Fate(), count: message + 1 - fates.count) }
+      fates[message] = newValue
+    }
+  }
+}
+
+/// A time in which a member stood still, or the network was split.
+struct Outage {
+  /// The member that was paused; nil for a partition.
+  var member: Int?
+  var time: ClosedRange<Instant>
+}
+
+/// The facts of a run. Messages are in the order of their sending.
+struct MessageHistory {
+  var messages: [SentMessage] = []
+  var runs: [MemberRun] = []
+  var lives: [MemberLife] = []
+  var outages: [Outage] = []
+
+  /// Whether a message is promised to a life: it was a member when another one sent it, and hears its topic.
+  func isDue(_ message: Int, to life: Int) -> Bool {
+    runs[messages[message].run].life != life && lives[life].joinedAt <= messages[message].sentAt
+      && lives[life].topics.contains(messages[message].shape.topic)
+  }
+
+  /// Whether the last run of a life still runs.
+  func isRunning(_ life: Int) -> Bool { lives[life].runs.last.map { runs[$0].end == .never } ?? false }
+
+  /// A message in words.
+  func name(_ index: Int) -> String {
+    let message = messages[index]
+    return "number \(message.id.sequence) of member \(lives[runs[message.run].life].member) "
+      + "(\(message.id.origin), \(message.shape.length) B, \(message.shape.order), topic \(message.shape.topic), "
+      + "sent at \(message.sentAt.text))"
+  }
+}
+
+/// The failures of a run: a count and the first example of each kind.
+struct FailureList {
+  private var entries: [MessageFailure: (count: Int, example: String)] = [:]
+
+  var kinds: Set<MessageFailure> { Set(entries.keys) }
+
+  /// One line for each kind.
+  var lines: [String] {
+    MessageFailure.allCases.compactMap { kind in
+      entries[kind].map { "\(kind.rawValue), \($0.count) in all: \($0.example)" }
+    }
+  }
+
+  mutating func add(_ kind: MessageFailure, _ example: @autoclosure () -> String) {
+    entries[kind, default: (0, example())].count += 1
+  }
+}
+
+extension Instant {
+  /// The instant so many seconds after the start of a simulation.
+  init(second: Double) { self.init(nanoseconds: Nanoseconds((second * 1e9).rounded())) }
+
+  /// The seconds since the start, to the millisecond.
+  var text: String { "\(Double(nanoseconds / 1_000_000) / 1_000) s" }
+
+  /// The instant so many seconds later, or earlier down to the start.
+  func moved(by seconds: Double) -> Instant {
+    guard self != .never else { return self }
+    let step = Nanoseconds(abs(seconds) * 1e9)
+    return seconds < 0 ? Instant(nanoseconds: nanoseconds - min(step, nanoseconds)) : self + step
+  }
+}
+
+extension Array {
+  /// The first index whose element meets a condition that all later ones meet too; `count` without one.
+  func boundary(where condition: (Element) -> Bool) -> Int {
+    var (low, high) = (0, count)
+    while low < high {
+      let middle = (low + high) / 2
+      if condition(self[middle]) { high = middle } else { low = middle + 1 }
+    }
+    return low
+  }
+}

@@ -1,0 +1,156 @@
+// The members of a run: they start, read, leave and crash as programs do that use the library.
+
+import GrapevineCore
+
+/// Drives the processes of a simulation, and enters their starts and ends into the ledger.
+final class MessageMembers {
+  private enum Phase {
+    case down
+    case up
+    /// It is about to be killed, or sends its last messages before it leaves.
+    case stopping
+    case leaving
+  }
+
+  private struct State {
+    var phase: Phase = .down
+    var directory: ProcessDirectory = ProcessDirectory()
+    var reader: MessageReader?
+    var stop: Instant = .never
+    var hasWarned: Bool = false
+    /// Seconds between its end and its next start; nil when it stays away.
+    var absence: Double?
+  }
+
+  /// Seconds between two calls of `step`.
+  static let tick: Double = 0.02
+  /// Seconds that a leave may take. Chosen here: far more than any transfer of a run.
+  private static let leaveLimit: Double = 120
+
+  private let plan: MessagePlan
+  private let simulation: Simulation
+  private let ledger: DeliveryLedger
+  private let log: ((String) -> Void)?
+  private var states: [State]
+  /// Members that have ended and will start again.
+  private var returning: Int = 0
+
+  init(_ plan: MessagePlan, _ simulation: Simulation, _ ledger: DeliveryLedger, log: ((String) -> Void)?) {
+    (self.plan, self.simulation, self.ledger, self.log) = (plan, simulation, ledger, log)
+    states = plan.members.map { _ in State() }
+    for _ in plan.members { _ = simulation.addProcess() }
+  }
+
+  /// Whether a member is connected, and does not stop.
+  func isUp(_ member: Int) -> Bool {
+    states[member].phase == .up && simulation.lifecycle(of: member) == .connected
+  }
+
+  /// A member that still joins, leaves or has messages to send; nil when there is none.
+  var busy: Int? {
+    states.indices.first { states[$0].phase != .down && (!isUp($0) || simulation.waitingCount(at: $0) > 0) }
+  }
+
+  /// Whether no member is about to change.
+  var areSettled: Bool { returning == 0 && busy == nil }
+
+  func didDeliver(_ message: Int?, to member: Int) {
+    states[member].reader?.add(message, now: simulation.now)
+    if states[member].reader?.isBehind == true { simulation.setReadersBehind(true, at: member) }
+  }
+
+  func didWarn(_ member: Int) { states[member].hasWarned = true }
+
+  /// Lets readers read, and continues joins and leaves.
+  func step() {
+    for member in states.indices where states[member].phase != .down && !simulation.isPaused(member) {
+      states[member].reader?.read(for: Self.tick, now: simulation.now)
+      if states[member].reader?.isBehind == false { simulation.setReadersBehind(false, at: member) }
+      let isDisconnected = simulation.lifecycle(of: member) == .disconnected
+      if states[member].phase == .up, isDisconnected { simulation.rejoin(member, contacts: contacts) }
+      guard states[member].phase == .leaving else { continue }
+      if isDisconnected {
+        save(member, isComplete: true)
+        end(member, states[member].hasWarned ? .warned : .left)
+      } else if simulation.now > states[member].stop.moved(by: Self.leaveLimit) {
+        ledger.fail(.stuck, "member \(member) began to leave at \(states[member].stop.text) and never ended")
+        end(member, .killed)
+      }
+    }
+  }
+
+  private var contacts: [Int] { states.indices.filter(isUp) }
+}
+
+// Starting and stopping.
+extension MessageMembers {
+  func start(_ member: Int) {
+    let planned = plan.members[member]
+    log?("member \(member) starts")
+    ledger.didStart(member, planned, at: simulation.now)
+    let (directory, others) = (states[member].directory, contacts)
+    states[member] = State(phase: .up, directory: directory, reader: planned.readRate.map(MessageReader.init))
+    if planned.hasDirectory {
+      // Some programs name their contacts at each start, and others rely on the directory.
+      let isNamed = directory.members == nil || member.isMultiple(of: 2)
+      simulation.start(member, with: directory, since: Instant(), contacts: isNamed ? others : [])
+    } else {
+      simulation.restart(member, contacts: others)
+    }
+    for topic in planned.topics.sorted() where topic != 0 {
+      simulation.subscribe(MessagePlan.topics[topic], at: member)
+    }
+    log?("member \(member) is \(simulation.identity(of: member) ?? MemberID(0))")
+  }
+
+  /// Records in a member's directory that it has joined.
+  func didConnect(_ member: Int) {
+    ledger.didConnect(member, at: simulation.now)
+    if states[member].directory.messages == nil { save(member, isComplete: false) }
+  }
+
+  /// Stops a member.
+  ///
+  /// - Parameter absence: Seconds between its end and its next start; nil when it stays away.
+  func stop(_ member: Int, isKill: Bool, absence: Double?) {
+    (states[member].phase, states[member].stop) = (.stopping, simulation.now)
+    states[member].absence = absence
+    guard isKill else { return leaveWhenSent(member) }
+    save(member, isComplete: false)
+    // Its last moments are not on the disk.
+    simulation.at(simulation.now.moved(by: 0.4)) { [unowned self] _ in end(member, .killed) }
+  }
+
+  /// Leaves once the node has taken all waiting messages, or after `leaveTimeout`.
+  private func leaveWhenSent(_ member: Int) {
+    let latest = states[member].stop + simulation.configuration.leaveTimeout.asNanoseconds
+    guard simulation.waitingCount(at: member) == 0 || simulation.now >= latest else {
+      return simulation.at(simulation.now.moved(by: Self.tick)) { [unowned self] _ in leaveWhenSent(member) }
+    }
+    log?("member \(member) begins to leave")
+    save(member, isComplete: false)
+    states[member].phase = .leaving
+    simulation.leave(member)
+  }
+
+  private func save(_ member: Int, isComplete: Bool) {
+    guard plan.members[member].hasDirectory else { return }
+    let unread = (states[member].reader?.unread ?? []).map { ledger.history.messages[$0].id }
+    simulation.save(
+      member, to: &states[member].directory, since: Instant(), isComplete: isComplete, unread: unread)
+  }
+
+  private func end(_ member: Int, _ ending: MemberRun.Ending) {
+    log?("member \(member) ends: \(ending)")
+    let state = states[member]
+    ledger.didEnd(member, ending, during: state.stop...simulation.now, unread: state.reader?.unread ?? [])
+    simulation.crash(member)
+    states[member].phase = .down
+    guard let absence = state.absence else { return }
+    returning += 1
+    simulation.at(simulation.now.moved(by: absence)) { [unowned self] _ in
+      returning -= 1
+      start(member)
+    }
+  }
+}

@@ -1,0 +1,251 @@
+// The conditions and the faults of a run, drawn from its seed.
+
+import GrapevineCore
+
+/// A member of the cluster, over all its runs.
+struct PlannedMember {
+  var hasDirectory: Bool
+  /// The topics that it subscribes to, and 0, which stands for none.
+  var topics: Set<Int>
+  /// Messages that its application takes in a second; nil when it takes all at once.
+  var readRate: Int?
+}
+
+/// Messages that one member sends in a row.
+struct Burst {
+  /// One of them.
+  struct Message {
+    var length: Int
+    var topic: Int
+    var order: MessageOrder
+  }
+
+  var start: Double
+  var sender: Int
+  /// Seconds between two messages; 0 in a flood.
+  var interval: Double
+  var messages: [Message]
+}
+
+/// Something that happens to the cluster.
+struct PlannedFault {
+  /// What happens, for how many seconds.
+  enum Kind {
+    case restart(member: Int, isKill: Bool, seconds: Double)
+    case stop(member: Int, isKill: Bool)
+    case join(member: Int)
+    case pause(member: Int, seconds: Double)
+    case partition(apart: [Int], seconds: Double)
+  }
+
+  var start: Double
+  var kind: Kind
+}
+
+/// The parameters of a run. Member 0 founds the cluster and never stops.
+struct MessagePlan {
+  /// The second at which traffic begins, and the longest message.
+  static let opening: Double = 8
+  static let longest: Int = 4 << 20
+  /// The names of the topics.
+  static let topics: [[UInt8]] = ["", "a", "news", String(repeating: "long", count: 50)].map {
+    Array($0.utf8)
+  }
+
+  /// The members that are there from the start; newcomers follow them in `members`.
+  let founders: Int
+  private(set) var members: [PlannedMember] = []
+  private(set) var network: NetworkModel = NetworkModel()
+  private(set) var bursts: [Burst] = []
+  private(set) var faults: [PlannedFault] = []
+
+  private var generator: Generator
+  private let topicCount: Int
+  private let orders: [MessageOrder]
+  /// The bytes and messages that further bursts may have. They bound the processor time of a run.
+  private var bytesLeft: Int
+  private var messagesLeft: Int
+
+  init(seed: UInt64, isShort: Bool) {
+    generator = Generator(seed: seed ^ 0x6d65_7373_6167_6573)
+    founders = 3 + generator.below(isShort ? 3 : generator.chance(0.5) ? 4 : 10)
+    topicCount = generator.chance(0.5) ? 1 : 2 + generator.below(3)
+    orders = generator.pick([[.unordered], [.unordered], [.fifo], [.causal], [.unordered, .fifo, .causal]])
+    bytesLeft = (isShort ? 4 << 20 : 64 << 20) / (founders - 1)
+    messagesLeft = (isShort ? 4_000 : 200_000) / (founders - 1)
+    drawNetwork()
+    for _ in 0..<founders { drawMember() }
+    if generator.chance(0.2) { members[generator.below(founders)].readRate = generator.spread(400, 20_000) }
+    if generator.chance(0.1) { drawInterruption() }
+    for _ in 0...generator.below(4) { drawBurst() }
+    guard generator.chance(0.75) else { return }
+    let isGentle = generator.chance(0.5)
+    for _ in 0...generator.below(5) { drawFault(isGentle: isGentle) }
+  }
+
+  /// Bytes a second that a healthy cluster carries at least. Chosen here: far below what it does.
+  var leastRate: Double {
+    let window = 20_000 / (Double(network.delayHigh.asNanoseconds) / 1e9)
+    let link = network.bandwidth.map { Double($0.bytesPerSecond) / 10 } ?? .infinity
+    return min(window, link) / (1 + 200 * network.loss)
+  }
+
+  /// The conditions in words.
+  var conditions: [String] {
+    let link = network.bandwidth.map { "\($0.bytesPerSecond) B/s" } ?? "unlimited"
+    let delay = "\(network.delayLow.asNanoseconds / 1_000) to \(network.delayHigh.asNanoseconds / 1_000) µs"
+    let names = orders.map { "\($0)" }.joined(separator: ", ")
+    return ["network: delay \(delay), loss \(network.loss), links \(link); orders \(names)"]
+      + members.enumerated().map { index, member in
+        "member \(index): \(member.hasDirectory ? "with" : "without") data, topics \(member.topics.sorted())"
+          + (member.readRate.map { ", reads \($0) a second" } ?? "")
+      }
+  }
+}
+
+// Members and the network.
+extension MessagePlan {
+  private mutating func drawNetwork() {
+    let delay = generator.spread(100, 40_000)
+    (network.delayLow, network.delayHigh) = (.microseconds(delay), .microseconds(delay))
+    if generator.chance(0.3) { network.delayLow = .microseconds(delay / 2) }
+    network.loss = generator.pick([0, 0, 0, 0.001, 0.01, 0.05])
+    guard generator.chance(0.4) else { return }
+    let rate = generator.spread(1_250_000, 125_000_000)
+    network.bandwidth = Bandwidth(bytesPerSecond: rate, queueBytes: max(128 << 10, rate / 20))
+  }
+
+  private mutating func drawMember() {
+    let topics = (0..<topicCount).filter { $0 == 0 || generator.chance(0.7) }
+    members.append(PlannedMember(hasDirectory: generator.chance(0.7), topics: Set(topics)))
+  }
+}
+
+// Traffic.
+extension MessagePlan {
+  /// The lengths of the messages of a burst.
+  private enum Lengths {
+    case fixed(Int)
+    case upTo(Int)
+    case thresholds
+  }
+
+  private mutating func drawBurst() {
+    let (lengths, count, isFlood) = drawShape()
+    var burst = Burst(
+      start: Self.opening + generator.seconds(0, 15), sender: generator.below(founders), interval: 0,
+      messages: [])
+    // Later messages overtake a long one, or wait behind it.
+    if generator.chance(0.3) { add(.fixed(generator.spread(1 << 20, Self.longest)), to: &burst) }
+    for _ in 0..<count { add(lengths, to: &burst) }
+    guard !burst.messages.isEmpty else { return }
+    if !isFlood { burst.interval = generator.seconds(1, 30) / Double(burst.messages.count) }
+    bursts.append(burst)
+  }
+
+  private mutating func drawShape() -> (lengths: Lengths, count: Int, isFlood: Bool) {
+    let isFlood = generator.chance(0.5)
+    switch generator.below(8) {
+    case 0: return (.upTo(Self.longest), generator.spread(1, 60), isFlood)
+    case 1: return (.thresholds, generator.spread(5, 200), isFlood)
+    case 2: return (.upTo(generator.spread(100, 300_000)), generator.spread(20, 3_000), isFlood)
+    // Everyday lines of JSON.
+    case 3: return (.fixed(1_500), generator.spread(65, 5_000), true)
+    case 4: return (.fixed(generator.spread(1_200, 5_000)), generator.spread(100, 600), false)
+    // More than a window of numbers, or than a log has entries.
+    case 5: return (.upTo(64), generator.spread(8_500, 40_000), true)
+    // More than a log has bytes.
+    case 6:
+      let length = generator.spread(500, 100_000)
+      return (.fixed(length), generator.spread(5 << 20, 8 << 20) / length, isFlood)
+    default: return (.fixed(generator.spread(1, Self.longest)), generator.spread(1, 1_000), isFlood)
+    }
+  }
+
+  /// Adds a message to a burst, if the run can afford it.
+  private mutating func add(_ lengths: Lengths, to burst: inout Burst) {
+    let (topic, order) = (generator.below(topicCount), generator.pick(orders))
+    let length =
+      switch lengths {
+      case .fixed(let length): length
+      case .upTo(let limit): generator.spread(1, limit)
+      case .thresholds: generator.pick(Self.thresholds(topic: topic)) - 1 + generator.below(3)
+      }
+    guard length <= bytesLeft, messagesLeft > 0 else { return }
+    (bytesLeft, messagesLeft) = (bytesLeft - length, messagesLeft - 1)
+    burst.messages.append(Burst.Message(length: length, topic: topic, order: order))
+  }
+
+  /// The lengths above which a message travels or is kept in another way.
+  private static func thresholds(topic: Int) -> [Int] {
+    let configuration = Configuration()
+    let ordered = configuration.orderedPayloadLimit(topicLength: topics[topic].count)
+    return [configuration.payloadLimit, ordered, 16 << 10, 256 << 10]
+  }
+}
+
+// Faults.
+extension MessagePlan {
+  /// Adds a fault, mostly just before or after a burst begins.
+  ///
+  /// - Parameter isGentle: Whether members only join, leave and restart in order.
+  private mutating func drawFault(isGentle: Bool) {
+    guard !bursts.isEmpty else { return }
+    let burst = generator.pick(bursts)
+    let offset = generator.pick([
+      -generator.seconds(0, 2), Double(generator.spread(1, 3_000)) / 1_000, generator.seconds(0, 20),
+    ])
+    let isAtSender = burst.sender != 0 && offset > 0 && generator.chance(0.4)
+    let member = isAtSender ? burst.sender : 1 + generator.below(founders - 1)
+    faults.append(PlannedFault(start: burst.start + offset, kind: drawKind(at: member, isGentle: isGentle)))
+  }
+
+  /// Adds a long message on slow links with a flood behind it, and stops a member before the long one can be through.
+  private mutating func drawInterruption() {
+    let (rate, length) = (generator.spread(500_000, 4_000_000), generator.spread(2 << 20, Self.longest))
+    network.bandwidth = Bandwidth(bytesPerSecond: rate, queueBytes: 128 << 10)
+    var burst = Burst(start: Self.opening, sender: generator.below(founders), interval: 0, messages: [])
+    add(.fixed(length), to: &burst)
+    for _ in 0..<generator.spread(4_000, 20_000) { add(.upTo(16), to: &burst) }
+    bursts.append(burst)
+    let offset = generator.seconds(0, 1) * Double(length) / Double(rate)
+    let (member, isKill) = (1 + generator.below(founders - 1), generator.chance(0.2))
+    let kind = PlannedFault.Kind.restart(member: member, isKill: isKill, seconds: generator.seconds(0, 5))
+    faults.append(PlannedFault(start: burst.start + offset, kind: kind))
+  }
+
+  private mutating func drawKind(at member: Int, isGentle: Bool) -> PlannedFault.Kind {
+    let seconds = Double(generator.spread(200, 25_000)) / 1_000
+    let isKill = !isGentle && generator.chance(0.6)
+    switch generator.below(isGentle ? 6 : 9) {
+    case 0...3: return .restart(member: member, isKill: isKill, seconds: seconds)
+    case 4: return .stop(member: member, isKill: isKill)
+    case 5:
+      drawMember()
+      return .join(member: members.count - 1)
+    case 6: return .pause(member: member, seconds: seconds)
+    default:
+      let apart = (1..<founders).filter { $0 == member || generator.chance(0.3) }
+      return .partition(apart: apart, seconds: seconds)
+    }
+  }
+}
+
+extension Generator {
+  fileprivate mutating func pick<Element>(_ choices: [Element]) -> Element { choices[below(choices.count)] }
+
+  /// A uniform number of seconds, in whole milliseconds.
+  fileprivate mutating func seconds(_ low: Int, _ high: Int) -> Double {
+    Double(1_000 * low + below(1_000 * (high - low))) / 1_000
+  }
+
+  /// A log-uniform number: each is drawn with a probability inverse to it. Integers give the same on every machine.
+  fileprivate mutating func spread(_ low: Int, _ high: Int) -> Int {
+    let octaves = Int.bitWidth - (high / low).leadingZeroBitCount
+    while true {
+      let base = low << below(octaves)
+      let number = base + below(base)
+      if number <= high, below(number) < base { return number }
+    }
+  }
+}

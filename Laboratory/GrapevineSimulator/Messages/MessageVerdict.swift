@@ -1,0 +1,197 @@
+// Judges what members lack or got late. Each exception names the sentence of the manual that allows it.
+
+import GrapevineCore
+
+/// The verdict on a history whose faults have ended.
+struct MessageVerdict {
+  /// The longest message that logs hold; longer ones are kept for `TransferRules.linger`.
+  private static let longestLogged: Int = 256 << 10
+  /// Seconds before and after an absence in which a member may still be catching up. Chosen here: twice `linkTimeout`.
+  private static let margin: Double = 10
+  /// Seconds that a message may take between healthy members, besides the time for the traffic around it. Chosen here.
+  private static let stallLimit: Double = 3
+  /// Seconds for which a crash, a pause or a partition may delay messages: `order.patience`, and the margin.
+  private static let aftermath: Double = 40
+
+  private let history: MessageHistory
+  private let configuration: Configuration = Configuration()
+  /// Bytes a second that the cluster carries at least; nil when a slow reader may hold everybody up.
+  private let leastRate: Double?
+  /// For each message, the bytes of all before it, and what these take of a log.
+  private var sums: [(bytes: Int, logged: Int)] = [(0, 0)]
+  /// For each life, the times in which it was not connected to everybody.
+  private var absences: [[ClosedRange<Instant>]] = []
+  /// The pauses, the partitions, and the ends of runs that did not hand over.
+  private var upsets: [ClosedRange<Instant>]
+
+  init(_ history: MessageHistory, leastRate: Double?) {
+    (self.history, self.leastRate) = (history, leastRate)
+    upsets = history.outages.map(\.time)
+    upsets += history.runs.filter { $0.ending == .killed || $0.ending == .warned }.map { $0.stop...$0.end }
+    for message in history.messages {
+      let (length, last) = (message.shape.length, sums[sums.count - 1])
+      // A header, and a topic of any length.
+      let entry = (message.shape.topic == 0 ? 32 : 256) + (length <= Self.longestLogged ? length : 0)
+      sums.append((last.bytes + length, last.logged + entry))
+    }
+    absences = history.lives.map(absences(of:))
+  }
+
+  /// Adds the failures.
+  ///
+  /// - Returns: The number of messages that members lack and have reported.
+  func judge(into failures: inout FailureList) -> Int {
+    var reported = 0
+    for message in history.messages.indices {
+      let (isAtLeave, deadline) = (isLostAtLeave(message), deadline(of: message))
+      if isAtLeave {
+        let end = history.runs[history.messages[message].run].end
+        failures.add(.lossAtLeave, "nobody got \(history.name(message)), whose sender left at \(end.text)")
+      }
+      for life in history.lives.indices where history.isDue(message, to: life) {
+        let fate = history.lives[life][message]
+        if let deadline, fate.deliveredAt > deadline { judgeDelay(message, life, deadline, into: &failures) }
+        guard !fate.isHad, !isAtLeave else { continue }
+        if fate.reportedAt != .never {
+          reported += 1
+          judgeReport(message, life, into: &failures)
+        } else if history.isOwed(message, to: life) {
+          failures.add(
+            isMissedAtRestart(message, life) ? .silentLossAtRestart : .silentLoss,
+            "member \(history.lives[life].member) lacks \(history.name(message)); \(text(ofRuns: life))")
+        }
+      }
+    }
+    return reported
+  }
+
+  private func absences(of life: MemberLife) -> [ClosedRange<Instant>] {
+    var times = history.outages.filter { $0.member == nil || $0.member == life.member }.map(\.time)
+    var since: Instant?
+    for run in life.runs.map({ history.runs[$0] }) {
+      times.append((since ?? run.start)...run.connectedAt)
+      since = run.stop
+    }
+    if let since, since != .never { times.append(since...Instant.never) }
+    // The founders join before there is any traffic.
+    return times.filter { $0.upperBound >= history.messages.first?.sentAt ?? .never }
+  }
+
+  /// The indices of the messages that were sent in a time.
+  private func messages(in time: ClosedRange<Instant>) -> Range<Int> {
+    let start = history.messages.boundary { $0.sentAt >= time.lowerBound }
+    return start..<history.messages.boundary { $0.sentAt > time.upperBound }
+  }
+
+  private func text(ofRuns life: Int) -> String {
+    let times = history.lives[life].runs.map { history.runs[$0] }.map {
+      "from \($0.start.text)" + ($0.end == .never ? " on" : " to \($0.end.text)")
+    }
+    return "it ran " + times.joined(separator: ", ")
+  }
+}
+
+extension MessageHistory {
+  /// Whether a life must still deliver or report a message.
+  ///
+  /// The promise is for "every member that stays connected to the sender by some path". When the sender is gone, that
+  /// path begins at a member that has the message and stays.
+  func isOwed(_ message: Int, to life: Int) -> Bool {
+    let fate = lives[life][message]
+    guard !fate.isHad, fate.reportedAt == .never, isRunning(life), isDue(message, to: life) else {
+      return false
+    }
+    return runs[messages[message].run].end == .never
+      || lives.contains { $0[message].run.map { runs[$0].end == .never } ?? false }
+  }
+}
+
+// Losses.
+extension MessageVerdict {
+  private func isMissedAtRestart(_ message: Int, _ life: Int) -> Bool {
+    let runs = history.lives[life].runs
+    return runs.count > 1 && history.messages[message].sentAt < history.runs[runs[runs.count - 1]].connectedAt
+  }
+
+  /// Whether a sender left without a notice, and a message of it reached nobody, though a member waited for it.
+  ///
+  /// A sender hands over to "a member that stays", so the crash of another one around that time excuses the loss.
+  private func isLostAtLeave(_ message: Int) -> Bool {
+    let sent = history.messages[message]
+    let sender = history.runs[sent.run]
+    guard sender.ending == .left, history.lives.allSatisfy({ $0[message].run == nil }) else { return false }
+    let time = sent.sentAt...sender.end.moved(by: Self.margin)
+    guard !history.runs.contains(where: { $0.ending != .left && time.contains($0.end) }) else { return false }
+    return history.lives.indices.contains { life in
+      history.isDue(message, to: life) && !absences[life].contains { $0.overlaps(time) }
+    }
+  }
+
+  /// Fails a reported loss unless "the node was away for longer than the logs reach", or the sender could not hand over.
+  private func judgeReport(_ message: Int, _ life: Int, into failures: inout FailureList) {
+    let (sent, fate) = (history.messages[message], history.lives[life][message])
+    let sender = history.runs[sent.run]
+    if sender.ending != .left, sender.end <= fate.reportedAt { return }
+    // "The neighbours' logs must still hold it", and a restart empties a log.
+    if fate.neighboursSince > sent.sentAt { return }
+    let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
+    let away = absences[life].filter { $0.overlaps(time) }
+    if let end = away.map(\.upperBound).max(), !isKept(message, until: min(end, fate.reportedAt)) { return }
+    failures.add(
+      away.isEmpty ? .lossWhileHealthy : .lossAfterAbsence,
+      "member \(history.lives[life].member) reported \(history.name(message)) at \(fate.reportedAt.text); "
+        + text(ofRuns: life))
+  }
+
+  /// Whether members surely still have a message when an absence ends: all traffic since then and soon after fills at most
+  /// half of a log, and at most half of `linger` has passed for one that logs do not hold.
+  private func isKept(_ message: Int, until end: Instant) -> Bool {
+    let sent = history.messages[message]
+    let traffic = messages(
+      in: sent.sentAt.moved(by: -Self.margin)...max(end, sent.sentAt).moved(by: Self.margin))
+    let bytes = sums[traffic.upperBound].logged - sums[traffic.lowerBound].logged
+    guard 2 * bytes <= configuration.logBytes, 2 * traffic.count <= configuration.logMessages else {
+      return false
+    }
+    return sent.shape.length <= Self.longestLogged
+      || 2 * end.since(sent.sentAt) <= TransferRules().linger.asNanoseconds
+  }
+}
+
+// Delays.
+extension MessageVerdict {
+  /// When healthy members must have a message; nil when its sender or the cluster was not healthy.
+  ///
+  /// "`broadcast` waits" while "a neighbour does not keep up", and a message "waits until those before it are delivered".
+  private func deadline(of message: Int) -> Instant? {
+    guard let leastRate else { return nil }
+    let sent = history.messages[message]
+    // Traffic that the least rate would not have carried yet is ahead of it, and so is all that is sent until then.
+    var deadline = sent.queuedAt.moved(by: Self.stallLimit)
+    for _ in 0..<2 {
+      let traffic = messages(in: sent.queuedAt.moved(by: -Self.aftermath)...max(deadline, sent.sentAt))
+      let bytes = sums[traffic.upperBound].bytes - sums[traffic.lowerBound].bytes + 32 * traffic.count
+      deadline = sent.queuedAt.moved(by: Self.stallLimit + Double(bytes) / leastRate)
+    }
+    let time = sent.queuedAt.moved(by: -Self.aftermath)...deadline
+    let isHealthy = isPresent(history.runs[sent.run].life, during: time)
+    return isHealthy && !upsets.contains { $0.overlaps(time) } ? deadline : nil
+  }
+
+  private func isPresent(_ life: Int, during time: ClosedRange<Instant>) -> Bool {
+    !absences[life].contains { $0.overlaps(time) }
+  }
+
+  /// Fails a late message at a healthy member. One that never came is judged as a loss.
+  private func judgeDelay(_ message: Int, _ life: Int, _ deadline: Instant, into failures: inout FailureList)
+  {
+    let (queuedAt, time) = (history.messages[message].queuedAt, history.lives[life][message].deliveredAt)
+    guard time != .never, isPresent(life, during: queuedAt.moved(by: -Self.aftermath)...deadline) else {
+      return
+    }
+    failures.add(
+      .stall,
+      "member \(history.lives[life].member) got \(history.name(message)) at \(time.text); it was queued at "
+        + "\(queuedAt.text) and due by \(deadline.text)")
+  }
+}

@@ -1,0 +1,123 @@
+// Judges the order of deliveries by full vector clocks, which the nodes do not have.
+
+import GrapevineCore
+
+/// The order in which messages belong, and the order in which each run delivered them.
+///
+/// Messages and runs are indices of the history. A clock has, for each run, the number of its last causal message in the past.
+struct OrderWitness {
+  /// A delivery that came after one that belongs behind it.
+  struct Inversion {
+    var run: Int
+    var early: Int
+    var late: Int
+    var time: Instant
+  }
+
+  private struct Message {
+    var run: Int
+    var sequence: UInt64
+    var topic: Int
+    var order: MessageOrder
+    /// Its past and itself; empty unless it is causal.
+    var clock: [UInt64]
+  }
+
+  private struct Run {
+    var clock: [UInt64] = []
+    /// By the sender's run, the deliveries that advanced its entry of the clock.
+    var causal: [Int: [Int]] = [:]
+    /// By the sender's run and the topic, the ordered deliveries that were the newest in their time.
+    var fifo: [SIMD2<Int>: [Int]] = [:]
+    /// The messages that each `orderGap` named.
+    var gaps: [(passing: Int?, missing: Int?, time: Instant)] = []
+  }
+
+  private var messages: [Message] = []
+  private var runs: [Run] = []
+  private var inversions: [Inversion] = []
+
+  /// The inversions that no `orderGap` announced. The events of a step follow its deliveries, so ask after the step.
+  var unannounced: [Inversion] { inversions.filter { !isAnnounced($0) } }
+
+  /// Adds a run. What an earlier run with the same data announced may arrive late in this one.
+  mutating func addRun(after earlier: Int?) { runs.append(Run(gaps: earlier.map { runs[$0].gaps } ?? [])) }
+
+  mutating func didSend(_ sent: SentMessage) {
+    let (run, isCausal) = (sent.run, sent.shape.order == .causal)
+    if isCausal { raise(run, to: sent.id.sequence, at: run) }
+    messages.append(
+      Message(
+        run: run, sequence: sent.id.sequence, topic: sent.shape.topic, order: sent.shape.order,
+        clock: isCausal ? runs[run].clock : []))
+  }
+
+  mutating func didReportGap(passing: Int?, missing: Int?, at run: Int, time: Instant) {
+    runs[run].gaps.append((passing, missing, time))
+  }
+
+  /// Enters a delivery.
+  ///
+  /// - Parameter isRepeated: Whether the application had it already, so that it is not late.
+  mutating func didDeliver(_ index: Int, at run: Int, isRepeated: Bool, time: Instant) {
+    let message = messages[index]
+    guard message.order != .unordered else { return }
+    let stream = SIMD2(message.run, message.topic)
+    let inStream = firstSuccessor(of: index, in: runs[run].fifo[stream] ?? [])
+    let inPast = firstSuccessor(
+      of: index, in: message.clock.isEmpty ? [] : runs[run].causal[message.run] ?? [])
+    if inStream == nil { runs[run].fifo[stream, default: []].append(index) }
+    for (sender, sequence) in message.clock.enumerated() where sequence > runs[run].clock[entry: sender] {
+      raise(sender, to: sequence, at: run)
+      runs[run].causal[sender, default: []].append(index)
+    }
+    guard !isRepeated else { return }
+    for early in [inStream, inPast == inStream ? nil : inPast] {
+      if let early { inversions.append(Inversion(run: run, early: early, late: index, time: time)) }
+    }
+  }
+
+  private mutating func raise(_ sender: Int, to sequence: UInt64, at run: Int) {
+    while runs[run].clock.count <= sender { runs[run].clock.append(0) }
+    runs[run].clock[sender] = sequence
+  }
+
+  private func firstSuccessor(of message: Int, in deliveries: [Int]) -> Int? {
+    guard let last = deliveries.last, follows(last, message) else { return nil }
+    return deliveries[deliveries.boundary { follows($0, message) }]
+  }
+
+  /// Whether a message belongs after another, or is that one.
+  private func follows(_ later: Int, _ earlier: Int) -> Bool {
+    guard later > earlier else { return later == earlier }
+    let (first, second) = (messages[earlier], messages[later])
+    guard first.order != .unordered, second.order != .unordered else { return false }
+    if first.run == second.run, first.topic == second.topic { return true }
+    return first.order == .causal && second.clock[entry: first.run] >= first.sequence
+  }
+
+  /// Whether an inversion was announced. Order may reach a FIFO message only through the next causal one of its topic.
+  private func isAnnounced(_ inversion: Inversion) -> Bool {
+    if isAnnounced(inversion, for: inversion.late) { return true }
+    guard messages[inversion.late].order == .fifo else { return false }
+    let next = (inversion.late..<inversion.early).first {
+      messages[$0].order == .causal && follows($0, inversion.late)
+    }
+    return next.map { isAnnounced(inversion, for: $0) } ?? false
+  }
+
+  /// Whether an `orderGap` named the early message or one between the two, or missed the late one. The newest missing
+  /// message stands for those before it.
+  private func isAnnounced(_ inversion: Inversion, for late: Int) -> Bool {
+    let (gaps, early) = (runs[inversion.run].gaps, inversion.early)
+    return gaps[..<gaps.boundary { $0.time > inversion.time }].reversed().contains { gap in
+      if let named = gap.passing, follows(early, named), follows(named, late) { return true }
+      return gap.missing.map { follows($0, late) } ?? false
+    }
+  }
+}
+
+extension [UInt64] {
+  /// The entry of a clock for a run; 0 where it has none.
+  fileprivate subscript(entry run: Int) -> UInt64 { run < count ? self[run] : 0 }
+}

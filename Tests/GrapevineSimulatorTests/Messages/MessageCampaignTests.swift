@@ -1,0 +1,154 @@
+// Short runs of the campaign of messages, and whether its oracle notices a spoilt history.
+
+import GrapevineCore
+import Testing
+
+@testable import GrapevineSimulator
+
+@Suite("Messages of every length: exactly once or reported")
+struct MessageCampaignTests {
+  @Test("every promise holds", arguments: 1...6 as ClosedRange<UInt64>)
+  func holds(seed: UInt64) throws {
+    let campaign = MessageCampaign(seed: seed, isShort: true)
+    let report = try campaign.run()
+    #expect(report.holds, "\(campaign.replayCommand): \(report.failures)")
+    #expect(report.deliveries > 0)
+  }
+
+  @Test("a run is a function of its seed")
+  func repeats() throws {
+    let campaign = MessageCampaign(seed: 2, isShort: true)
+    #expect(try campaign.run() == campaign.run())
+  }
+
+  @Test("seeds draw the lengths around each threshold, and floods beyond the logs")
+  func conditions() {
+    let bursts = (1...30).flatMap { MessagePlan(seed: $0, isShort: false).bursts }
+    let lengths = Set(bursts.flatMap { $0.messages.map(\.length) })
+    for threshold in [Configuration().payloadLimit, 16 << 10, 256 << 10] {
+      #expect(lengths.isSuperset(of: threshold - 1...threshold + 1))
+    }
+    #expect(lengths.contains(1) && lengths.contains { $0 > 2 << 20 })
+    #expect(bursts.contains { $0.interval == 0 && $0.messages.count > Configuration().sequenceWindow })
+  }
+}
+
+/// A history in which member 0 has sent two FIFO messages, at 10 s, that member 1 has yet to get.
+private struct TwoMessages {
+  private static let planned: PlannedMember = PlannedMember(hasDirectory: true, topics: [0])
+  private let ledger: DeliveryLedger = DeliveryLedger()
+
+  init() {
+    for member in 0...1 { start(member, at: 0) }
+    let (shape, time) = (Burst.Message(length: 100, topic: 0, order: .fifo), Instant(second: 10))
+    for message in 0...1 { ledger.didSend(id(message), shape, from: 0, waiting: time...time) }
+  }
+
+  var broken: Set<MessageFailure> { ledger.judge(leastRate: 1e6).failures.kinds }
+
+  private func id(_ message: Int) -> MessageID {
+    MessageID(origin: MemberID(7), sequence: UInt64(message + 1))
+  }
+
+  func start(_ member: Int, at second: Double) {
+    ledger.didStart(member, Self.planned, at: Instant(second: second))
+    ledger.didConnect(member, at: Instant(second: second))
+  }
+
+  func end(_ member: Int, _ ending: MemberRun.Ending, at second: Double, unread: [Int] = []) {
+    ledger.didEnd(member, ending, during: Instant(second: second)...Instant(second: second), unread: unread)
+  }
+
+  func deliver(_ messages: [Int], at second: Double = 11, isIntact: Bool = true, isMarked: Bool = false) {
+    for message in messages {
+      ledger.didDeliver(message, to: 1, isIntact: isIntact, isMarked: isMarked, at: Instant(second: second))
+    }
+  }
+
+  func reportGap(_ numbers: ClosedRange<UInt64>, of origin: UInt64 = 7, neighbours: [Int] = [0]) {
+    ledger.didLose(numbers, of: MemberID(origin), at: 1, neighbours: neighbours, time: Instant(second: 20))
+  }
+
+  func reportOrderGap(at second: Double) {
+    ledger.didPass(id(1), without: id(0), at: 1, time: Instant(second: second))
+  }
+}
+
+@Suite("The oracle of messages notices a spoilt history")
+struct MessageOracleTests {
+  private let history: TwoMessages = TwoMessages()
+
+  @Test("a whole history holds")
+  func whole() {
+    history.deliver([0, 1])
+    #expect(history.broken.isEmpty)
+  }
+
+  @Test("other bytes are noticed")
+  func damage() {
+    history.deliver([0, 1], isIntact: false)
+    #expect(history.broken == [.wrong])
+  }
+
+  @Test("a delay between healthy members is noticed")
+  func stall() {
+    history.deliver([0, 1], at: 20)
+    #expect(history.broken == [.stall])
+  }
+
+  @Test("a gap counts only for its origin and its numbers")
+  func otherGaps() {
+    history.deliver([0])
+    history.reportGap(2...2, of: 8)
+    history.reportGap(3...9)
+    #expect(history.broken == [.silentLoss])
+  }
+
+  @Test("a gap at a healthy member is a failure while a neighbour has run since the message was sent")
+  func needlessGap() {
+    history.deliver([0])
+    history.reportGap(2...2)
+    #expect(history.broken == [.lossWhileHealthy])
+  }
+
+  @Test("a gap is allowed where no neighbour can have the message")
+  func allowedGap() {
+    history.reportGap(1...2, neighbours: [])
+    #expect(history.broken.isEmpty)
+  }
+
+  @Test("what a member missed or left unread stays due over a restart", arguments: [false, true])
+  func missed(isReported: Bool) {
+    history.deliver([0, 1])
+    history.end(1, .left, at: 12, unread: [1])
+    history.start(1, at: 14)
+    if isReported { history.reportGap(2...2) }
+    let expected: MessageFailure = isReported ? .lossAfterAbsence : .silentLossAtRestart
+    #expect(history.broken == [expected])
+  }
+
+  @Test("a repetition needs a kill and the mark", arguments: [false, true], [false, true])
+  func repetition(isKill: Bool, isMarked: Bool) {
+    history.deliver([0, 1])
+    history.end(1, isKill ? .killed : .left, at: 12)
+    history.start(1, at: 14)
+    history.deliver([1], at: 15, isMarked: isMarked)
+    let expected: Set<MessageFailure> = isKill && isMarked ? [] : [.twice]
+    #expect(history.broken == expected)
+  }
+
+  @Test("a late message needs an orderGap by then", arguments: [11.0, 12.0])
+  func order(second: Double) {
+    history.deliver([1, 0])
+    history.reportOrderGap(at: second)
+    let expected: Set<MessageFailure> = second == 11 ? [] : [.disorder]
+    #expect(history.broken == expected)
+  }
+
+  @Test("a sender that leaves with messages that nobody has must say so", arguments: [false, true])
+  func leave(hasWarned: Bool) {
+    history.end(0, hasWarned ? .warned : .left, at: 11)
+    let expected: Set<MessageFailure> = hasWarned ? [] : [.lossAtLeave]
+    #expect(history.broken == expected)
+  }
+}
