@@ -25,8 +25,6 @@ package struct OutgoingMessage {
 final class Application {
   /// Messages that the node has not taken, oldest first.
   fileprivate var outbox: ArraySlice<OutgoingMessage> = []
-  /// The content of the first of these, if it is large and was refused: each retry would copy it again.
-  fileprivate var content: LargeContent?
   /// Whether its readers have no room.
   fileprivate var isBehind: Bool = false
   /// A buffer without room, which stands in for the shared one while the readers have none.
@@ -65,7 +63,7 @@ extension Simulation {
     var hasTaken = false
     while let message = application.outbox.first {
       do throws(BroadcastError) {
-        let sequence = try broadcast(message, of: application, by: &node.pointee, now: clock(of: process))
+        let sequence = try broadcast(message, by: node, now: clock(of: process))
         message.didSend(MessageID(origin: node.pointee.identity, sequence: sequence))
         hasTaken = true
       } catch {
@@ -73,26 +71,19 @@ extension Simulation {
         precondition(error == .notConnected, "process \(process) refuses a message: \(error)")
       }
       application.outbox.removeFirst()
-      application.content = nil
     }
     application.outbox = []
     return hasTaken
   }
 
-  /// Broadcasts a message in one datagram or as a large one, by its length.
   private func broadcast(
-    _ message: OutgoingMessage, of application: Application, by node: inout Node, now: Instant
+    _ message: OutgoingMessage, by node: UnsafeMutablePointer<Node>, now: Instant
   ) throws(BroadcastError) -> UInt64 {
-    let (order, length) = (message.order, message.topic.count)
-    let isPlain = length == 0 && order == .unordered
-    let limit = isPlain ? configuration.payloadLimit : configuration.orderedPayloadLimit(topicLength: length)
-    return try message.withBytes { payload, topic throws(BroadcastError) in
-      guard payload.count > limit else {
-        return try node.broadcast(payload, topic: topic, order: order, level: message.level, now: now)
-      }
-      application.content = application.content ?? LargeContent(copying: payload)
-      guard let content = application.content else { throw .wouldBlock }
-      return try node.broadcast(large: content, topic: topic, order: order, now: now, into: &effects).sequence
+    try message.withBytes { payload, topic throws(BroadcastError) in
+      try node.pointee.broadcast(
+        anyLength: payload, topic: topic, order: message.order, level: message.level, isTagged: false,
+        now: now,
+        into: &effects)
     }
   }
 

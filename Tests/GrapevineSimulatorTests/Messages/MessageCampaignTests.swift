@@ -15,6 +15,15 @@ struct MessageCampaignTests {
     #expect(report.deliveries > 0)
   }
 
+  /// In turn: a flood of long messages, a restart among them, a gap of an unknown sender, messages behind an undelivered one,
+  /// a leave during a transfer, a transfer that waited for room, and a slow reader whose floor stood still.
+  @Test("every promise holds in whole runs that broke one", arguments: [15, 98, 151, 63, 109, 6, 1_312])
+  func regressions(seed: UInt64) throws {
+    let campaign = MessageCampaign(seed: seed, isShort: false)
+    let report = try campaign.run()
+    #expect(report.holds, "\(campaign.replayCommand): \(report.failures)")
+  }
+
   @Test("a run is a function of its seed")
   func repeats() throws {
     let campaign = MessageCampaign(seed: 2, isShort: true)
