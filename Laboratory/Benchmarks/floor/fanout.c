@@ -20,7 +20,7 @@
 
 #include "floor.h"
 
-enum { BUFFER_BYTES = 65536, SIZE_MAX_BYTES = 4096 };
+enum { BUFFER_BYTES = 65536, SIZE_MAX_BYTES = 262144 };
 
 static enum { ZEROMQ, NATS, REDIS } kind;
 static uint64_t own, senders, count, size, port, received, sum;
@@ -133,9 +133,9 @@ static char *parse(char *next, char *end) {
 }
 
 static void receive_broker(void) {
-  static char buffer[BUFFER_BYTES];
+  static char buffer[BUFFER_BYTES + 2 * SIZE_MAX_BYTES];
   for (size_t used = 0; received < expected();) {
-    ssize_t length = read(input, buffer + used, sizeof buffer - used);
+    ssize_t length = read(input, buffer + used, BUFFER_BYTES + 2 * size - used);
     if (length <= 0) floor_fail("the broker closed the connection");
     char *end = buffer + used + length, *rest = parse(buffer, end);
     memmove(buffer, rest, used = (size_t)(end - rest));

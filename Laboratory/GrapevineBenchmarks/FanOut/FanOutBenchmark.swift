@@ -6,10 +6,10 @@ enum FanOutBenchmark {
     shapes.map { shape in (name(of: shape), { try measure(shape, into: &$0) }) }
   }
 
-  /// About 4 million deliveries of 64 bytes, or 400,000 of 1,024. A process receives at most 50 MB: NATS drops a subscriber
-  /// that is 64 MiB behind (`max_pending`).
+  /// About 4 million deliveries of 64 bytes, or 400 MB of longer messages. A process receives at most 50 MB: NATS drops a
+  /// subscriber that is 64 MiB behind (`max_pending`).
   private static var shapes: [FanOut] {
-    [2, 8, 32].flatMap { receivers in
+    let short = [2, 8, 32].flatMap { receivers in
       [(64, 500_000), (1_024, 48_000)].flatMap { size, most in
         [1, receivers + 1].map { senders in
           FanOut(
@@ -17,6 +17,10 @@ enum FanOutBenchmark {
         }
       }
     }
+    let long = [1_500, 4_096, 16_384, 262_144].flatMap { size in
+      [1, 9].map { FanOut(receivers: 8, size: size, senders: $0, count: 48_000 * 1_024 / size / $0) }
+    }
+    return short + long
   }
 
   private static func name(of shape: FanOut) -> String {
@@ -31,14 +35,16 @@ enum FanOutBenchmark {
       for system in FanOutSystem.allCases { runs[system, default: []].append(try system.run(shape)) }
     }
     for system in FanOutSystem.allCases {
-      add(runs[system] ?? [], "\(name(of: shape)).\(system)", to: &report)
+      add(runs[system] ?? [], "\(name(of: shape)).\(system)", size: shape.size, to: &report)
     }
     compare(runs, shape, into: &report)
   }
 
-  private static func add(_ runs: [FanOutSystem.Outcome], _ name: String, to report: inout Report) {
+  private static func add(_ runs: [FanOutSystem.Outcome], _ name: String, size: Int, to report: inout Report)
+  {
     let (cpu, idle) = (Row("", runs.map(\.cpuSeconds), "").value, Row("", runs.map(\.idleShare), "").value)
-    let note = "\(Row.text(cpu)) s of processor time, \(Int(idle * 100)) % idle"
+    let megabytes = Row("", runs.map(\.deliveriesPerSecond), "").value * Double(size) / 1e6
+    let note = "\(Int(megabytes)) MB/s, \(Row.text(cpu)) s of processor time, \(Int(idle * 100)) % idle"
     report.add(Row(name, runs.map(\.deliveriesPerSecond), "deliveries/s", note: note))
   }
 
@@ -67,6 +73,7 @@ extension FanOut {
     switch (receivers, size, senders) {
     case (8, 64, 1): .atLeast(1.7)
     case (32, 64, 1), (8, 1_024, 1): .atLeast(1.3)
+    case (8, 1_500..., 1): .atLeast(1)
     default: .none
     }
   }
