@@ -9,12 +9,18 @@ struct AllMessagesTests {
   @Test func `two readers get every message, and take none from messages`() async throws {
     let cluster = try await SmallCluster()
     let (node, sender, count) = (cluster.founder, try await cluster.member("web"), 10_000)
-    let (one, two) = (node.allMessages, node.allMessages)
-    async let first = one.prefix(count).reduce(into: Set()) { $0.insert($1.text) }
-    async let second = two.prefix(count).reduce(into: Set()) { $0.insert($1.text) }
-    async let shared = node.messages.prefix(count).reduce(into: Set()) { $0.insert($1.text) }
-    for number in 0..<count { try await sender.broadcast("\(number)") }
-    #expect(await [first.count, second.count, shared.count] == [count, count, count])
+    // Before the first message: a loop gets only what arrives after its iterator was made.
+    var (one, two) = (node.allMessages.makeAsyncIterator(), node.allMessages.makeAsyncIterator())
+    var shared = node.messages.makeAsyncIterator()
+    let sending = Task { for number in 0..<count { try await sender.broadcast("\(number)") } }
+    var texts: [Set<String?>] = [[], [], []]
+    for _ in 0..<count {
+      texts[0].insert(await one.next()?.text)
+      texts[1].insert(await two.next()?.text)
+      texts[2].insert(await shared.next()?.text)
+    }
+    try await sending.value
+    #expect(texts.map(\.count) == [count, count, count])
   }
 
   @Test func `it has the messages of typed readers and of topics too`() async throws {
