@@ -102,7 +102,7 @@ extension Node {
         counters.droppedInvalid &+= 1
         return true
       }
-      guard transfers.canWait(run.header.origin) else { return false }
+      guard canAcceptAnnouncement(run) else { return false }
       announcement?.topic = Array(message.topic)
       announcement?.order = message.order
       announcement?.isPassedOver = order.isPassedOver(message, source)

@@ -138,11 +138,16 @@ extension Node {
   mutating func onAnnouncement(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
-    guard transfers.canWait(run.header.origin) else { return false }
+    guard canAcceptAnnouncement(run) else { return false }
     if let announcement = Announcement(payload, run) {
       takeAnnouncement(announcement, now: now, into: &effects)
     }
     return true
+  }
+
+  /// Whether there is room for the announcement that a run is at.
+  func canAcceptAnnouncement(_ run: borrowing GossipRun) -> Bool {
+    transfers.canWait(run.header.origin, isNext: run.sequence == broadcasts.streams[run.place].floor &+ 1)
   }
 
   mutating func takeAnnouncement(

@@ -7,11 +7,15 @@ extension Transfers {
   /// How often those that wait are looked at, besides when an entry becomes free. Chosen here.
   private static var admitDelay: Nanoseconds { 250_000_000 }
 
-  /// Whether another announcement of an origin could wait.
-  func canWait(_ origin: UInt64) -> Bool {
-    waiting.isEmpty
-      || waiting.count < Self.waitingLimit
-        && waiting.count(where: { $0.origin == origin }) < Self.waitingOfOne
+  /// Whether another announcement of an origin could wait. While any do, those of each origin are accepted in their order,
+  /// and one of each always: neighbours have only the earliest messages then.
+  ///
+  /// - Parameter isNext: Whether no earlier message of the origin is missing.
+  func canWait(_ origin: UInt64, isNext: Bool) -> Bool {
+    guard !waiting.isEmpty else { return true }
+    let count = waiting.count { $0.origin == origin }
+    let limit = count == 0 ? 2 * Self.waitingLimit : Self.waitingLimit
+    return isNext && count < Self.waitingOfOne && waiting.count < limit
   }
 
   /// Whether the announcement of a message waits.

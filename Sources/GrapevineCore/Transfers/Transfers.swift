@@ -90,8 +90,11 @@ struct Transfers: ~Copyable {
   /// The share of the memory that messages may use which nobody has announced. Chosen here: a neighbour that makes
   /// messages up cannot keep out others.
   static let unannouncedShare = 4
-  /// Entries that unannounced messages may use.
+  /// Entries that unannounced messages may use, and those of one other member under way.
   static let unannouncedLimit = capacity / 4
+  static let originLimit = capacity / 2
+  /// Entries that stay free for origins without one; this node's own messages leave twice as many. Chosen here.
+  static let reserve: Int = capacity / 8
 
   init(identity: MemberID, configuration: Configuration) {
     self.identity = identity.value
@@ -217,9 +220,8 @@ extension Transfers {
 
   /// Whether there is an entry for it. All unannounced messages together can use only a part of them.
   ///
-  /// An origin may use twice as many entries as stay free, up to half of all, and this node half as many as stay free. These
-  /// are the thresholds of the log's shares: they leave an entry for the next message of another origin, so that members
-  /// which keep messages for each other do not wait for each other.
+  /// The last entries are for origins that have none. So members that keep messages for each other still accept the earliest
+  /// one of each origin, and do not wait for each other.
   func hasPlace(for head: TransferHead, isAnnounced: Bool) -> Bool {
     var (alike, free) = (0, Self.capacity)
     for case let other? in places where other.phase != .ended && !Self.isOnlyKept(other) {
@@ -231,17 +233,19 @@ extension Transfers {
       free -= 1
       if isAnnounced, other.head.origin == head.origin { alike += 1 }
     }
-    let share = head.origin == identity ? (free + 1) / 2 : min(2 * free, Self.capacity / 2)
-    return alike < (isAnnounced ? share : Self.unannouncedLimit) || isWaitedFor(head)
+    guard isAnnounced else { return alike < Self.unannouncedLimit }
+    let hasShare =
+      head.origin == identity ? free > 2 * Self.reserve : free > Self.reserve && alike < Self.originLimit
+    return free > 0 && (alike == 0 || hasShare || isWaitedFor(head))
   }
 
-  /// Whether all that an origin has here is complete and later than this message. Those may wait for it: in their order, or
+  /// Whether all that an origin has here is later than this message. Those may wait for it: in their order, or
   /// for a neighbour whose entries are used up in the same way.
   private func isWaitedFor(_ head: TransferHead) -> Bool {
     var isAwaited = false
     for case let other? in places where other.head.origin == head.origin && other.head != head {
       if other.phase == .ended || Self.isOnlyKept(other) { continue }
-      guard other.phase == .complete, Int32(bitPattern: head.number &- other.head.number) < 0 else {
+      guard Self.isUnannounced(other) || Int32(bitPattern: head.number &- other.head.number) < 0 else {
         return false
       }
       isAwaited = true

@@ -17,7 +17,7 @@ struct TransferPromiseTests {
     return (world, members)
   }
 
-  @Test("a sender whose neighbour has not confirmed a third of its table is refused the next message")
+  @Test("a sender whose neighbour has not confirmed three quarters of its table is refused the next message")
   func window() throws {
     let world = World()
     let members = try world.cluster(2)
@@ -25,7 +25,22 @@ struct TransferPromiseTests {
       (try? world.broadcast(large: World.bytes(5_000), from: members[0])) != nil
     }
     world.run(2_000)
-    #expect(accepted == 22 && members[1].deliveries.count == 22)
+    #expect(accepted == 48 && members[1].deliveries.count == 48)
+  }
+
+  @Test("members that all send as much as they can do not wait for each other", arguments: [3, 9])
+  func allSend(count: Int) throws {
+    let world = World()
+    let members = try world.cluster(count)
+    let bytes = World.bytes(600)
+    var left = members.map { _ in 80 }
+    let isComplete = world.run(20_000) {
+      for (index, member) in members.enumerated() {
+        while left[index] > 0, (try? world.broadcast(large: bytes, from: member)) != nil { left[index] -= 1 }
+      }
+      return members.allSatisfy { $0.deliveries.count == 80 * (count - 1) }
+    }
+    #expect(isComplete && members.allSatisfy { $0.gaps.isEmpty })
   }
 
   @Test("a sender waits for a slow member two hops away, and nothing is discarded")
