@@ -93,7 +93,7 @@ final class NodeTarget: FuzzTarget {
     settle()
   }
 
-  private func receiveLink(_ piece: Slice<UnsafeRawBufferPointer>, step: UInt8) {
+  private func receiveLink(_ piece: Swift.Slice<UnsafeRawBufferPointer>, step: UInt8) {
     receiveLinkFrame(UnsafeRawBufferPointer(rebasing: piece), from: neighbour)
     now = now + UInt64(step >> 3) * 10_000_000
     settle()
