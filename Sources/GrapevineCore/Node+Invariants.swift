@@ -14,7 +14,7 @@ extension Node {
   /// Checks the node's state after `advance` and a `flush` that returned false, both at `now`.
   ///
   /// Works in every kind of build, and does not change what the node sends.
-  package func checkInvariants(now: Instant) throws(BrokenInvariant) {
+  func checkInvariants(now: Instant) throws(BrokenInvariant) {
     guard lifecycle != .destroyed else { return }
     try checkDeadlines(now: now)
     try checkLinkSets()
@@ -22,10 +22,7 @@ extension Node {
     try checkTransferSums()
   }
 
-  /// A deadline that stays in the past is a busy loop.
-  ///
-  /// Tuples, order, fragments and repair work in slices, and a sent frame can shorten the timeout of those before it. These
-  /// may ask for another step at once; drivers that check invariants limit such steps in a row.
+  /// Checks the deadlines that no step leaves in the past. `OverdueSteps` limits the others.
   private func checkDeadlines(now: Instant) throws(BrokenInvariant) {
     // A handshake that began in this step is sent in the next one.
     for slot in links.pending {

@@ -44,7 +44,7 @@ extension Node {
     return limits.isHolding ? limitedDeadline(deadline) : deadline
   }
 
-  private var directDeadline: Instant {
+  var directDeadline: Instant {
     let isMember = lifecycle == .connected || lifecycle == .leaving
     return isMember && !limits.holdsDirect ? direct.nextDeadline : .never
   }

@@ -91,7 +91,8 @@ extension Simulation {
 
   private func checkInvariants(_ process: Int, now: Instant) {
     do throws(BrokenInvariant) {
-      try processes[process].node?.pointee.checkInvariants(now: now)
+      guard let node = processes[process].node else { return }
+      try processes[process].overdue.check(node.pointee, now: now)
     } catch {
       fatalError("seed \(seed), process \(process) at \(now.nanoseconds) ns: \(error)")
     }

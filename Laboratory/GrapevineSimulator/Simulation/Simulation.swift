@@ -38,6 +38,7 @@ public final class Simulation {
     var armed = Instant.never
     /// How often in a row it had something to do at once.
     var haste = 0
+    var overdue = OverdueSteps()
     var group = 0
     var starts: UInt64 = 0
     /// When everything sent has left the access link.
@@ -123,7 +124,7 @@ public final class Simulation {
   package var adjustment: ((Int, inout Configuration) -> Void)?
   /// The time of day at the beginning, in milliseconds since 1970; nil while nodes are not told.
   @exclusivity(unchecked) public var epoch: UInt64?
-  /// Whether each step ends with `Node.checkInvariants`; a broken one stops the program. On where the environment has
+  /// Whether each step ends with a check of the invariants; a broken one stops the program. On where the environment has
   /// `GRAPEVINE_INVARIANTS`.
   @exclusivity(unchecked) package var checksInvariants = getenv("GRAPEVINE_INVARIANTS") != nil
 

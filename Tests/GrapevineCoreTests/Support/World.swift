@@ -67,8 +67,7 @@ final class Member {
   var clockError: Int64 = 0
   /// Calls of `flush` so far: a flush that never ends would show here.
   var flushes = 0
-  /// Steps in a row that were overdue.
-  private var haste = 0
+  private var overdue = OverdueSteps()
   /// Whether a broken invariant was reported; later ones would only repeat it.
   private var isBroken = false
 
@@ -85,16 +84,11 @@ final class Member {
       deliveries: DeliveryBuffer(messages: deliveryMessages), changes: ChangeBuffer())
   }
 
-  /// Steps in a row that a member may ask for at once. Work in slices needs far fewer in these small clusters.
-  private static let hasteLimit = 1_000
-
   /// Reports a broken invariant, and a node that stays overdue: it would use all of a processor. Call after each step.
   func check(now: Instant) {
-    haste = node.nextDeadline <= now ? haste + 1 : 0
-    if haste == Self.hasteLimit { Issue.record("member \(id) stays overdue at \(now.nanoseconds) ns") }
     guard !isBroken else { return }
     do throws(BrokenInvariant) {
-      try node.checkInvariants(now: now)
+      try overdue.check(node, now: now)
     } catch {
       isBroken = true
       Issue.record("member \(id) at \(now.nanoseconds) ns: \(error)")
