@@ -44,7 +44,8 @@ public struct MembershipRules: Sendable, Equatable {
   /// Default: 4, as memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var retransmitFactor = 4
 
-  /// The minimum suspicion timeout, in periods times max(1, log10(n)); 1 to 100.
+  /// The minimum suspicion timeout, in periods; 1 to 100. It is multiplied by max(1, log10(n)) unless the suspicion is
+  /// fully confirmed, and links carry the news.
   ///
   /// Default: 4, as memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var suspicionFactor = 4
