@@ -135,12 +135,15 @@ struct BrokenRuleTests {
 
   @Test("a crash in a cluster with every rule: the tree repairs itself, at little cost")
   func intact() throws {
-    let simulation = try Self.laboratory([], seed: 1, warmUp: 2).grow { _ in }
-    _ = Self.spread(2, over: simulation)
-    Self.crash(40, of: simulation, seed: 1)
-    _ = Self.spread(5, over: simulation)
-    let spread = Self.spread(3, over: simulation)
-    // Seeds 1 to 12 have a redundancy of 0.08 to 0.26; flooding has 2.9.
-    #expect(spread.soon > 0.99 && spread.late == 1 && spread.redundancy < 0.3, "\(spread)")
+    let spreads = try (1...12 as ClosedRange<UInt64>).map { seed in
+      let simulation = try Self.laboratory([], seed: seed, warmUp: 2).grow { _ in }
+      _ = Self.spread(2, over: simulation)
+      Self.crash(40, of: simulation, seed: seed)
+      _ = Self.spread(5, over: simulation)
+      return Self.spread(3, over: simulation)
+    }
+    #expect(spreads.allSatisfy { $0.soon > 0.99 && $0.late == 1 }, "\(spreads)")
+    // Single seeds have a redundancy of 0.04 to 0.33, and 0.18 on average; flooding has 2.9.
+    #expect(spreads.reduce(0) { $0 + $1.redundancy } / 12 < 0.22, "\(spreads)")
   }
 }

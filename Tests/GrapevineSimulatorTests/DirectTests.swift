@@ -88,6 +88,29 @@ struct DirectMessageTests {
     #expect(loss == 0 ? resent == 0 : resent > 0, "\(resent)")
   }
 
+  @Test(
+    "an answer within 2 ms carries the confirmation of its question, and a later one does not",
+    arguments: [(0, 1), (1_900, 1), (2_100, 2)] as [(UInt64, UInt64)])
+  func carriedConfirmations(microseconds: UInt64, datagrams: UInt64) throws {
+    let talk = try DirectRequests(2, seed: 6)
+    talk.run(60)
+    talk.simulation.directObserver = { [unowned talk] node, what in
+      guard case .said(.question, _, let call, _) = what else { return }
+      talk.simulation.at(talk.simulation.now + microseconds * 1_000) {
+        try? _ = $0.answer(call, with: [1], from: node)
+      }
+    }
+    let (count, before) = (100 as UInt64, talk.simulation.counters(of: 1).datagramsSent)
+    for _ in 0..<count {
+      _ = try talk.simulation.ask(
+        [0], from: 0, .member(Simulation.stableID(of: 1)), lifetime: .milliseconds(50))
+      talk.run(0.05)
+    }
+    // The rest are the probes of these five seconds.
+    let sent = talk.simulation.counters(of: 1).datagramsSent - before
+    #expect((count * datagrams..<count * datagrams + count / 4).contains(sent))
+  }
+
   @Test("a burst is sent in full datagrams, within the receiver's window")
   func burst() throws {
     let talk = try DirectRequests(3, seed: 6)

@@ -52,7 +52,7 @@ struct DirectTests {
     await #expect(throws: DirectError.notConnected) { try await nodes[0].send("x", to: StableID(name: "m1")) }
   }
 
-  @Test("on the nodes' threads, the answer and the next question carry the confirmations")
+  @Test("on the node's thread, the next question carries the confirmation of an answer")
   func carriedConfirmations() async throws {
     let nodes = try await members(2)
     let answering = Task(executorPreference: nodes[1].executor) {
@@ -71,11 +71,7 @@ struct DirectTests {
       }
     }
     let after = await nodes[0].statistics.core
-    // Each retry on a busy machine adds a datagram in both directions.
-    let retries = after.directResent + after.directDuplicates
-    #expect(after.datagramsSent - before.datagramsSent < retries + UInt64(count * 3 / 2))
-    // A confirmation travels alone when its answer needs more than 2 ms, as on a busy machine.
-    #expect(after.datagramsReceived - before.datagramsReceived < retries + UInt64(count * 2))
+    #expect(after.datagramsSent - before.datagramsSent < count * 3 / 2)
     await leave(nodes)
     try await answering.value
   }
