@@ -275,7 +275,7 @@ let package = Package(
       ],
       swiftSettings: settings),
     .target(
-      name: "DialectTestSupport", dependencies: ["GrapevineDialect", "GrapevineCore"],
+      name: "DialectTestSupport", dependencies: ["TestSupport", "GrapevineDialect", "GrapevineCore"],
       path: "Tests/DialectTestSupport", swiftSettings: settings),
     .testTarget(
       name: "GossipPythonTests",
@@ -288,7 +288,8 @@ let package = Package(
     .testTarget(
       name: "GrapevineBridgeTests",
       dependencies: [
-        "GrapevineBridge", "Grapevine", "GrapevineDialectNode", "GossipPython", "ClojureGossip",
+        "TestSupport", "GrapevineBridge", "Grapevine", "GrapevineDialectNode", "GossipPython",
+        "ClojureGossip",
         "GrapevineDialect", "GrapevineTransport", "GrapevineCore",
       ],
       swiftSettings: settings),
@@ -347,10 +348,15 @@ if Context.environment["GRAPEVINE_RACE"] != nil {
   package.targets.removeAll { $0.isTest && !threaded.contains($0.name) }
 }
 
-/// `make test` optimizes the code that simulates clusters: its tests then need a tenth of the time.
-if Context.environment["GRAPEVINE_OPTIMIZE"] != nil {
-  let flags = ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
+/// `make test` makes building and running the tests quick.
+if Context.environment["GRAPEVINE_TEST"] != nil {
+  // The code that simulates clusters is optimized: its tests then need a tenth of the time.
+  let optimized = ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
   for target in package.targets where ["GrapevineCore", "GrapevineSimulator"].contains(target.name) {
-    target.swiftSettings = settings + [.unsafeFlags(flags)]
+    target.swiftSettings = settings + [.unsafeFlags(optimized)]
+  }
+  // Each batch of files expands the macros of all suites of its module, so few batches are faster.
+  for target in package.targets where target.isTest {
+    target.swiftSettings = settings + [.unsafeFlags(["-driver-batch-size-limit", "200"])]
   }
 }

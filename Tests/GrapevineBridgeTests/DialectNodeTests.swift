@@ -5,6 +5,7 @@ import GossipPython
 import GrapevineCore
 import GrapevineDialect
 import GrapevineDialectNode  // The other name of a part of GrapevineBridge, by which programs may import it.
+import TestSupport
 import Testing
 
 func pythonNode() async throws -> DialectNode<GossipPythonEngine> {
@@ -98,8 +99,7 @@ struct DialectNodeTests {
     try await first.broadcast("back")
     #expect(await texts(1, of: second.messages) == ["back"])
     await second.leave()
-    for _ in 0..<200 where await !first.members.isEmpty { try await Task.sleep(for: .milliseconds(10)) }
-    #expect(await first.members.isEmpty)
+    #expect(await eventually { await first.members.isEmpty })
     await first.leave()
   }
 

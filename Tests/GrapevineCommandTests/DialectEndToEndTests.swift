@@ -108,12 +108,10 @@ struct DialectEndToEndTests {
     "a line for an unreachable seed is dropped after some seconds, and the error reports that",
     arguments: ["pittacus", "gossip-python"])
   func seedGone(dialect: String) throws {
-    let seed = try RunningProgram(["agent", "--dialect", dialect, "--bind", "127.0.0.1:0"])
-    let address = try #require(seed.line(with: "listening on ")?.split(separator: " ").dropFirst(2).first)
-    _ = seed.terminate()
+    let address = reservedAddress()
     let start = ContinuousClock.now
     let member = try RunningProgram([
-      "agent", "--dialect", dialect, "--bind", "127.0.0.1:0", "--join", String(address), "--exit-at-end",
+      "agent", "--dialect", dialect, "--bind", "127.0.0.1:0", "--join", address, "--exit-at-end",
     ])
     member.say("nobody hears this\n")
     member.sayNoMore()

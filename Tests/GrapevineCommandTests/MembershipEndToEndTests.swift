@@ -22,7 +22,9 @@ struct MembershipEndToEndTests {
       for index in 0..<count {
         let line = ["--name", "agent-\(index)", "--tag", "place=\(index % 2)"]
         let isFirst = index == 0
-        agents.append(try WatchedAgent(line, join: addresses.first, control: isFirst ? control : "none"))
+        agents.append(
+          try WatchedAgent(
+            line, bind: reservedAddress(), join: addresses.first, control: isFirst ? control : "none"))
         addresses.append(try agents[index].address())
       }
       try #require(allSeeAll())

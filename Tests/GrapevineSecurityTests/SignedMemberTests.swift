@@ -148,9 +148,9 @@ struct SignedMemberTests {
       }
       try await Task.sleep(for: .milliseconds(50))
     }
-    let counters = await judge.statistics.core
-    #expect(counters.factsRefused > 60 && counters.factsVerified > 0)
-    #expect(await victim.statistics.core.refutations > 0)
+    #expect(await eventually { await judge.statistics.core.factsRefused > 60 })
+    #expect(await judge.statistics.core.factsVerified > 0)
+    #expect(await eventually { await victim.statistics.core.refutations > 0 })
     // The victim's own statements count: other tags, and its goodbye.
     try await victim.members.setTags(["role": "db"])
     #expect(await eventually { await self.seen("victim", by: judge)?.tags == ["role": "db"] })

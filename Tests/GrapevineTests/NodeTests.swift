@@ -188,7 +188,7 @@ struct NodeTests {
 struct EndTests {
   @Test("the last reference gone, its descriptor and its loop are gone, and readers end")
   func deinitialised() async throws {
-    var node: GossipNode? = try await GossipNode(.init(bind: "127.0.0.1:0"))
+    var node: GossipNode? = try await GossipNode(.init(bind: reservedAddress()))
     let endpoint = try #require(node?.localEndpoint)
     let messages = try #require(node?.messages)
     try await node?.join()

@@ -10,7 +10,7 @@ private final class WalledTransport: TransportAround {
   /// Batches that it takes before it says that the system's buffer is full.
   var room = Int.max
 
-  init() throws { super.init(try UDPTransport(bind: "127.0.0.1:0")) }
+  init() throws { super.init(try UDPTransport(bind: reservedAddress())) }
 
   override func receive() -> Int {
     let count = super.receive()

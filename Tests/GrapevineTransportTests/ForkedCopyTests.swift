@@ -2,6 +2,7 @@
 
 import GrapevineCore
 import GrapevinePlatform
+import TestSupport
 import Testing
 
 @testable import GrapevineTransport
@@ -30,8 +31,8 @@ struct ForkedCopyTests {
   @Test("a released transport frees its port")
   func listener() throws {
     let place = try StreamPlace(.tcp)
-    var first: StreamTransport? = try place.transport()
-    let port = try #require(first).localEndpoint.port
+    let port = reservedPort()
+    var first: StreamTransport? = try place.transport(port)
     let copy = dup(first?.listener ?? -1)
     defer { close(copy) }
     first = nil

@@ -83,19 +83,6 @@ final class StreamPlace {
       ? try StreamTransport(bind: endpoint(number), configuration: configuration)
       : try StreamTransport(directory: directory, number: number, configuration: configuration)
   }
-
-  /// A transport where another one was. A process that another test is just starting may still hold the port.
-  func transportAgain(_ number: UInt16) throws -> StreamTransport {
-    for _ in 0..<600 {
-      do throws(TransportError) {
-        return try transport(number)
-      } catch {
-        guard case .addressInUse = error else { throw error }
-        poll(nil, 0, 100)
-      }
-    }
-    return try transport(number)
-  }
 }
 
 /// A connection of a process that is no node.

@@ -127,7 +127,7 @@ struct StreamTransportTests {
   func backOff(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
     // Not the lowest number, which the next one gets.
-    var gone: StreamTransport? = try place.transport(kind == .unix ? 9 : 0)
+    var gone: StreamTransport? = try place.transport(kind == .unix ? 9 : reservedPort())
     let target = try #require(gone).localEndpoint
     gone = nil
     let sender = try place.transport()
@@ -137,7 +137,7 @@ struct StreamTransportTests {
     let before = sender.streams.dropsUnreachable
     sender.send([[2], [3]], to: target)
     #expect(sender.streams.dropsUnreachable == before + 2 && sender.streams.connectFailures == 1)
-    let late = try place.transportAgain(target.port)
+    let late = try place.transport(target.port)
     bench.transports.append(late)
     bench.arrived.append([])
     #expect(
@@ -153,12 +153,12 @@ struct StreamTransportTests {
   func restart(peerFirst: Bool, kind: StreamKind) throws {
     let place = try StreamPlace(kind)
     let stays = try place.transport()
-    let bench = Bench([stays, try place.transport()])
+    let bench = Bench([stays, try place.transport(kind == .unix ? 0 : reservedPort())])
     let target = bench.transports[1].localEndpoint
     stays.send([[1]], to: target)
     #expect(bench.drive { bench.bytes(1) == [[1]] })
     bench.transports.removeLast()
-    bench.transports.append(try place.transportAgain(target.port))
+    bench.transports.append(try place.transport(target.port))
     bench.arrived[1] = []
     if peerFirst { bench.transports[1].send([[2]], to: stays.localEndpoint) }
     #expect(

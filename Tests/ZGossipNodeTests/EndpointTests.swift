@@ -7,7 +7,7 @@ import ZGossip
 
 @testable import ZGossipNode
 
-@Suite("zgossip: endpoints, keys and settings", .ownThread, .timeLimit(.minutes(5)))
+@Suite("zgossip: endpoints, keys and settings", .timeLimit(.minutes(5)))
 struct EndpointTests {
   @Test("a node tells its port, and errors name the endpoint that cannot be used")
   func ports() async throws {

@@ -5,7 +5,7 @@ import Testing
 import ZGossipNode
 
 @Suite(
-  "zgossip: trouble with real nodes", .ownThread, .serialized,
+  "zgossip: trouble with real nodes", .serialized,
   .enabled(if: RealPeer.isBuilt, "make zgossip-peers"))
 struct MixedTroubleTests {
   /// A real node and one of ours, with a link between them.

@@ -6,7 +6,7 @@ import ZeroMQ
 
 @testable import ZGossipNode
 
-@Suite("zgossip: nodes of ours among themselves", .ownThread, .timeLimit(.minutes(5)))
+@Suite("zgossip: nodes of ours among themselves", .timeLimit(.minutes(5)))
 struct NodeTests {
   @Test("two nodes come to hold the same tuples, over each transport", arguments: ["tcp", "ipc", "inproc"])
   func sameTuples(_ transport: String) async throws {

@@ -75,7 +75,7 @@ final class OwnNode: Sendable {
   deinit { reader.cancel() }
 
   /// Listens at a free port of this machine; returns where.
-  func bind() async throws -> String { try await node.bind(freshEndpoint()) }
+  func bind() async throws -> String { try await node.bind(endpoint("tcp")) }
 
   /// Publishes `prefix-0` and so on, each with its number as the value.
   func burst(_ count: Int, _ prefix: String) async throws {

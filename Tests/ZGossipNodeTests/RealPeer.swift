@@ -117,7 +117,7 @@ extension RealPeer {
   /// Listens at a free port of this machine; returns the endpoint. The original's own choice of a port repeats itself at
   /// times.
   func bind() throws -> String {
-    let endpoint = freshEndpoint()
+    let endpoint = DialectTestSupport.endpoint("tcp")
     try ask("bind \(endpoint)")
     return endpoint
   }

@@ -6,7 +6,7 @@ import ZeroMQ
 
 @testable import ZGossipNode
 
-@Suite("zgossip: from tasks to the node's thread and back", .ownThread, .timeLimit(.minutes(5)))
+@Suite("zgossip: from tasks to the node's thread and back", .timeLimit(.minutes(5)))
 struct StageTests {
   @Test("staged tuples keep their order, bytes and lifetimes")
   func contents() throws {

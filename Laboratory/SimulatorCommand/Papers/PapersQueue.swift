@@ -62,9 +62,12 @@ final class PapersQueue: Sendable {
   private let state: Mutex<State>
   private let firstSeed: UInt64
   private let jobs: Int
-  private let started = MonotonicClock.now().nanoseconds
+  /// Returns the time in nanoseconds.
+  private let clock: @Sendable () -> UInt64
+  private let started: UInt64
 
-  init(_ plan: PapersPlan) {
+  init(_ plan: PapersPlan, clock: @escaping @Sendable () -> UInt64 = { MonotonicClock.now().nanoseconds }) {
+    (self.clock, started) = (clock, clock())
     firstSeed = plan.firstSeed
     jobs = plan.jobs
     let slots = plan.tables.flatMap(\.experiments).map {
@@ -75,7 +78,7 @@ final class PapersQueue: Sendable {
 
   /// The next run, of heavy experiments or of the others; nil when all of them are taken, or after `stop`.
   func take(isHeavy: Bool) -> PapersJob? {
-    let now = MonotonicClock.now().nanoseconds
+    let now = clock()
     return state.withLock { state in
       guard !state.isStopped else { return nil }
       let open = state.slots.indices.filter {
@@ -107,7 +110,7 @@ final class PapersQueue: Sendable {
 
   /// Keeps the result of a run.
   func finish(_ job: PapersJob, _ run: PaperRun) {
-    let now = MonotonicClock.now().nanoseconds
+    let now = clock()
     state.withLock { state in
       let start = state.slots[job.slot].underway.removeValue(forKey: job.index)?.start ?? now
       state.slots[job.slot].spent &+= now &- min(now, start)
@@ -138,7 +141,7 @@ final class PapersQueue: Sendable {
 
   /// How far everything is.
   var progress: PapersProgress {
-    let now = MonotonicClock.now().nanoseconds
+    let now = clock()
     return state.withLock { state in
       var progress = PapersProgress(jobs: jobs, last: state.last)
       progress.elapsed = Double(now &- started) / 1e9

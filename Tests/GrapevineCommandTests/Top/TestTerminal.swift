@@ -29,6 +29,8 @@ struct TestScreen {
 
   private(set) var cells: [[Cell]]
   private(set) var isOther = false
+  /// Whether a frame has arrived only in part.
+  private(set) var isDrawing = false
   private var (row, column, style) = (0, 0, Set<Int>())
 
   init(columns: Int, rows: Int) {
@@ -71,10 +73,11 @@ struct TestScreen {
   private mutating func obey(_ command: Unicode.Scalar, _ parameters: String) {
     let numbers = parameters.split(separator: ";").compactMap { Int($0) }
     switch command {
-    case "H": (row, column) = (0, 0)
+    case "H": (row, column, isDrawing) = (0, 0, true)
     case "G": column = (numbers.first ?? 1) - 1
     case "K": erase(row, from: column)
     case "J":
+      isDrawing = false
       erase(row, from: column)
       for row in (row + 1)..<max(row + 1, cells.count) { erase(row, from: 0) }
     case "m": style = numbers == [0] ? [] : style.union(numbers)
@@ -160,12 +163,12 @@ final class TestTerminal: @unchecked Sendable {
 
   func type(_ keys: String) { master.write(Data(keys.utf8)) }
 
-  /// Waits for a screen; returns the last one.
+  /// Waits for a whole screen; returns the last one.
   @discardableResult
   func screen(seconds: Double = 60, until isThere: (TestScreen) -> Bool) -> TestScreen {
     let limit = Date(timeIntervalSinceNow: seconds)
     return changed.withLock {
-      while !isThere(screen), changed.wait(until: limit) {}
+      while screen.isDrawing || !isThere(screen), changed.wait(until: limit) {}
       return screen
     }
   }

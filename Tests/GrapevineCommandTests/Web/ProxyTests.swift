@@ -87,11 +87,6 @@ struct ProxyTests {
       ], program: URL(filePath: try #require(Self.program(name))))
   }
 
-  /// A port that nobody has.
-  private func freePort() throws -> UInt16 {
-    try UDPTransport(bind: "127.0.0.1:0").localEndpoint.port
-  }
-
   @Test(
     "the page and the probes work at the name of a proxy that has the lines of the manual",
     .enabled(if: isComplete, "`make web-readers` gets Chromium and the proxies"), arguments: names)
@@ -99,7 +94,7 @@ struct ProxyTests {
     let directory = try TemporaryDirectory()
     let token = try directory.write(Self.secret, to: "token")
     let web = try WebAgent(["--http-token", token])
-    let port = try freePort()
+    let port = reservedPort()
     let proxy = try start(name, in: directory, port: port, page: web.port)
     #expect(blockUntil { !proxy.process.isRunning || (try? TestBrowser(port: port)) != nil })
     guard proxy.process.isRunning else {

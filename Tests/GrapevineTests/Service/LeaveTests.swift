@@ -5,25 +5,13 @@ import Testing
 
 @Suite("Resources that leave releases", .timeLimit(.minutes(5)))
 struct LeaveTests {
-  /// An address that no other test uses: all of 127.0.0.0/8 is loopback on Linux (RFC 1122, 3.2.1.3).
-  private static func address(_ number: Int) -> String {
-    #if os(Linux)
-      "127.40.0.\(number):0"
-    #else
-      "127.0.0.1:0"
-    #endif
-  }
-
-  @Test(arguments: zip(1..., [GossipNode.Configuration.Transport.udp, .tcp, .udpOrTCP]).map { ($0, $1) })
-  func `a new node takes the port of one that has just left`(
-    number: Int, kind: GossipNode.Configuration.Transport
-  )
+  @Test(arguments: [GossipNode.Configuration.Transport.udp, .tcp, .udpOrTCP])
+  func `a new node takes the port of one that has just left`(kind: GossipNode.Configuration.Transport)
     async throws
   {
-    var configuration = GossipNode.Configuration(bind: Self.address(number))
+    var configuration = GossipNode.Configuration(bind: reservedAddress())
     configuration.transport = kind
     var node = try await GossipNode(configuration)
-    configuration.bind = node.localEndpoint.text
     for _ in 0..<60 {
       try await node.join()
       await node.leave()
@@ -32,7 +20,7 @@ struct LeaveTests {
   }
 
   @Test func `the port of a node that was dropped is free soon`() async throws {
-    let address = try await GossipNode(.init(bind: Self.address(4))).localEndpoint.text
+    let address = try await GossipNode(.init(bind: reservedAddress())).localEndpoint.text
     #expect(await eventually { (try? await GossipNode(.init(bind: address))) != nil })
   }
 

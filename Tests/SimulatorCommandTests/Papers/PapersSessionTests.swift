@@ -177,12 +177,12 @@ struct PapersSessionTests {
     let experiments = ["quick", "middle", "slow"].map { SyntheticTables.experiment($0, seeds: 3) }
     let table = PaperTable(
       id: "t", title: "T", source: "S", setup: "U", experiments: experiments, rows: [])
-    let queue = PapersQueue(PapersPlan(tables: [table]))
+    let clock = Atomic<UInt64>(0)
+    let queue = PapersQueue(PapersPlan(tables: [table])) { clock.load(ordering: .relaxed) }
     var order: [String] = []
-    for milliseconds in [0, 20, 60] {
+    for milliseconds in [0, 20, 60] as [UInt64] {
       let job = try #require(queue.take(isHeavy: false))
-      let start = ContinuousClock.now
-      while ContinuousClock.now - start < .milliseconds(milliseconds) {}
+      clock.add(milliseconds * 1_000_000, ordering: .relaxed)
       queue.finish(job, PaperRun(seed: job.seed, sample: PaperSample()))
       order.append(job.experiment.id)
     }
