@@ -20,6 +20,8 @@ TUPLE_RUNS ?= 10000
 ORDER_RUNS ?= 10000
 MESSAGE_RUNS ?= 1000
 LIFE_ARGUMENTS ?=
+SEED ?= 1
+FACTOR ?= 1
 PREFIX ?= /usr/local
 
 # One set of flags for every release build of the command, so that no target undoes another's build.
@@ -58,7 +60,7 @@ FUZZ_BUILD := GRAPEVINE_FUZZ=1 swift build --scratch-path .build/fuzz --sanitize
   -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
 
 help:  ## Say what there is
-	@sed -n 's/^\([a-z]*\):.*##/  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 16
+	@sed -n 's/^\([a-z-]*\):.*##/  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 20
 
 run: agent-packages  ## Run a demo: 8 nodes, 100 messages (RUN_ARGUMENTS="...")
 	$(RELEASE) --product grapevine
@@ -71,9 +73,18 @@ web: toolchain  ## Build the web page of agents beside `grapevine`
 examples: toolchain  ## Build the programs of Examples into .build/release
 	for name in $(EXAMPLES); do $(RELEASE) --product $$name || exit 1; done
 
-test: all-packages $(if $(LINUX),libpittacus zgossip-peers web-readers)  ## Run all tests (ONLY=pattern: some; SERIAL=1: one by one)
+# Most of the build waits for the core, which uses one processor. The other one prepares the programs that tests start.
+test: all-packages  ## Run all tests (ONLY=pattern: some; JOBS=1: one at a time)
+	@$(MAKE) --no-print-directory -j 2 test-build $(if $(LINUX),test-programs)
 	$(if $(LINUX),.build/pittacus/api && .build/pittacus/api-static && .build/pittacus/beside)
 	Scripts/run-tests $(TEST_SECONDS)
+
+test-build:
+	Scripts/run-tests 0
+
+test-programs:
+	@MAKEFLAGS= $(MAKE) --no-print-directory --silent web-readers libpittacus zgossip-peers
+	-@Scripts/need iproute2
 
 # The library for C, and programs that `test` runs: one drives all of it, with either of its files, and one is in Swift.
 libpittacus: toolchain
@@ -121,11 +132,15 @@ brokers:
 check: all-packages lint $(if $(LINUX),zgossip-peers fuzz-short)  ## Lint, build with warnings as errors, fuzz, run all tests
 	Scripts/run-tests $(TEST_SECONDS) $(STRICT)
 
-lint:  ## Check the format of all Swift code, and the shell scripts
+check-long:  ## Check all releases, races, the model, campaigns with new seeds, and fuzz: for hours
+	Scripts/make-each upgrade race model "campaigns FACTOR=10 SEED=$$(date +%s)" fuzz
+
+lint:  ## Lint the Swift, shell, Python, JavaScript and C files
 	@Scripts/toolchain
 	@Scripts/need shellcheck
 	swift format lint --strict --parallel --recursive .
 	shellcheck $(SHELL_SCRIPTS)
+	Scripts/lint-others
 
 api: all-packages released  ## Check that nothing of the released public API is broken
 	Scripts/check-api $(RELEASED)
@@ -136,6 +151,9 @@ upgrade: agent-packages $(RELEASED_AGENTS)  ## Replace clusters of released agen
 	  printf '\nAgents of the released commit %.7s:\n' $$commit; \
 	  Scripts/upgrade .build/released-$$commit/.build/release/grapevine $(RELEASE_BIN)/grapevine || status=1; \
 	done; exit $$status
+
+upgrade-newest:
+	$(MAKE) upgrade RELEASED=$(lastword $(RELEASED))
 
 $(RELEASED_AGENTS): .build/released-%/.build/release/grapevine: | agent-packages released
 	mkdir -p .build/released-$*
@@ -164,6 +182,10 @@ fuzz-short: agent-packages
 	for target in $(FUZZ_TARGETS); do \
 	  SWIFT_BACKTRACE=enable=no .build/fuzz/release/GrapevineFuzz $$target -runs=$(SHORT_RUNS) -max_len=1300 \
 	    -artifact_prefix=.build/fuzz/ -len_control=0 -seed=1 || exit 1; done
+
+campaigns: toolchain  ## Run each campaign and scenario of the simulator briefly (SEED=1 FACTOR=1)
+	$(RELEASE) --product grapevine-simulate
+	Scripts/campaigns $(SIMULATE) $(SEED) $(FACTOR)
 
 campaign: toolchain  ## Check the reliable level in 200 simulated clusters of 1,000 nodes (CAMPAIGN_RUNS=...)
 	$(RELEASE) --product grapevine-simulate
@@ -276,4 +298,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: help run web examples test picture bench check lint api upgrade released deb release race fuzz fuzz-short campaign tuples order messages model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages
