@@ -12,6 +12,7 @@ ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES) libczmq-de
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
 BENCH_ARGUMENTS ?=
+NETWORK_ARGUMENTS ?=
 TEST_SECONDS ?= 1200
 RUNS ?= 500000
 SHORT_RUNS ?= 20000
@@ -118,7 +119,16 @@ bench: all-packages $(if $(LINUX),libpittacus zgossip-peers brokers)  ## Measure
 	$(MAKE) functions
 	$(if $(LINUX),$(MAKE) -C Laboratory/Benchmarks/floor)
 	$(if $(LINUX),$(MAKE) .build/pittacus/rate)
-	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS)
+	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS); status=$$?; $(BENCH_NETWORKS) && exit $$status
+
+BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARGUMENTS),,all)),$(MAKE) networks,\
+  echo "For the rows on slow, far and lossy links, run 'make networks' on Linux as root." >&2)
+
+.PHONY: networks
+networks: agent-packages  ## Measure on slow, far and lossy links, beside TCP (Linux, as root; NETWORK_ARGUMENTS="...")
+	Scripts/need iproute2 python3 gcc
+	$(RELEASE) --product grapevine
+	Laboratory/Networks/measure.py $(RELEASE_BIN)/grapevine $(NETWORK_ARGUMENTS)
 
 # The brokers that `bench` measures fan-out beside. Their packages would start servers, so they are only unpacked.
 brokers:
