@@ -76,16 +76,14 @@ examples: toolchain  ## Build the programs of Examples into .build/release
 
 # Most of the build waits for the core, which uses one processor. The other one prepares the programs that tests start.
 test: all-packages  ## Run all tests (ONLY=pattern: some; JOBS=1: one at a time)
-	@$(MAKE) --no-print-directory -j 2 test-build $(if $(LINUX),test-programs)
+	@$(MAKE) --no-print-directory --silent -j 2 test-build $(if $(LINUX),test-programs)
 	$(if $(LINUX),.build/pittacus/api && .build/pittacus/api-static && .build/pittacus/beside)
 	Scripts/run-tests $(TEST_SECONDS)
 
 test-build:
 	Scripts/run-tests 0
 
-test-programs:
-	@MAKEFLAGS= $(MAKE) --no-print-directory --silent web-readers libpittacus zgossip-peers
-	-@Scripts/need iproute2
+test-programs: web-readers libpittacus zgossip-peers
 
 # The library for C, and programs that `test` runs: one drives all of it, with either of its files, and one is in Swift.
 libpittacus: toolchain
@@ -109,7 +107,7 @@ picture: all-packages web-readers  ## Take the picture of the playground for REA
 # A browser, the checker of Prometheus, and proxies. The packages of these would start servers, so they are only unpacked,
 # with the libraries that HAProxy needs. Without them, their tests are skipped.
 web-readers:
-	-@Scripts/need chromium openssl
+	-@Scripts/need chromium openssl iproute2
 	-@Scripts/unpack .build/prometheus prometheus
 	-@Scripts/unpack .build/proxies nginx caddy haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
 
