@@ -91,6 +91,8 @@ struct MessageLedger {
     var number: Int
     /// Members that must still get it or report it: they were there when it was sent, or away with their data.
     var due: Set<Int>
+    /// Members whose present run has sent or received it.
+    var witnesses: Set<Int>
   }
 
   private var sent: [[UInt8]: Sent] = [:]
@@ -103,7 +105,9 @@ struct MessageLedger {
   mutating func note(_ text: [UInt8], as id: MessageID, from sender: Int?, process: Int, to members: Set<Int>)
   {
     noted += 1
-    sent[text] = Sent(id: id, sender: sender, process: process, number: noted, due: members)
+    sent[text] = Sent(
+      id: id, sender: sender, process: process, number: noted, due: members,
+      witnesses: sender.map { [$0] } ?? [])
   }
 
   /// A sender was killed. What nobody has heard is gone with it, as when it was cut off.
@@ -125,6 +129,7 @@ struct MessageLedger {
 
   mutating func noteDelivery(_ text: [UInt8], to member: Int, second: UInt64) {
     sent[text]?.due.remove(member)
+    sent[text]?.witnesses.insert(member)
     if came[member, default: [:]].updateValue(second, forKey: text) != nil {
       twice.append("member \(member) got \(String(decoding: text, as: UTF8.self)) twice")
     }
@@ -139,9 +144,17 @@ struct MessageLedger {
 
   /// A member ends. What it got since `second` may come again.
   ///
-  /// - Parameter returns: Whether it returns with its data directory, so that its messages stay due.
-  mutating func end(_ member: Int, since second: UInt64, returns: Bool) {
+  /// "It learns nothing of a message if all members that had it have restarted too."
+  ///
+  /// - Parameters:
+  ///   - returns: Whether it returns with its data directory, so that its messages stay due.
+  ///   - running: The members that are connected.
+  mutating func end(_ member: Int, since second: UInt64, returns: Bool, running: Set<Int> = []) {
     came[member] = came[member]?.filter { $0.value < second }
+    for (text, message) in sent where message.witnesses.contains(member) {
+      sent[text]?.witnesses.remove(member)
+      if message.witnesses.count == 1 { sent[text]?.due.formIntersection(running) }
+    }
     guard !returns else { return }
     for text in sent.keys { sent[text]?.due.remove(member) }
   }

@@ -187,7 +187,8 @@ extension LifeRun {
     (members[index].stop, members[index].wasKilled) = (simulation.now, wasKilled)
     let isKept = members[index].hasDirectory && !members[index].directory.isFull
     messages.end(
-      index, since: isKept ? second - min(second, 1) : 0, returns: members[index].remembersMessages)
+      index, since: isKept ? second - min(second, 1) : 0, returns: members[index].remembersMessages,
+      running: Set(up))
     if wasKilled { messages.loseUnheard(from: index) }
     // Writes that others refuse for their date are only in its own store.
     let refusedSince = isKept ? time : members[index].aheadSince ?? time
@@ -261,7 +262,7 @@ extension LifeRun {
     if let since = members[index].aheadSince { settings.lose(member: index, since: since) }
     for other in members.indices where members[other].directory.isFull { members[other].missedForget = true }
     memberOf[members[index].process] = nil
-    messages.end(index, since: 0, returns: false)
+    messages.end(index, since: 0, returns: false, running: Set(up))
     let process = simulation.addProcess()
     members[index] = LifeMember(process: process, hasDirectory: members[index].hasDirectory)
     memberOf[process] = index
