@@ -84,7 +84,7 @@ final class Ledger {
     simulation.enqueue(message, from: process)
   }
 
-  private static func payload(_ number: Int, bytes count: Int) -> [UInt8] {
+  static func payload(_ number: Int, bytes count: Int) -> [UInt8] {
     var bytes = Generator(seed: UInt64(number) &* 0x9e37 &+ 1)
     return (0..<count).map { _ in UInt8(truncatingIfNeeded: bytes.next()) }
   }
@@ -242,9 +242,10 @@ extension Ledger {
   /// - Parameters:
   ///   - end: The second in which the faults end.
   ///   - patience: Seconds to wait for repair.
+  ///   - isBusy: Whether senders have more to send.
   ///   - progress: Told each simulated second.
   func runUntilRepaired(
-    _ simulation: Simulation, end: Int, patience: Int, progress: (Int) -> Void
+    _ simulation: Simulation, end: Int, patience: Int, isBusy: () -> Bool = { false }, progress: (Int) -> Void
   ) -> ReliabilityReport {
     var second = 0
     var repaired: Double?
@@ -255,7 +256,7 @@ extension Ledger {
       second += 1
       run(to: second)
       progress(second)
-      guard second > end + 1 else { continue }
+      guard second > end + 1, !isBusy() else { continue }
       let report = report(simulation)
       guard report.isComplete else { continue }
       let last = lastDelivery(in: simulation)

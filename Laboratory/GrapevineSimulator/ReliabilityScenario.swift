@@ -27,6 +27,8 @@ public struct ReliabilityScenario: Sendable {
   public var partitions = 2
   /// The seed.
   public var seed: UInt64 = 1
+  /// Whether the seed also draws access links; see `DrawnNetwork`.
+  package var drawsLinks: Bool = true
   /// Breaks the promise on purpose: deliveries with this number of a stream are hidden from the check.
   var hiddenSequence: UInt64?
 
@@ -103,6 +105,7 @@ extension ReliabilityScenario {
     let simulation = try Simulation(
       seed: seed, configuration: configuration, model: .hostile(loss: loss))
     simulation.startsBurstsSlowly = true
+    simulation.use(DrawnNetwork(seed: seed, isUsed: drawsLinks))
     let ledger = Ledger(hidden: hiddenSequence)
     simulation.observer = { observation, payload in
       ledger.observe(observation, payload, in: simulation)

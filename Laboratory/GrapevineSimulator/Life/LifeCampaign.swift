@@ -12,6 +12,8 @@ public struct LifeCampaign: Campaign {
 
   /// The seed.
   public var seed: UInt64
+  /// Whether the seed also draws access links; see `DrawnNetwork`.
+  package var drawsLinks: Bool = true
   /// Whether it is a short life, for tests.
   public var isShort: Bool
   /// Whether it lasts a month, with the usual horizon and member memory, and not a day with shorter ones.
@@ -104,6 +106,7 @@ extension LifeCampaign {
     var model = NetworkModel()
     model.loss = plan.loss
     let simulation = try Simulation(seed: seed, configuration: configuration(plan), model: model)
+    simulation.use(DrawnNetwork(seed: seed, isUsed: drawsLinks), log: log)
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
     simulation.startsBurstsSlowly = true

@@ -19,7 +19,7 @@ final class DeliveryLedger {
   ///
   /// - Parameter leastRate: Bytes a second that the cluster carries at least; nil when delays are not judged.
   /// - Returns: The failures, and the number of messages that members lack and have reported.
-  func judge(leastRate: Double?) -> (failures: FailureList, reported: Int) {
+  func judge(leastRate: Double?, roundTrip: Double = 0) -> (failures: FailureList, reported: Int) {
     var failures = failures
     for inversion in witness.unannounced {
       let member = history.lives[history.runs[inversion.run].life].member
@@ -28,7 +28,7 @@ final class DeliveryLedger {
         "member \(member) got \(history.name(inversion.late)) at \(inversion.time.text), "
           + "after \(history.name(inversion.early))")
     }
-    let reported = MessageVerdict(history, leastRate: leastRate).judge(into: &failures)
+    let reported = MessageVerdict(history, leastRate: leastRate, roundTrip: roundTrip).judge(into: &failures)
     return (failures, reported)
   }
 

@@ -12,6 +12,8 @@ package struct MessageCampaign: Campaign {
 
   /// The seed.
   package var seed: UInt64
+  /// Whether the seed also draws access links; see `DrawnNetwork`.
+  package var drawsLinks: Bool = true
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
 
@@ -25,11 +27,12 @@ package struct MessageCampaign: Campaign {
   ///
   /// - Parameter log: Told the conditions, the faults and all reports of the nodes, when it is wanted.
   package func run(log: ((String) -> Void)?) throws(ConfigurationError) -> MessageReport {
-    let plan = MessagePlan(seed: seed, isShort: isShort)
+    let plan = MessagePlan(seed: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks))
     let simulation = try Simulation(seed: seed, model: plan.network)
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
     simulation.startsBurstsSlowly = true
+    simulation.use(plan.access, log: log)
     for line in plan.conditions { log?(line) }
     return MessageRun(plan, simulation, log: simulation.timed(log)).play()
   }

@@ -56,6 +56,7 @@ struct MessagePlan {
   let founders: Int
   private(set) var members: [PlannedMember] = []
   private(set) var network: NetworkModel = NetworkModel()
+  let access: DrawnNetwork
   private(set) var bursts: [Burst] = []
   private(set) var faults: [PlannedFault] = []
 
@@ -66,13 +67,16 @@ struct MessagePlan {
   private var bytesLeft: Int
   private var messagesLeft: Int
 
-  init(seed: UInt64, isShort: Bool) {
+  init(seed: UInt64, isShort: Bool, access: DrawnNetwork) {
+    self.access = access
     generator = Generator(seed: seed ^ 0x6d65_7373_6167_6573)
     founders = 3 + generator.below(isShort ? 3 : generator.chance(0.5) ? 4 : 10)
     topicCount = generator.chance(0.5) ? 1 : 2 + generator.below(3)
     orders = generator.pick([[.unordered], [.unordered], [.fifo], [.causal], [.unordered, .fifo, .causal]])
     bytesLeft = (isShort ? 4 << 20 : 64 << 20) / (founders - 1)
     messagesLeft = (isShort ? 4_000 : 200_000) / (founders - 1)
+    // No more than the slowest link carries to all in a minute.
+    bytesLeft = Int(min(Double(bytesLeft), 60 * access.leastRate / Double(founders - 1)))
     drawNetwork()
     for _ in 0..<founders { drawMember() }
     if generator.chance(0.2) { members[generator.below(founders)].readRate = generator.spread(400, 20_000) }
@@ -85,9 +89,9 @@ struct MessagePlan {
 
   /// Bytes a second that a healthy cluster carries at least. Chosen here: far below what it does.
   var leastRate: Double {
-    let window = 20_000 / (Double(network.delayHigh.asNanoseconds) / 1e9)
+    let window = 20_000 / (Double(network.delayHigh.asNanoseconds) / 1e9 + access.longestRoundTrip / 2)
     let link = network.bandwidth.map { Double($0.bytesPerSecond) / 10 } ?? .infinity
-    return min(window, link) / (1 + 200 * network.loss)
+    return min(window, link, access.leastRate / 10) / (1 + 200 * network.loss)
   }
 
   /// The conditions in words.
@@ -227,25 +231,6 @@ extension MessagePlan {
     default:
       let apart = (1..<founders).filter { $0 == member || generator.chance(0.3) }
       return .partition(apart: apart, seconds: seconds)
-    }
-  }
-}
-
-extension Generator {
-  fileprivate mutating func pick<Element>(_ choices: [Element]) -> Element { choices[below(choices.count)] }
-
-  /// A uniform number of seconds, in whole milliseconds.
-  fileprivate mutating func seconds(_ low: Int, _ high: Int) -> Double {
-    Double(1_000 * low + below(1_000 * (high - low))) / 1_000
-  }
-
-  /// A log-uniform number: each is drawn with a probability inverse to it. Integers give the same on every machine.
-  fileprivate mutating func spread(_ low: Int, _ high: Int) -> Int {
-    let octaves = Int.bitWidth - (high / low).leadingZeroBitCount
-    while true {
-      let base = low << below(octaves)
-      let number = base + below(base)
-      if number <= high, below(number) < base { return number }
     }
   }
 }

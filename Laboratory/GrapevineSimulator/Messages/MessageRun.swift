@@ -91,7 +91,8 @@ final class MessageRun {
     }
     var report = MessageReport()
     let hasSlowReader = plan.members.contains { $0.readRate != nil }
-    let (failures, reported) = ledger.judge(leastRate: hasSlowReader ? nil : plan.leastRate)
+    let (failures, reported) = ledger.judge(
+      leastRate: hasSlowReader ? nil : plan.leastRate, roundTrip: plan.access.longestRoundTrip)
     (report.failures, report.broken, report.reportedLosses) = (failures.lines, failures.kinds, reported)
     (report.messages, report.bytes) = (payloads.count, payloads.reduce(0) { $0 + $1.count })
     (report.deliveries, report.faults) = (ledger.deliveries, plan.faults.count)

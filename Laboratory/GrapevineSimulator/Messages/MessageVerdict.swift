@@ -10,6 +10,8 @@ struct MessageVerdict {
   private static let margin: Double = 10
   /// Seconds that a message may take between healthy members, besides the time for the traffic around it. Chosen here.
   private static let stallLimit: Double = 3
+  /// The round trips of the longest access links that it may take in addition. Chosen here: a few hops, and a repair.
+  private static let roundTrips: Double = 10
   /// Seconds for which a crash, a pause or a partition may delay messages: `order.patience`, and the margin.
   private static let aftermath: Double = 40
 
@@ -17,6 +19,8 @@ struct MessageVerdict {
   private let configuration: Configuration = Configuration()
   /// Bytes a second that the cluster carries at least; nil when a slow reader may hold everybody up.
   private let leastRate: Double?
+  /// The seconds that a lone message may take.
+  private let stallLimit: Double
   /// For each message, the bytes of all before it, and what these take of a log.
   private var sums: [(bytes: Int, logged: Int)] = [(0, 0)]
   /// For each life, the times in which it was not connected to everybody.
@@ -24,7 +28,8 @@ struct MessageVerdict {
   /// The pauses, the partitions, and the ends of runs that did not hand over.
   private var upsets: [ClosedRange<Instant>]
 
-  init(_ history: MessageHistory, leastRate: Double?) {
+  init(_ history: MessageHistory, leastRate: Double?, roundTrip: Double) {
+    stallLimit = Self.stallLimit + Self.roundTrips * roundTrip
     (self.history, self.leastRate) = (history, leastRate)
     upsets = history.outages.map(\.time)
     upsets += history.runs.filter { $0.ending == .killed || $0.ending == .warned }.map { $0.stop...$0.end }
@@ -167,11 +172,11 @@ extension MessageVerdict {
     guard let leastRate else { return nil }
     let sent = history.messages[message]
     // Traffic that the least rate would not have carried yet is ahead of it, and so is all that is sent until then.
-    var deadline = sent.queuedAt.moved(by: Self.stallLimit)
+    var deadline = sent.queuedAt.moved(by: stallLimit)
     for _ in 0..<2 {
       let traffic = messages(in: sent.queuedAt.moved(by: -Self.aftermath)...max(deadline, sent.sentAt))
       let bytes = sums[traffic.upperBound].bytes - sums[traffic.lowerBound].bytes + 32 * traffic.count
-      deadline = sent.queuedAt.moved(by: Self.stallLimit + Double(bytes) / leastRate)
+      deadline = sent.queuedAt.moved(by: stallLimit + Double(bytes) / leastRate)
     }
     let time = sent.queuedAt.moved(by: -Self.aftermath)...deadline
     let isHealthy = isPresent(history.runs[sent.run].life, during: time)

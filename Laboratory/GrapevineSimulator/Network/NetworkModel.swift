@@ -99,7 +99,7 @@ public struct NetworkCounters: Sendable, Equatable {
   public var droppedLoss: UInt64 = 0
   /// Datagrams dropped: a partition was between the two.
   public var droppedPartition: UInt64 = 0
-  /// Datagrams dropped: the queue of the sender's access link was full.
+  /// Datagrams dropped: the queue of an access link was full.
   public var droppedQueue: UInt64 = 0
   /// Datagrams dropped: the receive buffer of a paused or blocked process was full, or the process ended before
   /// it went on.

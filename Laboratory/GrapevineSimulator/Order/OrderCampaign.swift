@@ -13,6 +13,8 @@ public struct OrderCampaign: Campaign {
 
   /// The seed.
   public var seed: UInt64
+  /// Whether the seed also draws access links; see `DrawnNetwork`.
+  package var drawsLinks: Bool = true
   /// Whether it is a small and short run, for tests.
   public var isShort: Bool
   /// Rules that are left out on purpose.
@@ -152,6 +154,7 @@ extension OrderCampaign {
     model.reordering = generator.chance(0.5) ? 0.2 : 0.02
     let simulation = try Simulation(
       seed: seed, configuration: schedule.configuration(ablations), model: model)
+    simulation.use(DrawnNetwork(seed: seed, isUsed: drawsLinks), log: log)
     let run = OrderRun(schedule, simulation, generator)
     run.ledger.log = simulation.timed(log)
     simulation.observer = { observation, payload in run.observe(observation, payload) }

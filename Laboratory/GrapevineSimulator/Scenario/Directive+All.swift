@@ -4,7 +4,8 @@ import GrapevineCore
 
 extension Directive {
   /// Every kind of line, in the order of the help.
-  static let all: [Directive] = cluster + settings + membership + network + events + expectations
+  static let all: [Directive] =
+    cluster + settings + membership + network + [access] + loads + events + expectations
 
   /// The overlays that a scenario can name. One line adds one.
   static let overlays: [(word: String, kind: OverlayKind)] = [
@@ -48,6 +49,10 @@ extension Directive {
     },
     setting("passive", [.place("count", .count(8...4_096))], "Other members that a node remembers") {
       $1.passiveCapacity = $0.integer("count")
+    },
+    setting("datagram-size", [.place("size", .size(512...2_048))], "The longest datagram (1200 unless said)")
+    {
+      $1.datagramLimit = $0.integer("size")
     },
     setting(
       "rate-limit", [.place("rate", leastRate), .keyword("link", leastRate)],

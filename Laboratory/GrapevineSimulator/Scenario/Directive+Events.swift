@@ -69,7 +69,7 @@ extension Directive {
       meaning: .end),
   ]
 
-  static let expectations: [Directive] = deliveries + membershipExpectations
+  static let expectations: [Directive] = deliveries + pathExpectations + membershipExpectations
 
   private static let deliveries: [Directive] = [
     Directive(

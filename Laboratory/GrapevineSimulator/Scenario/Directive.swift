@@ -8,6 +8,8 @@ struct Directive: Sendable {
   enum Meaning: Sendable {
     /// The scenario as a whole; stands alone, once.
     case setup(@Sendable (ScenarioValues, inout Scenario) -> Void)
+    /// A part of the scenario; stands alone, any number of times.
+    case repeated(@Sendable (ScenarioValues, inout Scenario) -> Void)
     /// The network; stands alone, once, or behind `at TIME`.
     case network(@Sendable (ScenarioValues, ScenarioLine) throws(ScenarioError) -> NetworkChange)
     /// Something that happens; stands behind `at TIME`.
@@ -34,7 +36,7 @@ struct Directive: Sendable {
   var usage: String {
     let prefix =
       switch meaning {
-      case .setup, .network: ""
+      case .setup, .repeated, .network: ""
       case .moment, .end: "at TIME "
       case .span: "at TIME[..TIME] "
       case .expectation: "expect "

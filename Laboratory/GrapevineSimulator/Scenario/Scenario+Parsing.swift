@@ -56,10 +56,11 @@ private struct ScenarioReading {
     default:
       let (directive, values) = try find(words, line, besides: ["at", "expect"]) {
         switch $0 {
-        case .setup, .network: true
+        case .setup, .repeated, .network: true
         case .moment, .span, .end, .expectation: false
         }
       }
+      if case .repeated(let add) = directive.meaning { return add(values, &scenario) }
       // Two kinds of latency are one thing said twice.
       try once(String(directive.name.prefix { $0 != " " }), line)
       try apply(directive, values, line)
@@ -75,7 +76,7 @@ private struct ScenarioReading {
       apply(values, &scenario)
       if scenario.configuration != before { lastSetting = line.line }
     case .network(let make): try make(values, line)(&scenario.network)
-    case .moment, .span, .end, .expectation: break
+    case .repeated, .moment, .span, .end, .expectation: break
     }
   }
 
@@ -92,7 +93,7 @@ private struct ScenarioReading {
     let (directive, values) = try find(words.dropFirst(), line) {
       switch $0 {
       case .network, .moment, .span, .end: true
-      case .setup, .expectation: false
+      case .setup, .repeated, .expectation: false
       }
     }
     func step(_ action: ScenarioAction) -> ScenarioStep {
@@ -109,7 +110,7 @@ private struct ScenarioReading {
       try once("at TIME end", line)
       end = (from, line.line)
       return
-    case .setup, .expectation: return
+    case .setup, .repeated, .expectation: return
     }
     lines.append(line.line)
     guard scenario.steps.count <= Scenario.stepsLimit else {
@@ -168,10 +169,12 @@ extension ScenarioReading {
     guard scenario.nodes > 0 else {
       throw last.error("found no \"nodes\"; allowed is a scenario with a line 'nodes COUNT'")
     }
-    guard scenario.messages > 0 else {
+    guard scenario.messages > 0 || scenario.hasLoad else {
       throw last.error("found no broadcast; allowed is a scenario with '\(Self.broadcastUsage)'")
     }
     try checkJoins(last)
+    try checkLoads(last)
+    if scenario.hasLoad { scenario.configuration.useUsualLog() }
     try checkTimes()
     try checkPartitions()
     try checkAmounts()
@@ -209,6 +212,26 @@ extension ScenarioReading {
       lines.insert(last, at: 0)
     } else if restLine == nil, left > 0 {
       throw last.error("found \(left) processes that never join; allowed is one more line 'at TIME join'")
+    }
+  }
+
+  private func checkLoads(_ last: TextLines.Line) throws(ScenarioError) {
+    let placed = scenario.access.reduce(0) { $0 + $1.count }
+    guard placed <= scenario.nodes else {
+      throw last.error("found \(placed) processes behind access links; allowed are all \(scenario.nodes)")
+    }
+    var bytes = 0
+    for (step, line) in zip(scenario.steps, lines) {
+      guard case .load(let load) = step.action else { continue }
+      switch load {
+      case .messages(let count, let size), .tuples(let count, let size): bytes += count * size
+      case .upload where scenario.access.first?.link.up == nil:
+        throw line.error("found an upload without a bottleneck; allowed is one after 'access COUNT up RATE'")
+      case .upload: break
+      }
+      guard bytes <= Scenario.loadLimit else {
+        throw line.error("found a load of \(bytes) bytes; allowed are \(Scenario.loadLimit) in all")
+      }
     }
   }
 

@@ -21,6 +21,7 @@ public struct Scenario: Sendable {
   var skew: ClockSkew?
   /// Whether nodes say in which site of the network they are.
   var tellsRegions = false
+  var access: [AccessPlan] = []
   var steps: [ScenarioStep] = []
   var expectations: [ScenarioExpectation] = []
 
@@ -34,15 +35,24 @@ public struct Scenario: Sendable {
   public static let deliveriesLimit = 200_000_000
   /// The greatest number of steps of one scenario.
   public static let stepsLimit = 1_000
+  /// The greatest number of bytes in the loads of one scenario: the ledger keeps them.
+  static let loadLimit: Int = 500_000_000
   /// How long a run goes on after the faults end when not everything is repaired.
   public static let patience = Duration.seconds(240)
 
   /// Messages that are broadcast.
   public var messages: Int {
     steps.reduce(0) { total, step in
-      if case .broadcast(let plan) = step.action { total + plan.count } else { total }
+      switch step.action {
+      case .broadcast(let plan): total + plan.count
+      case .load(.messages(let count, _)): total + count
+      default: total
+      }
     }
   }
+
+  /// Whether any step is a load.
+  var hasLoad: Bool { steps.contains { if case .load = $0.action { true } else { false } } }
 }
 
 /// Clocks that run at rates of their own and are not at the same time.
@@ -68,7 +78,8 @@ struct ScenarioStep: Sendable {
     case .pause(_, let duration), .block(_, let duration): until + duration
     case .crash(_, let duration), .deafen(_, _, let duration): until + (duration ?? 0)
     case .partition(_, _, let duration): duration.map { until + $0 }
-    case .join, .heal, .restart, .leave, .network: until
+    case .load(.upload(let duration)): until + duration
+    case .join, .heal, .restart, .leave, .network, .load: until
     }
   }
 }
@@ -78,6 +89,7 @@ enum ScenarioAction: Sendable {
   /// Processes start and join; nil for all that are not started by others.
   case join(Amount?)
   case broadcast(BroadcastPlan)
+  case load(ScenarioLoad)
   /// The network splits into groups, until it heals.
   case partition(groups: Int, isOneWay: Bool, duration: Nanoseconds?)
   case heal
@@ -131,6 +143,10 @@ struct ScenarioExpectation: Sendable {
     case members
     /// Times that a member took another one, which ran, to have failed.
     case flaps
+    /// The figures of the load; see `LoadFigures`.
+    case goodput, upload, overhead, drops, complete
+    /// Links to running processes that timed out.
+    case timeouts
   }
 
   var measure: Measure

@@ -54,12 +54,18 @@ public struct ScenarioReport: Sendable, Equatable {
   /// Simulated seconds from the end of the faults until every member took exactly the members to be alive; nil
   /// when they never did, or when the scenario does not ask.
   public var secondsToAgree: Double?
+  /// Links to running processes that timed out.
+  package var timeouts: Int = 0
+  /// The figures of the first process's load; nil when there was none, or it was never everywhere.
+  package var load: LoadFigures?
   /// Every expectation, in the order of the scenario.
   public var verdicts: [Verdict] = []
 
   /// Whether everything is as expected, of a run in which something was to be delivered and all came to be
   /// members.
-  public var holds: Bool { deliveriesExpected > 0 && strangers == 0 && verdicts.allSatisfy(\.holds) }
+  public var holds: Bool {
+    (deliveriesExpected > 0 || load != nil) && strangers == 0 && verdicts.allSatisfy(\.holds)
+  }
 }
 
 extension Scenario {
@@ -73,17 +79,19 @@ extension Scenario {
     seed: UInt64, progress: (Int) -> Void = { _ in }
   ) throws(ConfigurationError) -> ScenarioReport {
     let simulation = try Simulation(seed: seed, configuration: configuration, model: network)
+    simulation.startsBurstsSlowly = hasLoad
     let run = ScenarioRun(self, seed: seed)
     simulation.observer = { [unowned simulation] observation, payload in
       run.observe(observation, payload, in: simulation)
     }
     if tellsRegions, case .sites(let sites) = network.latency { simulation.tellRegions(of: sites) }
+    simulation.siteOfProcess = run.meter.site
     run.watchSites(of: simulation)
     run.plan(in: simulation)
     let second: Nanoseconds = 1_000_000_000
     let reliability = run.ledger.runUntilRepaired(
       simulation, end: Int((end.asNanoseconds + second - 1) / second),
-      patience: Int(Self.patience.asNanoseconds / second), progress: progress)
+      patience: Int(Self.patience.asNanoseconds / second), isBusy: { run.meter.isBusy }, progress: progress)
     while run.isWaitingForMembers(at: simulation.now) {
       simulation.run(until: simulation.now + second)
       progress(Int(simulation.now.nanoseconds / second))
@@ -96,6 +104,7 @@ extension Scenario {
       quantiles: quantiles(delays, of: expected), copiesPerDelivery: run.copiesPerDelivery(in: simulation),
       crossings: run.ledger.crossings?.copiesPerMessage, bytesCrossed: run.ledger.crossings?.bytesPerMessage,
       traffic: simulation.traffic, flaps: run.flaps, secondsToAgree: run.agreement.map { Double($0) / 1e9 })
+    (report.timeouts, report.load) = (run.timeouts, run.meter.figures)
     let urgent = run.ledger.delays(simulation, ofUrgent: true)
     report.verdicts = expectations.map {
       $0.measure == .urgent
@@ -145,7 +154,7 @@ extension ScenarioExpectation {
   fileprivate func verdict(on report: ScenarioReport, _ delays: [Nanoseconds]) -> ScenarioReport.Verdict {
     let reliable = report.reliability
     switch measure {
-    case .delivered where reliable.expected == 0 && report.deliveries > 0:
+    case .delivered where reliable.expected == 0 && (report.deliveries > 0 || report.load != nil):
       return .init(
         expected: "delivered \(shortened(limit * 100))%", measured: "no message was reliable", holds: true)
     case .delivered: return least("delivered", reliable.delivered, of: reliable.expected)
@@ -158,7 +167,28 @@ extension ScenarioExpectation {
     case .repaired: return within("repaired", reliable.secondsToRepair)
     case .members: return within("members", report.secondsToAgree)
     case .flaps: return most("flaps", Double(report.flaps))
+    case .timeouts: return most("timeouts", Double(report.timeouts))
+    case .goodput: return least("goodput", rate: report.load?.goodput)
+    case .upload: return least("upload", rate: report.load?.upload)
+    case .overhead: return most("overhead", report.load?.overhead)
+    case .drops: return most("drops", share: report.load?.drops)
+    case .complete: return within("complete", report.load?.seconds)
     }
+  }
+
+  /// Holds bytes a second against the limit, and shows both in Mbit/s.
+  private func least(_ name: String, rate: Double?) -> ScenarioReport.Verdict {
+    .init(
+      expected: "\(name) \(shortened(limit / 125_000))Mbit/s",
+      measured: rate.map { "\(shortened($0 / 125_000)) Mbit/s" } ?? "-",
+      holds: rate.map { $0 >= limit } ?? false)
+  }
+
+  private func most(_ name: String, share: Double?) -> ScenarioReport.Verdict {
+    .init(
+      expected: "\(name) \(shortened(limit * 100))%",
+      measured: share.map { "\(shortened($0 * 100))%" } ?? "-",
+      holds: share.map { $0 <= limit } ?? false)
   }
 
   private func within(_ name: String, _ seconds: Double?) -> ScenarioReport.Verdict {

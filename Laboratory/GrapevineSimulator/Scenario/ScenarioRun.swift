@@ -6,6 +6,7 @@ import GrapevineCore
 final class ScenarioRun {
   private let scenario: Scenario
   let ledger = Ledger()
+  let meter: LoadMeter
   private var generator: Generator
   private var crashed: Set<Int> = []
   private var leaving: Set<Int> = []
@@ -14,6 +15,8 @@ final class ScenarioRun {
   private(set) var skipped = 0
   /// Times that a member took another one, which ran, to have failed.
   private(set) var flaps = 0
+  /// Links to running processes that timed out.
+  private(set) var timeouts: Int = 0
   /// Time from the end of the faults until all members knew each other; nil before.
   private(set) var agreement: Nanoseconds?
   /// Copies and deliveries counted by nodes that are gone.
@@ -21,6 +24,7 @@ final class ScenarioRun {
 
   init(_ scenario: Scenario, seed: UInt64) {
     self.scenario = scenario
+    meter = LoadMeter(scenario.access)
     generator = Generator(seed: seed ^ 0x7363_656e_6172_696f)
   }
 
@@ -31,6 +35,7 @@ final class ScenarioRun {
       case .join(let amount): planJoin(amount ?? .count(rest), step, in: simulation)
       case .broadcast(let plan):
         simulation.at(Self.instant(step.from)) { [self] in broadcast(plan, at: step.from, in: $0) }
+      case .load(let load): simulation.at(Self.instant(step.from)) { [self] in begin(load, in: $0) }
       case .partition(let groups, let isOneWay, let duration):
         let salt = generator.next()
         simulation.at(Self.instant(step.from)) { simulation in
@@ -83,6 +88,8 @@ final class ScenarioRun {
         simulation.lifecycle(of: process) == .connected
       else { return }
       flaps += 1
+    case .event(_, .neighbourDown(let run, let endpoint, .timedOut)):
+      if simulation.runningProcess(at: endpoint).flatMap(simulation.identity) == run { timeouts += 1 }
     case .event, .delivery: break
     }
   }
@@ -124,6 +131,7 @@ extension ScenarioRun {
     for _ in 0..<amount.resolved(of: scenario.nodes) {
       simulation.at(moment(of: step)) { [self] in
         let process = $0.addProcess()
+        meter.didAddProcess(to: $0)
         if let skew = scenario.skew {
           $0.setClock(
             of: process,
@@ -191,7 +199,7 @@ extension ScenarioRun {
         guard let duration else { return }
         simulation.at(simulation.now + duration) { $0.setLoss(inbound: 0, of: process) }
       }
-    case .join, .broadcast, .partition, .heal, .network: break
+    case .join, .broadcast, .load, .partition, .heal, .network: break
     }
   }
 
@@ -227,6 +235,13 @@ extension ScenarioRun {
 
 // Messages.
 extension ScenarioRun {
+  private func begin(_ load: ScenarioLoad, in simulation: Simulation) {
+    meter.begin(load, in: simulation) { bytes in
+      ledger.enqueue(messages, bytes: bytes, .reliable, from: 0, in: simulation)
+      messages += 1
+    }
+  }
+
   private func broadcast(_ plan: BroadcastPlan, at start: Nanoseconds, in simulation: Simulation) {
     let connected = (0..<simulation.processCount).filter { simulation.lifecycle(of: $0) == .connected }
     // The first process neither crashes nor leaves.

@@ -68,6 +68,9 @@ enum ScenarioValueKind: Sendable {
   private static let byteUnits: [(name: String, scale: UInt64)] = [
     ("B", 1), ("kB", 1_000), ("KB", 1_000), ("MB", 1_000_000), ("GB", 1_000_000_000),
   ]
+  /// Bytes, or bits as bytes.
+  private static let rateUnits: [(name: String, scale: UInt64)] =
+    byteUnits + [("kbit", 125), ("Mbit", 125_000), ("Gbit", 125_000_000)]
 
   /// How a usage line shows the value.
   var placeholder: String {
@@ -98,7 +101,7 @@ enum ScenarioValueKind: Sendable {
     case .size(let range): "sizes from \(range.lowerBound)B to \(range.upperBound)B, such as 64, 64B or 1.5kB"
     case .sizes(let range):
       "sizes from \(range.lowerBound)B to \(range.upperBound)B, such as 64, 64B or 1B..200B"
-    case .rate(let least): "rates from \(least)B/s to 1000GB/s, such as 64kB/s or 1.5MB/s"
+    case .rate(let least): "rates from \(least)B/s to 1000GB/s, such as 64kB/s or 1.5Mbit/s"
     case .parts(let range): "\(range.lowerBound)ppm to \(range.upperBound)ppm"
     case .word(let words): words.joined(separator: ", ")
     case .file: "the name of a file"
@@ -122,7 +125,7 @@ enum ScenarioValueKind: Sendable {
     case .sizes(let limits): Self.sizes(text, limits).map { .range($0) }
     case .rate(let least):
       text.hasSuffix("/s")
-        ? Self.bytes(String(text.dropLast(2)), needsUnit: true).flatMap {
+        ? Self.scaled(String(text.dropLast(2)), Self.rateUnits).flatMap { Int(exactly: $0) }.flatMap {
           (least...Self.rateLimit).contains($0) ? .integer($0) : nil
         } : nil
     case .parts(let range):
@@ -152,8 +155,8 @@ enum ScenarioValueKind: Sendable {
 
   private static func time(_ text: String) -> Nanoseconds? { scaled(text, timeUnits) }
 
-  private static func bytes(_ text: String, needsUnit: Bool = false) -> Int? {
-    if !needsUnit, let plain = Number(text)?.integer { return plain }
+  private static func bytes(_ text: String) -> Int? {
+    if let plain = Number(text)?.integer { return plain }
     return scaled(text, byteUnits).flatMap { Int(exactly: $0) }
   }
 

@@ -13,6 +13,8 @@ struct SimulationEvent {
     case action
     /// The end of a pause or a block.
     case resume
+    /// A datagram reaches the access link of its destination.
+    case access
   }
 
   var time: Instant

@@ -16,7 +16,7 @@ extension Simulation {
   /// Takes a datagram to where it goes, if it gets there.
   func forward(_ datagram: UnsafeRawBufferPointer, to destination: Endpoint, from source: Int) {
     guard let ipv4 = destination.ipv4 else { return }
-    guard let departure = departure(of: datagram.count, from: source) else {
+    guard var departure = departure(of: datagram.count, from: source) else {
       traffic.droppedQueue &+= 1
       return
     }
@@ -24,6 +24,11 @@ extension Simulation {
     guard processes.indices.contains(target) else {
       traffic.droppedAbsent &+= 1
       return
+    }
+    let (home, away) = sites(from: source, to: target)
+    if let home {
+      guard let time = pass(datagram.count, through: &home.up, at: departure) else { return }
+      departure = time
     }
     guard isPassable(from: source, to: target) else {
       traffic.droppedPartition &+= 1
@@ -46,9 +51,35 @@ extension Simulation {
         traffic.corrupted &+= 1
       }
       queue.schedule(
-        .arrival, target, at: departure + delay(from: source, to: target), source: source, bytes: bytes,
-        length: datagram.count)
+        away == nil ? .arrival : .access, target, at: departure + delay(from: source, to: target),
+        source: source,
+        bytes: bytes, length: datagram.count)
     }
+  }
+
+  /// Takes a datagram through the access link of its destination.
+  func enterSite(_ bytes: UnsafeMutableRawPointer, _ length: Int, of target: Int, from source: Int) {
+    var arrival: Instant? = now
+    if let site = processes[target].special?.site { arrival = pass(length, through: &site.down, at: now) }
+    guard let arrival else { return bytes.deallocate() }
+    queue.schedule(.arrival, target, at: arrival, source: source, bytes: bytes, length: length)
+  }
+
+  /// Returns the sites whose links lie between two processes.
+  private func sites(from source: Int, to target: Int) -> (home: Site?, away: Site?) {
+    guard hasSpecial else { return (nil, nil) }
+    let (home, away) = (processes[source].special?.site, processes[target].special?.site)
+    return home === away ? (nil, nil) : (home, away)
+  }
+
+  /// Returns when a datagram has passed one direction of an access link; nil when it is dropped.
+  private func pass(_ length: Int, through way: inout AccessWay, at time: Instant) -> Instant? {
+    switch way.pass(bytes: length + AccessLink.headerBytes, now: time, using: &generator) {
+    case .arrives(let arrival): return arrival
+    case .overflows: traffic.droppedQueue &+= 1
+    case .isLost: traffic.droppedLoss &+= 1
+    }
+    return nil
   }
 
   private func damage(_ bytes: UnsafeMutableRawPointer, _ length: Int) {

@@ -26,6 +26,9 @@ extension Simulation {
       settle(target)
     case .resume:
       resume(target)
+    case .access:
+      guard let bytes = event.bytes else { return }
+      enterSite(bytes, Int(event.length), of: target, from: Int(event.source))
     case .arrival:
       guard let bytes = event.bytes else { return }
       arrive(bytes, Int(event.length), at: target, from: Int(event.source))

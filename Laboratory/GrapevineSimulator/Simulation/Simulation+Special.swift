@@ -8,6 +8,7 @@ extension Simulation {
     var clock = VirtualClock()
     var timeOfDay = SkewedTimeOfDay()
     var bandwidth: Bandwidth?
+    var site: Site?
     /// The share of arriving datagrams that is lost.
     var inboundLoss = 0.0
     var standstill = Standstill()
@@ -45,6 +46,9 @@ extension Simulation {
   public func setBandwidth(_ bandwidth: Bandwidth?, of process: Int) {
     special(process).bandwidth = bandwidth
   }
+
+  /// Puts a process behind the access link of a site, in addition to the network's model; with nil, behind none.
+  package func place(_ process: Int, at site: Site?) { special(process).site = site }
 
   /// Has a process lose a share of the arriving datagrams at random, besides the losses of the network. The setting
   /// survives crashes and restarts.

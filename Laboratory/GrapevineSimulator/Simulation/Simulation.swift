@@ -129,6 +129,8 @@ public final class Simulation {
   @exclusivity(unchecked) package var checksInvariants = getenv("GRAPEVINE_INVARIANTS") != nil
 
   let seed: UInt64
+  /// Returns the site of a process that is added.
+  var siteOfProcess: ((Int) -> Site?)?
   /// Decides, with the two ends of a link, its delay.
   let linkSalt: UInt64
   /// A copy of what each datagram needs of the model: taking it out of there costs as much as drawing.
@@ -192,6 +194,7 @@ extension Simulation {
   /// Adds a process without a node; `restart` starts one in it.
   public func addProcess() -> Int {
     processes.append(Process())
+    if let site = siteOfProcess?(processes.count - 1) { place(processes.count - 1, at: site) }
     return processes.count - 1
   }
 

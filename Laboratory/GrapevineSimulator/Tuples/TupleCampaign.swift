@@ -13,6 +13,8 @@ public struct TupleCampaign: Campaign {
 
   /// The seed.
   public var seed: UInt64
+  /// Whether the seed also draws access links; see `DrawnNetwork`.
+  package var drawsLinks: Bool = true
   /// Whether it is a small and short run, for tests.
   public var isShort: Bool
   /// Rules that are left out on purpose.
@@ -133,6 +135,7 @@ extension TupleCampaign {
     model.duplication = generator.chance(0.5) ? 0.1 : 0
     let simulation = try Simulation(
       seed: seed, configuration: schedule.configuration(ablations), model: model)
+    simulation.use(DrawnNetwork(seed: seed, isUsed: drawsLinks), log: log)
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
     let run = TupleRun(schedule, simulation, generator)

@@ -19,7 +19,8 @@ struct MessageCampaignTests {
   /// a leave during a transfer, a transfer that waited for room, and a slow reader whose floor stood still.
   @Test("every promise holds in whole runs that broke one", arguments: [15, 98, 151, 63, 109, 6, 1_312])
   func regressions(seed: UInt64) throws {
-    let campaign = MessageCampaign(seed: seed, isShort: false)
+    var campaign = MessageCampaign(seed: seed, isShort: false)
+    campaign.drawsLinks = false
     let report = try campaign.run()
     #expect(report.holds, "\(campaign.replayCommand): \(report.failures)")
   }
@@ -32,7 +33,9 @@ struct MessageCampaignTests {
 
   @Test("seeds draw the lengths around each threshold, and floods beyond the logs")
   func conditions() {
-    let bursts = (1...30).flatMap { MessagePlan(seed: $0, isShort: false).bursts }
+    let bursts = (1...30).flatMap {
+      MessagePlan(seed: $0, isShort: false, access: DrawnNetwork(seed: $0, isUsed: false)).bursts
+    }
     let lengths = Set(bursts.flatMap { $0.messages.map(\.length) })
     for threshold in [Configuration().payloadLimit, 16 << 10, 256 << 10] {
       #expect(lengths.isSuperset(of: threshold - 1...threshold + 1))

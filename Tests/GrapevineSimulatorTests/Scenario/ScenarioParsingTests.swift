@@ -214,7 +214,7 @@ struct ScenarioParsingTests {
       ("loss 101%", "s.txt:1: found \"101%\"; allowed are shares from 0% to 100%"),
       (
         "bandwidth 5kB queue 9kB",
-        "s.txt:1: found \"5kB\"; allowed are rates from 1B/s to 1000GB/s, such as 64kB/s or 1.5MB/s"
+        "s.txt:1: found \"5kB\"; allowed are rates from 1B/s to 1000GB/s, such as 64kB/s or 1.5Mbit/s"
       ),
       (
         "bandwidth 5kB/s queue 1kB",
@@ -278,7 +278,8 @@ struct ScenarioParsingTests {
       (
         "expect wonders",
         "s.txt:1: found \"wonders\"; "
-          + "allowed are delivered, duplicates, damaged, gaps, reach, urgent, repaired, copies, crossings, members, flaps"
+          + "allowed are delivered, duplicates, damaged, gaps, reach, urgent, repaired, copies, crossings, "
+          + "goodput, upload, overhead, drops, complete, timeouts, members, flaps"
       ),
       ("expect gaps 0\nexpect gaps 1", "s.txt:2: found \"expect gaps\" again; allowed is it once (line 1)"),
       ("nodes 5\u{0}", "s.txt:1: found the control character 0; allowed is text"),
