@@ -46,12 +46,13 @@ struct Agenda: Equatable {
 struct LinkTimers {
   var acknowledgement: Instant
   var digest: Instant
+  /// When payload may be sent that waits for pacing. The engines know what waits, so `due` does not name it.
+  var pacing: Instant
   var coordinates = Instant.never
-  var fragments = (one: Instant.never, batch: Instant.never)
 
-  /// When the link needs a flush at the latest. Then `due` is not empty.
+  /// When the link needs a flush at the latest.
   var deadline: Instant {
-    @inline(__always) get { min(min(acknowledgement, digest), min(coordinates, fragments.batch)) }
+    @inline(__always) get { min(min(acknowledgement, digest), min(coordinates, pacing)) }
   }
 
   /// Returns the kinds that are due.
@@ -61,7 +62,6 @@ struct LinkTimers {
     if acknowledgement <= now { agenda |= .acknowledgement }
     if digest <= now { agenda |= .digest }
     if coordinates <= now { agenda |= .control }
-    if fragments.one <= now { agenda |= .fragments }
     return agenda
   }
 }

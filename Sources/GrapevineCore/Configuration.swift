@@ -215,7 +215,8 @@ public struct Configuration: Sendable, Equatable {
 
   /// How long `leave` waits for neighbours to receive the messages that they lack.
   ///
-  /// Unless a program sets it, it begins anew whenever neighbours receive more, for up to a minute in all.
+  /// Unless a program sets it, it lasts six round trips at least, and begins anew whenever neighbours receive more, for up to
+  /// a minute in all.
   ///
   /// Default: 2 s, chosen here: several repair round trips.
   public var leaveTimeout = Duration.seconds(2) { didSet { leaveLimit = leaveTimeout } }

@@ -55,12 +55,17 @@ extension Node {
   /// Completes a frame and queues it for the driver.
   @inline(__always)
   mutating func finishFrame(
-    _ slot: Int, _ writer: inout Writer, eliciting: Bool, now: Instant, into effects: inout Effects
+    _ slot: Int, _ writer: inout Writer, eliciting: Bool, hasProbe: Bool, now: Instant,
+    into effects: inout Effects
   ) {
     Frame.finish(&writer, key: links[slot].sendKey)
     effects.datagrams.commit(length: writer.count, to: links[slot].endpoint)
-    links[slot].window.didSend(eliciting: eliciting, now: now)
-    if eliciting { links.awaiting.insert(slot) }
+    if eliciting {
+      links[slot].didSend(length: writer.count, hasProbe: hasProbe, now: now)
+      links.awaiting.insert(slot)
+    } else {
+      links[slot].didSendSilent(length: writer.count)
+    }
     counters.datagramsSent &+= 1
     counters.bytesSent &+= UInt64(writer.count)
   }
@@ -89,14 +94,16 @@ extension Node {
     return count + pushed.count
   }
 
-  /// Times a frame that is answered at once: one with a probe, or now and then one that gets a probe for that.
+  /// Adds a probe to a frame that elicits a report, if the path needs one and it fits.
+  ///
+  /// - Returns: Whether it did.
   @inline(__always)
-  mutating func measurePath(
-    _ slot: Int, isProbe: Bool, elicits: Bool, in writer: inout Writer, now: Instant
-  ) {
-    guard isProbe || elicits && writer.remaining > 0 && links[slot].path.isDue(now: now) else { return }
-    if !isProbe { writer.write(MessageKind.probe) }
-    links[slot].path.didProbe(links[slot].window.nextNumber, now: now)
+  func addProbe(_ slot: Int, isRequest: Bool = false, to writer: inout Writer, now: Instant) -> Bool {
+    guard writer.remaining > 0,
+      links[slot].wantsProbe(now: now) || isRequest && links[slot].isUnmeasured(now: now)
+    else { return false }
+    writer.write(MessageKind.probe)
+    return true
   }
 
   func writeAcknowledgement(_ slot: Int, to writer: inout Writer) {

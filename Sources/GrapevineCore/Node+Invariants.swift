@@ -35,7 +35,7 @@ extension Node {
     for slot in links.up {
       guard !limits.heldControl.contains(slot) else { continue }
       try require(!links[slot].probes.isPending && links[slot].probes.nextAt > now, "no probe is overdue")
-      try require((timers(slot).due(at: now) - .fragments).isEmpty, "no frame is overdue")
+      try require(timers(slot).deadline > now, "no frame is overdue")
     }
   }
 

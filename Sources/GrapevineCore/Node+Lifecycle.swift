@@ -84,7 +84,7 @@ extension Node {
       broadcasts.handOverRumours(links)
       broadcasts.askForConfirmation(links, now: now)
       membership.leave(now: now, counters: &counters, into: &effects)
-      handover.start(configuration, progress: handoverProgress, now: now)
+      handover.start(links, progress: handoverProgress, now: now)
       phaseDeadline = handover.deadline
       tuples.beginHandover(up: links.up, now: now)
       finishLeaving(now: now, into: &effects)

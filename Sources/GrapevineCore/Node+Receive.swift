@@ -76,18 +76,27 @@ extension Node {
   }
 
   @inline(__always)
-  mutating func onAcknowledge(_ slot: Int, from cursor: inout Cursor, now: Instant) throws(DecodeError) {
+  mutating func onAcknowledge(
+    _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
+  ) throws(DecodeError) {
     let highest = try cursor.read(UInt16.self)
     let count = try cursor.read(UInt16.self)
-    let known = links[slot].path.count
-    links[slot].onAcknowledge(highest: highest, count: count, now: now)
-    if links[slot].path.count != known { didMeasure(slot, now: now) }
+    let sharers = links.sharers(with: slot, now: now)
+    let findings = links[slot].onAcknowledge(highest: highest, count: count, sharers: sharers, now: now)
+    tuples.follow(links[slot].path, on: slot)
+    if findings.isMeasured { didMeasure(slot, now: now) }
+    if let length = findings.tooLong {
+      var notice = Notice(.datagramsTooLong, endpoint: links[slot].endpoint)
+      notice.count = length
+      effects.add(notice)
+    }
   }
 
-  /// The round trip to a neighbour was measured.
+  /// Passes the last round trip to a neighbour on to the list of members and the coordinates.
   private mutating func didMeasure(_ slot: Int, now: Instant) {
-    membership.roundTrips.add(links[slot].path.last)
-    measured(links[slot].path.last, toRun: links[slot].peer, now: now)
+    let sample = links[slot].path.roundTrip.latest
+    membership.didMeasure(sample, toRun: links[slot].peer)
+    measured(sample, toRun: links[slot].peer, now: now)
   }
 
   /// How long a neighbour's frame waits for others that are acknowledged with it. Fragments of large messages are paced by
@@ -189,7 +198,7 @@ extension Node {
       if kind == MessageKind.accept {
         let slot = try links.onAccept(
           answer, from: source, now: now, sample: &cursor, counters: &counters, into: &effects)
-        if let slot, links[slot].path.count > 0 { didMeasure(slot, now: now) }
+        if let slot, links[slot].path.roundTrip.isMeasured { didMeasure(slot, now: now) }
       } else {
         let isOurs = try links.onRefuse(
           answer, from: source, now: now, sample: &cursor, counters: &counters, into: &effects)

@@ -44,7 +44,7 @@ extension Node {
   public var neighbours: [(member: MemberID, endpoint: Endpoint, roundTrip: Nanoseconds)] {
     (0..<links.count).compactMap { slot in
       let link = links[slot]
-      return link.phase == .up ? (MemberID(link.peer), link.endpoint, link.path.mean) : nil
+      return link.phase == .up ? (MemberID(link.peer), link.endpoint, link.path.measuredMean) : nil
     }
   }
 
@@ -56,7 +56,8 @@ extension Node {
     links.up.map { slot in
       let link = links[slot]
       return NodeLink(
-        member: MemberID(link.peer), roundTrip: link.path.last, isTree: broadcasts.tree.isEager(slot))
+        member: MemberID(link.peer), roundTrip: link.path.roundTrip.latest,
+        isTree: broadcasts.tree.isEager(slot))
     }
   }
 

@@ -49,12 +49,14 @@ extension Node {
     return isMember && !limits.holdsDirect ? direct.nextDeadline : .never
   }
 
-  /// Whether positions or fragments may have a timer. Without these, a step reads two times of each link.
-  private var hasRareTimers: Bool { coordinates.isPressing || !transfers.occupied.isEmpty }
+  /// Whether positions may have a timer. Without these, a step reads three times of each link.
+  private var hasRareTimers: Bool { coordinates.isPressing }
 
   @inline(__always)
   private func usualTimers(_ slot: Int) -> LinkTimers {
-    LinkTimers(acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt)
+    LinkTimers(
+      acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt,
+      pacing: links[slot].resumeAt)
   }
 
   /// Returns when the timed messages of a link are due.
@@ -62,23 +64,22 @@ extension Node {
   func timers(_ slot: Int) -> LinkTimers {
     var timers = usualTimers(slot)
     timers.coordinates = coordinates.deadline(slot)
-    guard transfers.hasFragments(slot) else { return timers }
-    timers.fragments = links[slot].fragmentTimes
-    // Fragments that wait for a limit need no timer of their own: see `limitedDeadline`.
-    if limits.held.contains(slot) { timers.fragments.batch = .never }
     return timers
   }
 
-  /// Returns the kinds of messages that are due on a link, and that its window has room for.
+  /// Returns the kinds of messages that are due on a link, and that its path has room for.
   @inline(__always)
   mutating func agenda(_ slot: Int, now: Instant) -> Agenda {
     var agenda = hasRareTimers ? timers(slot).due(at: now) : usualTimers(slot).due(at: now)
     agenda |= broadcasts.pending(on: slot, links)
     agenda |= tuples.pending(on: slot, now: now)
     if membership.hasNews(for: slot, now: now) { agenda |= .news }
-    if links[slot].probes.isPending || direct.receipts.owesControl(slot) || transfers.owesControl(slot) {
+    if links[slot].probes.isPending || links[slot].watch.needsProbe || direct.receipts.owesControl(slot)
+      || transfers.owesControl(slot)
+    {
       agenda |= .control
     }
-    return agenda.has(.records) && !links[slot].window.mayPush ? agenda - .records : agenda
+    if transfers.hasFragments(slot) { agenda |= .fragments }
+    return links[slot].admit(agenda, now: now)
   }
 }

@@ -165,6 +165,7 @@ extension Node {
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
         tuples.linkUp(slot, peer: links[slot].peer, now: now)
+        tuples.follow(links[slot].path, on: slot)
         tuples.compareClocks(slot, now: now)
         transfers.linkUp(slot, routes)
         coordinates.linkUp(slot, hearsCoordinates: links[slot].extensions.contains(.coordinates))
@@ -188,7 +189,7 @@ extension Node {
   ) throws(DecodeError) -> Bool {
     switch kind {
     case MessageKind.acknowledge:
-      try onAcknowledge(slot, from: &cursor, now: now)
+      try onAcknowledge(slot, from: &cursor, now: now, into: &effects)
     case MessageKind.digest, MessageKind.digestAsking:
       try broadcasts.onDigest(
         asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, links, now: now,
@@ -273,24 +274,17 @@ extension Node {
   ) -> Bool {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].window.nextNumber)
+    writer.write(links[slot].sent.nextNumber)
     if links[slot].received.needsAcknowledgement { writeAcknowledgement(slot, to: &writer) }
-    var elicits = links[slot].probes.isPending
-    // For the probe, which follows control messages that may fill the rest.
-    writer.reserve(MemoryLayout<UInt8>.size)
-    if agenda.has(.control), writeControl(slot, to: &writer, now: now) { elicits = true }
-    writer.release(MemoryLayout<UInt8>.size)
-    let isProbe = elicits
-    if isProbe {
-      writer.write(MessageKind.probe)
-      links[slot].didProbe(now: now)
-    }
+    var hasProbe = agenda.has(.control) && writeControl(slot, to: &writer, now: now)
+    var isRequest = false
     if agenda.has(.digest) {
       let before = writer.count
       broadcasts.writeRequests(slot, to: &writer, links, now: now, counters: &counters)
-      if writer.count > before { elicits = true }
+      isRequest = writer.count > before
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
+    var elicits = hasProbe || isRequest
     // Whether it holds tuples, or a part of a message that exceeds a datagram.
     var isBulky = false
     let sendsNews = agenda.has(.news) && (!agenda.has(.records) || !newsYields.contains(slot))
@@ -319,7 +313,6 @@ extension Node {
     if agenda.has(.fragments) {
       if transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) {
         (elicits, isBulky) = (true, true)
-        links[slot].didSendFragment(now: now)
       }
     }
     if coordinates.talkers.contains(slot),
@@ -328,24 +321,35 @@ extension Node {
       coordinates.write(slot, to: &writer, now: now)
     }
     guard writer.count > Frame.linkHeader else { return false }
-    measurePath(slot, isProbe: isProbe, elicits: elicits, in: &writer, now: now)
     if elicits {
-      links[slot].window.expectsLateReports =
+      hasProbe = hasProbe || addProbe(slot, isRequest: isRequest, to: &writer, now: now)
+      links[slot].watch.expectsLateReports =
         links[slot].extensions.contains(.lateAcknowledgements) && broadcasts.pace.isSteady(now: now)
     }
     if isBulky { compression.compress(slot, &writer, counters: &counters) }
-    finishFrame(slot, &writer, eliciting: elicits, now: now, into: &effects)
+    finishFrame(slot, &writer, eliciting: elicits, hasProbe: hasProbe, now: now, into: &effects)
     return true
   }
 
   /// Writes the short messages that are due on a link.
   ///
-  /// - Returns: Whether one of them is to be acknowledged.
+  /// - Returns: Whether a probe is among them.
   private mutating func writeControl(_ slot: Int, to writer: inout Writer, now: Instant) -> Bool {
+    // For the probe, which follows messages that may fill the rest.
+    writer.reserve(MemoryLayout<UInt8>.size)
     broadcasts.tree.write(slot, to: &writer, counters: &counters)
     broadcasts.writeRumourControl(slot, to: &writer, counters: &counters)
     if direct.receipts.owesControl(slot) { direct.receipts.write(slot, to: &writer) }
-    if tuples.owesControl(slot, now: now) { tuples.writeControl(slot, to: &writer, now: now) }
-    return transfers.owesControl(slot) && transfers.writeControl(slot, to: &writer, counters: &counters)
+    let asksTuples = tuples.owesControl(slot, now: now) && tuples.writeControl(slot, to: &writer, now: now)
+    let asksFragments =
+      transfers.owesControl(slot) && transfers.writeControl(slot, to: &writer, counters: &counters)
+    writer.release(MemoryLayout<UInt8>.size)
+    if links[slot].probes.isPending || asksFragments {
+      links[slot].didProbe(now: now)
+    } else if !links[slot].watch.needsProbe, !asksTuples || !links[slot].isUnmeasured(now: now) {
+      return false
+    }
+    writer.write(MessageKind.probe)
+    return true
   }
 }

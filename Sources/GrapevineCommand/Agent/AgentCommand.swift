@@ -185,6 +185,11 @@ enum AgentCommand {
         name: "--link-rate-limit", placeholder: "RATE", value: .rate(SendingRules.allowed),
         help: "The same for the link to each neighbour", defaultText: "no limit"),
       Option(
+        name: "--datagram-size", placeholder: "BYTES",
+        value: .integer(512...2_048, default: Configuration().datagramLimit),
+        help: "The longest UDP payload, 512 to 2048, for paths that drop longer ones; the same at all members"
+      ),
+      Option(
         name: "--compress", value: .flag,
         help:
           "Compress large messages and tuples for neighbours that have this option too: fewer bytes, more work"

@@ -133,7 +133,7 @@ extension Broadcasts {
   /// Records that messages are late, when a requested one is received from the tree, too.
   private mutating func noteLate(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     guard tree.isEager(run.slot), Int(streams[run.place].requestSlot) != run.slot,
-      !links[run.slot].window.losesFrames
+      !links[run.slot].sent.losesFrames
     else { return }
     pace.didComeLate(now: now)
   }
@@ -235,7 +235,7 @@ extension Broadcasts {
   mutating func didProgress(
     _ place: Int, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
   ) {
-    streams[place].fruitlessRequests = 0
+    streams[place].requests.reset()
     streams[place].unsuppliedSince = Instant()
     streams[place].missingSince = now
     scheduleRequest(
@@ -266,7 +266,7 @@ extension Broadcasts {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
     streams[place].isRequestDue = false
-    streams[place].fruitlessRequests = 0
+    streams[place].requests.reset()
     streams[place].unsuppliedSince = Instant()
     streams[place].missingSince = now
     streams.incomplete[streams.incompleteCount] = UInt32(truncatingIfNeeded: place)

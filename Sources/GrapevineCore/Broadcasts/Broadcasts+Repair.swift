@@ -19,10 +19,10 @@ extension Broadcasts {
       next = digests.first(.dirty, on: slot, from: place + 1, below: streams.placesUsed)
     }
     if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
-    didWriteDigest(slot, isComplete: next == nil, now: now)
+    didWriteDigest(slot, isComplete: next == nil, links[slot].path, now: now)
   }
 
-  private mutating func didWriteDigest(_ slot: Int, isComplete: Bool, now: Instant) {
+  private mutating func didWriteDigest(_ slot: Int, isComplete: Bool, _ path: Path, now: Instant) {
     marked = -1
     guard isComplete else {
       hasten(slot, to: now)
@@ -31,7 +31,9 @@ extension Broadcasts {
     states[slot].asks = false
     (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
     if states[slot].resendAt == .never, hasUnsettled(slot) {
-      states[slot].resendAt = now + 2 * states[slot].resendWait
+      let delay = states[slot].confirmationDelay
+      let timeout = delay + max(delay, path.roundTrip.timeout)
+      states[slot].resendAt = now + states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
       resendAt = min(resendAt, states[slot].resendAt)
     }
   }
@@ -115,7 +117,7 @@ extension Broadcasts {
     digests.retryUnsettled(on: slot, below: streams.placesUsed)
     states[slot].asks = true
     hasten(slot, to: now)
-    states[slot].resendWait = min(states[slot].resendWait * 2, 1_000_000_000)
+    states[slot].resends.fail()
   }
 
   /// Handles a neighbour's digest.
@@ -170,7 +172,7 @@ extension Broadcasts {
 
 // Asking.
 extension Broadcasts {
-  /// Requests in a row without success after which waiting gets no longer, and hope for a mere chance ends.
+  /// Requests in a row without success after which hope for a mere chance ends.
   private static var fruitlessLimit: UInt8 { 4 }
   /// How many times longer a message is waited for that most neighbours lack too. Chosen here: the two sides of a healed
   /// partition exchange their messages in that time.
@@ -256,7 +258,7 @@ extension Broadcasts {
   ) -> GivenUpMessages? {
     let supply = supply(of: place, links)
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
-    let hasHope = !supply.hopefuls.isEmpty && streams[place].fruitlessRequests < Self.fruitlessLimit
+    let hasHope = !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
       let suppliers = supply.holders.isEmpty ? supply.hopefuls : supply.holders
@@ -289,15 +291,14 @@ extension Broadcasts {
     // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
     var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
     let last = Int(streams[place].requestSlot)
-    if streams[place].fruitlessRequests > 0 {
+    if streams[place].requests.count > 0 {
       // A neighbour that did not answer is not asked twice in a row, and its announcements count for less.
       if !(choices - SlotSet(last)).isEmpty { choices.remove(last) }
       states[last].hops = GossipHeader.hopsLimit
     } else if strategy == .plumtree, !(choices & tree.eager).isEmpty {
       choices &= tree.eager
     }
-    let fruitless = UInt64(streams[place].fruitlessRequests)
-    let isFirst = strategy == .plumtree && fruitless == 0
+    let isFirst = strategy == .plumtree && streams[place].requests.count == 0
     guard let slot = isFirst ? nearest(of: choices) : generator.slot(of: choices) else { return }
     // No neighbour that pushes to us has it: the tree is broken here. An eager neighbour that has it and did not push
     // it may never have got our GRAFT, so it is sent again.
@@ -305,10 +306,10 @@ extension Broadcasts {
       tree.graft(slot)
     }
     streams[place].requestSlot = UInt8(slot)
-    streams[place].fruitlessRequests = min(streams[place].fruitlessRequests + 1, Self.fruitlessLimit)
-    pace.didMiss(losesFrames: links[slot].window.losesFrames, now: now)
-    let first = answerTime(slot, links, now: now)
-    streams[place].requestAt = now + min(first << fruitless, max(first, 1_000_000_000))
+    pace.didMiss(losesFrames: links[slot].sent.losesFrames, now: now)
+    let timeout = answerTime(slot, links, now: now)
+    streams[place].requestAt =
+      now + streams[place].requests.next(timeout: timeout, limit: min(16 * timeout, Path.longestWait))
     streams[place].isRequestDue = true
     hasten(slot, to: now)
     states[slot].askedAt = now

@@ -88,7 +88,7 @@ extension Broadcasts {
   mutating func requestedStream(
     _ origin: UInt64, from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
-    pace.didMiss(losesFrames: links[slot].window.losesFrames, now: now)
+    pace.didMiss(losesFrames: links[slot].sent.losesFrames, now: now)
     if let place = streams.find(origin, .reliable) { return place }
     guard origin != identity, streams.rememberedFloor(origin, .reliable) > 0 else { return nil }
     return place(origin, .reliable, links, now: now, counters: &counters)

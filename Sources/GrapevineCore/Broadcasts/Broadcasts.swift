@@ -22,7 +22,9 @@ struct LinkState: BitwiseCopyable {
   var isLagging = false
   /// Whether the next digest asks for one in return.
   var asks = false
-  var resendWait: Nanoseconds = 0
+  var resends = Retry()
+  /// How long the other end may delay its digest.
+  var confirmationDelay: Nanoseconds = 0
   /// When the other end last confirmed a message of our own; `never` once its silence was reported.
   var confirmedAt = Instant()
   /// Our own last number when the link was established: its other end is not waited for below it.
@@ -32,7 +34,7 @@ struct LinkState: BitwiseCopyable {
   /// Since when the link alone keeps the log from forgetting; zero when it does not.
   var blockingSince = Instant()
   /// Limits the messages of the other end that are forwarded as urgent.
-  var urgentPaid = Allowance()
+  var urgentPaid = LeakyBucket()
   /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
   /// When a PRUNE was last sent or received, and when we last sent a request.
@@ -212,7 +214,7 @@ extension Broadcasts {
     state.ownBase = streams[0].floor
     (state.digestAt, state.digestBy) = (now, now)
     state.resendAt = .never
-    (state.resendWait, state.confirmedAt) = (pace.usual, now)
+    (state.confirmationDelay, state.confirmedAt) = (pace.usual, now)
     state.asks = true
     states[slot] = state
     repairs.removeAll(on: slot)
@@ -267,7 +269,7 @@ extension Broadcasts {
       markDirty(place, on: slot)
       states[slot].digestBy = min(states[slot].digestBy, now + delays.all)
       states[slot].digestAt = min(states[slot].digestBy, now + delays.next)
-      states[slot].resendWait = delays.all
+      (states[slot].confirmationDelay, states[slot].resends) = (delays.all, Retry())
     }
   }
 

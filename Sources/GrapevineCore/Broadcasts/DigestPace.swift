@@ -112,31 +112,29 @@ extension Broadcasts {
 
 // Asking for what is missing.
 extension Broadcasts {
-  /// The least time for an answer where round trips are known. Chosen here: most schedulers run a member by then.
-  private static var leastAnswerTime: Nanoseconds { 15_000_000 }
-
   /// Returns the time to wait for a message that seems missing on a link, before it is requested.
   func requestGrace(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
     max(
       links.configuration.reorderGrace.asNanoseconds, links.configuration.rumourSettling,
-      links[slot].window.lateness)
+      links[slot].path.roundTrip.reordering)
   }
 
   /// How long a neighbour has to answer a request, before another is asked.
   func answerTime(_ slot: Int, _ links: borrowing Links, now: Instant) -> Nanoseconds {
     quickAnswerTime(SlotSet(slot), links, now: now)
-      ?? max(links.configuration.repairTimeout.asNanoseconds, links[slot].window.retryTime)
+      ?? max(
+        links.configuration.repairTimeout.asNanoseconds, links[slot].probeTime, links[slot].path.answerTime)
   }
 
   /// Returns the time that the slowest of some neighbours needs, where messages get lost and all round trips are known.
   /// Then the answer is more likely lost than late.
   func quickAnswerTime(_ slots: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds? {
-    guard pace.isLossy(now: now), links.configuration.repairTimeout.asNanoseconds > Self.leastAnswerTime
+    guard pace.isLossy(now: now), links.configuration.repairTimeout.asNanoseconds > RoundTrip.leastTimeout
     else { return nil }
-    var longest = Self.leastAnswerTime
+    var longest = RoundTrip.leastTimeout
     for slot in slots {
-      guard links[slot].path.timeout > 0 else { return nil }
-      longest = max(longest, links[slot].path.timeout)
+      guard links[slot].path.roundTrip.isMeasured else { return nil }
+      longest = max(longest, links[slot].path.answerTime)
     }
     return longest
   }

@@ -6,19 +6,25 @@ struct HandoverTimer {
   private var latest = Instant.never
   private var progress: UInt64 = 0
 
+  /// Returns the wait for progress. Chosen here: on a long path, the last losses take six round trips to find and repair.
+  private static func timeout(_ links: borrowing Links) -> Nanoseconds {
+    let (usual, limit) = (links.configuration.leaveTimeout, links.configuration.leaveLimit)
+    return max(usual.asNanoseconds, min(6 &* links.longestRoundTrip, limit.asNanoseconds))
+  }
+
   /// Starts the timer, or its timeout anew; the overall limit of one that runs remains.
   ///
   /// - Parameter progress: A number that rises when neighbours receive more.
-  mutating func start(_ configuration: Configuration, progress: UInt64, now: Instant) {
-    let timeout = configuration.leaveTimeout.asNanoseconds
-    latest = max(now + timeout, min(latest, now + configuration.leaveLimit.asNanoseconds))
+  mutating func start(_ links: borrowing Links, progress: UInt64, now: Instant) {
+    let timeout = Self.timeout(links)
+    latest = max(now + timeout, min(latest, now + links.configuration.leaveLimit.asNanoseconds))
     (deadline, self.progress) = (now + timeout, progress)
   }
 
   /// Moves the deadline on if there was progress before it.
-  mutating func update(_ configuration: Configuration, progress: UInt64, now: Instant) {
+  mutating func update(_ links: borrowing Links, progress: UInt64, now: Instant) {
     if progress > self.progress, now < deadline {
-      deadline = min(latest, now + configuration.leaveTimeout.asNanoseconds)
+      deadline = min(latest, now + Self.timeout(links))
     }
     self.progress = progress
   }

@@ -20,8 +20,8 @@ extension Node {
 
   /// Returns until when a node that is about to leave waits for its neighbours. The first call starts the wait.
   package mutating func handoverDeadline(now: Instant) -> Instant {
-    if handover.deadline == .never { handover.start(configuration, progress: handoverProgress, now: now) }
-    handover.update(configuration, progress: handoverProgress, now: now)
+    if handover.deadline == .never { handover.start(links, progress: handoverProgress, now: now) }
+    handover.update(links, progress: handoverProgress, now: now)
     return handover.deadline
   }
 

@@ -35,8 +35,8 @@ extension Node {
   mutating func flushUrgent(now: Instant, into effects: inout Effects) -> Bool {
     if limits.isOn { _ = limits.settle(counters, now: now) }
     for slot in broadcasts.urgent.slots & links.up {
-      while broadcasts.urgent.slots.contains(slot), links[slot].window.mayHurry,
-        !limits.isOn || hasRoom(slot, ahead: ByteBudget.slack, now: now)
+      while broadcasts.urgent.slots.contains(slot), links[slot].mayHurry,
+        !limits.isOn || hasRoom(slot, ahead: SendingLimits.slack, now: now)
       {
         guard effects.datagrams.hasRoom else { return true }
         writeUrgentFrame(slot, now: now, into: &effects)
@@ -49,12 +49,13 @@ extension Node {
   private mutating func writeUrgentFrame(_ slot: Int, now: Instant, into effects: inout Effects) {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].window.nextNumber)
+    writer.write(links[slot].sent.nextNumber)
     guard broadcasts.writeUrgent(slot, to: &writer, links, now: now, counters: &counters) > 0 else {
       broadcasts.urgent.slots.remove(slot)
       return
     }
-    finishFrame(slot, &writer, eliciting: true, now: now, into: &effects)
+    let hasProbe = addProbe(slot, to: &writer, now: now)
+    finishFrame(slot, &writer, eliciting: true, hasProbe: hasProbe, now: now, into: &effects)
     if limits.isOn { payFrame(slot, .none, now: now) }
   }
 }

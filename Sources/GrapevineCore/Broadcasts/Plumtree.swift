@@ -106,10 +106,9 @@ struct Plumtree {
 
 // The tree's part in the dissemination.
 extension Broadcasts {
-  /// After a PRUNE, copies that were in flight may still arrive: for so long they prove nothing. Chosen here:
-  /// above most round trips; the link's own timeout replaces it when longer.
+  /// After a PRUNE, copies that were in flight may still arrive: for so long they prove nothing.
   private func pruneSettles(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
-    max(100_000_000, links[slot].window.retryTime)
+    max(links[slot].probeTime, links[slot].path.roundTrip.timeout + links.acknowledgeDelay)
   }
 
   /// Returns how long a message that only `holders` announce may need through the tree: paths differ by some
@@ -118,15 +117,15 @@ extension Broadcasts {
     if let time = quickAnswerTime(holders, links, now: now) { return time }
     var longest = links.configuration.graftTimeout.asNanoseconds
     for slot in holders {
-      let known = links[slot].path.timeout
-      longest = max(longest, (known > 0 ? known : links[slot].window.retryTime) * 3 / 2)
+      longest = max(longest, links[slot].path.answerTime * 3 / 2)
     }
     return longest
   }
 
-  /// After a request, duplicates from the neighbour that was asked are expected for this time. Chosen here: as long
-  /// as requests wait at most.
-  private static var requestSettles: Nanoseconds { 1_000_000_000 }
+  /// After a request, duplicates from the neighbour that was asked are expected for as long as requests wait at most.
+  private func requestSettles(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
+    max(Path.longestWait, links[slot].path.answerTime)
+  }
 
   /// The neighbours that a new message is to be pushed to.
   ///
@@ -228,7 +227,7 @@ extension Broadcasts {
 
   /// Whether copies may still be in flight on a link, after a request of ours or a PRUNE.
   private func expectsDuplicates(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    now < states[slot].askedAt + Self.requestSettles
+    now < states[slot].askedAt + requestSettles(slot, links)
       || now < states[slot].prunedAt + pruneSettles(slot, links)
   }
 
@@ -266,7 +265,7 @@ extension Broadcasts {
     guard isLazy, let index = log.find(stream: place, sequence: floor) else { return }
     let parent = Int(streams[place].parent)
     let isShorter = Int(log[index].hops) - Int(hops) > links.configuration.optimisationThreshold
-    let wasJustPruned = now < states[slot].prunedAt + Self.requestSettles
+    let wasJustPruned = now < states[slot].prunedAt + requestSettles(slot, links)
     guard isShorter, tree.isEager(parent), !wasJustPruned else { return }
     tree.graft(slot)
     prune(parent, now: now)
@@ -293,7 +292,7 @@ extension Broadcasts {
   /// The same for a message that would have to cross an ocean again. As long as others arrive, it may wait behind them for
   /// the limit of a member on the way.
   private func farEnd(_ place: Int, _ suppliers: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
-    for slot in suppliers & tree.eager where links[slot].window.losesFrames { return now }
+    for slot in suppliers & tree.eager where links[slot].sent.losesFrames { return now }
     let missingSince = streams[place].missingSince
     let quietSince = min(max(missingSince, pace.lastMessage), missingSince + Self.farTimeout)
     return quietSince

@@ -20,9 +20,9 @@ struct Conversation: BitwiseCopyable {
   var next: UInt64 = 0
   /// The number of our unconfirmed messages.
   var waiting: UInt16 = 0
-  /// The smoothed round trip and its mean deviation (RFC 6298 §2); 0 while nothing was measured.
-  var roundTrip: Nanoseconds = 0
-  var deviation: Nanoseconds = 0
+  /// The way to the peer, and whether a message waits for room on it.
+  var path = Path()
+  var isBlocked = false
 
   // Receiving.
   /// All numbers up to here were received or abandoned; 0 before the first.
@@ -37,6 +37,8 @@ struct Conversation: BitwiseCopyable {
   var unconfirmed: UInt8 = 0
   /// Whether the conversation is in the list of those that may have a pending confirmation.
   var isListed = false
+  /// The way from the peer, for the pieces that this node requests.
+  var inbound = Path()
 
   var lastUsed = Instant()
 
@@ -74,14 +76,10 @@ struct Conversation: BitwiseCopyable {
     mask = run == Self.width ? 0 : mask >> UInt64(run)
   }
 
-  /// Returns the timeout before the first retry of a message.
-  func patience(_ usual: Nanoseconds) -> Nanoseconds {
-    roundTrip == 0 ? usual : max(20_000_000, roundTrip &+ 4 &* deviation)
-  }
-
-  /// Updates the round-trip estimate with a sample.
-  mutating func measure(_ sample: Nanoseconds) {
-    SmoothedRoundTrip.add(sample, to: &roundTrip, &deviation)
+  /// Begins with a round trip that is known from elsewhere, or guessed.
+  mutating func assume(roundTrip: Nanoseconds) {
+    path.assume(roundTrip)
+    inbound.assume(roundTrip)
   }
 }
 

@@ -56,20 +56,36 @@ extension DirectMessages {
     frames left: inout Int, ownID: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     dueAt = .never
+    for slot in 0..<slotsUsed where outgoing[slot].token != 0 && outgoing[slot].nextAt <= now {
+      expire(slot, now: now)
+    }
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 {
+      let place = Int(outgoing[slot].conversation)
       if outgoing[slot].nextAt <= now {
+        guard conversations[place].path.maySend(now: now) else {
+          conversations[place].isBlocked = true
+          dueAt = min(dueAt, min(conversations[place].path.resumesAt, outgoing[slot].deadline))
+          continue
+        }
         guard left > 0, effects.datagrams.hasRoom else {
           dueAt = now
           return left == 0
         }
         left -= 1
-        writeFrame(
-          Int(outgoing[slot].conversation), from: slot, ownID: ownID, now: now, counters: &counters,
-          into: &effects)
+        writeFrame(place, from: slot, ownID: ownID, now: now, counters: &counters, into: &effects)
       }
       dueAt = min(dueAt, outgoing[slot].nextAt)
     }
     return true
+  }
+
+  /// Counts a message as lost whose confirmation is overdue.
+  private mutating func expire(_ slot: Int, now: Instant) {
+    guard outgoing[slot].isInFlight else { return }
+    outgoing[slot].isInFlight = false
+    let place = Int(outgoing[slot].conversation)
+    conversations[place].path.didResolve(
+      Path.Outcome(bytes: outgoing[slot].bytes, count: 1, lost: 1), now: now)
   }
 
   /// Writes a frame with the due confirmation, and as many due messages from a slot on as fit.
@@ -132,12 +148,17 @@ extension DirectMessages {
   ) {
     writeMessage(slot, oldest: oldest, to: &writer, now: now)
     let message = outgoing[slot]
-    if message.attempts == 0 { counters.directSent &+= 1 } else { counters.directResent &+= 1 }
-    let wait = conversations[Int(message.conversation)].patience(usualWait)
-    outgoing[slot].sentAt = now
-    outgoing[slot].nextAt = min(
-      now + min(wait << UInt64(min(message.attempts, 8)), max(wait, Self.longestWait)), message.deadline)
-    outgoing[slot].attempts = message.attempts == .max ? .max : message.attempts + 1
+    let place = Int(message.conversation)
+    if message.attempts.count == 0 {
+      (outgoing[slot].sentAt, counters.directSent) = (now, counters.directSent &+ 1)
+    } else {
+      counters.directResent &+= 1
+    }
+    outgoing[slot].isInFlight = true
+    conversations[place].path.didSend(bytes: message.bytes, now: now)
+    let timeout = conversations[place].path.roundTrip.timeout
+    let wait = outgoing[slot].attempts.next(timeout: timeout, limit: Path.longestWait)
+    outgoing[slot].nextAt = min(now + max(wait, conversations[place].path.timeout), message.deadline)
   }
 
   func writeMessage(_ slot: Int, oldest: UInt64, to writer: inout Writer, now: Instant) {
@@ -152,9 +173,6 @@ extension DirectMessages {
     writer.writeVariable(UInt64(message.length))
     writer.write(UnsafeRawBufferPointer(rebasing: payload(slot)[..<Int(message.length)]))
   }
-
-  /// The longest interval between two attempts. Chosen here: as for repairs.
-  private static var longestWait: Nanoseconds { 1_000_000_000 }
 }
 
 // Receiving.
@@ -255,7 +273,7 @@ extension DirectMessages {
   }
 
   /// The time for which the confirmation of a question or an actor's message waits for a reply to carry it.
-  /// Chosen here: a tenth of the shortest time before a retry.
+  /// Chosen here: small beside the shortest time before a retry.
   private static var confirmationDelay: Nanoseconds { 2_000_000 }
 
   /// Schedules a confirmation. It is sent at once when a quarter of the sender's window waits for it.
@@ -296,17 +314,35 @@ extension DirectMessages {
     floor: UInt64, mask: UInt64, in place: Int, now: Instant, into effects: inout Effects
   ) {
     guard conversations[place].waiting > 0 else { return }
+    var outcome = Path.Outcome(bytes: 0, count: 0)
+    // When the latest of the messages was sent that were sent once, and the earliest of the others.
+    var (once, repeated): (Instant?, Instant?)
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 && Int(outgoing[slot].conversation) == place {
       let message = outgoing[slot]
       if message.number > floor {
         let ahead = message.number &- floor &- 1
         guard ahead < UInt64(Conversation.width), mask & 1 << ahead != 0 else { continue }
       }
-      guard message.attempts > 0 else { continue }
-      if message.attempts == 1 { conversations[place].measure(now.since(message.sentAt)) }
+      guard message.attempts.count > 0 else { continue }
+      if message.attempts.count == 1 {
+        once = max(once ?? Instant(), message.sentAt)
+      } else {
+        repeated = min(repeated ?? .never, message.sentAt)
+      }
+      if message.isInFlight {
+        (outcome.bytes, outcome.count) = (outcome.bytes + message.bytes, outcome.count + 1)
+      }
+      outgoing[slot].isInFlight = false
       if message.isReported, message.purpose != .actor { effects.outcomes.append(.received(message.token)) }
       if message.purpose == .count { receipts.settle(message.token, isHeard: true) }
       release(slot)
     }
+    if let once {
+      conversations[place].path.measure(now.since(once), now: now)
+      conversations[place].inbound.assume(now.since(once))
+    } else if let repeated {
+      conversations[place].path.didAnswerLate(after: now.since(repeated))
+    }
+    conversations[place].path.didResolve(outcome, now: now)
   }
 }

@@ -42,7 +42,7 @@ extension DirectMessages {
   func needsLetter(_ message: Outgoing) -> Bool {
     // The pieces of a long message need an address, so its offer is no letter.
     guard !message.isLetter, !message.isLong else { return false }
-    return message.attempts >= Self.attemptsBefore || conversations[Int(message.conversation)].isFar
+    return message.attempts.count >= Self.attemptsBefore || conversations[Int(message.conversation)].isFar
   }
 
   /// Writes the next letter.

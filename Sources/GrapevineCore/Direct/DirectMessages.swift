@@ -16,17 +16,23 @@ struct Outgoing: BitwiseCopyable {
   var isReported = false
   /// Whether it was broadcast, too.
   var isLetter = false
-  var attempts: UInt8 = 0
+  /// Whether its bytes count as in flight on the path.
+  var isInFlight = false
+  var attempts = Retry()
   var length: UInt16 = 0
   var number: UInt64 = 0
   var call: UInt64 = 0
   /// Questions: the deadline for an answer.
   var answerBy = Instant.never
+  /// When it was first sent.
   var sentAt = Instant()
   var nextAt = Instant.never
   var deadline = Instant.never
 
   init() {}
+
+  /// The bytes that it uses of a path, with its header.
+  var bytes: Int { Int(length) + SayHeader.overhead }
 }
 
 /// Direct messages, and the questions and receipts that use them.
@@ -38,8 +44,8 @@ struct DirectMessages: ~Copyable {
   let openKey: UInt64
   let payloadLimit: Int
   let patience: Nanoseconds
-  /// The timeout before a retry while no round trip is known.
-  let usualWait: Nanoseconds
+  /// The round trip that is assumed for a member that was never measured; a first timeout is three times that.
+  private let usualRoundTrip: Nanoseconds
 
   var conversations: ConversationTable
   let outgoing: FixedTable<Outgoing>
@@ -58,7 +64,7 @@ struct DirectMessages: ~Copyable {
   private var lastToken: UInt64 = 0
   /// Whether a letter may be pending, the rate limit of letters, and their maximum length.
   var areLettersDue = false
-  var letters = Allowance()
+  var letters = LeakyBucket()
   let letterLimit: Int
 
   /// Whether an actor system reads messages.
@@ -76,7 +82,7 @@ struct DirectMessages: ~Copyable {
     payloadLimit = configuration.directLimit
     letterLimit = configuration.payloadLimit
     patience = rules.patience.asNanoseconds
-    usualWait = 2 &* configuration.repairTimeout.asNanoseconds
+    usualRoundTrip = 2 &* configuration.repairTimeout.asNanoseconds / 3
     generator = Generator(seed: seed)
     long = LongMessages(configuration, receiveWindow: receiveWindow)
     let peers = isEnabled ? rules.peers : 1
@@ -132,6 +138,10 @@ struct DirectMessages: ~Copyable {
   mutating func release(_ slot: Int) {
     let conversation = Int(outgoing[slot].conversation)
     conversations[conversation].waiting &-= 1
+    if outgoing[slot].isInFlight { conversations[conversation].path.forget(bytes: outgoing[slot].bytes) }
+    if conversations[conversation].isBlocked {
+      (conversations[conversation].isBlocked, dueAt) = (false, Instant())
+    }
     outgoing[slot] = Outgoing()
     free[freeCount] = UInt32(truncatingIfNeeded: slot)
     freeCount += 1
@@ -235,6 +245,8 @@ extension DirectMessages {
     // Above every number of an evicted conversation: nobody sends more than one message in 4 µs.
     conversation.next = max(1, now.nanoseconds >> 12)
     conversation.lastUsed = now
+    conversation.assume(
+      roundTrip: member.roundTrip > 0 ? Nanoseconds(member.roundTrip) * 1_000 : usualRoundTrip)
     // Twice the timeout: messages of that time have arrived by then, or never will.
     let idleSince = Instant(nanoseconds: now.since(Instant(nanoseconds: 2 &* patience)))
     return conversations.add(conversation, idleSince: idleSince)

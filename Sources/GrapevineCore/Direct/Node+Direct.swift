@@ -390,7 +390,7 @@ extension Node {
 
   private mutating func nextReport(now: Instant, into effects: inout Effects) -> Receipts.DirectReport? {
     direct.receipts.advance(
-      now: now, up: links.up, members: membership.table,
+      now: now, up: links.up, timeout: 2 * links.longestTimeout, members: membership.table,
       holds: { origin, sequence in
         broadcasts.streams.hasTaken((origin, sequence)) && !transfers.isUnderWay(origin, sequence)
       }, into: &effects)

@@ -19,7 +19,7 @@ struct Receipt: BitwiseCopyable {
   /// The link slot of the parent, which receives the reports.
   var parent = Self.own
   var hasMessage = false
-  var attempts: UInt8 = 0
+  var attempts = Retry()
   var until = Instant.never
   /// When to send or resend the count.
   var reportAt = Instant.never
@@ -71,8 +71,6 @@ struct Receipts: ~Copyable {
   private(set) var nextDeadline = Instant.never
   private var orphansAt = Instant.never
 
-  /// The interval before a report is retried. Chosen here: above most round trips; doubles up to 1.6 s.
-  private static var retryTime: Nanoseconds { 200_000_000 }
   private static var orphanLimit: Int { 1_024 }
   private static var confirmationLimit: Int { 256 }
 
@@ -172,7 +170,7 @@ struct Receipts: ~Copyable {
   private func becomeOrphan(_ place: Int) {
     entries[place].parent = Receipt.orphan
     entries[place].confirmed = 0
-    entries[place].attempts = 0
+    entries[place].attempts.reset()
     entries[place].isDue = false
   }
 
@@ -218,10 +216,12 @@ extension Receipts {
 
   /// Handles the reports that are due.
   ///
+  /// - Parameter timeout: The time in which a neighbour confirms a report, besides the delay of its own.
   /// - Parameter holds: Returns whether this node has the message with an origin and a number.
   /// - Returns: A report to an origin, if one is due: call again until there is none.
   mutating func advance(
-    now: Instant, up: SlotSet, members: borrowing MemberTable, holds: (UInt64, UInt64) -> Bool,
+    now: Instant, up: SlotSet, timeout: Nanoseconds, members: borrowing MemberTable,
+    holds: (UInt64, UInt64) -> Bool,
     into effects: inout Effects
   ) -> DirectReport? {
     guard used > 0 else {
@@ -249,7 +249,7 @@ extension Receipts {
           nextDeadline = now
           break
         }
-        report = self.report(place, up: up, now: now, into: &effects)
+        report = self.report(place, up: up, timeout: timeout, now: now, into: &effects)
       }
       nextDeadline = min(nextDeadline, min(entries[place].reportAt, entries[place].until))
     }
@@ -257,14 +257,16 @@ extension Receipts {
     return report
   }
 
-  private mutating func report(_ place: Int, up: SlotSet, now: Instant, into effects: inout Effects)
+  private mutating func report(
+    _ place: Int, up: SlotSet, timeout: Nanoseconds, now: Instant, into effects: inout Effects
+  )
     -> DirectReport?
   {
     let total = total(place)
     if total != entries[place].count {
       entries[place].count = total
       entries[place].version &+= 1
-      entries[place].attempts = 0
+      entries[place].attempts.reset()
       if entries[place].parent == Receipt.own {
         effects.outcomes.append(.receipts(entries[place].call, count: Int(total)))
       }
@@ -274,8 +276,8 @@ extension Receipts {
       entries[place].reportAt = .never
       return nil
     }
-    entries[place].attempts = min(entry.attempts + 1, 4)
-    entries[place].reportAt = now + Self.retryTime << UInt64(min(entry.attempts, 3))
+    let wait = timeout + 4 * delay
+    entries[place].reportAt = now + entries[place].attempts.next(timeout: wait, limit: 8 * wait)
     if entry.parent == Receipt.orphan {
       // A direct report is resent until it is confirmed or fails; then the next one may follow.
       guard entry.token == 0 || entry.said < entry.version else { return nil }

@@ -25,8 +25,8 @@ struct Coordinates: ~Copyable {
   /// The backoff: consecutive announcements after only a small move, up to `longestRest`.
   private var rest: UInt64 = 0
   /// Limits the new positions of this node, and the positions of all members that it sends.
-  private var announcements = Allowance()
-  var budget = Allowance()
+  private var announcements = LeakyBucket()
+  var budget = LeakyBucket()
   /// The time that `budget` needs for one position.
   let cost: Nanoseconds
 

@@ -11,7 +11,7 @@ extension Node {
   public mutating func setLimits(_ rules: SendingRules) throws(ConfigurationError) {
     try rules.validate()
     _ = limits.settle(counters, now: Instant())
-    for slot in links.up { links[slot].pacing.bytesUncounted = 0 }
+    for slot in links.up { links[slot].bytesUncounted = 0 }
     limits.set(rules)
   }
 
@@ -24,7 +24,7 @@ extension Node {
     for slot in links.up { payUncounted(slot, now: now) }
     limits.begin(now: now)
     for slot in broadcasts.urgent.slots & links.up
-    where !hasRoom(slot, ahead: ByteBudget.slack, now: now) {
+    where !hasRoom(slot, ahead: SendingLimits.slack, now: now) {
       limits.heldControl.insert(slot)
     }
     let waiting = waitingKinds(now: now)
@@ -61,12 +61,12 @@ extension Node {
   mutating func restrict(_ agenda: Agenda, _ slot: Int, now: Instant) -> Agenda {
     let control = agenda - .payload
     guard !(limits.isForControl ? control : agenda).isEmpty else { return .none }
-    guard hasRoom(slot, ahead: ByteBudget.slack, now: now) else {
+    guard hasRoom(slot, ahead: SendingLimits.slack, now: now) else {
       if !control.isEmpty { limits.heldControl.insert(slot) }
       hold(slot, agenda)
       return .none
     }
-    guard limits.isOverdue || hasRoom(slot, ahead: ByteBudget.slack / 2, now: now) else {
+    guard limits.isOverdue || hasRoom(slot, ahead: SendingLimits.slack / 2, now: now) else {
       hold(slot, agenda)
       return control
     }
@@ -80,15 +80,15 @@ extension Node {
   }
 
   func hasRoom(_ slot: Int, ahead slack: Nanoseconds, now: Instant) -> Bool {
-    (limits.rate == 0 || limits.budget.hasRoom(ahead: slack, now: now))
-      && (limits.linkRate == 0 || links[slot].pacing.budget.hasRoom(ahead: slack, now: now))
+    (limits.rate == 0 || limits.budget.hasRoom(depth: slack, now: now))
+      && (limits.linkRate == 0 || links[slot].budget.hasRoom(depth: slack, now: now))
   }
 
   /// Counts a frame that was written on a link.
   mutating func payFrame(_ slot: Int, _ agenda: Agenda, now: Instant) {
     let bytes = limits.settle(counters, now: now)
     guard bytes > 0 else { return }
-    if limits.linkRate > 0 { links[slot].pacing.budget.pay(bytes, rate: limits.linkRate, now: now) }
+    if limits.linkRate > 0 { links[slot].budget.charge(bytes: bytes, rate: limits.linkRate, now: now) }
     guard agenda.has(.payload) else { return }
     limits.note(limits.allowed)
     // One frame was overdue.
@@ -97,19 +97,20 @@ extension Node {
 
   /// Counts what the overlay sent on a link.
   private mutating func payUncounted(_ slot: Int, now: Instant) {
-    guard links[slot].pacing.bytesUncounted > 0 else { return }
-    let bytes = UInt64(links[slot].pacing.bytesUncounted)
-    links[slot].pacing.bytesUncounted = 0
-    if limits.linkRate > 0 { links[slot].pacing.budget.pay(bytes, rate: limits.linkRate, now: now) }
+    guard links[slot].bytesUncounted > 0 else { return }
+    let bytes = UInt64(links[slot].bytesUncounted)
+    links[slot].bytesUncounted = 0
+    if limits.linkRate > 0 { links[slot].budget.charge(bytes: bytes, rate: limits.linkRate, now: now) }
   }
 
   /// Sends direct messages as far as there is room; confirmations always.
   private mutating func flushDirect(now: Instant, into effects: inout Effects) -> Bool {
     var frames = Int.max
     if limits.rate > 0 {
-      let room = limits.budget.room(ahead: ByteBudget.slack / 2, rate: limits.rate, now: now)
+      let room =
+        limits.budget.room(depth: SendingLimits.slack / 2, now: now) / 1_000 &* limits.rate / 1_000_000
       frames = Int(room) / configuration.datagramLimit
-      if limits.budget.hasRoom(ahead: ByteBudget.slack / 2, now: now) { frames += 1 }
+      if limits.budget.hasRoom(depth: SendingLimits.slack / 2, now: now) { frames += 1 }
     }
     let isMore = direct.flush(
       frames: frames, ownID: membership.ownID, now: now, counters: &counters, into: &effects)
@@ -121,14 +122,16 @@ extension Node {
   /// The next deadline while something waits for room. Timers that are due and must wait do not fire again at once.
   func limitedDeadline(_ deadline: Instant) -> Instant {
     let ahead = SendingLimits.batchSlack
-    var opens = limits.holdsDirect ? limits.budget.opensAt(ahead: ahead) : Instant.never
+    var opens = limits.holdsDirect ? limits.budget.opensAt(depth: ahead) : Instant.never
     for slot in limits.held & links.up { opens = min(opens, opensAt(slot, ahead: ahead)) }
-    for slot in limits.heldControl & links.up { opens = min(opens, opensAt(slot, ahead: ByteBudget.slack)) }
+    for slot in limits.heldControl & links.up {
+      opens = min(opens, opensAt(slot, ahead: SendingLimits.slack))
+    }
     return max(min(deadline, opens), limits.flushedAt + 1_000_000)
   }
 
   private func opensAt(_ slot: Int, ahead slack: Nanoseconds) -> Instant {
-    let node = limits.rate > 0 ? limits.budget.opensAt(ahead: slack) : Instant()
-    return limits.linkRate > 0 ? max(node, links[slot].pacing.budget.opensAt(ahead: slack)) : node
+    let node = limits.rate > 0 ? limits.budget.opensAt(depth: slack) : Instant()
+    return limits.linkRate > 0 ? max(node, links[slot].budget.opensAt(depth: slack)) : node
   }
 }

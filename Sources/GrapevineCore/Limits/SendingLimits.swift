@@ -8,7 +8,7 @@ struct SendingLimits {
   private(set) var linkRate: UInt64 = 0
   /// Whether there is a limit.
   private(set) var isOn = false
-  var budget = ByteBudget()
+  var budget = LeakyBucket()
   /// Links on which payload waits for room, those on which control messages do, and whether direct messages do.
   var held: SlotSet = []
   var heldControl: SlotSet = []
@@ -55,10 +55,14 @@ struct SendingLimits {
     (held, heldControl, holdsDirect, flushedAt) = ([], [], false, now)
   }
 
-  /// How much of its allowance payload waits for, so that several frames leave at once and no timer fires for each.
-  static var batchSlack: Nanoseconds { ByteBudget.slack / 4 }
+  /// How far ahead of the rate important frames may be sent; others may use half of it. Chosen here: timers
+  /// are that precise, and a queue of that length delays nobody much.
+  static var slack: Nanoseconds { 40_000_000 }
 
-  /// The rate to plan with, so that no second has more than the limit: what may leave ahead of the rate, `ByteBudget.slack`
+  /// How much of its allowance payload waits for, so that several frames leave at once and no timer fires for each.
+  static var batchSlack: Nanoseconds { slack / 4 }
+
+  /// The rate to plan with, so that no second has more than the limit: what may leave ahead of the rate, `slack`
   /// and the frame that ends it, is part of the limit.
   private func planned(_ limit: Int?) -> UInt64 {
     limit.map { (UInt64($0) - frame) / 16 * 15 } ?? 0
@@ -76,7 +80,7 @@ struct SendingLimits {
     let bytes = counters.bytesSent &- bytesPaid &+ datagrams &* overhead
     (bytesPaid, datagramsPaid) = (counters.bytesSent, counters.datagramsSent)
     total &+= bytes
-    if rate > 0 { budget.pay(bytes, rate: rate, now: now) }
+    if rate > 0 { budget.charge(bytes: bytes, rate: rate, now: now) }
     return bytes
   }
 

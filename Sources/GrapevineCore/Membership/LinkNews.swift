@@ -18,8 +18,8 @@ struct LinkNews: ~Copyable {
   private var introductions: SlotSet = []
   /// When the next round of updates is sent. A short delay batches all that arrive until then.
   private(set) var due = Instant.never
-  /// The time up to which past rounds have used the allowance, and the earliest time for the next round.
-  private var paidUntil = Instant()
+  /// Limits the rounds; and the earliest time for the next one.
+  private var rounds = LeakyBucket()
   private var nextRound = Instant()
   /// The value of `head` at the last round.
   private var sentThrough: UInt64 = 0
@@ -85,9 +85,8 @@ struct LinkNews: ~Copyable {
   /// share a datagram.
   mutating func didSendAll(members: Int, now: Instant) {
     let pause = min(Self.longestPause, Self.pausePerMember &* UInt64(members))
-    paidUntil = max(paidUntil, now) + pause
-    let debt = paidUntil.since(now)
-    nextRound = now + (debt - min(debt, pause &* Self.burst))
+    rounds.charge(pause, now: now)
+    nextRound = rounds.opensAt(depth: pause &* Self.burst)
     (due, sentThrough) = (.never, head)
   }
 

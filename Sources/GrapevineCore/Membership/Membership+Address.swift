@@ -12,7 +12,7 @@ struct SeenAddresses: ~Copyable {
   /// The neighbours that have not replied, when the request is retried, and the number of attempts.
   var silent: SlotSet = []
   var askAt = Instant.never
-  var attempts: UInt64 = 0
+  var attempts = Retry()
   /// When an unsolicited reply may next trigger requests to all neighbours.
   var doubtAt = Instant()
 
@@ -44,8 +44,8 @@ extension Endpoint {
 }
 
 extension Membership {
-  /// Half of the first interval between two requests, in nanoseconds; it doubles. Chosen here: longer than
-  /// most round trips.
+  /// The delay of the first request, and half of the least interval between two. Chosen here: a newcomer has
+  /// claimed its name by then.
   private static var firstQuestion: Nanoseconds { 100_000_000 }
   private static var questionLimit: UInt64 { 6 }
   /// The minimum interval between two rounds of requests that unsolicited replies trigger. Chosen here.
@@ -57,7 +57,7 @@ extension Membership {
     guard advertised == nil else { return }
     addresses.silent.insert(slot)
     // A newcomer claims its name at once, and the reply includes the address.
-    (addresses.askAt, addresses.attempts) = (now + Self.firstQuestion, 0)
+    (addresses.askAt, addresses.attempts) = (now + Self.firstQuestion, Retry())
   }
 
   /// Removes the address that a lost neighbour saw.
@@ -70,9 +70,9 @@ extension Membership {
   mutating func askAddress(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    addresses.attempts += 1
-    let isLast = addresses.silent.isEmpty || addresses.attempts > Self.questionLimit
-    addresses.askAt = isLast ? .never : now + Self.firstQuestion << addresses.attempts
+    let wait = addresses.attempts.next(timeout: max(2 * Self.firstQuestion, links.longestTimeout))
+    let isLast = addresses.silent.isEmpty || addresses.attempts.count > Self.questionLimit
+    addresses.askAt = isLast ? .never : now + wait
     guard !isLast else { return }
     for slot in addresses.silent & links.up {
       askAddress(slot, &links, now: now, counters: &counters, into: &effects)

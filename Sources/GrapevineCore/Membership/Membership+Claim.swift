@@ -12,7 +12,7 @@ struct Claim {
   }
 
   var phase = Phase.idle
-  var attempts = 0
+  var attempts = Retry()
   var deadline = Instant.never
   /// The incarnation to exceed.
   var incarnation: UInt32 = 0
@@ -33,9 +33,9 @@ extension Membership {
   /// within the 60 ms of two.
   private static var directAttempts: Int { 2 }
 
-  /// Half of the timeout before the first retry; it doubles. Chosen here: a request that arrives before the
+  /// The least timeout before the first retry; it doubles. Chosen here: a request that arrives before the
   /// ACCEPT on its link is soon retried.
-  private static var firstWait: Nanoseconds { 10_000_000 }
+  private static var firstWait: Nanoseconds { 20_000_000 }
 
   /// Whether the node is a member as far as its list is concerned; with no list it always is.
   var isReady: Bool { !isEnabled || isAnnounced }
@@ -78,22 +78,25 @@ extension Membership {
   mutating func retryClaim(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    if claim.phase == .checking, claim.attempts == Self.attemptLimit {
+    if claim.phase == .checking, claim.attempts.count >= Self.attemptLimit {
       return announce(above: claim.incarnation, now: now)  // The former holder of the name is gone.
     }
-    claim.attempts = min(claim.attempts + 1, Self.attemptLimit)
-    claim.deadline = now + Self.firstWait << UInt64(claim.attempts)
+    // All attempts together last about four timeouts of the slowest link.
+    let timeout = max(Self.firstWait, links.longestTimeout / 8)
+    claim.deadline = now + claim.attempts.next(timeout: timeout, limit: 16 * timeout)
     if claim.phase == .asking {
       // Ask all neighbours, and use the first reply: a link may be up on this side only.
       for slot in links.up {
-        if claim.attempts > 2 { links[slot].suspect(now: now) }
+        if claim.attempts.count > 2 { links[slot].suspect(now: now) }
         askAddress(slot, &links, now: now, counters: &counters, into: &effects)
       }
     } else {
       send(
         MessageKind.ping, number: claim.number, to: claim.holder, run: claim.holderRun, counters: &counters,
         into: &effects)
-      if claim.attempts > Self.directAttempts { askNeighbours(links, counters: &counters, into: &effects) }
+      if claim.attempts.count > Self.directAttempts {
+        askNeighbours(links, counters: &counters, into: &effects)
+      }
     }
   }
 
@@ -176,7 +179,7 @@ extension Membership {
     claim.holder = answer.endpoint
     claim.holderRun = answer.run
     claim.number = nextNumber()
-    claim.attempts = 0
+    claim.attempts.reset()
     claim.deadline = now
   }
 

@@ -53,6 +53,9 @@ extension Membership {
     return min(max(2 &* late, period / 50), max(configured, period / 2))
   }
 
+  /// The longest time for an ACK. Chosen here: two hops by geostationary satellites, and their queues.
+  private static var longestAnswer: Nanoseconds { 2_000_000_000 }
+
   private mutating func beginPeriod(now: Instant, counters: inout Counters, into effects: inout Effects) {
     let length = period &* patience
     // Count from the scheduled start of the period, so that the delays of late timers do not add up.
@@ -70,12 +73,17 @@ extension Membership {
     probe.incarnation = entry.incarnation
     probe.number = nextNumber()
     probe.sentAt = now
-    probe.askAt = now + timeout &* patience
+    // A period is longer than the round trip (SWIM §3.1). For a member that was never measured, the others are the measure.
+    let roundTrip = entry.roundTrip > 0 ? Nanoseconds(entry.roundTrip) * 1_000 : roundTrips.greatest
+    let answerTime =
+      ablations.contains(.measuredTimeouts) ? 0 : min(roundTrip &+ roundTrip / 4, Self.longestAnswer)
+    probe.askAt = now + max(timeout &* patience, answerTime)
+    periodAt = max(periodAt, now + 2 &* answerTime)
     if entry.run == silentRun, !isPlain {
       // Several probes on its link have failed. Request indirect probes at once, and leave time for their ACKs.
       probe.askAt = now
       let known = roundTrips.late == nil ? period / 2 : 3 &* timeout
-      periodAt = min(periodAt, now + max(period / 4, known) &* patience)
+      periodAt = min(periodAt, now + max(max(period / 4, known) &* patience, 2 &* answerTime))
     }
     silentRun = 0
     counters.probes &+= 1
@@ -160,6 +168,13 @@ extension Membership {
       probe.place, incarnation: entry.incarnation, by: ownID, from: nil, now: now, into: &effects)
   }
 
+  /// Records the round trip to a run, as its link has measured it.
+  mutating func didMeasure(_ roundTrip: Nanoseconds, toRun run: UInt64) {
+    roundTrips.add(roundTrip)
+    guard isEnabled, let place = table.place(ofRun: run) else { return }
+    table.note(place) { $0.roundTrip = UInt32(clamping: max(1, roundTrip / 1_000)) }
+  }
+
   /// Handles ACK, which shows that a member is alive.
   mutating func onAnswer(
     _ number: UInt32, from sender: Sender, now: Instant, counters: inout Counters, into effects: inout Effects
@@ -167,7 +182,7 @@ extension Membership {
     if probe.isActive, probe.number == number {
       // An ACK that was queued here while this node was paused is no measure of the network.
       let roundTrip = now.since(probe.sentAt)
-      if sender.run == probe.run, roundTrip < period {
+      if sender.run == probe.run, roundTrip < max(period, periodAt.since(probe.sentAt) / 2) {
         roundTrips.add(roundTrip)
         answered = (sender.run, roundTrip)
         table.note(probe.place) { $0.roundTrip = UInt32(clamping: max(1, roundTrip / 1_000)) }

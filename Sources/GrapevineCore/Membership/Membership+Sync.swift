@@ -13,7 +13,7 @@ struct SyncState {
   /// When the pending request is retried; never when there is none.
   var deadline = Instant.never
   var slot = 0
-  var attempts = 0
+  var attempts = Retry()
   /// The number of bits of an id that select its part; 0 while whole tables are compared.
   var bits: UInt8 = 0
   /// The first part that was not compared.
@@ -23,7 +23,7 @@ struct SyncState {
 
   mutating func stop() {
     deadline = .never
-    attempts = 0
+    attempts.reset()
     bits = 0
     next = 0
   }
@@ -35,7 +35,8 @@ extension Membership {
   /// The first pause of a new member. Chosen here: when many start at once, links change while updates are in transit.
   static var firstPause: Nanoseconds { 25_000_000 }
   private static var attemptLimit: Int { 5 }
-  private static var retryTime: Nanoseconds { 250_000_000 }
+  /// The least time between two requests of an older member. Chosen here: a neighbour that is new does not reply yet.
+  private static var retryPause: Nanoseconds { 250_000_000 }
   /// The number of parts in one request: one for each bit of a `UInt64`.
   private static var partsAtOnce: Int { 64 }
   /// The maximum number of datagrams in one reply. Chosen here: as many as the smallest receive buffer holds
@@ -60,19 +61,20 @@ extension Membership {
   mutating func retrySync(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard sync.attempts < Self.attemptLimit else { return sync.stop() }
+    guard sync.attempts.count < Self.attemptLimit else { return sync.stop() }
     // A neighbour that is a newcomer itself does not reply yet.
-    if sync.attempts > 0, sync.bits == 0, let slot = generator.slot(of: links.up) { sync.slot = slot }
-    sync.attempts += 1
+    if sync.attempts.count > 0, sync.bits == 0, let slot = generator.slot(of: links.up) { sync.slot = slot }
     sync.deadline = now + answerTime(links[sync.slot].path, now: now)
+    sync.attempts.fail()
     compare(&links, now: now, counters: &counters, into: &effects)
   }
 
   /// Returns the timeout for a reply. It doubles with each retry, except for a newcomer that has measured the path.
-  private func answerTime(_ path: PathTime, now: Instant) -> Nanoseconds {
+  private func answerTime(_ path: Path, now: Instant) -> Nanoseconds {
     let pause = newPause(now: now)
-    let isHasty = isNewcomer && pause < Self.syncDelay && path.timeout > 0
-    return max(min(Self.retryTime, pause), path.timeout) << UInt64(isHasty ? 0 : sync.attempts - 1)
+    let isHasty = isNewcomer && pause < Self.syncDelay && path.roundTrip.isMeasured
+    let timeout = max(min(Self.retryPause, pause), path.answerTime)
+    return isHasty ? timeout : sync.attempts.wait(timeout: timeout)
   }
 
   /// Returns the delay of an early comparison: at most half the time that this node has been a member. So the
@@ -199,7 +201,7 @@ extension Membership {
     let next = try cursor.readVariable()
     let members = try cursor.readVariable()
     guard sync.deadline != .never, sync.slot == slot, bits == sync.bits else { return }
-    sync.attempts = 0
+    sync.attempts.reset()
     if bits == 0 {
       guard next != 0 else {
         syncPace.rest()

@@ -40,7 +40,7 @@ extension Node {
     var times: [StableID: Nanoseconds] = [:]
     for place in 1..<max(1, membership.table.placesUsed) where membership.table[place].isLiving {
       let entry = membership.table[place]
-      let linked = links.slot(ofMember: entry.run).map { links[$0].path.mean } ?? 0
+      let linked = links.slot(ofMember: entry.run).map { links[$0].path.measuredMean } ?? 0
       let time = linked > 0 ? linked : UInt64(entry.roundTrip) * 1_000
       if time > 0 { times[StableID(entry.id)] = time }
     }

@@ -41,6 +41,9 @@ struct RoundTrips {
     return nil
   }
 
+  /// An upper bound of the samples; 0 without any.
+  var greatest: Nanoseconds { counts.indices.last { counts[$0] > 0 }.map(Self.end(of:)) ?? 0 }
+
   private static func place(of time: Nanoseconds) -> Int {
     guard time >= 1 << 16 else { return 0 }
     let octave = 63 - time.leadingZeroBitCount

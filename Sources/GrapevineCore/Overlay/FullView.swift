@@ -9,12 +9,12 @@ struct FullView: OverlayAlgorithm {
   let handshakeTimeout: Nanoseconds
   var nextConnect = Instant.never
   var nextExchange = Instant.never
-  var contactBackoff: Nanoseconds
+  var contactBackoff = Retry()
 
   init(_ configuration: Configuration) {
     interval = configuration.shuffleInterval.asNanoseconds / 4
     handshakeTimeout = configuration.handshakeTimeout.asNanoseconds
-    contactBackoff = handshakeTimeout
+    contactBackoff.reset()
   }
 
   func meet(_ contact: Endpoint, _ links: inout Links, now: Instant) {
@@ -22,13 +22,13 @@ struct FullView: OverlayAlgorithm {
   }
 
   mutating func open(_ links: inout Links, now: Instant) {
-    contactBackoff = handshakeTimeout
+    contactBackoff.reset()
     nextConnect = now
     nextExchange = now + links.jittered(interval)
   }
 
   mutating func contactsChanged(now: Instant) {
-    contactBackoff = handshakeTimeout
+    contactBackoff.reset()
     nextConnect = min(nextConnect, now)
   }
 
@@ -54,7 +54,7 @@ struct FullView: OverlayAlgorithm {
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
-    contactBackoff = handshakeTimeout
+    contactBackoff.reset()
     nextConnect = min(nextConnect, now)
   }
 
@@ -118,11 +118,8 @@ struct FullView: OverlayAlgorithm {
   private mutating func connect(_ links: inout Links, now: Instant) {
     nextConnect = .never
     if links.up.isEmpty, !links.contacts.isEmpty {
-      if let contact = links.freeContact() {
-        links.greet(contact, peer: 0, need: .join, now: now)
-        links.lengthen(&contactBackoff, limit: 5_000_000_000)
-      }
-      nextConnect = now + links.jittered(contactBackoff)
+      if let contact = links.freeContact() { links.greet(contact, peer: 0, need: .join, now: now) }
+      nextConnect = now + links.contactPause(&contactBackoff, limit: 5_000_000_000)
     }
     while links.neighbourCount + links.pendingCount < links.configuration.viewCapacity,
       links.pendingCount < links.count - links.configuration.viewCapacity

@@ -40,7 +40,7 @@ extension Notice.Kind {
 
 extension Notice {
   /// The address as people know it.
-  fileprivate var place: String { name ?? "a contact" }
+  var place: String { name ?? "a contact" }
 }
 
 extension StrangerReason {
@@ -57,7 +57,7 @@ extension StrangerReason {
 /// Addresses of strangers that were reported.
 struct KnownStrangers {
   private var endpoints: [Endpoint] = []
-  private var answers = Allowance()
+  private var answers = LeakyBucket()
 
   /// Addresses remembered; more are not reported. Chosen here.
   private static var limit: Int { 16 }

@@ -18,7 +18,7 @@ struct Stream: BitwiseCopyable {
   var parent: UInt8 = MessageLog.ownSource
   /// The slot to which the last request was sent, and the number of consecutive failed requests.
   var requestSlot: UInt8 = 0
-  var fruitlessRequests: UInt8 = 0
+  var requests = Retry()
 
   /// Reliable: every message up to here was delivered or skipped. Best effort: the highest number delivered.
   var floor: UInt64 = 0

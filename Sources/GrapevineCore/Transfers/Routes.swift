@@ -15,9 +15,12 @@ struct Routes {
     table = links.links.pointer(to: 0)
   }
 
-  /// Returns the time for a request and its answer on a link.
-  func timeout(_ slot: Int) -> Nanoseconds { table[slot].window.questionTime }
+  /// Returns the path of a link.
+  func path(_ slot: Int) -> Path { table[slot].path }
+
+  /// Returns how long frames may still arrive after the other end was asked to stop them.
+  func settlingTime(_ slot: Int) -> Nanoseconds { table[slot].probeTime }
 
   /// Returns the share of our frames that a link loses, of 65,536.
-  func lossShare(_ slot: Int) -> UInt32 { table[slot].window.lossShare }
+  func lossShare(_ slot: Int) -> UInt32 { table[slot].sent.lossShare }
 }

@@ -170,7 +170,7 @@ final class Transfer {
   /// Whether rows of parity are received.
   var hasParity = false
   /// Questions and turns to other neighbours in a row that brought nothing.
-  var fruitless = 0
+  var turns = Retry()
   /// Slots that were asked since anything was received.
   var tried: SlotSet = []
   /// Times it arrived damaged.

@@ -71,7 +71,7 @@ extension Transfers {
     else { return false }
     return others.allSatisfy { slot in
       transfer.links[slot].held == 0
-        && (transfer.answered.contains(slot) || transfer.fruitless >= Self.unansweredTurns)
+        && (transfer.answered.contains(slot) || transfer.turns.count >= Self.unansweredTurns)
     }
   }
 }

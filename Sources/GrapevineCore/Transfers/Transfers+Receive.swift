@@ -142,7 +142,7 @@ extension Transfers {
     take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot), routes)
     if index > transfer.highest { transfer.highest = index }
     (transfer.lastNew, progressAt) = (now, now)
-    if transfer.fruitless > 0 { (transfer.fruitless, transfer.tried) = (0, []) }
+    if transfer.turns.count > 0 { (transfer.turns, transfer.tried) = (Retry(), []) }
     let block = index / ErasureCode.blockLength
     if store.rowCount > 0, store.missing[block] > 0 {
       recover(transfer, store, block, routes, counters: &counters)
@@ -186,12 +186,11 @@ extension Transfers {
 
   /// How long a hole may be a fragment that is late: longer on a long way, where datagrams overtake each other by more.
   private func holeGrace(_ slot: Int, _ routes: Routes) -> Nanoseconds {
-    max(Self.leastHoleGrace, min(routes.timeout(slot) / 4, Self.longestHoleGrace))
+    max(Self.leastHoleGrace, routes.path(slot).roundTrip.reordering)
   }
 
-  /// Its limits. Chosen here: `Configuration.reorderGrace`, and a tenth of the longest usual round trips.
+  /// Its floor. Chosen here: `Configuration.reorderGrace`.
   private static var leastHoleGrace: Nanoseconds { 5_000_000 }
-  private static var longestHoleGrace: Nanoseconds { 25_000_000 }
 
   private mutating func onParity(
     _ transfer: Transfer, _ block: Int, _ row: Int, _ bytes: UnsafeRawBufferPointer, from slot: Int,

@@ -5,24 +5,24 @@ extension Transfers {
   /// The silence after which another neighbour is asked: four times the time of a question, and more after each
   /// fruitless turn. The floor is chosen here: above the pauses of a busy machine.
   func stallTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
-    let timeout = transfer.parent.map { routes.timeout($0) } ?? longestTimeout(routes)
+    let timeout = transfer.parent.map { routes.path($0).roundTrip.timeout } ?? longestTimeout(routes)
     // A node that passes on only complete messages keeps its children waiting for long.
     let base: Nanoseconds =
       ablations.contains(.pipelining) && transfer.received == 0 ? 120_000_000_000 : 250_000_000
-    return min(max(base, 4 * timeout) << UInt64(min(transfer.fruitless, 3)), max(base, 2_000_000_000))
+    return transfer.turns.wait(timeout: max(base, 4 * timeout), limit: 2_000_000_000)
   }
 
   private func longestTimeout(_ routes: Routes) -> Nanoseconds {
     var longest: Nanoseconds = 0
     for slot in routes.up {
-      longest = max(longest, routes.timeout(slot))
+      longest = max(longest, routes.path(slot).roundTrip.timeout)
     }
     return longest
   }
 
-  /// Time that a question for holes has before it is asked again. The floor is chosen here.
+  /// Time that a question for holes has before it is asked again.
   private func questionTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
-    max(20_000_000, transfer.parent.map { routes.timeout($0) } ?? 0)
+    transfer.parent.map { routes.path($0).answerTime } ?? RoundTrip.leastTimeout
   }
 
   /// Does the work that is due.
@@ -105,7 +105,7 @@ extension Transfers {
       }
       seek(transfer, routes, now: now)
       // A WANT is a question too, but members of 0.3.0 and before answer none about a message that they have dropped.
-      let asked = transfer.fruitless > 1 ? [] : transfer.owesWant
+      let asked = transfer.turns.count > 1 ? [] : transfer.owesWant
       if transfer.isAwaited {
         ask(routes.up - transfer.gone - transfer.satisfied - asked, about: transfer, routes)
       }
@@ -160,7 +160,7 @@ extension Transfers {
       let held = transfer.links[slot].held
       if best == nil || held > most { (best, most) = (slot, held) }
     }
-    transfer.fruitless += 1
+    transfer.turns.fail()
     guard let best else {
       transfer.askAt = now + 250_000_000
       return

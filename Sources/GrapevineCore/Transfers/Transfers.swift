@@ -16,7 +16,7 @@ struct TransferPeer: BitwiseCopyable {
   /// When the other end was first asked how far it is, since its last progress; zero when it was not.
   var askedAt = Instant()
   /// Questions that the other end may ask.
-  var questions = Allowance()
+  var questions = LeakyBucket()
 }
 
 /// Consecutive fragments that a neighbour asked for.
@@ -376,16 +376,13 @@ extension Transfers {
 
   /// Schedules a STOP for a neighbour, but not again while fragments that it sent before may still be on their way.
   func oweStop(_ transfer: Transfer, _ slot: Int, _ routes: Routes, now: Instant) {
-    let settles = max(Self.stopSettles, routes.timeout(slot))
+    let settles = routes.settlingTime(slot)
     guard transfer.links[slot].stoppedAt == Instant() || now >= transfer.links[slot].stoppedAt + settles
     else { return }
     transfer.links[slot].stoppedAt = max(now, Instant(nanoseconds: 1))
     transfer.owesStop.insert(slot)
     markControl(transfer, on: SlotSet(slot), routes)
   }
-
-  /// How long fragments may arrive after a STOP. Chosen here: above most round trips.
-  private static var stopSettles: Nanoseconds { 100_000_000 }
 
   /// Forgets a link's requests for a transfer.
   func forgetWants(_ slot: Int, of place: Int) {

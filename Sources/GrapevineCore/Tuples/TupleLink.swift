@@ -9,7 +9,9 @@ struct TupleLink: BitwiseCopyable {
   /// Whether this node leads when both ends send a request at once.
   var isSenior = false
   /// Comparisons led since the maps were last the same.
-  var repeats: UInt8 = 0
+  var repeats = Retry()
+  /// The time for a request and its answer on the link's path; 0 for the links of a replica, which lose nothing.
+  var pathTime: Nanoseconds = 0
   /// Whether we requested their summary, which then begins a comparison when it differs.
   var isAsking = false
   /// The deadline for their reply to a summary.
@@ -58,10 +60,22 @@ struct TupleLink: BitwiseCopyable {
 
   /// When the whole map may be offered again.
   var streamAfter = Instant()
-  var streamsPaid = Allowance()
-  var growthPaid = Allowance()
+  var streamsPaid = LeakyBucket()
+  var growthPaid = LeakyBucket()
 
   init() {}
+}
+
+// Timeouts. Each is the path's, or the time that a busy neighbour needs where that is longer.
+extension TupleLink {
+  /// For a summary or records. Chosen here: a neighbour may apply thousands of tuples first.
+  var answerTime: Nanoseconds { max(pathTime, 500_000_000) }
+  /// For symbols. Chosen here: a sketch of 10^6 tuples needs that long to grow.
+  var symbolTime: Nanoseconds { max(pathTime, 100_000_000) }
+  /// For requested parts of a value. Chosen here: a few pauses of a scheduler.
+  var partTime: Nanoseconds { max(pathTime, 40_000_000) }
+  /// For the next piece of a value that is sent unasked. Chosen here: messages go first on a full link.
+  var pieceTime: Nanoseconds { max(pathTime, 250_000_000) }
 }
 
 /// A comparison with a neighbour that this node leads.
@@ -83,7 +97,7 @@ struct TupleSession {
   var number: UInt32 = 0
   /// When to retry the current step.
   var deadline = Instant.never
-  var attempts = 0
+  var attempts = Retry()
   /// Until when other neighbours wait for their turn.
   var heldUntil = Instant()
   /// How often it restarted because one of the maps changed.

@@ -11,13 +11,10 @@ extension TupleMap {
   private static var symbolsAtOnce: Int { 2_048 }
   /// Times a question is sent again.
   private static var attemptLimit: Int { 8 }
-  private static var retryTime: Nanoseconds { 100_000_000 }
   /// Times that one of the maps may become another one during a comparison. Chosen here: each costs a step for every
   /// symbol, and honest neighbours keep theirs as they are for seconds.
   private static var restartLimit: Int { 16 }
-  /// Time after the last question for which a sketch stays frozen, and the limit for all questions together. Chosen
-  /// here.
-  private static var freezeTime: Nanoseconds { 1_000_000_000 }
+  /// The time for which a sketch stays frozen for all questions of a neighbour together. Chosen here.
   private static var freezeLimit: Nanoseconds { 10_000_000_000 }
   /// Versions asked for that may be on their way. Chosen here: 4 datagrams of questions.
   private static var outstandingLimit: Int { 512 }
@@ -41,7 +38,8 @@ extension TupleMap {
 
   private mutating func ask(now: Instant) {
     session.owesQuestion = true
-    session.deadline = now + Self.retryTime << UInt64(min(session.attempts, 5))
+    let timeout = links[session.slot].symbolTime
+    session.deadline = now + session.attempts.wait(timeout: timeout, limit: 32 * timeout)
   }
 
   /// Continues the comparison that this node leads.
@@ -51,8 +49,8 @@ extension TupleMap {
     case .comparing:
       if sketch.size < session.asked { sketch.grow(to: session.asked) }
       guard now >= session.deadline else { return }
-      session.attempts += 1
-      guard session.attempts <= Self.attemptLimit else { return endSession() }
+      session.attempts.fail()
+      guard session.attempts.count <= Self.attemptLimit else { return endSession() }
       ask(now: now)
     case .exchanging:
       advanceExchange(up: up, now: now, counters: counters)
@@ -95,8 +93,8 @@ extension TupleMap {
   /// Schedules the next question to a neighbour after a comparison. The pauses grow, since tuples that one end
   /// refuses stay different.
   private mutating func askLater(_ slot: Int, now: Instant) {
-    askSummary(slot, at: now + Self.retryTime << UInt64(min(links[slot].repeats, 8)))
-    if links[slot].repeats < .max { links[slot].repeats += 1 }
+    let pause = links[slot].symbolTime
+    askSummary(slot, at: now + links[slot].repeats.next(timeout: pause, limit: 256 * pause))
   }
 
   /// Ends a comparison without a result, and schedules a retry.
@@ -140,7 +138,7 @@ extension TupleMap {
       sketch.grow(to: end)
     }
     if frozenUntil == .never { frozenSince = now }
-    frozenUntil = now + Self.freezeTime
+    frozenUntil = now + 2 * links[slot].answerTime
     sketch.freeze()
     links[slot].symbolsSession = number
     links[slot].symbolsNext = UInt32(truncatingIfNeeded: first)
@@ -203,7 +201,7 @@ extension TupleMap {
       let symbol = try coding.read(at: index, from: &cursor)
       guard isOurs, decoder.add(symbol, at: index) else { continue }
       counters.symbolsReceived &+= 1
-      session.attempts = 0
+      session.attempts.reset()
     }
     guard isOurs else { return }
     if decoder.isDecoded {
@@ -212,7 +210,7 @@ extension TupleMap {
     } else if decoder.isStuck || decoder.firstMissing >= session.asked {
       askMore(now: now, counters: &counters)
     } else {
-      session.deadline = now + Self.retryTime
+      session.deadline = now + links[slot].symbolTime
     }
   }
 
@@ -251,12 +249,12 @@ extension TupleMap {
     guard session.outstanding == 0 else { return }
     // Long values that are still on their way belong to this comparison.
     guard !isBusy(with: session.slot, now: now) || now >= session.heldUntil else {
-      (session.outstanding, session.deadline) = (1, now + Self.partTime)
+      (session.outstanding, session.deadline) = (1, now + links[session.slot].partTime)
       return
     }
     let missing = (0..<decoder.count).contains { isMissing($0) }
     // Links of a replica lose nothing: a missing record was replaced at the other end, and arrives in its new version.
-    guard missing, !news.isKept, session.arrivals > 0 || session.attempts < 3 else {
+    guard missing, !news.isKept, session.arrivals > 0 || session.attempts.count < 3 else {
       // A yielding node has the neighbour's map now. Otherwise, if nothing had to be sent, all tuples from here are
       // there.
       let lacksNothing = !(0..<decoder.count).contains { !decoder.isTheirs($0) }
@@ -266,11 +264,11 @@ extension TupleMap {
       }
       return finishSession(up: up, now: now, counters: counters)
     }
-    session.attempts = session.arrivals > 0 ? 0 : session.attempts + 1
+    if session.arrivals > 0 { session.attempts.reset() } else { session.attempts.fail() }
     session.arrivals = 0
     session.outstanding = 0
     session.fetchNext = 0
-    session.deadline = now + Self.retryTime << UInt64(session.attempts)
+    session.deadline = now + session.attempts.wait(timeout: links[session.slot].symbolTime)
   }
 
   /// Whether the versions that a neighbour had are here. Of many, a few that nobody sends have been replaced since.
@@ -361,7 +359,7 @@ extension TupleMap {
     guard count > 0 else { return }
     writer.overwrite(at: countAt, with: count)
     session.outstanding += Int(count)
-    session.deadline = now + Self.answerTime
+    session.deadline = now + links[slot].answerTime
   }
 
   /// A neighbour's question for versions.

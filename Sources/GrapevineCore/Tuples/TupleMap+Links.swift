@@ -1,9 +1,6 @@
 // Handles neighbours' messages about tuples, and schedules the messages to them.
 
 extension TupleMap {
-  /// The timeout for a neighbour's reply, after which the request is retried. Chosen here: several round
-  /// trips.
-  static var answerTime: Nanoseconds { 500_000_000 }
   /// The delay from receiving one neighbour's tuples to notifying the others. Chosen here: tuples arrive in
   /// bursts.
   private static var gatherTime: Nanoseconds { 20_000_000 }
@@ -28,6 +25,10 @@ extension TupleMap {
     syncAt = now + jittered(rules.syncInterval.asNanoseconds)
     doubtedUntil = now + Self.doubtTime
   }
+
+  /// Adopts the present timeouts of a link's path.
+  @inline(__always)
+  func follow(_ path: Path, on slot: Int) { if isEnabled { links[slot].pathTime = path.answerTime } }
 
   mutating func linkDown(_ slot: Int, now: Instant, up: SlotSet) {
     touch()
@@ -106,9 +107,13 @@ extension TupleMap {
   }
 
   /// Writes the control messages that are due on a link, as many as fit.
-  mutating func writeControl(_ slot: Int, to writer: inout Writer, now: Instant) {
+  ///
+  /// - Returns: Whether any requests symbols, records or parts.
+  @discardableResult
+  mutating func writeControl(_ slot: Int, to writer: inout Writer, now: Instant) -> Bool {
     touch()
     writeSummary(slot, to: &writer, now: now)
+    let start = writer.count
     writeQuestion(slot, to: &writer)
     if links[slot].wantsStream, writer.remaining > 0 {
       writer.write(MessageKind.streamWanted)
@@ -116,6 +121,7 @@ extension TupleMap {
     }
     writePartsQuestions(slot, to: &writer, now: now)
     writeFetch(slot, to: &writer, now: now)
+    return writer.count > start
   }
 
   /// Handles a broadcast about tuples. Malformed ones are counted.
@@ -192,9 +198,10 @@ extension TupleMap {
       counters.tuplesStale &+= 1
       return false
     }
+    let isSent = isRepair && links[slot].takesValues
     parts.want(
-      record, hash: apart.hash, length: apart.length, from: slot,
-      isSent: isRepair && links[slot].takesValues, now: now)
+      record, hash: apart.hash, length: apart.length, from: slot, isSent: isSent,
+      deadline: now + (isSent ? links[slot].pieceTime : links[slot].partTime))
     return true
   }
 
@@ -206,7 +213,7 @@ extension TupleMap {
     let count = try cursor.read(UInt8.self)
     guard count > 0 else { throw .outOfRange }
     let isOfSession = session.phase != .idle && session.slot == slot
-    if source == slot { sourceUntil = now + Self.answerTime }
+    if source == slot { sourceUntil = now + links[slot].answerTime }
     let refusedBefore = counters.tuplesRefusedClock
     for _ in 0..<count {
       let (record, apart) = try TupleRecord.read(from: &cursor, origin: 0)
@@ -218,7 +225,7 @@ extension TupleMap {
       if isOfUse { session.arrivals += 1 }
     }
     guard isOfSession else { return }
-    session.deadline = now + Self.answerTime
+    session.deadline = now + links[slot].answerTime
     if counters.tuplesRefusedClock != refusedBefore { session.isRefused = true }
   }
 }
@@ -247,7 +254,7 @@ extension TupleMap {
     links[slot].owesClock = false
     guard asks else { return }
     links[slot].isAsking = true
-    links[slot].answerBy = now + Self.answerTime
+    links[slot].answerBy = now + links[slot].answerTime
   }
 
   private mutating func onSummary(
@@ -273,7 +280,7 @@ extension TupleMap {
       }
     }
     guard theirs.count != UInt64(table.count) || theirs.fingerprint != table.fingerprint else {
-      links[slot].repeats = 0
+      links[slot].repeats.reset()
       links[slot].agreed = table.fingerprint
       didCompare(with: slot, now: now)
       didHandOver()
@@ -294,7 +301,7 @@ extension TupleMap {
     } else if theirs.count > 4 * UInt64(table.count) + 64, source == nil || now >= sourceUntil {
       // They are about to send all they have: others need not.
       source = slot
-      sourceUntil = now + Self.answerTime
+      sourceUntil = now + links[slot].answerTime
     }
   }
 
@@ -330,18 +337,18 @@ extension TupleMap {
       guard slot != session.slot else { return }
       // One comparison at a time, since the current one may resolve all differences. But no neighbour may
       // block this node for ever.
-      guard now >= session.heldUntil else { return askSummary(slot, at: now + Self.answerTime) }
+      guard now >= session.heldUntil else { return askSummary(slot, at: now + links[slot].answerTime) }
       endSession()
     }
     guard isYielding || !isDoubted(now) else { return askSummary(slot, at: doubtedUntil) }
-    guard !isBusy(with: slot, now: now) else { return askSummary(slot, at: now + Self.answerTime / 5) }
+    guard !isBusy(with: slot, now: now) else { return askSummary(slot, at: now + links[slot].answerTime / 5) }
     let (ours, others) = (UInt64(table.count), theirs.count)
     if handoverEnd != .never, others > 4 * ours + 64 {
       return handOverAll(to: slot, now: now, counters: &counters)
     }
     if !isYielding, ours > 4 * others + 64 {
       if theirs.flags & TupleSummary.isBusy != 0 {
-        askSummary(slot, at: now + jittered(2 * Self.answerTime))
+        askSummary(slot, at: now + jittered(2 * links[slot].answerTime))
       } else {
         offerStream(to: slot, now: now, counters: &counters)
       }

@@ -1,9 +1,7 @@
 // Requests and sends the parts of long values.
 
 extension TupleMap {
-  /// The timeout after which missing parts are requested again, and the maximum number of retries in a row.
-  /// Chosen here.
-  static var partTime: Nanoseconds { 40_000_000 }
+  /// The maximum number of retries in a row. Chosen here.
   private static var partAttempts: UInt8 { 12 }
   /// The maximum number of retries for a requested record. The neighbour may have a newer one by now.
   private static var recordAttempts: UInt8 { 3 }
@@ -15,8 +13,10 @@ extension TupleMap {
     for index in parts.places where now >= parts.assemblies[index].deadline {
       if parts.assemblies[index].isComplete {
         finish(index, now: now, counters: &counters, into: &changes)
+      } else if let turn = turnOf(index), now < turn {
+        parts.assemblies[index].deadline = turn
       } else if isWorthAsking(index) {
-        parts.assemblies[index].attempts += 1
+        parts.assemblies[index].attempts.fail()
         ask(index, now: now)
       } else {
         parts.end(index)
@@ -27,19 +27,27 @@ extension TupleMap {
     for slot in up { askSummary(slot, at: now) }
   }
 
+  /// Returns until when a value of which nothing has arrived may wait behind others that do.
+  private func turnOf(_ index: Int) -> Instant? {
+    let assembly = parts.assemblies[index]
+    let isUntouched = assembly.isAwaited || Int(assembly.missing) * TupleParts.unit >= assembly.length
+    return isUntouched ? links[Int(assembly.slot)].sendsUntil : nil
+  }
+
   /// Whether a value has retries left, and is still the latest of its key.
   private func isWorthAsking(_ index: Int) -> Bool {
     let assembly = parts.assemblies[index]
-    guard !assembly.isAwaited else { return assembly.attempts < Self.recordAttempts }
-    guard assembly.attempts < Self.partAttempts else { return false }
+    guard !assembly.isAwaited else { return assembly.attempts.count < Self.recordAttempts }
+    guard assembly.attempts.count < Self.partAttempts else { return false }
     let record = parts.record(index)
     return isNews(record, assembly.hash, at: table.find(record.key))
   }
 
   private func ask(_ index: Int, now: Instant) {
-    let attempts = UInt64(parts.assemblies[index].attempts)
+    let timeout = links[Int(parts.assemblies[index].slot)].partTime
     (parts.assemblies[index].owesQuestion, parts.assemblies[index].isSent) = (true, false)
-    parts.assemblies[index].deadline = now + Self.partTime << min(attempts, 4)
+    parts.assemblies[index].deadline =
+      now + parts.assemblies[index].attempts.wait(timeout: timeout, limit: 16 * timeout)
   }
 
   /// When `advanceParts` must be called.
@@ -56,7 +64,7 @@ extension TupleMap {
 
   /// Writes the requests for parts, and for the records of queued versions.
   mutating func writePartsQuestions(_ slot: Int, to writer: inout Writer, now: Instant) {
-    while parts.hasHead(slot) { parts.takeHead(slot, now: now) }
+    while parts.hasHead(slot) { parts.takeHead(slot, deadline: now + links[slot].partTime) }
     for index in parts.places {
       let assembly = parts.assemblies[index]
       guard assembly.owesQuestion, Int(assembly.slot) == slot, writer.remaining >= 1 + 8 + 4 + 32 else {
@@ -192,8 +200,8 @@ extension TupleMap {
     guard hash != 0, let index = parts.find(hash), Int(parts.assemblies[index].slot) == slot else { return }
     guard parts.put(part, bytes, index) else { return }
     noteProgress(of: slot, now: now)
-    parts.assemblies[index].attempts = 0
-    parts.assemblies[index].deadline = now + Self.partTime
+    parts.assemblies[index].attempts.reset()
+    parts.assemblies[index].deadline = now + links[slot].partTime
     if parts.assemblies[index].isComplete {
       finish(index, now: now, counters: &counters, into: &changes)
     } else if isQuestionAnswered(index, part) {

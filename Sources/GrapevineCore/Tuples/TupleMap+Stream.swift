@@ -9,10 +9,10 @@ extension TupleMap {
   /// Asks the neighbour of the present comparison for its whole map.
   mutating func askStream(now: Instant) {
     session.phase = .receiving
-    session.deadline = now + 4 * Self.answerTime
+    session.deadline = now + 4 * links[session.slot].answerTime
     links[session.slot].wantsStream = true
     source = session.slot
-    sourceUntil = now + Self.answerTime
+    sourceUntil = now + links[session.slot].answerTime
   }
 
   /// Begins to send the whole map.
@@ -27,8 +27,8 @@ extension TupleMap {
     guard links[slot].streamNext == 0 else { return }
     guard now >= links[slot].streamAfter else { return askSummary(slot, at: links[slot].streamAfter) }
     // Ever less often: a neighbour that refuses the tuples will still lack them.
-    links[slot].streamAfter = now + (Self.streamInterval / 5) << UInt64(min(links[slot].repeats, 10))
-    if links[slot].repeats < .max { links[slot].repeats += 1 }
+    let pause = Self.streamInterval / 5
+    links[slot].streamAfter = now + links[slot].repeats.next(timeout: pause, limit: 1_024 * pause)
     beginStream(to: slot, counters: &counters)
   }
 
@@ -106,7 +106,7 @@ extension TupleMap {
       writer.write(MessageKind.streamEnd)
       links[slot].owesStreamEnd = false
       // A comparison finds its losses.
-      askSummary(slot, at: now + Self.answerTime / 5)
+      askSummary(slot, at: now + links[slot].answerTime / 5)
     }
     return writer.count > start
   }

@@ -24,23 +24,22 @@ extension TupleMap {
     advanceSession(up: up, now: now, counters: &counters)
     advanceFreeze(now: now)
     dropTombstones(counters: &counters, into: &changes)
-    giveUpAnswers(up, now: now)
+    retrySummaries(up, now: now)
     guard now >= syncAt else { return }
     syncAt = now + jittered(rules.syncInterval.asNanoseconds)
     if table.tombstoneCount > 0 { dropNext = 0 }
     if table.count > 0, let slot = generator.slot(of: up) { askSummary(slot, at: now) }
   }
 
-  /// No longer waits for summaries that were lost or are never sent.
-  private func giveUpAnswers(_ up: SlotSet, now: Instant) {
-    for slot in up {
-      guard links[slot].isAsking, now >= links[slot].answerBy else { continue }
-      links[slot].isAsking = false
+  /// Requests summaries again that were lost or are never sent. A late one still counts as the answer.
+  private func retrySummaries(_ up: SlotSet, now: Instant) {
+    for slot in up where now >= links[slot].answerBy {
       links[slot].answerBy = .never
       // After twice the time, since some neighbours keep no tuples; soon while they may object to this node's clock.
       let isPressing = watch.objectionsUntil != .never && links[slot].clock == nil
-      askSummary(slot, at: now + Self.answerTime << (isPressing ? 0 : UInt64(min(links[slot].repeats, 8))))
-      if links[slot].repeats < .max { links[slot].repeats += 1 }
+      let timeout = links[slot].answerTime
+      askSummary(
+        slot, at: now + links[slot].repeats.next(timeout: timeout, limit: isPressing ? 0 : 256 * timeout))
     }
   }
 

@@ -3,10 +3,6 @@
 // Neighbours of earlier versions request the parts of each value instead, see `TupleMap+Parts.swift`.
 
 extension TupleMap {
-  /// The timeout for the next piece, after which the missing parts are requested. Chosen here: several times
-  /// as long as a full link waits for an acknowledgement.
-  static var pieceTime: Nanoseconds { 250_000_000 }
-
   /// The size of a piece's header, and the shortest piece that is worth one. Chosen here.
   private static var pieceHeader: Int { 1 + 8 + 4 + 4 }
   private static var leastPiece: Int { 64 }
@@ -42,9 +38,9 @@ extension TupleMap {
 
   /// Extends the timeouts after a part was received: the neighbour is slow, but still responds.
   mutating func noteProgress(of slot: Int, now: Instant) {
-    links[slot].sendsUntil = now + Self.pieceTime
+    links[slot].sendsUntil = now + links[slot].pieceTime
     guard session.phase != .idle, session.slot == slot else { return }
-    session.deadline = max(session.deadline, now + Self.answerTime)
+    session.deadline = max(session.deadline, now + links[slot].answerTime)
     session.arrivals += 1
   }
 
@@ -60,8 +56,8 @@ extension TupleMap {
       parts.put(piece, at: offset, index)
     else { return }
     noteProgress(of: slot, now: now)
-    parts.assemblies[index].attempts = 0
-    parts.assemblies[index].deadline = now + Self.pieceTime
+    parts.assemblies[index].attempts.reset()
+    parts.assemblies[index].deadline = now + links[slot].pieceTime
     if parts.assemblies[index].isComplete { finish(index, now: now, counters: &counters, into: &changes) }
   }
 }

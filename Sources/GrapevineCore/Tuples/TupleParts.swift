@@ -10,7 +10,7 @@ struct TupleAssembly: BitwiseCopyable {
   var traits: UInt8 = 0
   var keyLength: UInt8 = 0
   var slot: UInt8 = 0
-  var attempts: UInt8 = 0
+  var attempts = Retry()
   /// Whether the next request is pending.
   var owesQuestion = false
   /// Whether the record was requested by its hash and not yet received.
@@ -131,7 +131,7 @@ struct TupleParts: ~Copyable {
   ///
   /// - Parameter isSent: Whether the neighbour sends it right after the record.
   mutating func want(
-    _ record: TupleRecord, hash: UInt64, length: Int, from slot: Int, isSent: Bool, now: Instant
+    _ record: TupleRecord, hash: UInt64, length: Int, from slot: Int, isSent: Bool, deadline: Instant
   ) {
     let known = find(hash)
     if let known, !assemblies[known].isAwaited { return }
@@ -148,7 +148,7 @@ struct TupleParts: ~Copyable {
     assembly.length = UInt32(truncatingIfNeeded: length)
     assembly.missing = UInt32(truncatingIfNeeded: (length + Self.unit - 1) / Self.unit)
     (assembly.isSent, assembly.owesQuestion) = (isSent, !isSent)
-    assembly.deadline = now + (isSent ? TupleMap.pieceTime : TupleMap.partTime)
+    assembly.deadline = deadline
     places.insert(place)
     assemblies[place] = assembly
     masks.clear(place * words..<(place + 1) * words)
@@ -181,12 +181,12 @@ struct TupleParts: ~Copyable {
 
   /// Assigns a buffer to the first queued version, if it is this link's. Schedules the request for its
   /// record.
-  mutating func takeHead(_ slot: Int, now: Instant) {
+  mutating func takeHead(_ slot: Int, deadline: Instant) {
     guard hasHead(slot), let place = freePlace else { return }
     var assembly = TupleAssembly()
     (assembly.hash, assembly.slot) = (heads[0].hash, heads[0].slot)
     (assembly.isAwaited, assembly.owesQuestion) = (true, true)
-    assembly.deadline = now + TupleMap.partTime
+    assembly.deadline = deadline
     places.insert(place)
     assemblies[place] = assembly
     headsWaiting -= 1

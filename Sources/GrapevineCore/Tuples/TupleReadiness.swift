@@ -56,7 +56,7 @@ extension TupleMap {
     }
     // The member that sends the request leads the comparison, and so learns when it is complete.
     if links[slot].isReady, theirs.flags & TupleSummary.asks != 0 {
-      askSummary(slot, at: now + Self.answerTime / 2)
+      askSummary(slot, at: now + links[slot].answerTime / 2)
     }
   }
 

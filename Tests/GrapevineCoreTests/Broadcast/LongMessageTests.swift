@@ -34,7 +34,7 @@ struct LongMessageTests {
   func noRoundTrip() throws {
     let (world, members) = try cluster(2)
     world.latency = 300 * World.millisecond
-    try world.broadcast(bytes: World.bytes(30_000), from: members[0])
+    try world.broadcast(bytes: World.bytes(11_000), from: members[0])
     world.run(301)
     #expect(members[1].deliveries.count == 1)
   }
@@ -53,8 +53,9 @@ struct LongMessageTests {
       }
     }
     world.settle(sender)
-    #expect(world.sent.count == 26)
-    #expect(world.sent.count { $0.bytes.count == 1_200 } >= 24)
+    #expect(world.run(100) { members[1].deliveries.count == 20 })
+    let lengths = world.sent.filter { $0.source == sender.endpoint }.map(\.bytes.count)
+    #expect(lengths.count == 26 && lengths.count { $0 == 1_200 } >= 24, "\(lengths)")
   }
 
   @Test("a flood of more than the logs hold arrives everywhere", arguments: [1_500, 4_000, 100_000, 262_144])

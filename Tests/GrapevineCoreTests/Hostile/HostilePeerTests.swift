@@ -271,7 +271,7 @@ struct HostilePeerTests {
     }
     let slot = intruder.victim.node.links.slot(of: intruder.endpoint)
     let link = intruder.victim.node.links[try #require(slot)]
-    #expect(link.window.size <= link.window.peerLimit && link.window.size >= 16)
+    #expect((4_800...CongestionWindow.initial).contains(link.path.windowSize))
     try pair.expectHonestTraffic()
   }
 

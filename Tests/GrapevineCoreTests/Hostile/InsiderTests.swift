@@ -67,17 +67,17 @@ struct InsiderTests {
     talker.establish(peerWindow: 1_000, now: start)
     listener.establish(peerWindow: 1_000, now: start)
     for number in 1...100_000 {
-      listener.window.didSend(eliciting: false, now: start)
+      listener.didSendSilent(length: 20)
       talker.didReceive(number: UInt16(truncatingIfNeeded: number), now: start)
       guard talker.received.needsAcknowledgement else { continue }
-      listener.onAcknowledge(highest: talker.received.highest, count: talker.received.count, now: start)
+      _ = listener.onAcknowledge(highest: talker.received.highest, count: talker.received.count, now: start)
       talker.received.didAcknowledge()
     }
-    listener.window.didSend(eliciting: true, now: start)
-    #expect(listener.window.inFlight == 1)
+    listener.didSend(length: 20, hasProbe: false, now: start)
+    #expect(listener.sent.inFlight == 1)
     talker.didReceive(number: UInt16(truncatingIfNeeded: 100_001), now: start)
-    listener.onAcknowledge(highest: talker.received.highest, count: talker.received.count, now: start)
-    #expect(listener.window.inFlight == 0)
+    _ = listener.onAcknowledge(highest: talker.received.highest, count: talker.received.count, now: start)
+    #expect(listener.sent.inFlight == 0)
   }
 
   @Test("the neighbour that came last makes room, not one that was there before")

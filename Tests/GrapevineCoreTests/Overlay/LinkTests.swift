@@ -2,6 +2,23 @@ import Testing
 
 @testable import GrapevineCore
 
+extension Link {
+  /// Sends frames while they are admitted, and returns how many.
+  fileprivate mutating func fill(length: Int, now: Instant) -> Int {
+    var count = 0
+    while admit(.messages, now: now) == .messages {
+      didSend(length: length, hasProbe: wantsProbe(now: now), now: now)
+      count += 1
+    }
+    return count
+  }
+
+  /// Handles a report on all frames up to `highest`, of which so many were lost in all.
+  mutating func report(_ highest: UInt16, lost: UInt16 = 0, now: Instant) {
+    _ = onAcknowledge(highest: highest, count: highest &- lost, now: now)
+  }
+}
+
 @Suite("Link: flow control")
 struct LinkTests {
   private static let start = Instant(nanoseconds: 1_000_000_000)
@@ -10,6 +27,7 @@ struct LinkTests {
   private static func established(window: UInt64 = 1_000) -> Link {
     var link = Link()
     link.establish(peerWindow: window, now: start)
+    link.path.assume(10 * millisecond)
     return link
   }
 
@@ -18,168 +36,141 @@ struct LinkTests {
     arguments: [(0, 16), (16, 16), (17, 17), (16_384, 16_384), (16_385, 16_384), (.max, 16_384)]
       as [(UInt64, Int32)])
   func peerWindow(claimed: UInt64, kept: Int32) {
-    let link = Self.established(window: claimed)
-    #expect(link.window.peerLimit == kept)
-    #expect(link.window.size == min(32, kept))
+    #expect(Self.established(window: claimed).sent.peerLimit == kept)
   }
 
-  @Test("frames under way close the window, and an acknowledgement opens it")
+  @Test("frames in flight close the window, and an acknowledgement opens it")
   func window() {
     var link = Self.established()
-    for sent in 0..<32 {
-      #expect(link.window.mayPush && link.window.inFlight == sent)
-      link.window.didSend(eliciting: true, now: Self.start)
-    }
-    #expect(!link.window.mayPush)
-    link.onAcknowledge(highest: 10, count: 10, now: Self.start + Self.millisecond)
-    #expect(link.window.inFlight == 22 && link.window.mayPush)
-    #expect(link.window.size == 42, "slow start: a frame acknowledged, a frame more")
-    #expect(link.window.roundTrip == Self.millisecond)
-    link.onAcknowledge(highest: 32, count: 32, now: Self.start + 2 * Self.millisecond)
-    #expect(link.window.inFlight == 0)
+    #expect(link.fill(length: 1_172, now: Self.start) == 10)
+    link.report(5, now: Self.start + Self.millisecond)
+    #expect(link.sent.inFlight == 5 && link.path.inFlight == 6_000)
+    #expect(link.path.windowSize == 18_000, "slow start: a byte acknowledged, a byte more")
+    #expect(link.path.roundTrip.mean == Self.millisecond)
+    link.report(10, now: Self.start + 2 * Self.millisecond)
+    #expect(link.sent.inFlight == 0 && link.path.inFlight == 0)
   }
 
-  @Test("a round trip longer than the first patience is measured all the same")
+  @Test("short frames are limited by the other end's buffer, which need not hold those on a long path")
+  func shortFrames() {
+    var link = Self.established(window: 16)
+    #expect(link.fill(length: 20, now: Self.start) == 16)
+    link.path.assume(100 * Self.millisecond)
+    #expect(link.fill(length: 20, now: Self.start) == 48)
+  }
+
+  @Test("a round trip longer than the first timeout is measured all the same")
   func longRoundTrip() {
     var link = Self.established()
-    link.window.didSend(eliciting: true, now: Self.start)
+    link.didSend(length: 100, hasProbe: true, now: Self.start)
     for step in 1...5 as ClosedRange<UInt64> {
-      link.expireFrames(now: Self.start + step * 100 * Self.millisecond)
+      link.didTimeOut(now: Self.start + step * 100 * Self.millisecond)
     }
-    link.onAcknowledge(highest: 1, count: 1, now: Self.start + 540 * Self.millisecond)
-    #expect(link.window.roundTrip == 540 * Self.millisecond)
-    #expect(link.window.retryTime > 1_000 * Self.millisecond)
+    link.report(1, now: Self.start + 540 * Self.millisecond)
+    #expect(link.path.roundTrip.mean == 540 * Self.millisecond && link.probeTime > 1_000 * Self.millisecond)
   }
 
-  /// Sends one frame, long after the last one. Its report comes after so many milliseconds.
-  private static func exchange(_ link: inout Link, _ round: UInt64, milliseconds: UInt64) {
-    let now = start + round * 10_000 * millisecond
-    link.window.didSend(eliciting: true, now: now)
-    link.expireFrames(now: now + min(milliseconds * millisecond, link.window.retryTime))
-    let number = link.window.nextNumber - 1
-    link.onAcknowledge(highest: number, count: number, now: now + milliseconds * millisecond)
-  }
-
-  @Test("a report that comes late because another one was lost does not make a link slow")
+  @Test("only frames with a probe are timed, so a report that has waited does not make a link slow")
   func lateReport() {
     var link = Self.established()
-    for round in 1...40 as ClosedRange<UInt64> {
-      // Also the first one: the next ones put it right.
-      Self.exchange(&link, round, milliseconds: round % 4 == 1 ? 4_000 : 90)
-      if round > 1 { #expect(link.window.retryTime < 300 * Self.millisecond, "\(round)") }
-    }
-  }
-
-  @Test("a path that has become slower is measured anew after some late reports")
-  func slowerPath() {
-    var link = Self.established()
-    for round in 1...20 as ClosedRange<UInt64> { Self.exchange(&link, round, milliseconds: 10) }
-    for round in 21...40 as ClosedRange<UInt64> { Self.exchange(&link, round, milliseconds: 900) }
-    #expect(link.window.roundTrip > 500 * Self.millisecond && link.window.retryTime > 900 * Self.millisecond)
+    link.didSend(length: 100, hasProbe: true, now: Self.start)
+    link.didSend(length: 100, hasProbe: false, now: Self.start + 1)
+    link.report(2, now: Self.start + 4_000 * Self.millisecond)
+    #expect(!link.path.roundTrip.isMeasured && link.path.inFlight == 0)
   }
 
   @Test("frames that elicit nothing are not waited for")
   func silent() {
     var link = Self.established()
-    for _ in 0..<100 { link.window.didSend(eliciting: false, now: Self.start) }
-    #expect(link.window.inFlight == 0 && link.window.mayPush)
-    link.window.didSend(eliciting: true, now: Self.start)
-    #expect(link.window.inFlight == 1)
+    for _ in 0..<100 { link.didSendSilent(length: 20) }
+    #expect(link.sent.inFlight == 0 && link.reportDeadline(delay: 0) == .never)
+    link.didSend(length: 100, hasProbe: false, now: Self.start)
+    #expect(link.sent.inFlight == 1)
   }
 
-  @Test("numbers wrap around at 2^16 without anything under way getting lost")
+  @Test("numbers wrap around at 2^16 without anything in flight getting lost")
   func wrap() {
-    var link = Self.established()
-    var now = Self.start
-    var received: UInt16 = 0
-    for round in 0..<9_000 {
-      for _ in 0..<8 { link.window.didSend(eliciting: true, now: now) }
-      received &+= 8
-      #expect(link.window.inFlight == 8)
+    var (link, now, isRight) = (Self.established(), Self.start, true)
+    for _ in 0..<9_000 {
+      for _ in 0..<8 { link.didSend(length: 1_172, hasProbe: link.wantsProbe(now: now), now: now) }
+      isRight = isRight && link.sent.inFlight == 8
       now = now + Self.millisecond
-      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
-      guard link.window.inFlight == 0, link.window.size >= 32 else {
-        Issue.record("round \(round): \(link.window.inFlight) under way, window \(link.window.size)")
-        return
-      }
+      link.report(link.sent.nextNumber &- 1, now: now)
+      isRight = isRight && link.sent.inFlight == 0 && link.path.inFlight == 0
     }
-    #expect(link.window.size == 1_000, "nothing was lost, so the window grew to what the other end takes")
+    #expect(isRight && link.sent.lossShare == 0 && link.path.roundTrip.mean == Self.millisecond)
   }
 
-  @Test("a loss shrinks the window once a round trip, and not below its least")
-  func loss() {
-    var link = Self.established()
-    var now = Self.start
-    var received: UInt16 = 0
-    for _ in 0..<40 {
-      for _ in 0..<20 { link.window.didSend(eliciting: true, now: now) }
-      received &+= 20
-      now = now + Self.millisecond
-      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
+  @Test("a missing frame is lost after three later ones and a quarter of a round trip, and a late one is not")
+  func thresholds() {
+    var (missing, roundTrip) = (MissingFrames(), RoundTrip())
+    roundTrip.assume(40 * Self.millisecond)
+    func report(lacking: Int, among frames: Int, at milliseconds: UInt64) -> Int {
+      missing.add(lacking, among: frames, roundTrip, now: Self.start + milliseconds * Self.millisecond)
     }
-    let grown = link.window.size
-    #expect(grown > 500)
-    for _ in 0..<20 { link.window.didSend(eliciting: true, now: now) }
-    now = now + 10 * Self.millisecond
-    link.onAcknowledge(highest: link.window.nextNumber &- 11, count: received &+ 5, now: now)
-    #expect(link.window.size == grown * 7 / 10)
-    link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received &+ 10, now: now)
-    #expect(link.window.size == grown * 7 / 10, "one cut a round trip")
-    for _ in 0..<40 {
-      link.window.didSend(eliciting: true, now: now)
-      link.window.didSend(eliciting: true, now: now)
-      now = now + 10 * Self.millisecond
-      received &+= 1
-      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
-    }
-    #expect(link.window.size == 32)
+    #expect(report(lacking: 2, among: 5, at: 0) == 0 && report(lacking: -1, among: 5, at: 9) == 0)
+    #expect(report(lacking: 0, among: 1, at: 10) == 1)
+    #expect(report(lacking: 1, among: 2, at: 100) == 0 && report(lacking: 0, among: 2, at: 139) == 0)
+    #expect(report(lacking: 0, among: 0, at: 140) == 1)
   }
 
-  @Test("silence counts as loss, and lets sending go on")
-  func forgiveness() {
+  @Test("silence leads to probes at doubling intervals, and the window opens with their answer")
+  func silence() {
+    var (link, now, waits) = (Self.established(), Self.start, [UInt64]())
+    _ = link.fill(length: 1_172, now: now)
+    for _ in 0..<3 {
+      waits.append(link.reportDeadline(delay: 0).since(now) / Self.millisecond)
+      now = link.reportDeadline(delay: 0)
+      link.didReceive(number: 1, now: now)
+      link.didTimeOut(now: now)
+      #expect(link.watch.needsProbe && link.admit(.messages, now: now).isEmpty)
+      link.didSend(length: 8, hasProbe: true, now: now)
+    }
+    #expect(waits == [30, 60, 100])
+    link.report(13, lost: 12, now: now + 10 * Self.millisecond)
+    #expect(link.admit(.messages, now: now) == .messages && link.path.inFlight == 0)
+  }
+
+  @Test("a report that a later one has overtaken hides no loss")
+  func overtaken() {
     var link = Self.established()
-    for _ in 0..<32 { link.window.didSend(eliciting: true, now: Self.start) }
-    link.expireFrames(now: Self.start + (link.window.retryTime - 1))
-    #expect(!link.window.mayPush)
-    link.expireFrames(now: Self.start + link.window.retryTime)
-    #expect(link.window.mayPush && link.window.inFlight == 0)
+    for _ in 0..<20 { link.didSend(length: 100, hasProbe: false, now: Self.start) }
+    link.report(10, now: Self.start + 1)
+    let older = link.sent.onReport(highest: 10, count: 9, on: link.path, now: Self.start + 2)
+    #expect(older?.missing == nil)
   }
 
   @Test("reports that cannot be are ignored")
   func implausible() {
     var link = Self.established()
-    for _ in 0..<20 { link.window.didSend(eliciting: true, now: Self.start) }
-    link.onAcknowledge(highest: 10, count: 10, now: Self.start + 1)
-    let (window, roundTrip) = (link.window.size, link.window.roundTrip)
+    for _ in 0..<20 { link.didSend(length: 100, hasProbe: false, now: Self.start) }
+    link.report(10, now: Self.start + 1)
+    let before = (link.path.windowSize, link.path.inFlight)
     // Beyond the last frame sent; older than the last report.
     for highest in [21, 22, 1_000, 0x7fff, 9, 0, 0xffff, 0x8014] as [UInt16] {
-      link.onAcknowledge(highest: highest, count: 500, now: Self.start + 2)
-      #expect(link.window.inFlight == 10 && link.window.size == window && link.window.roundTrip == roundTrip)
+      _ = link.onAcknowledge(highest: highest, count: 500, now: Self.start + 2)
+      #expect(link.sent.inFlight == 10 && (link.path.windowSize, link.path.inFlight) == before)
     }
   }
 
   @Test("whatever is reported, the window stays in its bounds and nothing is negative")
   func anyReports() {
-    var generator = Generator(seed: 12)
-    var link = Self.established()
-    var now = Self.start
+    var (generator, link, now) = (Generator(seed: 12), Self.established(), Self.start)
     for step in 0..<50_000 {
       now = now + UInt64(generator.below(3_000_000))
-      switch generator.below(4) {
-      case 0: link.window.didSend(eliciting: generator.chance(0.7), now: now)
-      case 1: link.expireFrames(now: now)
-      case 2:
-        link.onAcknowledge(
-          highest: link.window.nextNumber &- UInt16(generator.below(40)),
-          count: UInt16(generator.below(65_536)),
-          now: now)
-      default:
-        link.onAcknowledge(
-          highest: UInt16(generator.below(65_536)), count: UInt16(generator.below(65_536)), now: now)
+      let count = UInt16(generator.below(65_536))
+      switch generator.below(5) {
+      case 0: link.didSend(length: generator.below(2_048), hasProbe: generator.chance(0.5), now: now)
+      case 1: link.didSendSilent(length: 20)
+      case 2: link.didTimeOut(now: now)
+      case 3:
+        _ = link.onAcknowledge(
+          highest: link.sent.nextNumber &- UInt16(generator.below(40)), count: count, now: now)
+      default: _ = link.onAcknowledge(highest: UInt16(generator.below(65_536)), count: count, now: now)
       }
-      let isSane = (16...1_000).contains(link.window.size) && (0...65_535).contains(link.window.inFlight)
-      guard isSane else {
-        Issue.record("step \(step): window \(link.window.size), \(link.window.inFlight) under way")
+      guard (4_800...1 << 20).contains(link.path.windowSize), link.sent.isWaiting || link.path.inFlight == 0
+      else {
+        Issue.record("step \(step): window \(link.path.windowSize), \(link.path.inFlight) in flight")
         return
       }
     }

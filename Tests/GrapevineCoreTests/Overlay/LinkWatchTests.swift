@@ -19,11 +19,11 @@ struct LinkWatchTests {
     var now = start
     var received: UInt16 = 0
     for frame in 1...2_000 {
-      link.window.didSend(eliciting: true, now: now)
+      link.didSend(length: 100, hasProbe: false, now: now)
       now = now + millisecond
       if every == 0 || frame % every != 0 { received &+= 1 }
       guard frame % 10 == 0 else { continue }
-      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: received, now: now)
+      _ = link.onAcknowledge(highest: link.sent.nextNumber &- 1, count: received, now: now)
     }
     return link
   }
@@ -46,38 +46,22 @@ struct LinkWatchTests {
   @Test("whatever share is said to be lost, the limit is bounded")
   func extremeLoss() {
     var link = Self.established()
-    link.window.lossShare = .max
+    link.sent.lossShare = .max
     #expect(link.probeLimit >= 5)
-    link.window.lossShare = 65_536
+    link.sent.lossShare = 65_536
     #expect(link.probeLimit == 105)
   }
 
-  @Test("the wait for an answer follows the measured round trip and its deviation, with a floor")
-  func retryTime() {
+  @Test(
+    "a probe has the timeout of the path, and a tenth of a second at least",
+    arguments: [(1, 100), (200, 600)])
+  func probeTime(roundTrip: UInt64, timeout: UInt64) {
     var link = Self.established()
-    #expect(link.window.retryTime == 100 * Self.millisecond)
-    var now = Self.start
-    var count: UInt16 = 0
-    func roundTrip(_ milliseconds: UInt64) {
-      link.window.didSend(eliciting: true, now: now)
-      now = now + milliseconds * Self.millisecond
-      count &+= 1
-      link.onAcknowledge(highest: link.window.nextNumber &- 1, count: count, now: now)
-    }
-    roundTrip(200)
-    #expect(
-      link.window.roundTrip == 200 * Self.millisecond && link.window.deviation == 100 * Self.millisecond)
-    #expect(link.window.retryTime == 600 * Self.millisecond, "RFC 6298 §2.2: R + 4 R/2")
-    for _ in 0..<100 { roundTrip(200) }
-    #expect(
-      (200 * Self.millisecond...210 * Self.millisecond).contains(link.window.retryTime), "no deviation left")
-    for number in 0..<100 { roundTrip(number % 2 == 0 ? 100 : 300) }
-    #expect(link.window.retryTime > 500 * Self.millisecond, "a round trip that varies is waited for longer")
-    for _ in 0..<200 { roundTrip(1) }
-    #expect(link.window.retryTime == 100 * Self.millisecond)
+    link.path.measure(roundTrip * Self.millisecond, now: Self.start)
+    #expect(link.probeTime == timeout * Self.millisecond)
   }
 
-  @Test("a frame from the other end ends the probing")
+  @Test("a frame from the other end ends the probing, and each probe that it missed adds two to the next")
   func answered() {
     var link = Self.established()
     var now = Self.start
@@ -89,7 +73,7 @@ struct LinkWatchTests {
     }
     link.didReceive(number: 1, now: now)
     #expect(link.probes.count == 0 && !link.probes.isPending && link.probes.nextAt == .never)
-    for _ in 0..<5 {
+    for _ in 0..<5 + 2 * 3 {
       link.didProbe(now: now)
       #expect(!link.isGone(now: now), "the last probe has its time too")
       now = link.probes.nextAt
@@ -139,7 +123,7 @@ struct LinkWatchTests {
       drops += members[0].counters.linksDown
       let slot = members[0].node.links.slot(of: members[1].endpoint)
       let link = members[0].node.links[try #require(slot)]
-      #expect(link.phase == .up && (0.1...0.55).contains(Double(link.window.lossShare) / 65_536))
+      #expect(link.phase == .up && (0.1...0.55).contains(Double(link.sent.lossShare) / 65_536))
     }
     #expect(drops <= 4, "\(drops) in 150 minutes")
   }

@@ -100,7 +100,7 @@ struct TransferTests {
     let members = try world.cluster(6)
     let bytes = World.bytes(1_000_000)
     let id = try world.broadcast(large: bytes, from: members[0])
-    world.run(400)
+    #expect(world.run(1_000) { members[3].counters.fragmentsReceived > 100 })
     #expect(world.cancel(id, by: members[3]))
     let others = [members[1], members[2], members[4], members[5]]
     #expect(world.run(30_000) { others.allSatisfy { $0.counters.transfersReceived == 1 } })

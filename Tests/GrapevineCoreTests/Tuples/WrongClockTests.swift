@@ -230,7 +230,9 @@ struct WrongClockTests {
     let members = try world.cluster(3, configuration: configuration)
     let links = members[0].node.tuples.links.count
     // As after many comparisons that found differences.
-    for slot in 0..<links { members[0].node.tuples.links[slot].repeats = 8 }
+    for slot in 0..<links {
+      for _ in 0..<8 { members[0].node.tuples.links[slot].repeats.fail() }
+    }
     members[0].clockError = -Self.hour
     world.isLost = { $0.source == members[0].endpoint }
     world.run(1_000)

@@ -76,7 +76,7 @@ struct TransferVectorTests {
     let hasStarted = sender.start(
       content, try Self.announcement(), routes, now: now, counters: &counters, into: &effects)
     #expect(hasStarted)
-    member.node.links[0].window.lossShare = 6_000
+    member.node.links[0].sent.lossShare = 6_000
     var messages: [[UInt8]] = []
     while messages.count < 100 {
       let next = bytes { _ = sender.writeFragment(0, to: &$0, routes, now: now, counters: &counters) }

@@ -206,7 +206,7 @@ extension Broadcasts {
     let (header, age) = (header(of: entry, count: 1), age(of: entry, for: slot, links, now: now))
     // A byte stays free for the probe that measures the round trip.
     let room =
-      writer.remaining - Self.length(ofAge: age) - (links[slot].path.isDue(now: now) ? 1 : 0)
+      writer.remaining - Self.length(ofAge: age) - (links[slot].wantsProbe(now: now) ? 1 : 0)
       - Slice.overhead(header, length: Int(entry.length), offset: offset)
     guard room > 0 else { return nil }
     let range = offset..<min(end, offset + room)

@@ -41,7 +41,7 @@ extension DirectMessages {
       return
     }
     long.areRequestsDue = true
-    if long.downloads[index].window.isComplete {
+    if long.downloads[index].requests.isComplete {
       complete(index, now: now, counters: &counters, into: &effects)
     }
   }
@@ -54,27 +54,27 @@ extension DirectMessages {
     guard piece * offer.pieceLength < offer.length, bytes.count == offer.bytes(of: piece).count else {
       throw .outOfRange
     }
-    guard long.downloads[index].window.lacks(piece) else { return false }
+    guard long.downloads[index].requests.lacks(piece) else { return false }
     long.downloads[index].store(bytes, at: offer.bytes(of: piece))
     long.downloads[index].deadline = now + patience
-    // One round trip, the most that RFC 8985 §6.2 allows for reordering. Later pieces keep arriving meanwhile.
-    let tolerance = conversations[place].roundTrip == 0 ? usualWait : conversations[place].roundTrip
-    if let sample = long.downloads[index].window.insert(piece, tolerance: tolerance, now: now) {
-      conversations[place].measure(sample)
-    }
+    long.downloads[index].requests.insert(piece, on: &conversations[place].inbound, now: now)
     return true
   }
 
   /// Drops an incomplete message that its sender has withdrawn.
   mutating func onGone(_ upload: UInt64, in place: Int, counters: inout Counters) {
-    guard let index = long.download(upload, in: place), !long.downloads[index].window.isComplete else {
+    guard let index = long.download(upload, in: place), !long.downloads[index].requests.isComplete else {
       return
     }
     drop(index, counters: &counters)
   }
 
   private mutating func drop(_ index: Int, counters: inout Counters) {
-    if !long.downloads.remove(at: index).isDelivered { counters.directIncomplete &+= 1 }
+    let download = long.downloads.remove(at: index)
+    if let place = download.conversation {
+      conversations[place].inbound.forget(bytes: download.requests.bytesInFlight)
+    }
+    if !download.isDelivered { counters.directIncomplete &+= 1 }
   }
 
   /// Delivers a complete message and confirms it. Without room for either, a later check retries.
@@ -111,35 +111,38 @@ extension DirectMessages {
   mutating func writeRequests(
     ownID: UInt64, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
-    for index in long.downloads.indices {
+    let first = long.turn
+    for step in long.downloads.indices {
+      let index = (first + step) % long.downloads.count
       guard let place = long.downloads[index].conversation else { continue }
       guard effects.datagrams.hasRoom else { return false }
       var writer = beginFrame(ownID: ownID, in: effects)
-      writeRequests(of: index, to: &writer, now: now, counters: &counters)
+      writeRequests(of: index, in: place, to: &writer, now: now, counters: &counters)
       if writer.count > Frame.memberHeader {
         finishFrame(&writer, in: place, counters: &counters, into: &effects)
+        long.turn = index + 1
       }
-      long.check(by: min(timeout(of: index, in: place), long.downloads[index].window.nextLoss))
+      let path = conversations[place].inbound
+      long.check(by: long.downloads[index].requests.nextLoss(on: path))
+      if long.downloads[index].requests.hasMore, !path.isPaced(now: now) { long.check(by: path.resumesAt) }
     }
     long.areRequestsDue = false
     return true
   }
 
   private mutating func writeRequests(
-    of index: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    of index: Int, in place: Int, to writer: inout Writer, now: Instant, counters: inout Counters
   ) {
     let share = max(2, long.pieceBudget / long.downloads.count)
+    long.downloads[index].requests.findLosses(on: &conversations[place].inbound, now: now)
     while writer.remaining >= PieceRequest.lengthLimit,
-      let next = long.downloads[index].window.nextRequest(limit: share, now: now)
+      let next = long.downloads[index].requests.nextRequest(
+        limit: share, on: &conversations[place].inbound, now: now)
     {
-      let (upload, held) = (long.downloads[index].offer.upload, long.downloads[index].window.held)
+      let (upload, held) = (long.downloads[index].offer.upload, long.downloads[index].requests.held)
       PieceRequest(upload: upload, held: held, pieces: next.pieces).write(to: &writer)
       if next.isRepeated { counters.directPiecesLost &+= UInt64(next.pieces.count) }
     }
-  }
-
-  private func timeout(of index: Int, in place: Int) -> Instant {
-    long.downloads[index].window.timeout(after: conversations[place].patience(usualWait))
   }
 }
 
@@ -152,22 +155,17 @@ extension DirectMessages {
     for index in long.downloads.indices.reversed() {
       if now >= long.downloads[index].deadline {
         drop(index, counters: &counters)
-      } else if long.downloads[index].window.isComplete {
+      } else if long.downloads[index].requests.isComplete {
         complete(index, now: now, counters: &counters, into: &effects)
       } else if let place = conversation(of: index, members, now: now) {
         if follow(place, members) {
-          retry(index, in: place, now: now)
+          long.areRequestsDue = true
         } else {
           drop(index, counters: &counters)
         }
       }
     }
     if !long.downloads.isEmpty { long.check(by: now + LongMessages.checkInterval) }
-  }
-
-  private mutating func retry(_ index: Int, in place: Int, now: Instant) {
-    if now >= timeout(of: index, in: place) { long.downloads[index].window.timeOut() }
-    long.areRequestsDue = true
   }
 
   /// Returns the conversation with the sender, and begins it when the sender of a broadcast has become known.

@@ -163,6 +163,10 @@ extension DirectMessages {
     for upload in long.uploads where upload.conversation != nil {
       effects.outcomes.append(.failed(upload.token, .gone))
     }
+    for download in long.downloads {
+      guard let place = download.conversation else { continue }
+      conversations[place].inbound.forget(bytes: download.requests.bytesInFlight)
+    }
     (long.uploads, long.pending, long.downloads) = ([], [], [])
     (long.areRequestsDue, long.checkAt) = (false, .never)
   }

@@ -1,7 +1,7 @@
 // The state and the limits of direct messages that are longer than a datagram.
 //
-// The receiver drives a transfer: it requests pieces when it has memory and buffer for them, detects losses and adapts
-// its window. The sender only answers requests, so one copy of a question serves all members.
+// The receiver drives a transfer: it requests pieces when it has memory and buffer for them, detects losses and keeps
+// the path. The sender only answers requests, so one copy of a question serves all members.
 
 /// The bytes of a long message of this node.
 struct Upload {
@@ -32,9 +32,9 @@ struct Download {
   let arrival: DirectArrival
   /// The bytes received with the offer.
   let head: [UInt8]
-  /// The message; only the pieces that `window` holds are initialised.
+  /// The message; only the pieces that `requests` holds are initialised.
   var bytes: [UInt8]
-  var window: PieceWindow
+  var requests: PieceRequests
   /// The conversation with the sender; nil while that member is unknown.
   var conversation: Int?
   var deadline: Instant
@@ -43,7 +43,7 @@ struct Download {
   init(_ offer: Offer, _ arrival: DirectArrival, head: UnsafeRawBufferPointer, deadline: Instant) {
     (self.offer, self.arrival, self.head, self.deadline) = (offer, arrival, Array(head), deadline)
     bytes = [UInt8](unsafeUninitializedCapacity: offer.length) { _, count in count = offer.length }
-    window = PieceWindow(count: offer.pieceCount)
+    requests = PieceRequests(offer)
   }
 
   /// Copies a piece to its position.
@@ -69,6 +69,8 @@ struct LongMessages {
   var downloads: [Download] = []
   /// Whether a download may have pieces to request.
   var areRequestsDue = false
+  /// The download that may request first: those of one sender share a path, and take turns.
+  var turn = 0
   /// When timeouts are checked next.
   var checkAt = Instant.never
 

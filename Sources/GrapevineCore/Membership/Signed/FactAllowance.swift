@@ -18,12 +18,11 @@ struct FactAllowance: ~Copyable {
   private static let links = 64
   private static let strangers = 256
 
-  /// When a source's debt is paid, as in the virtual scheduling algorithm of ITU-T I.371 (annex A).
-  private let debts = FixedTable<UInt64>(rarelyWritten: links + strangers)
+  private let debts = FixedTable<LeakyBucket>(rarelyWritten: links + strangers)
   private let key: SecretKey
 
   /// Its size in bytes.
-  static var bytes: Int { (links + strangers) * MemoryLayout<UInt64>.stride }
+  static var bytes: Int { (links + strangers) * MemoryLayout<LeakyBucket>.stride }
 
   init(key: SecretKey) { self.key = key }
 
@@ -42,17 +41,14 @@ struct FactAllowance: ~Copyable {
   ///
   /// - Returns: False when its debt is too high: the fact must not be checked.
   func pay(_ source: Int, now: Instant) -> Bool {
-    let start = max(debts[source], now.nanoseconds)
-    guard start &- now.nanoseconds < Self.price * UInt64(Self.burst) else { return false }
-    debts[source] = start &+ Self.price
-    return true
+    debts[source].pay(interval: Self.price, burst: UInt64(Self.burst - 1), now: now)
   }
 
   /// Resets the debt of a link that has a new neighbour.
   func clear(slot: Int) {
-    if slot < Self.links, debts[slot] != 0 { debts[slot] = 0 }
+    if slot < Self.links, debts[slot].opensAt(depth: 0) != Instant() { debts[slot] = LeakyBucket() }
   }
 
   /// Refunds a source for a fact that was valid and new.
-  func payBack(_ source: Int) { debts[source] = debts[source] > Self.price ? debts[source] &- Self.price : 0 }
+  func payBack(_ source: Int) { debts[source].refund(Self.price) }
 }

@@ -46,9 +46,8 @@ extension HyParView {
     // A node that leaves has no time for these.
     let isContactsTurn = links.neighbourCount * 2 < target && (links.isLeaving || links.generator.chance(0.5))
     if isContactsTurn, now >= nextContact, let contact = links.freeContact() {
-      nextContact = now + links.jittered(contactBackoff)
-      links.lengthen(
-        &contactBackoff, limit: lonelyLimit(links) ?? (linksWithAll(links) ? 30 : 5) * 1_000_000_000)
+      let limit = lonelyLimit(links) ?? (linksWithAll(links) ? 30 : 5) * 1_000_000_000
+      nextContact = now + links.contactPause(&contactBackoff, limit: limit)
       links.greet(contact, peer: 0, need: need, now: now)
       return
     }
@@ -60,10 +59,9 @@ extension HyParView {
       links.greet(peer.endpoint, peer: peer.id, need: need, now: now)
       return
     }
-    nextConnect = now + links.jittered(contactBackoff)
     // Before the turn passes to the next one: the first contact may have the highest priority.
     let contact = links.freeContact()
-    links.lengthen(&contactBackoff, limit: lonelyLimit(links) ?? 30_000_000_000)
+    nextConnect = now + links.contactPause(&contactBackoff, limit: lonelyLimit(links) ?? 30_000_000_000)
     if let contact,
       !links.up.isEmpty || links.lost.count == 0 || links.generator.chance(0.5)
     {

@@ -35,14 +35,15 @@ struct HyParView: OverlayAlgorithm {
   var hasJoined = false
   var nextConnect = Instant()
   /// The time between two candidates, which grows with each that refuses; and the neighbours counted last.
-  var searchPause = HyParView.connectPause
+  private(set) var searchPause = HyParView.connectPause
+  private var searches = Retry()
   var refusals = 0
   var counted = 0
   var nextContact = Instant()
   var nextDisplacement = Instant()
   var nextShuffle = Instant.never
   var nextExplore = Instant.never
-  var contactBackoff: Nanoseconds
+  var contactBackoff = Retry()
   /// When to ask a contact for a walk, because most known members are down; and how often that was done since.
   var nextRescue = Instant.never
   var rescues = 0
@@ -111,12 +112,12 @@ struct HyParView: OverlayAlgorithm {
     exploreInterval = configuration.exploreInterval.asNanoseconds
     explorePace = Pace(usual: exploreInterval)
     ablations = configuration.ablations
-    contactBackoff = handshakeTimeout
+    contactBackoff.reset()
   }
 
   mutating func open(_ links: inout Links, now: Instant) {
     hasJoined = false
-    contactBackoff = handshakeTimeout
+    contactBackoff.reset()
     nextConnect = now
     nextShuffle = now + links.jittered(shuffleInterval / 4)
     nextExplore = now + links.jittered(exploreInterval)
@@ -124,7 +125,7 @@ struct HyParView: OverlayAlgorithm {
   }
 
   mutating func contactsChanged(now: Instant) {
-    contactBackoff = handshakeTimeout
+    contactBackoff.reset()
     (nextConnect, nextContact) = (min(nextConnect, now), now)
   }
 
@@ -196,8 +197,8 @@ struct HyParView: OverlayAlgorithm {
     counted = links.neighbourCount
     shufflePace.stir()
     tradePace.stir()
-    (searchPause, refusals) = (Self.connectPause, 0)
-    contactBackoff = handshakeTimeout
+    (searchPause, searches, refusals) = (Self.connectPause, Retry(), 0)
+    contactBackoff.reset()
     nextConnect = min(nextConnect, now + Self.connectPause)
     guard viewed(links).count > capacity, let victim = leastWanted(links, except: SlotSet(slot))
     else { return }
@@ -214,12 +215,14 @@ struct HyParView: OverlayAlgorithm {
       let isLastPlace = counted + 1 >= target
       let isSmall = links.passive.count < Self.fewCandidates
       guard refusals > refusalLimit(links, isLastPlace: isLastPlace, isSmall: isSmall) else { return }
-      let limit = isLastPlace || isSmall ? Self.lastPause : Self.handicapPause
-      searchPause = min(max(searchPause * 2, isLastPlace || isSmall ? Self.handicapPause : 0), limit)
+      searchPause =
+        isLastPlace || isSmall
+        ? searches.next(timeout: Self.handicapPause, limit: Self.lastPause)
+        : searches.next(timeout: 2 * Self.connectPause, limit: Self.handicapPause)
       nextConnect = max(nextConnect, now + searchPause)
       return
     }
-    (searchPause, refusals) = (Self.connectPause, 0)
+    (searchPause, searches, refusals) = (Self.connectPause, Retry(), 0)
     nextConnect = min(nextConnect, now + Self.connectPause)
     if links.isLeaving { nextContact = now }
     // Most neighbours are down: perhaps most of the cluster is. Those left can be full of each other and yet few.

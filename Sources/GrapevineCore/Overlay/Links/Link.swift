@@ -1,8 +1,8 @@
 // One neighbour, or one that may become it.
 //
-// A link begins with a handshake. Then its frames are numbered and acknowledged: `SendWindow` limits the frames that are
-// sent, `ReceivedFrames` schedules acknowledgements, and `Pacing` spreads bytes over time. Nothing is retransmitted here: a
-// member learns from digests which messages it lacks, and requests them.
+// A link begins with a handshake. Then its frames are numbered and acknowledged: `SentFrames` and `ReceivedFrames` keep the
+// numbers, and the `Path` decides how fast frames are sent. Nothing is retransmitted here: a member learns from digests which
+// messages it lacks, and requests them.
 
 /// The state of one link slot; all zero when free.
 struct Link: BitwiseCopyable {
@@ -30,18 +30,26 @@ struct Link: BitwiseCopyable {
   var sendKey: UInt64 = 0
   var receiveKey: UInt64 = 0
   var lastHeard = Instant()
-  var window = SendWindow()
-  var path = PathTime()
-  var pacing = Pacing()
+  /// When payload that waits for pacing may be sent.
+  var resumeAt = Instant.never
+  var path = Path()
+  var sent = SentFrames()
+  var watch = ReportWatch()
+  var sizes = SizeWatch()
+  /// Counts the bytes sent on a link with a limit; and the bytes that it has not counted yet.
+  var budget = LeakyBucket()
+  var bytesUncounted: UInt32 = 0
 
   var handshake = LinkHandshake()
   var upSince = Instant()
+  /// The most probes in a row that stayed unanswered though the other end lived, in sixteenths. Each prompt answer removes one.
+  private var missedProbes: UInt8 = 0
   /// The other end's new address, not yet proven, and the first frame sent to it; the port is 0 when it has not moved.
   var nextEndpoint = Endpoint(high: 0, low: 0, port: 0)
   var firstAtNext: UInt16 = 0
   /// Limit the walks that the other end sends, and the tables of members that it compares.
-  var walks = Allowance()
-  var comparisons = Allowance()
+  var walks = LeakyBucket()
+  var comparisons = LeakyBucket()
   /// Only SCAMP uses it.
   var arc = Arc()
 
@@ -56,8 +64,8 @@ struct LinkHandshake: BitwiseCopyable {
   var isContact = false
   /// Whether we began the handshake because a walk ended here.
   var isAdopted = false
-  /// Attempts in the present phase, when the last one was sent, and when the next one is due.
-  var attempts: UInt8 = 0
+  /// Attempts in the present phase, when the first one was sent, and when the next one is due.
+  var attempts = Retry()
   var sentAt = Instant()
   var nextAttempt = Instant()
   var nonce: UInt64 = 0
@@ -129,29 +137,17 @@ extension Link {
   mutating func establish(peerWindow: UInt64, now: Instant) {
     phase = .up
     (upSince, lastHeard) = (now, now)
-    window.open(peerLimit: peerWindow)
+    sent.open(peerLimit: peerWindow)
   }
 
   /// Records a received frame, which also answers all probes.
   mutating func didReceive(number: UInt16, now: Instant) {
     received.add(number)
     lastHeard = now
+    if probes.count > 0 {
+      missedProbes = max(missedProbes - min(1, missedProbes), 16 * min(4, probes.count - 1))
+    }
     probes = Probes()
-  }
-
-  /// Handles the other end's report: the highest number and the count of the frames that it received, both modulo 2^16.
-  mutating func onAcknowledge(highest: UInt16, count: UInt16, now: Instant) {
-    guard window.isPlausible(highest) else { return }
-    let sample = path.onReport(highest, now: now)
-    window.onAcknowledge(highest: highest, count: count, pathSample: sample, now: now)
-  }
-
-  /// Counts the frames in flight as lost when nothing was acknowledged for too long.
-  mutating func expireFrames(now: Instant) {
-    guard now >= window.expiresAt else { return }
-    window.expire(now: now)
-    // Nothing received since: the peer may be down.
-    if now >= lastHeard + window.retryTime { suspect(now: now) }
   }
 
   /// Whether the other end may send one more walk now; counts it.
@@ -168,8 +164,12 @@ extension Link {
   /// Unanswered probes after which the other end is down: as many as make it less likely than about
   /// one in 10,000 that all were lost, both ways, at the measured loss p: 5 + 100 p² stays above
   /// ln 10^-4 / ln(1 - (1-p)²) up to p = 0.5.
+  ///
+  /// The measured loss is often a quarter too low, and unknown for the first dozens of frames. So p has that margin, and each
+  /// probe that was missed lately adds two.
   var probeLimit: UInt64 {
-    Self.leastProbes + (UInt64(window.lossShare) &* UInt64(window.lossShare) &* 100) >> 32
+    let share = min(65_536, UInt64(sent.lossShare) * 5 / 4)
+    return Self.leastProbes + (share &* share &* 100) >> 32 + (UInt64(missedProbes) + 15) / 16 * 2
   }
 
   /// Schedules the first probe.
@@ -177,8 +177,15 @@ extension Link {
     if probes.count == 0 { probes.isPending = true }
   }
 
+  /// The time that the other end has for each probe. The floor is chosen here: five such times outlast the pauses of a busy
+  /// machine.
+  var probeTime: Nanoseconds { max(100_000_000, path.roundTrip.timeout) }
+
   /// Records that a probe was sent.
-  mutating func didProbe(now: Instant) { probes.didSend(timeout: window.retryTime, now: now) }
+  mutating func didProbe(now: Instant) {
+    probes.didSend(timeout: probeTime, now: now)
+    watch.restart(now: now)
+  }
 
   /// Whether the last probe has timed out and no other is left.
   func isGone(now: Instant) -> Bool { UInt64(probes.count) >= probeLimit && now >= probes.nextAt }

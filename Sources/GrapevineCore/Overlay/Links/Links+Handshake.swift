@@ -18,13 +18,19 @@ extension Links {
     return (forward.finish(), backward.finish())
   }
 
-  private func cookie(for endpoint: Endpoint, peer: UInt64, nonce: UInt64, period: UInt64) -> UInt64 {
+  /// The low bits of a cookie hold the time of its CHALLENGE, in units of 2^20 ns. So the responder keeps nothing, and still
+  /// learns the round trip from CONNECT. They wrap around after 68 s, beyond the cookie's lifetime.
+  private static func stamp(_ now: Instant) -> UInt16 { UInt16(truncatingIfNeeded: now.nanoseconds >> 20) }
+
+  private func cookie(for endpoint: Endpoint, peer: UInt64, nonce: UInt64, period: UInt64, stamp: UInt16)
+    -> UInt64
+  {
     var hash = SipHash(key: secret)
     hash.add(endpoint)
     hash.add(peer)
     hash.add(nonce)
-    hash.add(period)
-    return hash.finish()
+    hash.add(period << 16 | UInt64(stamp))
+    return hash.finish() << 16 | UInt64(stamp)
   }
 
   /// Appends one open frame.
@@ -65,7 +71,8 @@ extension Links {
     let period = now.nanoseconds / Self.cookiePeriod
     let challenge = Challenge(
       nonce: hello.nonce, sender: identity,
-      cookie: cookie(for: source, peer: hello.sender, nonce: hello.nonce, period: period))
+      cookie: cookie(
+        for: source, peer: hello.sender, nonce: hello.nonce, period: period, stamp: Self.stamp(now)))
     _ = sendOpen(to: source, counters: &counters, into: &effects) { challenge.write(to: &$0) }
   }
 
@@ -100,7 +107,8 @@ extension Links {
     links[slot].phase = .connecting
     links[slot].handshake.cookie = challenge.cookie
     links[slot].peer = challenge.sender
-    links[slot].handshake.attempts = 0
+    links[slot].path.bound(by: now.since(links[slot].handshake.sentAt))
+    links[slot].handshake.attempts.reset()
     links[slot].handshake.nextAttempt = now
     attempt(slot, now: now, counters: &counters, into: &effects)
   }
@@ -150,7 +158,9 @@ extension Links {
   }
 
   private func proves(_ connect: Connect, _ source: Endpoint, _ period: UInt64) -> Bool {
-    cookie(for: source, peer: connect.sender, nonce: connect.nonce, period: period) == connect.cookie
+    cookie(
+      for: source, peer: connect.sender, nonce: connect.nonce, period: period,
+      stamp: UInt16(truncatingIfNeeded: connect.cookie)) == connect.cookie
   }
 
   /// Accepts the asker as a neighbour.
@@ -174,6 +184,9 @@ extension Links {
     link.sendKey = keys.fromResponder
     link.receiveKey = keys.fromInitiator
     (link.extensions, link.slicedLimit) = (connect.extensions, connect.slicedLimit)
+    // An upper bound: CONNECT may have been sent several times.
+    link.path.bound(
+      by: (Nanoseconds(Self.stamp(now) &- UInt16(truncatingIfNeeded: connect.cookie)) + 1) << 20)
     link.establish(peerWindow: connect.window, now: now)
     links.occupy(slot, with: link)
     didComeUp(slot, counters: &counters, into: &effects)
@@ -249,8 +262,13 @@ extension Links {
     )
     links[slot].sendKey = keys.fromInitiator
     links[slot].receiveKey = keys.fromResponder
-    // The answer to one of several attempts would not show which one it is to.
-    if links[slot].handshake.attempts == 1 { links[slot].path.take(now.since(links[slot].handshake.sentAt)) }
+    // The answer to one of several attempts does not show which one it is to, so its time is only an upper bound.
+    let elapsed = now.since(links[slot].handshake.sentAt)
+    if links[slot].handshake.attempts.count == 1 {
+      links[slot].path.measure(elapsed, now: now)
+    } else {
+      links[slot].path.bound(by: elapsed)
+    }
     links[slot].establish(peerWindow: answer.detail, now: now)
     didComeUp(slot, counters: &counters, into: &effects)
     closeSecondLink(than: slot, now: now, counters: &counters, into: &effects)
@@ -346,7 +364,7 @@ extension Links {
     let isInNeed = link.handshake.isContact && up.isEmpty && !hasOthers
     let usual = configuration.handshakeAttempts
     let limit = hasOthers ? (usual + 1) / 2 : isInNeed ? 2 * usual : usual
-    guard Int(link.handshake.attempts) < limit else {
+    guard Int(link.handshake.attempts.count) < limit else {
       links.free(slot)
       passive.remove(link.endpoint)
       if !link.handshake.isContact, link.peer != 0 {
@@ -367,11 +385,14 @@ extension Links {
         ).write(to: &writer)
       }
     }
-    let wait =
-      configuration.handshakeTimeout.asNanoseconds << UInt64(min(link.handshake.attempts, isInNeed ? 1 : 3))
-    links[slot].handshake.nextAttempt = now + jittered(wait)
+    let timeout = configuration.handshakeTimeout.asNanoseconds
+    let wait = link.handshake.attempts.wait(timeout: timeout, limit: timeout * (isInNeed ? 2 : 8))
+    // The last attempt waits for its answer as long as HELLO took; HELLO itself, as long as the slowest link needs.
+    let last = link.phase == .greeting ? longestRoundTrip : link.path.roundTrip.mean
+    let isLast = Int(link.handshake.attempts.count) + 1 == limit
+    links[slot].handshake.nextAttempt = now + max(jittered(wait), isLast ? last : 0)
     guard sent else { return }
-    links[slot].handshake.attempts += 1
-    links[slot].handshake.sentAt = now
+    if link.handshake.attempts.count == 0 { links[slot].handshake.sentAt = now }
+    links[slot].handshake.attempts.fail()
   }
 }

@@ -29,12 +29,12 @@ extension Links {
     _ slot: Int, to source: Endpoint, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
     let link = links[slot]
-    if link.nextEndpoint == source, Int16(bitPattern: link.window.reportedHighest &- link.firstAtNext) >= 0 {
+    if link.nextEndpoint == source, Int16(bitPattern: link.sent.reportedHighest &- link.firstAtNext) >= 0 {
       links[slot].endpoint = source
       links[slot].nextEndpoint = Endpoint(high: 0, low: 0, port: 0)
       return true
     }
-    if link.nextEndpoint != source { links[slot].firstAtNext = link.window.nextNumber }
+    if link.nextEndpoint != source { links[slot].firstAtNext = link.sent.nextNumber }
     links[slot].nextEndpoint = source
     send(on: slot, to: source, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.probe)

@@ -30,7 +30,10 @@ extension Links {
     switch links[slot].phase {
     case .free: .never
     case .greeting, .connecting: links[slot].handshake.nextAttempt
-    case .up: min(links[slot].window.expiresAt, min(links[slot].probes.nextAt, timeout(of: slot)))
+    case .up:
+      min(
+        links[slot].reportDeadline(delay: acknowledgeDelay), min(links[slot].probes.nextAt, timeout(of: slot))
+      )
     }
   }
 
@@ -51,7 +54,7 @@ extension Links {
       return
     }
     if now >= links[slot].probes.nextAt { links[slot].probes.isPending = true }
-    links[slot].expireFrames(now: now)
+    if now >= links[slot].reportDeadline(delay: acknowledgeDelay) { links[slot].didTimeOut(now: now) }
   }
 
   /// The earliest time at which `advance` has work.
@@ -153,12 +156,12 @@ extension Links {
     }
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].window.nextNumber)
+    writer.write(links[slot].sent.nextNumber)
     body(&self, &writer)
     Frame.finish(&writer, key: links[slot].sendKey)
     effects.datagrams.commit(length: writer.count, to: destination ?? links[slot].endpoint)
-    links[slot].window.didSend(eliciting: false, now: now)
-    links[slot].pacing.bytesUncounted &+= UInt32(truncatingIfNeeded: writer.count + SendingRules.headers)
+    links[slot].didSendSilent(length: writer.count)
+    links[slot].bytesUncounted &+= UInt32(truncatingIfNeeded: writer.count + SendingRules.headers)
     counters.datagramsSent &+= 1
     counters.bytesSent &+= UInt64(writer.count)
   }

@@ -49,7 +49,7 @@ struct Links: ~Copyable {
   /// Members with another version that were reported.
   var otherVersions = KnownStrangers()
   /// Datagrams from unknown addresses that may be looked at.
-  var strays = Allowance()
+  var strays = LeakyBucket()
   /// When the next neighbour is asked whether it lives.
   var watchAt = Instant.never
   /// When all neighbours may be checked again.
@@ -279,12 +279,13 @@ extension Links {
   /// Whether contacts are asked in turn. The addresses of one name may all be dead but one.
   private var takesTurns: Bool { hasManyContacts || areContactsFollowed && contacts.count > 1 }
 
-  /// Doubles the pause between contacts, up to `limit`; where they rotate, each has its turn before, for most
-  /// may be dead, and the one that lives must be found all the same.
-  mutating func lengthen(_ pause: inout Nanoseconds, limit: Nanoseconds) {
+  /// Returns the pause after a contact was asked. It doubles up to `limit`; where contacts rotate, each has its turn before,
+  /// for most may be dead, and the one that lives must be found all the same.
+  mutating func contactPause(_ retry: inout Retry, limit: Nanoseconds) -> Nanoseconds {
+    let pause = jittered(retry.wait(timeout: configuration.handshakeTimeout.asNanoseconds, limit: limit))
     contactsAsked &+= 1
-    guard !takesTurns || Int(contactsAsked) % contacts.count == 0 else { return }
-    pause = min(pause * 2, limit)
+    if !takesTurns || Int(contactsAsked) % contacts.count == 0 { retry.fail() }
+    return pause
   }
 
   /// Remembers members that a peer named, except ourselves, neighbours and unusable addresses.

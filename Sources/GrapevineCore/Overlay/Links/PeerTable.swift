@@ -7,7 +7,7 @@ struct Peer: BitwiseCopyable {
   /// Not to be tried before this.
   var notBefore: Instant
   /// Attempts in vain.
-  var failures: UInt8 = 0
+  var failures = Retry()
 }
 
 /// A bounded set of peers, by endpoint. When it is full, a new peer replaces a random one. So a sender of
@@ -54,9 +54,8 @@ struct PeerTable: ~Copyable {
   /// Records a failed attempt: the next is scheduled later each time, and none after the last.
   mutating func fail(_ endpoint: Endpoint, now: Instant) {
     guard let index = index(of: endpoint) else { return }
-    peers[index].failures += 1
-    guard peers[index].failures < Self.failureLimit else { return remove(endpoint) }
-    peers[index].notBefore = now + Self.firstPause << UInt64(peers[index].failures - 1)
+    peers[index].notBefore = now + peers[index].failures.next(timeout: Self.firstPause)
+    if peers[index].failures.count >= Self.failureLimit { remove(endpoint) }
   }
 
   /// Attempts after which a lost member is forgotten, and the pause behind the first, which doubles. Chosen

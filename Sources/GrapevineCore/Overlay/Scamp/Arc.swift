@@ -16,7 +16,7 @@ struct Arc: BitwiseCopyable {
   /// When the other end's subscription expires; zero when it does not.
   var leaseUntil = Instant()
   /// Limits the errands that the other end sends.
-  var errands = Allowance()
+  var errands = LeakyBucket()
   /// When the other end may subscribe here again.
   var subscribableAt = Instant()
 

@@ -7,7 +7,7 @@
 struct Errand: BitwiseCopyable {
   var message: ScampMessage
   var slot: UInt8
-  var tries: UInt8
+  var repetitions = Retry()
   var number: UInt16
   /// The nonce of the link it was sent on: the slot may be another's by now.
   var link: UInt64
@@ -44,7 +44,7 @@ struct ErrandTable: ~Copyable {
   /// Changes when an errand is due, after it was sent again.
   mutating func repeated(_ index: Int, dueAt: Instant) {
     precondition(index < count, "errand index out of range")
-    errands[index].tries += 1
+    errands[index].repetitions.fail()
     errands[index].dueAt = dueAt
   }
 

@@ -2,7 +2,7 @@
 
 extension Scamp {
   /// Attempts to send a message; with the waits between them they last as long as a dead link is watched.
-  private static var triesLimit: UInt8 { 6 }
+  private static var repetitionLimit: UInt8 { 5 }
 
   /// The errands that a neighbour may send, and the subscriptions of all members together: one each interval, and a
   /// burst at once. Further ones are not confirmed, and are resent later. Chosen here: enough for a cluster that
@@ -23,8 +23,8 @@ extension Scamp {
     let number = links[slot].arc.errandNumber
     links.arcs.errands.add(
       Errand(
-        message: message, slot: UInt8(truncatingIfNeeded: slot), tries: 1, number: number,
-        link: links[slot].handshake.nonce, dueAt: now + links[slot].window.retryTime))
+        message: message, slot: UInt8(truncatingIfNeeded: slot), number: number,
+        link: links[slot].handshake.nonce, dueAt: now + links[slot].probeTime))
     send(message, number: number, on: slot, &links, now: now, counters: &counters, into: &effects)
   }
 
@@ -55,11 +55,12 @@ extension Scamp {
       let isLinked = links.up.contains(slot) && links[slot].handshake.nonce == errand.link
       if isLinked, errand.dueAt > now {
         index += 1
-      } else if isLinked, errand.tries < Self.triesLimit {
-        let wait = links[slot].window.retryTime << UInt64(min(errand.tries, 4))
+      } else if isLinked, errand.repetitions.count < Self.repetitionLimit {
+        let wait = errand.repetitions.wait(
+          timeout: 2 * links[slot].probeTime, limit: 16 * links[slot].probeTime)
         links.arcs.errands.repeated(index, dueAt: now + links.jittered(wait))
         // Perhaps the other end is down, and its DISCONNECT was lost.
-        if errand.tries > 1 { links[slot].suspect(now: now) }
+        if errand.repetitions.count > 0 { links[slot].suspect(now: now) }
         send(
           errand.message, number: errand.number, on: slot, &links, now: now, counters: &counters,
           into: &effects)

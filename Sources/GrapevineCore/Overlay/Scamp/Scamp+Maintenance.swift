@@ -95,9 +95,8 @@ extension Scamp {
   private mutating func seek(
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    nextSeek = now + links.jittered(seekBackoff)
     // At the end: the first contact may have the highest priority.
-    defer { links.lengthen(&seekBackoff, limit: 5_000_000_000) }
+    defer { nextSeek = now + links.contactPause(&seekBackoff, limit: 5_000_000_000) }
     if let slot = links.randomNeighbour() {
       subscribe(at: slot, as: .newcomer, &links, now: now, counters: &counters, into: &effects)
       return

@@ -10,7 +10,7 @@ extension Scamp {
     if purpose == .newcomer {
       provisional = links[slot].endpoint
       adoptableUntil = now + Self.adoptionPatience
-      seekBackoff = handshakeTimeout
+      seekBackoff.reset()
       hold(slot, lease: leaseSeconds, &links, now: now)
       // A CONNECT with `join` implies that its sender holds the receiver.
       if links[slot].handshake.need != .join {

@@ -39,9 +39,9 @@ struct Scamp: OverlayAlgorithm {
   var expiryAt = Instant.never
   /// When links without an arc are closed.
   var sweepAt = Instant.never
-  var seekBackoff: Nanoseconds
+  var seekBackoff = Retry()
   /// Limits the subscriptions of all members together.
-  var subscriptions = Allowance()
+  var subscriptions = LeakyBucket()
 
   /// How long a newcomer waits for its contact to show itself. Chosen here: a walk and a handshake, with
   /// losses.
@@ -60,7 +60,7 @@ struct Scamp: OverlayAlgorithm {
     capacity = configuration.viewCapacity
     exploreInterval = configuration.exploreInterval.asNanoseconds
     handshakeTimeout = configuration.handshakeTimeout.asNanoseconds
-    seekBackoff = handshakeTimeout
+    seekBackoff.reset()
   }
 
   /// Does nothing: subscriptions are sent to contacts by themselves.
@@ -70,14 +70,14 @@ struct Scamp: OverlayAlgorithm {
     links.arcs.errands.removeAll()
     (adoptableUntil, provisional) = (Instant(), .zero)
     (renewAt, expiryAt, sweepAt) = (.never, .never, .never)
-    seekBackoff = handshakeTimeout
+    seekBackoff.reset()
     nextSeek = now
     nextExplore = now + links.jittered(exploreInterval)
     isolatedAt = now + links.jittered(isolationTime)
   }
 
   mutating func contactsChanged(now: Instant) {
-    seekBackoff = handshakeTimeout
+    seekBackoff.reset()
     nextSeek = min(nextSeek, now)
   }
 

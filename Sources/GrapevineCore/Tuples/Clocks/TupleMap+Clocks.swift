@@ -4,10 +4,6 @@
 // one of several.
 
 extension TupleMap {
-  /// The timeout within which a reply measures a neighbour's clock well enough. Chosen here: a small part of
-  /// any `clockSkew` in use.
-  static var clockAnswerTime: Nanoseconds { 1_000_000_000 }
-
   /// Schedules a request from one end of a new link, so that both compare their clocks before a tuple has to
   /// wait for that.
   mutating func compareClocks(_ slot: Int, now: Instant) {
@@ -28,7 +24,8 @@ extension TupleMap {
     }
     summary.flags |= TupleSummary.asksClock
     links[slot].hasAskedClock = true
-    links[slot].clockBy = now + Self.clockAnswerTime
+    // A later reply would measure the clock too roughly.
+    links[slot].clockBy = now + 2 * links[slot].answerTime
   }
 
   /// Handles the clock data in a neighbour's summary.

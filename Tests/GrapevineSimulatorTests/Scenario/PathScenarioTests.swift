@@ -1,0 +1,52 @@
+import Foundation
+import GrapevineCore
+import Testing
+
+@testable import GrapevineSimulator
+
+@Suite("Scenarios of paths: links with a rate, a queue and a delay")
+struct PathScenarioTests {
+  static let names =
+    ((try? FileManager.default.contentsOfDirectory(atPath: Shipped.folder.path + "/paths")) ?? []).sorted()
+
+  private func report(_ text: String) throws -> ScenarioReport {
+    try Shipped.read(Array(text.utf8)).run(seed: 1)
+  }
+
+  @Test func `there are some`() { #expect(Self.names.count >= 8) }
+
+  @Test(arguments: names, 1...3 as ClosedRange<UInt64>)
+  func `each is as expected`(name: String, seed: UInt64) throws {
+    let report = try Shipped.read(try Shipped.bytes("paths/" + name)).run(seed: seed)
+    #expect(report.holds, "\(report.verdicts.filter { !$0.holds })")
+  }
+
+  @Test(arguments: ["access 1 up", "access 1\naccess 1 down"])
+  func `a rate limits either direction, and counts headers`(link: String) throws {
+    let text = "nodes 2\nlatency fixed 1ms\n\(link) 1Mbit/s\nat 0s join 1\nat 1s join\nat 5s send 1000\n"
+    let load = try #require(try report(text).load)
+    #expect(
+      (0.98...1.01).contains(load.goodput * load.overhead / 125_000) && load.overhead > 1.028, "\(load)")
+  }
+
+  @Test func `members behind one link reach each other without it`() throws {
+    let text =
+      "nodes 2\nlatency fixed 1ms\naccess 2 shared up 1Mbit/s\nat 0s join 1\nat 1s join\nat 5s send 1000\n"
+    #expect(try #require(try report(text).load).goodput > 10 * 125_000)
+  }
+
+  @Test func `an upload alone fills its link`() throws {
+    var link = AccessLink()
+    (link.up, link.delay) = (Bandwidth(bytesPerSecond: 1_250_000, queueBytes: 50_000), 20_000_000)
+    let (simulation, end) = (try Simulation(seed: 1), Instant(nanoseconds: 20_000_000_000))
+    let upload = CompetingUpload(from: Site(link), until: end, in: simulation)
+    simulation.run(until: end)
+    #expect((0.93...0.966).contains(Double(upload.bytesDelivered) / 25e6))
+  }
+
+  @Test func `behind a small MTU messages arrive only with smaller datagrams`() throws {
+    let text = "nodes 2\naccess 1 mtu 900\nat 0s join 1\nat 1s join\nat 5s send 10 size 5kB\n"
+    #expect(try !report(text).holds)
+    #expect(try report(text + "datagram-size 872\n").holds)
+  }
+}
