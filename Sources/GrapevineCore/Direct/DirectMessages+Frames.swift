@@ -61,7 +61,7 @@ extension DirectMessages {
     }
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 {
       let place = Int(outgoing[slot].conversation)
-      if outgoing[slot].nextAt <= now {
+      if outgoing[slot].isDue(now: now) {
         guard conversations[place].path.maySend(now: now) else {
           conversations[place].isBlocked = true
           dueAt = min(dueAt, min(conversations[place].path.resumesAt, outgoing[slot].deadline))
@@ -101,7 +101,7 @@ extension DirectMessages {
     let oldest = oldest(of: place)
     for slot in first..<max(first, slotsUsed)
     where outgoing[slot].token != 0 && Int(outgoing[slot].conversation) == place
-      && outgoing[slot].nextAt <= now && outgoing[slot].isLong == isLong
+      && outgoing[slot].isDue(now: now) && outgoing[slot].isLong == isLong
     {
       let needed = SayHeader.overhead - Frame.memberHeader + Int(outgoing[slot].length)
       guard slot == first || writer.remaining >= needed + Self.heardLength else { break }
@@ -323,10 +323,10 @@ extension DirectMessages {
         let ahead = message.number &- floor &- 1
         guard ahead < UInt64(Conversation.width), mask & 1 << ahead != 0 else { continue }
       }
-      guard message.attempts.count > 0 else { continue }
+      guard message.attempts.count > 0 || message.isLetter else { continue }
       if message.attempts.count == 1 {
         once = max(once ?? Instant(), message.sentAt)
-      } else {
+      } else if message.attempts.count > 1 {
         repeated = min(repeated ?? .never, message.sentAt)
       }
       if message.isInFlight {

@@ -33,6 +33,9 @@ struct Outgoing: BitwiseCopyable {
 
   /// The bytes that it uses of a path, with its header.
   var bytes: Int { Int(length) + SayHeader.overhead }
+
+  /// Whether it is to be sent now. After its deadline, it only waits to be reported.
+  func isDue(now: Instant) -> Bool { nextAt <= now && now < deadline }
 }
 
 /// Direct messages, and the questions and receipts that use them.

@@ -1,0 +1,41 @@
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("Path: the window of direct messages")
+struct DirectWindowTests {
+  private let world = World()
+
+  /// Three members, of which the last two reach each other only through the first.
+  private func members() throws -> [Member] {
+    let apart = [World.endpoint(2), World.endpoint(3)]
+    world.isLost = { apart.contains($0.source) && apart.contains($0.destination) }
+    return try world.cluster(3, configuration: World.tuples)
+  }
+
+  private func send(_ count: Int, of length: Int, from sender: Member, to receiver: Member) throws {
+    for _ in 0..<count {
+      _ = try [UInt8](repeating: 7, count: length).withUnsafeBytes {
+        try sender.node.send($0, to: StableID(receiver.node.membership.ownID), now: world.now)
+      }
+    }
+    world.settle(sender)
+  }
+
+  @Test func `letters are confirmed, though the window had no room to send them directly`() throws {
+    let members = try members()
+    try send(1, of: 10, from: members[1], to: members[2])
+    world.run(5_000)
+    try send(14, of: 1_000, from: members[1], to: members[2])
+    world.run(12_000)
+    #expect(members[2].counters.directReceived == 15 && members[1].counters.directFailed == 0)
+  }
+
+  @Test func `messages past their deadline are not sent, and leave nothing in flight`() throws {
+    let members = try members()
+    try send(8, of: 10, from: members[1], to: members[2])
+    let (sender, late) = (members[1], world.now + 60 * World.second)
+    _ = sender.node.flush(now: late, into: &sender.effects)
+    #expect(sender.counters.directResent == 0 && sender.node.direct.conversations[0].path.inFlight == 0)
+  }
+}
