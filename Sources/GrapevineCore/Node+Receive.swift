@@ -87,7 +87,7 @@ extension Node {
     if findings.isMeasured { didMeasure(slot, now: now) }
     if let length = findings.tooLong {
       var notice = Notice(.datagramsTooLong, endpoint: links[slot].endpoint)
-      notice.count = length
+      notice.count = length + configuration.datagramOverhead
       effects.add(notice)
     }
   }

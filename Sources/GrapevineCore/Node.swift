@@ -345,7 +345,7 @@ extension Node {
       transfers.owesControl(slot) && transfers.writeControl(slot, to: &writer, counters: &counters)
     writer.release(MemoryLayout<UInt8>.size)
     if links[slot].probes.isPending || asksFragments {
-      links[slot].didProbe(now: now)
+      links[slot].didProbe(limit: links.linkTimeout, now: now)
     } else if !links[slot].watch.needsProbe, !asksTuples || !links[slot].isUnmeasured(now: now) {
       return false
     }

@@ -6,10 +6,10 @@
 /// The frames to leave out on a link.
 struct CompressionPause: BitwiseCopyable {
   private var left: UInt16 = 0
-  private var length: UInt16 = 0
+  private var attempts: Retry = Retry()
 
   /// The longest pause, in frames. Chosen here: a file that gains nothing costs one attempt in 256 frames.
-  private static var longest: UInt16 { 256 }
+  private static var longest: UInt64 { 256 }
 
   init() {}
 
@@ -21,10 +21,7 @@ struct CompressionPause: BitwiseCopyable {
   }
 
   /// A frame saved too little. The first pause is of one frame, since one row of parity does not predict the next frame.
-  mutating func lengthen() {
-    length = min(Self.longest, max(1, length * 2))
-    left = length
-  }
+  mutating func lengthen() { left = UInt16(attempts.next(timeout: 1, limit: Self.longest)) }
 }
 
 /// The compression of a node; without one it uses no memory, and no link has it.

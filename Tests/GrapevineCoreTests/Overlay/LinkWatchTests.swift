@@ -81,6 +81,18 @@ struct LinkWatchTests {
     #expect(link.isGone(now: now))
   }
 
+  @Test func `on a long path, all probes and the answer to the last one fit into the link's timeout`() {
+    var link = Self.established()
+    for _ in 0..<50 { link.path.measure(1_200 * Self.millisecond, now: Self.start) }
+    var (now, last) = (Self.start, Self.start)
+    while !link.isGone(now: now) {
+      link.didProbe(limit: 5_000 * Self.millisecond, now: now)
+      (last, now) = (now, link.probes.nextAt)
+    }
+    #expect(link.probes.count == 5 && now.since(Self.start) <= 5_000 * Self.millisecond)
+    #expect(now.since(last) > 1_200 * Self.millisecond)
+  }
+
   @Test("a neighbour that dies in silence is found dead after five probes, in about two seconds")
   func idle() throws {
     let world = World()

@@ -177,13 +177,19 @@ extension Link {
     if probes.count == 0 { probes.isPending = true }
   }
 
-  /// The time that the other end has for each probe. The floor is chosen here: five such times outlast the pauses of a busy
-  /// machine.
-  var probeTime: Nanoseconds { max(100_000_000, path.roundTrip.timeout) }
+  /// The least time between probes. Chosen here: five such times outlast the pauses of a busy machine.
+  private static var leastProbeTime: Nanoseconds { 100_000_000 }
+
+  /// The time that the other end has for each probe.
+  var probeTime: Nanoseconds { max(Self.leastProbeTime, path.roundTrip.timeout) }
 
   /// Records that a probe was sent.
-  mutating func didProbe(now: Instant) {
-    probes.didSend(timeout: probeTime, now: now)
+  ///
+  /// - Parameter limit: The time that all probes have together. Where they would need more, they overlap after the first.
+  mutating func didProbe(limit: Nanoseconds = .max, now: Instant) {
+    let isInner = probes.count > 0 && UInt64(probes.count) + 1 < probeLimit
+    let share = (limit - min(limit, 2 * probeTime)) / (probeLimit - 2)
+    probes.didSend(timeout: isInner ? min(probeTime, max(Self.leastProbeTime, share)) : probeTime, now: now)
     watch.restart(now: now)
   }
 
