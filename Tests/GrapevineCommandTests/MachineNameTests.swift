@@ -65,12 +65,18 @@ struct MachineNameTests {
           : (1...3).map { .service(priority: $0, weight: 0, port: 7_000 + $0, host: "vine.example.org") }
       }
       for _ in 0..<6 {
-        let hosts = try (7_001...7_003).map { try UDPTransport(bind: "127.0.0.1:\($0)") }
+        // One raw socket gets all UDP packets in the order in which they arrive, each with its IP header: see raw(7).
+        let packets = socket(AF_INET, Int32(SOCK_RAW.rawValue), Int32(IPPROTO_UDP))
+        defer { close(packets) }
         let agent = try start(["--bind", "127.0.0.1:0", "--join", "srv:_grapevine._udp.example.org"])
-        var list = hosts.map { pollfd(fd: $0.fileDescriptor, events: Int16(POLLIN), revents: 0) }
-        #expect(
-          poll(&list, nfds_t(list.count), 10_000) > 0, "the name server at port \(server.port) was asked")
-        #expect(list.map { $0.revents != 0 } == [true, false, false])
+        var (port, packet) = (0, [UInt8](repeating: 0, count: 24))
+        var readable = pollfd(fd: packets, events: Int16(POLLIN), revents: 0)
+        while !(7_001...7_003).contains(port), poll(&readable, 1, 10_000) > 0,
+          recv(packets, &packet, 24, 0) == 24
+        {
+          port = Int(packet[22]) << 8 | Int(packet[23])
+        }
+        #expect(port == 7_001, "the name server at port \(server.port) was asked")
         agent.terminate()
       }
     }

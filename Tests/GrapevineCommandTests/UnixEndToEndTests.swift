@@ -125,7 +125,7 @@ struct UnixEndToEndTests {
 
   @Test(
     "in a container, a directory of a user that the container does not know is refused as that",
-    .enabled(if: geteuid() == 0 && access("/usr/bin/unshare", X_OK) == 0, "it takes root and unshare(1)"))
+    .enabled(if: mayUnshare("--user", "--map-root-user"), "it takes root and unshare(1)"))
   func container() throws {
     let place = try Place()
     try place.directory.setMode(0o1777)

@@ -78,3 +78,10 @@ public final class PrivateNetwork {
     guard end.code == 0 else { throw Failure(description: "\(command): \(end.error)") }
   }
 }
+
+/// Returns whether this process is root and may run `unshare` with options. Containers often forbid that to root too.
+public func mayUnshare(_ options: String...) -> Bool {
+  let line = (options.isEmpty ? ["--mount"] : options) + ["true"]
+  return geteuid() == 0
+    && (try? RunningProgram(line, program: URL(filePath: "/usr/bin/unshare")))?.finish().code == 0
+}

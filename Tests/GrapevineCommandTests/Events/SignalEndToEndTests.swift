@@ -146,7 +146,7 @@ struct SignalEndToEndTests {
 
   @Test(
     "as the first process of a container it leaves no zombies of others' children",
-    .enabled(if: geteuid() == 0 && access("/usr/bin/unshare", X_OK) == 0, "only root may make containers"))
+    .enabled(if: mayUnshare(), "only root may make containers"))
   func orphans() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("a")

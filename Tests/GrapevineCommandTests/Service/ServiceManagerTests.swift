@@ -100,7 +100,7 @@ struct ServiceManagerTests {
   #if os(Linux)
     @Test(
       "with the variables of the unit, nothing but the agent itself writes to the log",
-      .enabled(if: geteuid() == 0 && access("/usr/bin/unshare", X_OK) == 0, "only root may mount"))
+      .enabled(if: mayUnshare(), "only root may mount"))
     func systemLog() throws {
       let unit = try String(
         contentsOf: Repository.root.appending(path: "Debian/grapevine.service"), encoding: .utf8)

@@ -167,7 +167,7 @@ struct SettingsFileTests {
   #if os(Linux)
     @Test(
       "a key that was mounted for the agent may be readable to others there, another file may not",
-      .enabled(if: geteuid() == 0 && access("/usr/bin/unshare", X_OK) == 0, "only root may mount"),
+      .enabled(if: mayUnshare(), "only root may mount"),
       arguments: [true, false])
     func mounted(isReadOnly: Bool) throws {
       #expect(try RunningProgram(["keygen", directory.file("keys")]).finish().code == 0)

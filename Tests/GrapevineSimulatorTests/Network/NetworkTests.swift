@@ -35,12 +35,12 @@ struct NetworkTests {
     let before = (total(simulation, \.datagramsSent), total(simulation, \.datagramsReceived))
     change(&simulation.model)
     let payload = [UInt8](repeating: 7, count: 1_000)
-    for step in 0..<8_000 {
+    for step in 0..<16_000 {
       simulation.at(Self.second(10) + UInt64(step) * 1_000_000) {
         _ = $0.broadcast(payload, from: step % 2, level: .bestEffort)
       }
     }
-    simulation.run(until: Self.second(19))
+    simulation.run(until: Self.second(27))
     let sent = total(simulation, \.datagramsSent) - before.0
     #expect(sent > 8_000)
     return (total(simulation, \.datagramsReceived) - before.1) / sent
