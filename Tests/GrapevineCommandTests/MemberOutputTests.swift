@@ -162,6 +162,10 @@ struct MemberOutputTests {
     for (line, text) in [
       (["--name", ""], "--name has 0 bytes; it must have 1 to 64"),
       (["--name", "\(long)"], "--name has 300 bytes; it must have 1 to 64"),
+      (
+        ["--datagram-size", "541", "--keys", "k", "--identity", "i"],
+        "--datagram-size must be at least 542 with --keys and --identity"
+      ),
       (["--tag", "x"], "--tag: found \"x\"; a tag is KEY=VALUE"),
       (["--tag", "=x"], "--tag: found \"=x\"; a tag is KEY=VALUE"),
       (["--tag", "x=", "--tag", "x=1"], "--tag: found \"x\" twice; each key is allowed once"),

@@ -220,6 +220,12 @@ struct AgentOptions: Sendable {
           "--identity is empty; it must be a file that 'grapevine keygen --identity' made")
       }
       identityFile = try Self.secret("--identity", arguments)
+      // The longest signed statement needs the least datagram for itself.
+      let least = 512 + SealedFrame.overhead
+      guard !arguments.has("--keys") || node.core.datagramLimit >= least else {
+        throw AgentCommand.table.failure(
+          "--datagram-size must be at least \(least) with --keys and --identity")
+      }
     }
     guard arguments.has("--keys") else {
       guard !arguments.has("--plaintext") else {
