@@ -225,19 +225,26 @@ extension Broadcasts {
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !streams[place].isIncomplete {
       becomeIncomplete(place, seenBy: slot, links, now: now)
-    } else if streams[place].floor > run.floorBefore {
-      let isAnswered = streams[place].floor >= streams[place].requestedThrough
-      didProgress(place, isAnswered: isAnswered, from: slot, links, now: now)
+      return
     }
+    let (through, isFirst) = (streams[place].requestedThrough, streams[place].floor > run.floorBefore)
+    guard isFirst || run.hasNew && run.header.first <= through else { return }
+    let isAnswered = max(streams[place].floor, run.header.first <= through ? run.last : 0) >= through
+    didProgress(place, isFirst: isFirst, isAnswered: isAnswered, from: slot, links, now: now)
   }
 
-  /// Postpones the next request, because requested messages arrive. After the last of them, the rest is requested at once.
+  /// Postpones the next request, because requested messages arrive. They are sent in order, so after the last of them, the
+  /// rest is requested at once.
+  ///
+  /// - Parameter isFirst: Whether the first missing message is among them.
   mutating func didProgress(
-    _ place: Int, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
+    _ place: Int, isFirst: Bool, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
   ) {
-    streams[place].requests.reset()
-    streams[place].unsuppliedSince = Instant()
-    streams[place].missingSince = now
+    if isFirst {
+      streams[place].requests.reset()
+      (streams[place].unsuppliedSince, streams[place].missingSince) = (Instant(), now)
+    }
+    guard !streams[place].isRequestCut else { return }
     scheduleRequest(
       place, at: now + (isAnswered ? requestGrace(slot, links) : answerTime(slot, links, now: now)))
   }
@@ -265,7 +272,7 @@ extension Broadcasts {
   mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
-    streams[place].isRequestDue = false
+    streams[place].isRequestCut = false
     streams[place].requests.reset()
     streams[place].unsuppliedSince = Instant()
     streams[place].missingSince = now

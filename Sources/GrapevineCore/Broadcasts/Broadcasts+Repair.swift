@@ -258,6 +258,12 @@ extension Broadcasts {
   ) -> GivenUpMessages? {
     let supply = supply(of: place, links)
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
+    let asked = Int(streams[place].requestSlot)
+    if streams[place].isRequestCut, supply.holders.contains(asked) {
+      request(place, from: asked, timeout: answerTime(asked, links, now: now), now: now)
+      return nil
+    }
+    streams[place].isRequestCut = false
     let hasHope = !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
@@ -280,9 +286,7 @@ extension Broadcasts {
     let lost = giveUp(
       place, supply, isNewcomer: mayBeHistory, links, now: now, counters: &counters, into: &effects)
     let others = supply.hopefuls | supply.others
-    if !others.isEmpty, streams[place].floor < streams[place].knownHigh {
-      ask(others, place, links, now: now)
-    }
+    if lost == nil, !others.isEmpty { ask(others, place, links, now: now) }
     return lost
   }
 
@@ -305,11 +309,14 @@ extension Broadcasts {
     if strategy == .plumtree, !links.configuration.ablations.contains(.grafts) {
       tree.graft(slot)
     }
-    streams[place].requestSlot = UInt8(slot)
     pace.didMiss(losesFrames: links[slot].sent.losesFrames, now: now)
     let timeout = answerTime(slot, links, now: now)
-    streams[place].requestAt =
-      now + streams[place].requests.next(timeout: timeout, limit: min(16 * timeout, Path.longestWait))
+    let wait = streams[place].requests.next(timeout: timeout, limit: min(16 * timeout, Path.longestWait))
+    request(place, from: slot, timeout: wait, now: now)
+  }
+
+  private mutating func request(_ place: Int, from slot: Int, timeout: Nanoseconds, now: Instant) {
+    (streams[place].requestSlot, streams[place].requestAt) = (UInt8(slot), now + timeout)
     streams[place].isRequestDue = true
     hasten(slot, to: now)
     states[slot].askedAt = now

@@ -15,19 +15,27 @@ extension Broadcasts {
       streams[place].isRequestDue = false
       let limit = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
-      let holesThrough = asksBytes ? writeSlicesWanted(place, to: &writer) : 0
-      let through = writeRequest(place, limit: limit, omitsPartials: asksBytes, to: &writer)
+      let after = streams[place].isRequestCut ? streams[place].requestedThrough : 0
+      let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, to: &writer) : 0
+      let (through, isCut) = writeRequest(
+        place, after: after, limit: limit, omitsPartials: asksBytes, to: &writer)
       streams[place].requestedThrough = max(holesThrough, through)
+      streams[place].isRequestCut = isCut
+      if isCut { scheduleRequest(place, at: now + requestGrace(slot, links)) }
       counters.requestsSent &+= 1
     }
   }
 
-  /// Writes a request for up to `limit` whole messages, and returns the last number in it.
-  private func writeRequest(_ place: Int, limit: UInt64, omitsPartials: Bool, to writer: inout Writer)
-    -> UInt64
+  /// Writes a request for up to `limit` whole messages.
+  ///
+  /// - Returns: The last number in it, and whether it has as many ranges as a request may have.
+  private func writeRequest(
+    _ place: Int, after: UInt64, limit: UInt64, omitsPartials: Bool, to writer: inout Writer
+  )
+    -> (through: UInt64, isCut: Bool)
   {
-    let floor = streams[place].floor
-    guard writer.remaining >= Self.requestRoom else { return floor }
+    let floor = max(after, streams[place].floor)
+    guard writer.remaining >= Self.requestRoom else { return (floor, false) }
     writer.write(MessageKind.request)
     writer.write(streams[place].origin)
     writer.writeVariable(floor)
@@ -44,7 +52,7 @@ extension Broadcasts {
       ranges += 1
     }
     writer.overwrite(at: countAt, with: ranges)
-    return position
+    return (position, left > 0 && ranges == UInt8(DigestEntry.rangesLimit))
   }
 
   /// Returns the next range of missing messages; optionally only of those without any slice here.

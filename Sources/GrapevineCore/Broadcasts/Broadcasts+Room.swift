@@ -292,11 +292,14 @@ extension Broadcasts {
   /// Whether a neighbour that holds others back may still do so; it is not waited for after the limit.
   ///
   /// Members that forward a message wait an eighth less for each hop that it travelled, and half as long at least. The
-  /// member before them, which waits meanwhile, then sees them continue in time.
+  /// member before them, which waits meanwhile, then sees them continue in time. Nobody waits for the origin, so it
+  /// adds the time of some repairs on a long path.
   func isWorthWaitingFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
     if states[slot].blockingSince == Instant() { states[slot].blockingSince = now }
     let longest = links.configuration.stallLimit.asNanoseconds
-    let limit = longest - longest / 8 * UInt64(min(hops, 4))
+    let limit =
+      hops == 0
+      ? longest + 6 * links[slot].path.roundTrip.least : longest - longest / 8 * UInt64(min(hops, 4))
     guard now >= states[slot].blockingSince + limit else { return true }
     states[slot].isLagging = true
     return false

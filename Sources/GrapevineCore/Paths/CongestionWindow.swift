@@ -20,6 +20,8 @@ struct CongestionWindow: BitwiseCopyable {
   private var untested: Int = 0
   /// The size before the last cut, less the bytes that were lost since.
   private var passed: Int = 0
+  /// Half of the size before the last cut. A window that fell lower, as in an outage, doubles up to it (RFC 5681 §3.1).
+  private var threshold: Int = 0
 
   /// The bytes that count as one datagram: the least that QUIC requires of a path (RFC 9000 §14).
   static var datagram: Int { 1_200 }
@@ -69,6 +71,8 @@ struct CongestionWindow: BitwiseCopyable {
   ) {
     // Paths that share a queue also share the floor of four datagrams, but each keeps one.
     let floor = max(Self.datagram, 4 * Self.datagram / sharers)
+    // Frames count as lost only with a later report. After a pause, that may be long after the cut that they caused.
+    if outcome.lost > 0, outcome.missedAt < recoveryEnd, now >= recoveryEnd { return }
     guard outcome.lost == 0 || !Self.hasQueue(roundTrip) else {
       return cut(for: outcome, floor: floor, roundTrip, now: now)
     }
@@ -80,21 +84,25 @@ struct CongestionWindow: BitwiseCopyable {
     {
     case .none:
       guard isUsed, untested == 0 else { return }
-      size = min(size + growth(for: outcome.bytes, sharers: sharers, roundTrip, now: now), Self.greatest)
+      let arrived = outcome.bytes - outcome.bytes * outcome.missing / max(1, outcome.count)
+      size = min(size + growth(for: arrived, sharers: sharers, roundTrip, now: now), Self.greatest)
     case .suspicious(let share):
-      (untested, passed, size) = (size, size, min(size, max(floor, Int(Float(size) * (1 - share)) / 2)))
+      (untested, passed, size) = (size, size, min(size, max(floor, Self.part(of: size, less: share) / 2)))
       recover(roundTrip, now: now)
     case .ambient:
       (size, untested) = (untested, 0)
     case .caused(let share):
       let before = max(untested, size)
-      let kept = Int(Float(before) * (1 - share) * 15 / 16)
+      let kept = Self.part(of: before, less: share) * 15 / 16
       (size, untested, isStarting, quietSince) = (min(before, max(floor, kept)), 0, false, now)
-      passed = size
+      (passed, threshold) = (size, before / 2)
       recover(roundTrip, now: now)
       losses.begin(after: recoveryEnd.since(now), now: now)
     }
   }
+
+  /// Returns the part of a window that passed, but half at least: an outage says nothing about the path's rate.
+  private static func part(of size: Int, less share: Float) -> Int { Int(Float(size) * max(0.5, 1 - share)) }
 
   /// Shrinks the window after losses in a queue.
   ///
@@ -102,7 +110,7 @@ struct CongestionWindow: BitwiseCopyable {
   /// CUBIC's (RFC 9438 §4.6). It never stays above what has passed.
   private mutating func cut(for outcome: Path.Outcome, floor: Int, _ roundTrip: RoundTrip, now: Instant) {
     if now >= recoveryEnd {
-      passed = size
+      (passed, threshold) = (size, size / 2)
       let drained = Int(UInt64(size) &* roundTrip.least / (roundTrip.least &+ roundTrip.queueing))
       size = min(size, max(floor, drained, size * 7 / 10))
       recover(roundTrip, now: now)
@@ -120,7 +128,7 @@ struct CongestionWindow: BitwiseCopyable {
   /// Returns the bytes by which the window grows for so many that have arrived.
   private mutating func growth(for bytes: Int, sharers: Int, _ roundTrip: RoundTrip, now: Instant) -> Int {
     let queueing = roundTrip.queueing
-    if isStarting, queueing <= RoundTrip.greatestNoise { return bytes }
+    if isStarting || size < threshold, queueing <= RoundTrip.greatestNoise { return bytes }
     // A datagram in each round trip. Paths that share a queue divide that by n², and so take what one would (RFC 6356 §3).
     // Small windows grow by less: TCP then suffers timeouts (RFC 5348 §3.1), and its bursts overflow a queue before ours do.
     let divisor = max(size * sharers, Self.modest) * sharers

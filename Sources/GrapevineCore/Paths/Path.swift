@@ -17,8 +17,11 @@ struct Path: BitwiseCopyable {
   struct Outcome {
     var bytes: Int
     var count: Int
-    /// Those of them that count as lost.
+    /// Those of them that have not arrived, and the datagrams that count as lost from now on.
+    var missing: Int = 0
     var lost: Int = 0
+    /// When those were missed, if that was earlier.
+    var missedAt: Instant = .never
   }
 
   /// The bytes of IPv4 and UDP that each datagram adds (RFC 791 §3.1, RFC 768).

@@ -9,6 +9,8 @@ struct Stream: BitwiseCopyable {
   var isIncomplete = false
   /// Whether a request for missing messages is pending.
   var isRequestDue = false
+  /// Whether the last request had no room for all ranges. The next one continues it, without waiting for the answer.
+  var isRequestCut = false
   /// Whether an earlier run of this node received messages of it that lie beyond the window; see `RecalledRanges`.
   var hasRecalled = false
   /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones

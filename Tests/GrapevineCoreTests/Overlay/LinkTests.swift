@@ -106,7 +106,7 @@ struct LinkTests {
     var (missing, roundTrip) = (MissingFrames(), RoundTrip())
     roundTrip.assume(40 * Self.millisecond)
     func report(lacking: Int, among frames: Int, at milliseconds: UInt64) -> Int {
-      missing.add(lacking, among: frames, roundTrip, now: Self.start + milliseconds * Self.millisecond)
+      missing.add(lacking, among: frames, roundTrip, now: Self.start + milliseconds * Self.millisecond).lost
     }
     #expect(report(lacking: 2, among: 5, at: 0) == 0 && report(lacking: -1, among: 5, at: 9) == 0)
     #expect(report(lacking: 0, among: 1, at: 10) == 1)

@@ -10,7 +10,9 @@ struct DirectWindowTests {
   private func members() throws -> [Member] {
     let apart = [World.endpoint(2), World.endpoint(3)]
     world.isLost = { apart.contains($0.source) && apart.contains($0.destination) }
-    return try world.cluster(3, configuration: World.tuples)
+    var configuration = World.tuples
+    configuration.logBytes = 1 << 20
+    return try world.cluster(3, configuration: configuration)
   }
 
   private func send(_ count: Int, of length: Int, from sender: Member, to receiver: Member) throws {
@@ -26,7 +28,23 @@ struct DirectWindowTests {
     let members = try members()
     try send(1, of: 10, from: members[1], to: members[2])
     world.run(5_000)
+    // The windows of the links grow, so that the receiver gets all letters in one step, and confirms them once.
+    for _ in 0..<200 { try world.broadcast(String(repeating: "x", count: 1_000), from: members[1]) }
+    world.run(500)
+    var held: [Packet] = []
+    world.route = { packet in
+      guard packet.destination == members[2].endpoint else { return packet }
+      held.append(packet)
+      return nil
+    }
     try send(14, of: 1_000, from: members[1], to: members[2])
+    world.run(10)
+    world.route = { $0 }
+    for packet in held {
+      members[2].node.receive(
+        packet.bytes.span.bytes, from: packet.source, now: world.now, into: &members[2].effects)
+    }
+    world.settle(members[2])
     world.run(12_000)
     #expect(members[2].counters.directReceived == 15 && members[1].counters.directFailed == 0)
   }

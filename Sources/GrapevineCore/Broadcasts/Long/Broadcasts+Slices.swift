@@ -113,7 +113,7 @@ extension Broadcasts {
       becomeIncomplete(place, seenBy: slot, links, now: now)
     } else if isNew, sequence == streams[place].floor &+ 1 {
       let isAnswered = slice.isLast && sequence >= streams[place].requestedThrough
-      didProgress(place, isAnswered: isAnswered, from: slot, links, now: now)
+      didProgress(place, isFirst: true, isAnswered: isAnswered, from: slot, links, now: now)
     }
   }
 

@@ -10,6 +10,8 @@ struct MissingFrames: BitwiseCopyable {
   private var suspected: Int32 = 0
   private var later: Int32 = 0
   private var since: Instant = Instant()
+  /// When a report last lacked frames, and when one last lacked suspected ones.
+  private var missedAt: (any: Instant, suspected: Instant) = (Instant(), Instant())
 
   /// RFC 9002 §6.1.1.
   private static var packetThreshold: Int32 { 3 }
@@ -18,16 +20,20 @@ struct MissingFrames: BitwiseCopyable {
 
   init() {}
 
-  /// Handles a report that lacks `missing` more frames than the one before, and returns how many are lost now.
-  mutating func add(_ missing: Int, among frames: Int, _ roundTrip: RoundTrip, now: Instant) -> Int {
+  /// Handles a report that lacks `missing` more frames than the one before, and returns how many are lost now, and when the last
+  /// of these was missed.
+  mutating func add(_ missing: Int, among frames: Int, _ roundTrip: RoundTrip, now: Instant) -> (
+    lost: Int, missedAt: Instant
+  ) {
+    if missing > 0 { missedAt.any = now }
     count = max(-Self.credit, count &+ Int32(truncatingIfNeeded: missing))
     suspected = min(suspected, count)
     later = min(Self.packetThreshold, later &+ Int32(truncatingIfNeeded: frames))
     let wait = later < Self.packetThreshold ? roundTrip.mean : roundTrip.reordering
-    guard suspected <= 0 || now >= since + wait else { return 0 }
-    let lost = max(0, suspected)
+    guard suspected <= 0 || now >= since + wait else { return (0, now) }
+    let (lost, lastMissed) = (max(0, suspected), missedAt.suspected)
     count -= lost
-    (suspected, later, since) = (count, 0, now)
-    return Int(lost)
+    (suspected, later, since, missedAt.suspected) = (count, 0, now, missedAt.any)
+    return (Int(lost), lastMissed)
   }
 }

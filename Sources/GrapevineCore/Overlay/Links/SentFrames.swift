@@ -125,8 +125,10 @@ struct SentFrames: BitwiseCopyable {
     let lacked = frames - Int(count &- reportedCount)
     (reportedHighest, reportedCount) = (highest, count)
     noteLoss(of: lacked, among: frames)
-    let lost = missing.add(lacked, among: frames, path.roundTrip, now: now)
-    let outcome = Path.Outcome(bytes: release(through: highest, of: path.inFlight), count: frames, lost: lost)
+    let (lost, missedAt) = missing.add(lacked, among: frames, path.roundTrip, now: now)
+    let outcome = Path.Outcome(
+      bytes: release(through: highest, of: path.inFlight), count: frames,
+      missing: min(max(0, lacked), frames), lost: lost, missedAt: missedAt)
     let sample = takeSample(highest, isComplete: lacked <= 0, now: now)
     return Report(frames: frames, missing: lacked, outcome: outcome, sample: sample)
   }
