@@ -32,6 +32,10 @@ func config(_ name: String) -> String? {
   #endif
 }
 
+/// What the examples depend on. SwiftPM recompiles a target only when a module that it lists has changed, and an example that
+/// keeps an old layout of the core's types crashes.
+let library: [Target.Dependency] = ["Grapevine", "GrapevineCore"]
+
 let package = Package(
   name: "grapevine",
   platforms: [.macOS(.v26)],
@@ -210,14 +214,15 @@ let package = Package(
       path: "Laboratory/GrapevineBenchmarks", swiftSettings: settings),
 
     // Programs to copy. They are built as a user's are, without the settings above.
-    .executableTarget(name: "Hello", dependencies: ["Grapevine"], path: "Examples/Hello"),
-    .executableTarget(name: "Chat", dependencies: ["Grapevine"], path: "Examples/Chat"),
-    .executableTarget(name: "Services", dependencies: ["Grapevine"], path: "Examples/Services"),
-    .executableTarget(name: "Settings", dependencies: ["Grapevine"], path: "Examples/Settings"),
-    .executableTarget(name: "CacheServer", dependencies: ["GrapevineServer"], path: "Examples/CacheServer"),
+    .executableTarget(name: "Hello", dependencies: library, path: "Examples/Hello"),
+    .executableTarget(name: "Chat", dependencies: library, path: "Examples/Chat"),
+    .executableTarget(name: "Services", dependencies: library, path: "Examples/Services"),
+    .executableTarget(name: "Settings", dependencies: library, path: "Examples/Settings"),
     .executableTarget(
-      name: "Workers", dependencies: ["Grapevine", "GrapevineActors"], path: "Examples/Workers"),
-    .executableTarget(name: "OwnLoop", dependencies: ["Grapevine"], path: "Examples/OwnLoop"),
+      name: "CacheServer", dependencies: library + ["GrapevineServer"], path: "Examples/CacheServer"),
+    .executableTarget(
+      name: "Workers", dependencies: library + ["GrapevineActors"], path: "Examples/Workers"),
+    .executableTarget(name: "OwnLoop", dependencies: library, path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.
     .target(
