@@ -23,6 +23,8 @@ struct ControlClient {
   var isBlocked = false
   /// Whether its answer may be long-running. It does not count against the limit of ordinary clients then.
   var isLong = false
+  /// Whether its request may wait for room in the node.
+  var isWrite: Bool = false
   /// Whether it may read nothing for as long as it likes.
   var mayPause = false
   /// When the client is dropped unless it has sent its request or read some more by then.

@@ -28,6 +28,9 @@ struct ControlRequest: Sendable {
   /// Writes the answer. An error is sent to the client.
   var answer: @Sendable (_ call: ControlCall, _ answer: ControlAnswer) async throws -> Void
 
+  /// Whether it may wait for room in the node: all with a value, and those that remove something.
+  var isWrite: Bool { valueLength != nil || ["tuple-remove", "forget"].contains(name) }
+
   /// A request with words and a value of any bytes.
   static func ofBytes(
     _ name: String, usage: String, valueLength: (@Sendable (_ words: [[UInt8]]) throws -> Int)? = nil,

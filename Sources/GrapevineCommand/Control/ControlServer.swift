@@ -10,7 +10,7 @@ import GrapevineTransport
 
 /// Serves the clients of one control socket.
 actor ControlServer {
-  /// Ordinary clients at once; those with long answers count separately. Chosen here.
+  /// Clients that write at once, and as many that read; those with long answers count separately. Chosen here.
   static let clientLimit = 16
   /// Clients at once that have not sent a whole line. Chosen here: more than start together.
   static let newcomerLimit = 256
@@ -250,7 +250,7 @@ extension ControlServer {
       }
       guard let stop else { return }
       clients[id]?.incoming = []
-      guard hasRoom || isForWatchers(line) else {
+      guard hasRoom(for: line) else {
         clients[id]?.held = line + part[stop...]
         return
       }
@@ -260,19 +260,22 @@ extension ControlServer {
     takeValue(id, part)
   }
 
-  /// Whether one more can be answered now.
-  private var hasRoom: Bool { clients.values.count(where: { $0.isBusy }) < Self.clientLimit }
-
-  /// Whether a line asks for a long answer, for which there is a limit of its own.
-  private func isForWatchers(_ line: [UInt8]) -> Bool {
-    guard let name = ControlLine.words(of: line)?.first else { return false }
-    return requests.contains { $0.isLong && $0.valueLength == nil && $0.name.utf8.elementsEqual(name) }
+  /// Whether the request at the start of some bytes can be answered now. Writes that wait for the node keep no read out, and
+  /// long answers have a limit of their own.
+  private func hasRoom(for bytes: [UInt8]) -> Bool {
+    let name =
+      ControlLine.words(of: bytes.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") })?.first
+      ?? []
+    let request = requests.first { $0.name.utf8.elementsEqual(name) }
+    if let request, request.isLong, request.valueLength == nil { return true }
+    let isWrite = request?.isWrite ?? false
+    return clients.values.count { $0.isBusy && $0.isWrite == isWrite } < Self.clientLimit
   }
 
   /// Continues requests that waited for others, in the order in which their clients connected.
   private func takeHeld() {
     for id in clients.filter({ $0.value.held != nil }).keys.sorted() {
-      guard hasRoom, let bytes = clients[id]?.held else { return }
+      guard let bytes = clients[id]?.held, hasRoom(for: bytes) else { continue }
       clients[id]?.held = nil
       takeBytes(id, bytes[...])
     }
@@ -294,6 +297,7 @@ extension ControlServer {
       refuse(id, "unknown request \(quoted(String(decoding: name, as: UTF8.self))); allowed are \(known)")
       return drop(id)
     }
+    clients[id]?.isWrite = request.isWrite
     guard let valueLength = request.valueLength else { return begin(id, request, ControlCall(words: words)) }
     do {
       clients[id]?.announced = (request, words, try valueLength(words))

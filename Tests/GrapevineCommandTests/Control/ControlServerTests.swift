@@ -198,6 +198,19 @@ struct ControlServerTests {
     await served.end()
   }
 
+  @Test("writes that wait keep no read out")
+  func waitingWrites() async throws {
+    var write = Self.quiet
+    (write.name, write.isLong) = ("tuple-remove", false)
+    let served = try await Served([Self.echo, write])
+    let writers = try (0..<ControlServer.clientLimit).map { _ in try TestClient(served.path) }
+    for writer in writers { writer.write(Array("tuple-remove\n".utf8)) }
+    for writer in writers { #expect(writer.nextBytes().contains("end")) }
+    #expect(try served.ask("echo here\n") == "{\"words\":\"here\"}\n")
+    for writer in writers { writer.close() }
+    await served.end()
+  }
+
   /// A watch that tells nothing.
   static let quiet: ControlRequest = {
     var request = ControlRequest(name: "quiet", usage: "quiet") { _, answer in
