@@ -57,6 +57,16 @@ groups:
           description: "It was away, or too slow, for longer than the others keep messages."
           action: "Find 'gap' in the agent's log: it names the sender and the numbers. Have the sender send them again if they matter."
 
+      - alert: GrapevineMemberSlow
+        expr: max by (job) (grapevine_slow_members) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A member of {{ $labels.job }} is too slow for the messages of the others."
+          description: "Its program reads slowly, or its link is too thin. Senders wait for it, or it misses messages."
+          action: "Run 'grapevine info' on any member: it names the slow one. Speed it up, or give all agents --leave-slow-after."
+
       - alert: GrapevineAgentSlow
         expr: grapevine_local_health > 0
         for: 5m

@@ -2,7 +2,7 @@
 
 /// A set of kinds of messages. No `OptionSet`: its generic operations are slow in debug builds.
 struct Agenda: Equatable {
-  private var bits: UInt8 = 0
+  private var bits: UInt16 = 0
 
   static var none: Agenda { Agenda() }
   static var acknowledgement: Agenda { Agenda(bits: 1) }
@@ -12,21 +12,28 @@ struct Agenda: Equatable {
   /// A short control message, such as a probe, a PRUNE, a receipt or a request.
   static var control: Agenda { Agenda(bits: 8) }
 
-  /// Broadcasts. The kinds of payload follow in the order of their priority.
-  static var messages: Agenda { Agenda(bits: 16) }
-  /// Tuples that neighbours lack, and what comparisons of maps need. Writes of tuples are messages.
+  /// A digest, a request, a PRUNE or a GRAFT of the system lane.
+  static var systemControl: Agenda { Agenda(bits: 256) }
+
+  /// Broadcasts of both lanes, and those of the system lane. The kinds of payload follow in the order of their priority.
+  static var messages: Agenda { Agenda(bits: 16 | 128) }
+  static var applicationMessages: Agenda { Agenda(bits: 16) }
+  static var systemMessages: Agenda { Agenda(bits: 128) }
+  /// Tuples that neighbours lack, and what comparisons of maps need. Writes of tuples are broadcasts.
   static var tuples: Agenda { Agenda(bits: 32) }
   /// Fragments of large messages.
   static var fragments: Agenda { Agenda(bits: 64) }
 
+  /// All of the system lane.
+  static var system: Agenda { Agenda(bits: 128 | 256) }
   /// Messages and tuples: the payload that may use the whole window.
-  static var records: Agenda { Agenda(bits: 16 | 32) }
-  static var payload: Agenda { Agenda(bits: 16 | 32 | 64) }
+  static var records: Agenda { Agenda(bits: 16 | 32 | 128) }
+  static var payload: Agenda { Agenda(bits: 16 | 32 | 64 | 128) }
 
   var isEmpty: Bool { bits == 0 }
 
-  /// The first kind of these; of payload, that with the highest priority.
-  var first: Agenda { Agenda(bits: bits & (~bits &+ 1)) }
+  /// Of kinds of payload, that with the highest priority.
+  var first: Agenda { has(.messages) ? .messages : Agenda(bits: bits & (~bits &+ 1)) }
 
   /// Whether any of some kinds is in the set.
   @inline(__always)

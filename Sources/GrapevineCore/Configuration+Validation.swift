@@ -53,6 +53,7 @@ extension Configuration {
       ("shuffleInterval", shuffleInterval), ("exploreInterval", exploreInterval),
       ("gapPatience", gapPatience),
       ("stallLimit", stallLimit), ("leaveTimeout", leaveTimeout),
+      ("slowMemberLimit", slowMemberLimit ?? stallLimit),
     ] where value < .milliseconds(1) || value > .seconds(1_000_000) {
       throw ConfigurationError(description: "\(name) is \(value); it must be between 1 ms and 10^6 s")
     }

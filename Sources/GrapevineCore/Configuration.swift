@@ -177,6 +177,12 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 5 s, chosen here: as long as `linkTimeout`.
   public var stallLimit = Duration.seconds(5)
 
+  /// How long senders wait for a member that stays more than two seconds behind their messages. After that it is left
+  /// behind, and reports gaps once the logs have moved on. Give all members the same value.
+  ///
+  /// Default: nil, as in earlier releases: they wait for as long as it makes progress.
+  public var slowMemberLimit: Duration?
+
   /// The silence after which a neighbour may be sent a keepalive. Idle neighbours alternate in sending them.
   ///
   /// Default: 1 s, the protocol period of SWIM's implementations (Lifeguard, arXiv 1707.00788 §V).
@@ -340,7 +346,7 @@ extension Configuration {
   var extensions: Extensions {
     Extensions([.ages, .urgency, .lateAcknowledgements])
       .union(tellsCoordinates ? .coordinates : []).union(compression != nil ? .compression : [])
-      .union(slicedLimit > 0 ? .slices : [])
+      .union(slicedLimit > 0 ? .slices : []).union(hasLanes ? .lanes : [])
   }
 
   /// Whether the node considers distances between members.

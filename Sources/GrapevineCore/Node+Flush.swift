@@ -52,6 +52,16 @@ extension Node {
   /// datagram to itself. Chosen here: a quarter.
   var newsShare: Int { configuration.datagramLimit / 4 }
 
+  /// Begins a frame in the next datagram of the buffer, with an acknowledgement if one is pending.
+  @inline(__always)
+  func beginFrame(_ slot: Int, in effects: borrowing Effects) -> Writer {
+    var writer = Writer(effects.datagrams.nextDatagram())
+    Frame.begin(Frame.link, in: &writer)
+    writer.write(links[slot].sent.nextNumber)
+    if links[slot].received.needsAcknowledgement { writeAcknowledgement(slot, to: &writer) }
+    return writer
+  }
+
   /// Completes a frame and queues it for the driver.
   @inline(__always)
   mutating func finishFrame(
@@ -62,6 +72,9 @@ extension Node {
     effects.datagrams.commit(length: writer.count, to: links[slot].endpoint)
     if eliciting {
       links[slot].didSend(length: writer.count, hasProbe: hasProbe, now: now)
+      links[slot].watch.expectsLateReports =
+        links[slot].extensions.contains(.lateAcknowledgements)
+        && (broadcasts.pace.isSteady(now: now) || lane.broadcasts.pace.isSteady(now: now))
       links.awaiting.insert(slot)
     } else {
       links[slot].didSendSilent(length: writer.count)

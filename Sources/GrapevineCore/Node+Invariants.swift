@@ -18,7 +18,10 @@ extension Node {
     guard lifecycle != .destroyed else { return }
     try checkDeadlines(now: now)
     try checkLinkSets()
-    try checkBroadcastSums()
+    try checkSums(of: broadcasts)
+    try checkSums(of: lane.broadcasts)
+    try require(
+      lane.isAwake || !configuration.hasLanes || lane.nextDeadline == .never, "a lane with work is awake")
     try checkTransferSums()
   }
 
@@ -54,7 +57,7 @@ extension Node {
     try require((compression.links & down).isEmpty, "links with compression are up")
   }
 
-  private func checkBroadcastSums() throws(BrokenInvariant) {
+  private func checkSums(of broadcasts: borrowing Broadcasts) throws(BrokenInvariant) {
     var (logged, needed, incomplete, count): (UInt64, UInt64, Int, Int) = (0, 0, 0, 0)
     for place in 0..<broadcasts.streams.placesUsed {
       let stream = broadcasts.streams[place]

@@ -83,6 +83,8 @@ extension Node {
       links.isLeaving = true
       broadcasts.handOverRumours(links)
       broadcasts.askForConfirmation(links, now: now)
+      lane.broadcasts.askForConfirmation(links, now: now)
+      lane.wake()
       membership.leave(now: now, counters: &counters, into: &effects)
       handover.start(links, progress: handoverProgress, now: now)
       phaseDeadline = handover.deadline
@@ -104,6 +106,7 @@ extension Node {
   /// Notifies the node that the application accepts deliveries again after `Effects.deliveries` was full.
   public mutating func resumeDelivery(now: Instant) {
     broadcasts.resumeRequests(now: now)
+    lane.broadcasts.resumeRequests(now: now)
     order.resume(now: now)
     transfers.resumeDelivery(now: now)
   }
@@ -144,7 +147,7 @@ extension Node {
 
   private mutating func finishLeaving(now: Instant, into effects: inout Effects) {
     let isHandedOver =
-      broadcasts.isHandedOver(links) && isInherited(now: now) && membership.hasTold(links.up)
+      broadcasts.isHandedOver(to: links.up) && isInherited(now: now) && membership.hasTold(links.up)
       && transfers.isHandedOver(routes, heirs: heirs)
     if phaseDeadline != .never { phaseDeadline = handoverDeadline(now: now) }
     let isOver = now >= phaseDeadline || phaseDeadline == .never
@@ -166,8 +169,8 @@ extension Node {
   /// Neighbours that leave too may disconnect before they have forwarded a message, and a full member drops its youngest
   /// neighbours for newcomers. Then another neighbour is looked for.
   private func isInherited(now: Instant) -> Bool {
-    guard !heirs.isEmpty || mayHaveOthers(now: now) else { return true }
-    return broadcasts.isInherited(by: heirs, now: now)
+    guard !heirs.isEmpty || mayHaveOthers(now: now) else { return isLaneHandedOver(heirs: nil, now: now) }
+    return broadcasts.isInherited(by: heirs, now: now) && isLaneHandedOver(heirs: heirs, now: now)
   }
 
   /// The links to members that stay.

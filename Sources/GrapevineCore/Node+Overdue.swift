@@ -4,14 +4,14 @@
 package struct OverdueSteps {
   /// A part of a node that has deadlines.
   fileprivate enum Part: Int, CaseIterable {
-    case links, fragments, overlay, membership, direct, transfers, broadcasts, order, tuples
+    case links, fragments, overlay, membership, direct, transfers, broadcasts, lane, order, tuples
 
     /// The steps in a row that it may ask for at once. Chosen here: order and tuples work in slices. The others ask for
     /// another step when one part has made work for another, and needed ten at most in all tests and campaigns.
     var limit: Int { self == .order || self == .tuples ? 1_000 : 16 }
   }
 
-  private var counts: InlineArray<9, Int> = InlineArray(repeating: 0)
+  private var counts: InlineArray<10, Int> = InlineArray(repeating: 0)
 
   package init() {}
 
@@ -41,6 +41,7 @@ extension Node {
     case .direct: directDeadline
     case .transfers: transfers.nextDeadline
     case .broadcasts: broadcasts.nextDeadline
+    case .lane: limits.isHolding ? .never : lane.nextDeadline
     case .order: order.nextDeadline
     case .tuples: tuples.deadline(up: links.up)
     }

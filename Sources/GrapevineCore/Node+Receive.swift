@@ -104,7 +104,9 @@ extension Node {
   @inline(__always)
   private func acknowledgeDelay(_ slot: Int, now: Instant) -> Nanoseconds {
     links[slot].extensions.contains(.lateAcknowledgements) && transfers.occupied.isEmpty
-      ? broadcasts.pace.acknowledgeDelay(now: now) : links.acknowledgeDelay
+      ? max(
+        broadcasts.pace.acknowledgeDelay(now: now),
+        lane.isAwake ? lane.broadcasts.pace.acknowledgeDelay(now: now) : 0) : links.acknowledgeDelay
   }
 
   /// Reads and handles one message of a link frame.

@@ -73,10 +73,15 @@ extension Node {
       $0.map { $0.phase != .complete && $0.phase != .ended } ?? false
     }
     backlog.heldBack = order.held.count
-    backlog.isHandedOver = broadcasts.isHandedOver(links) && transfers.isHandedOver(routes)
+    backlog.isHandedOver =
+      broadcasts.isHandedOver(to: links.up) && lane.broadcasts.isHandedOver(to: lane.links)
+      && transfers.isHandedOver(routes)
     backlog.linksAtLimit = limits.isOn ? ((limits.held | limits.heldControl) & links.up).count : 0
     return backlog
   }
+
+  /// The number of times that a broadcast of the application's lane found no room.
+  package var refusedBroadcasts: UInt64 { broadcasts.refusals }
 
   /// The entries of tables that are in use now.
   package var tableUse: TableUse {

@@ -20,6 +20,7 @@ extension Node {
       transfers.advance(routes, now: now, counters: &counters, into: &effects)
     }
     if now >= broadcasts.nextDeadline { advanceBroadcasts(now: now, into: &effects) }
+    if lane.isAwake { advanceLane(now: now, into: &effects) }
     if order.isAwake(now: now) {
       order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
     }
@@ -35,7 +36,7 @@ extension Node {
     deadline = min(deadline, min(membership.nextDeadline, tuples.deadline(up: links.up)))
     deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
-    deadline = min(deadline, phaseDeadline)
+    deadline = min(deadline, min(phaseDeadline, lane.isAwake ? lane.nextDeadline : .never))
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {
@@ -72,6 +73,7 @@ extension Node {
   mutating func agenda(_ slot: Int, now: Instant) -> Agenda {
     var agenda = hasRareTimers ? timers(slot).due(at: now) : usualTimers(slot).due(at: now)
     agenda |= broadcasts.pending(on: slot, links)
+    if lane.isAwake { agenda |= lane.agenda(slot, links, now: now) }
     agenda |= tuples.pending(on: slot, now: now)
     if membership.hasNews(for: slot, now: now) { agenda |= .news }
     if links[slot].probes.isPending || links[slot].watch.needsProbe || direct.receipts.owesControl(slot)

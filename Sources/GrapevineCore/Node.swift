@@ -7,6 +7,7 @@
 // - Neighbours (HyParView): a few links to members chosen by chance; where one breaks, another member replaces it.
 // - Broadcasts (Plumtree): messages travel along a tree of these links. Neighbours announce what they hold, and request what
 //   they miss.
+// - The system lane: the same again, for the broadcasts of the nodes themselves.
 // - Order: a message waits until those before it are delivered.
 // - Members (SWIM, Lifeguard): each member probes others in turn, and a silent one has time to object before it counts
 //   as failed.
@@ -66,6 +67,7 @@ public struct Node: ~Copyable {
   var links: Links
   var overlay: TimedOverlay
   var broadcasts: Broadcasts
+  var lane: SystemLane
   var order: OrderKeeper
   var membership: Membership
   var tuples: TupleMap
@@ -75,6 +77,7 @@ public struct Node: ~Copyable {
   var coordinates: Coordinates
   var compression: LinkCompression
   var strangers = KnownStrangers()
+  var slowReports: SlowMembers = SlowMembers()
   var limits: SendingLimits
   var phaseDeadline = Instant.never
   var handover = HandoverTimer()
@@ -107,6 +110,7 @@ public struct Node: ~Copyable {
       identity: identity, configuration: configuration, seed: generator.next(), receiveWindow: receiveWindow)
     overlay = TimedOverlay(configuration.overlayAlgorithm)
     broadcasts = Broadcasts(identity: identity, configuration: configuration, seed: generator.next())
+    lane = SystemLane(identity: identity, configuration: configuration, seed: seed ^ 0x6c61_6e65)
     order = OrderKeeper(identity: identity, configuration: configuration, seed: seed ^ 0x746f_7069_6373)
     membership = Membership(
       identity: identity, configuration: configuration, advertised: advertised, seed: generator.next())
@@ -124,7 +128,7 @@ public struct Node: ~Copyable {
   static func bytes(_ configuration: Configuration) -> Int {
     let parts = [
       Links.bytes, Broadcasts.bytes, OrderKeeper.bytes, Membership.bytes, TupleMap.bytes,
-      DirectMessages.bytes,
+      DirectMessages.bytes, SystemLane.bytes,
       Transfers.bytes, Regions.bytes, Coordinates.bytes, LinkCompression.bytes,
     ]
     return parts.reduce(0) { $0 + $1(configuration) }
@@ -150,6 +154,7 @@ extension Node {
       for slot in changes.down {
         known.remove(slot)
         broadcasts.linkDown(slot, others: known, links, now: now)
+        lane.linkDown(slot, others: known, links, now: now)
         membership.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now, up: links.up)
         tuples.linkDown(slot, now: now, up: links.up)
         direct.receipts.linkDown(slot, now: now)
@@ -160,7 +165,9 @@ extension Node {
       if !changes.down.isEmpty { overlay.algorithm.linkLost(&links, now: now) }
       for slot in changes.up {
         broadcasts.linkUp(slot, links, now: now)
+        lane.linkUp(slot, links, isFirst: lifecycle == .joining, now: now)
         if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
+        if lifecycle == .leaving, lane.links.contains(slot) { lane.broadcasts.handOver(to: slot, now: now) }
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
@@ -190,13 +197,14 @@ extension Node {
     switch kind {
     case MessageKind.acknowledge:
       try onAcknowledge(slot, from: &cursor, now: now, into: &effects)
-    case MessageKind.digest, MessageKind.digestAsking:
-      try broadcasts.onDigest(
-        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, links, now: now,
-        counters: &counters)
-    case MessageKind.request:
-      try broadcasts.onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
-      return true
+    case MessageKind.digest, MessageKind.digestAsking, MessageKind.request, MessageKind.prune,
+      MessageKind.graft:
+      if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
+      return try broadcasts.onControl(kind, from: slot, &cursor, links, now: now, counters: &counters)
+    case MessageKind.lane:
+      return try onLane(slot, from: &cursor, now: now, into: &effects)
+    case MessageKind.waiting:
+      broadcasts.slowness.onWaiting(slot)
     case MessageKind.slicesWanted:
       try broadcasts.onSlicesWanted(from: slot, cursor: &cursor, links, now: now, counters: &counters)
       return true
@@ -204,10 +212,6 @@ extension Node {
       links[slot].received.acknowledgeProbe(now: now)
     case MessageKind.coordinates:
       try onCoordinates(slot, from: &cursor)
-    case MessageKind.prune:
-      broadcasts.onPrune(slot, now: now)
-    case MessageKind.graft:
-      broadcasts.tree.onGraft(slot)
     case MessageKind.rumourFeedback, MessageKind.rumourPull:
       try broadcasts.onRumourWord(kind, from: slot, &cursor)
     case MessageKind.overlay:
@@ -249,18 +253,28 @@ extension Node {
       return onOrdered(payload, run, now: now, into: &effects)
     case SystemMessage.transfers:
       return onAnnouncement(payload, run, now: now, into: &effects)
-    case SystemMessage.calls:
-      onCall(payload, run, now: now, into: &effects)
-      return true
-    case SystemMessage.forget:
-      onForget(payload, now: now, into: &effects)
-      return true
+    default:
+      return handOnNodeMessage(payload, run, now: now, into: &effects)
+    }
+  }
+
+  /// The same for the kinds that travel on the system lane.
+  mutating func handOnNodeMessage(
+    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
+  ) -> Bool {
+    let age = run.arrival.sentAt.age(at: now)
+    switch payload[1] {
+    case SystemMessage.calls: onCall(payload, run, age: age, now: now, into: &effects)
+    case SystemMessage.forget: onForget(payload, now: now, into: &effects)
+    case SystemMessage.shared: lane.sharing.didHear(age: age, now: now)
+    case SystemMessage.slow: onSlow(payload, age: age, now: now, into: &effects)
     default:
       tuples.writers.fill(membership.table)
       return tuples.onBroadcast(
-        payload, origin: run.header.origin, age: run.arrival.sentAt.age(at: now), from: run.slot,
+        payload, origin: run.header.origin, age: age, from: run.slot,
         now: now, counters: &counters, into: &effects.changes)
     }
+    return true
   }
 }
 
@@ -270,18 +284,15 @@ extension Node {
   ///
   /// - Returns: Whether a frame was written.
   mutating func writeFrame(
-    _ slot: Int, _ agenda: Agenda, now: Instant, into effects: inout Effects
+    _ slot: Int, _ all: Agenda, now: Instant, into effects: inout Effects
   ) -> Bool {
-    var writer = Writer(effects.datagrams.nextDatagram())
-    Frame.begin(Frame.link, in: &writer)
-    writer.write(links[slot].sent.nextNumber)
-    if links[slot].received.needsAcknowledgement { writeAcknowledgement(slot, to: &writer) }
+    if all.has(.system), writeLaneFrame(slot, all, now: now, into: &effects) { return true }
+    let agenda = all - .system
+    var writer = beginFrame(slot, in: effects)
     var hasProbe = agenda.has(.control) && writeControl(slot, to: &writer, now: now)
     var isRequest = false
     if agenda.has(.digest) {
-      let before = writer.count
-      broadcasts.writeRequests(slot, to: &writer, links, now: now, counters: &counters)
-      isRequest = writer.count > before
+      isRequest = broadcasts.writeRequests(slot, to: &writer, links, now: now, counters: &counters)
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     var elicits = hasProbe || isRequest
@@ -321,11 +332,7 @@ extension Node {
       coordinates.write(slot, to: &writer, now: now)
     }
     guard writer.count > Frame.linkHeader else { return false }
-    if elicits {
-      hasProbe = hasProbe || addProbe(slot, isRequest: isRequest, to: &writer, now: now)
-      links[slot].watch.expectsLateReports =
-        links[slot].extensions.contains(.lateAcknowledgements) && broadcasts.pace.isSteady(now: now)
-    }
+    if elicits { hasProbe = hasProbe || addProbe(slot, isRequest: isRequest, to: &writer, now: now) }
     if isBulky { compression.compress(slot, &writer, counters: &counters) }
     finishFrame(slot, &writer, eliciting: elicits, hasProbe: hasProbe, now: now, into: &effects)
     return true
@@ -338,6 +345,7 @@ extension Node {
     // For the probe, which follows messages that may fill the rest.
     writer.reserve(MemoryLayout<UInt8>.size)
     broadcasts.tree.write(slot, to: &writer, counters: &counters)
+    broadcasts.slowness.writeWaiting(slot, to: &writer)
     broadcasts.writeRumourControl(slot, to: &writer, counters: &counters)
     if direct.receipts.owesControl(slot) { direct.receipts.write(slot, to: &writer) }
     let asksTuples = tuples.owesControl(slot, now: now) && tuples.writeControl(slot, to: &writer, now: now)

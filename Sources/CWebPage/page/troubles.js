@@ -54,7 +54,7 @@ export function troubles(cluster) {
   if (time !== null && !counters.some((entry) => Math.abs(entry.time - time) < KNOWN)) {
     return [{ level: "left", text: "Nothing is known of this moment: the page's server did not run." }];
   }
-  const kinds = [lost, silent, failures, ended, disputed, unknown, suspects, distances, backlog, growth, losses];
+  const kinds = [lost, silent, failures, ended, disputed, unknown, suspects, slow, distances, backlog, growth, losses];
   return [...kinds, syncing, health, unlinked, alone].flatMap((find) => find(cluster));
 }
 
@@ -216,6 +216,17 @@ function suspects(cluster) {
   const [have, live] = list.length === 1 ? ["has", "it still lives"] : ["have", "they still live"];
   const text = `${names(list)} ${have} not been heard for a while. The others ask whether ${live}.`;
   return [{ level: "suspect", text, members: list, status: "suspect" }];
+}
+
+function slow({ agent, time }) {
+  const kinds = [
+    ["slow", "Senders wait.", "Speed up the reader or the link there, or start all agents with --leave-slow-after."],
+    ["leftBehind", "Nobody waits, so messages are missed there.", "Speed up the reader or the link there."],
+  ];
+  return kinds.filter(([name]) => time === null && agent?.[name]?.length > 0).map(([name, detail, next]) => {
+    const text = `Too slow for the messages of the others: ${agent[name].map((one) => quoted(one)).join(", ")}.`;
+    return { level: "suspect", text, detail, next };
+  });
 }
 
 /** A link counts as slow when it takes five times as long as most, and 60 ms longer. */

@@ -27,7 +27,7 @@ extension GossipNode {
 }
 
 extension NodeClient {
-  /// Broadcasts an urgent message if there is room; otherwise reserves the next room for it.
+  /// Broadcasts an urgent message if there is room.
   fileprivate func broadcastUrgent(_ message: EncodedMessage, topic: [UInt8]) throws(BroadcastError)
     -> Attempt<Void>
   {
@@ -39,7 +39,6 @@ extension NodeClient {
         }
       }
     } catch .wouldBlock {
-      keepsRoomForUrgent = true
       return .mustWait(since: room.epoch)
     }
     return .done(())

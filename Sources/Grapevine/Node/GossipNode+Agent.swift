@@ -74,6 +74,9 @@ extension GossipNode {
   /// The links to neighbours, as they are shown to people.
   package var links: [NodeLink] { client.driver.node.linkStates }
 
+  /// The members that are too slow for the messages of the others.
+  package var slowMembers: [SlowMember] { client.driver.node.slowMembers(now: MonotonicClock.now()) }
+
   /// Work that the node has accepted and not finished.
   package var backlog: Backlog { client.driver.node.backlog }
 

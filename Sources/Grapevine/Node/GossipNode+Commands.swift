@@ -24,7 +24,7 @@ extension GossipNode {
     _ command: @Sendable (NodeClient) throws -> Attempt<Done>
   ) async throws -> Done {
     while true {
-      switch try await withClient(command) {
+      switch try await withClient({ try $0.inTurn(command) }) {
       case .done(let result): return result
       case .mustWait(let epoch): try await waitForRoom(epoch)
       }

@@ -15,8 +15,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// is not reentered.
   @exclusivity(unchecked) private var staged: StageBuffer
   private var isBlocked = false
-  /// Whether an urgent message found no room, so that staged messages leave the next room to it.
-  var keepsRoomForUrgent = false
+  private var turns: WriterTurns = WriterTurns()
   /// The deadline that the last step returned.
   private var lastDeadline = Instant.never
   /// Whether the last step ended before sending; see `yieldsToAskers`.
@@ -125,8 +124,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     followContacts()
     driver.node.startBurstsSlowly()
     // After receiving: acknowledgements may have made room for staged messages.
-    if !keepsRoomForUrgent { takeStaged() }
-    keepsRoomForUrgent = false
+    let sent = driver.node.counters.broadcasts
+    if turns.beginStep(), takeStaged() || driver.node.counters.broadcasts != sent { turns.didServeStage() }
     directInbox.step(&driver.node)
     wait.wantsWritable = !driver.advance()
     reportChanges()
@@ -185,6 +184,18 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if patience.isOver, !wasOver { notices.send(Notice(.notReading)) }
     wasFull = isFull
     return holds
+  }
+
+  /// Runs a command that may write, and gives it the next turn if the log has no room.
+  func inTurn<Done>(_ command: (NodeClient) throws -> Attempt<Done>) rethrows -> Attempt<Done> {
+    let (refused, sent) = (driver.node.refusedBroadcasts, driver.node.counters.broadcasts)
+    let attempt = try command(self)
+    if case .mustWait = attempt {
+      if driver.node.refusedBroadcasts != refused { turns.didAttempt(isRefused: true) }
+    } else if driver.node.counters.broadcasts != sent {
+      turns.didAttempt(isRefused: false)
+    }
+    return attempt
   }
 
   /// Passes staged messages to the core until it accepts no more.

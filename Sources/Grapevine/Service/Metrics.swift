@@ -40,7 +40,7 @@ extension GossipNode {
     ]
     let numbers = [
       "localHealth": driver.node.localHealth, "neighbours": driver.node.neighbourCount,
-      "tuples": driver.node.tupleCount,
+      "tuples": driver.node.tupleCount, "slowMembers": slowMembers.count,
     ]
     var metrics = Metrics()
     metrics.writer.addState(

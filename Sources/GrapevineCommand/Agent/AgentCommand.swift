@@ -185,6 +185,11 @@ enum AgentCommand {
         name: "--link-rate-limit", placeholder: "RATE", value: .rate(SendingRules.allowed),
         help: "The same for the link to each neighbour", defaultText: "no limit"),
       Option(
+        name: "--leave-slow-after", placeholder: "TIME", value: .time(1...1_000_000, default: 1),
+        help:
+          "Stop waiting for a member that is behind the others' messages for so long; it then has gaps. For all members",
+        defaultText: "senders wait for slow members"),
+      Option(
         name: "--datagram-size", placeholder: "BYTES",
         value: .integer(512...2_048, default: Configuration().datagramLimit),
         help: "The longest UDP payload, 512 to 2048, for paths that drop longer ones; the same at all members"

@@ -68,6 +68,9 @@ struct AgentOptions: Sendable {
     core.prefersNear = try Self.hasRegion(arguments)
     core.membership = try Self.membership(arguments)
     core.tuples = try Self.tuples(arguments)
+    if arguments.has("--leave-slow-after") {
+      core.slowMemberLimit = .seconds(arguments.seconds("--leave-slow-after"))
+    }
     core.datagramLimit = arguments.integer("--datagram-size")
     (core.sending.rate, core.sending.linkRate) = (
       arguments.rate("--rate-limit"), arguments.rate("--link-rate-limit")

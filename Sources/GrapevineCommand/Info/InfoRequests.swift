@@ -76,6 +76,8 @@ struct AgentState: Sendable {
   private let removals: TupleRemovals?
   private let statistics: GossipNode.Statistics
   private let backlog: Backlog
+  /// The members that senders wait for, and those that they have left behind.
+  private let slow: (awaited: [String], leftBehind: [String])
   private let sending: SendingRules
   /// The number of living members in each region, and those in none where others are in some.
   private let regions: [String: Int]
@@ -109,6 +111,13 @@ struct AgentState: Sendable {
     statistics = await node.statistics
     bound = await node.boundEndpoint
     backlog = await node.backlog
+    let labels = await node.slowMembers.map { slow in
+      (
+        slow.isLeftBehind,
+        members.first { $0.run == slow.run }?.label ?? String(slow.run.description.prefix(8))
+      )
+    }
+    slow = (labels.filter { !$0.0 }.map(\.1), labels.filter(\.0).map(\.1))
     sending = await node.sendingLimits
   }
 
@@ -135,6 +144,9 @@ struct AgentState: Sendable {
     if !strays.isEmpty { object.field("withoutRegion", list: strays) }
     if let gateway { object.field("gateway", gateway) }
     object.field("neighbours", neighbours.count)
+    object.field("slowMembers", slow.awaited.count + slow.leftBehind.count)
+    if !slow.awaited.isEmpty { object.field("slow", list: slow.awaited) }
+    if !slow.leftBehind.isEmpty { object.field("leftBehind", list: slow.leftBehind) }
     object.field("tuples", tuples)
     if let removals {
       object.field("removals") { object in

@@ -22,6 +22,8 @@ enum InfoText {
     add("state", state(info, now: now))
     add("health", health(info["localHealth"]?.count ?? 0))
     add("members", members(info["counts"]))
+    add("slow", names(info["slow"]).map { "\($0): senders wait; see --leave-slow-after" })
+    add("left behind", names(info["leftBehind"]).map { "\($0): too slow, so messages are missed there" })
     add("regions", regions(info))
     add("gateway", info["gateway"]?.text.map { "\($0) passes messages between this region and others" })
     add("tuples", number(info["tuples"]))
@@ -86,6 +88,12 @@ enum InfoText {
     let counts = regions.compactMapValues(\.count).sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     guard case .array(let strays)? = info["withoutRegion"] else { return list(counts) }
     return list(counts) + "; give --region also to " + list(strays.compactMap(\.text))
+  }
+
+  /// Returns the first names of a list; nil without a list.
+  static func names(_ value: JSONValue?) -> String? {
+    guard case .array(let names)? = value else { return nil }
+    return list(names.compactMap(\.text))
   }
 
   private static func list(_ names: [String]) -> String {

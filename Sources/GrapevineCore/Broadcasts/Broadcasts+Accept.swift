@@ -242,6 +242,7 @@ extension Broadcasts {
   ) {
     if isFirst {
       streams[place].requests.reset()
+      streams[place].hasSkipped = false
       (streams[place].unsuppliedSince, streams[place].missingSince) = (Instant(), now)
     }
     guard !streams[place].isRequestCut else { return }
@@ -272,7 +273,7 @@ extension Broadcasts {
   mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
-    streams[place].isRequestCut = false
+    (streams[place].isRequestCut, streams[place].hasSkipped) = (false, false)
     streams[place].requests.reset()
     streams[place].unsuppliedSince = Instant()
     streams[place].missingSince = now

@@ -17,9 +17,10 @@ extension Broadcasts {
     for slot in links.up where streams[0, on: slot].floor < streams[0].floor { requestDigest(slot, now: now) }
   }
 
-  /// Whether every neighbour was pushed and has confirmed all that we hold of our own reliable stream.
-  func isHandedOver(_ links: borrowing Links) -> Bool {
-    for slot in links.up {
+  /// Whether some neighbours were pushed and have confirmed all that we hold of our own reliable stream. Those that are left
+  /// behind do not count.
+  func isHandedOver(to slots: SlotSet) -> Bool {
+    for slot in slots - slowness.leftBehind {
       if states[slot].cursor < log.head || streams[0, on: slot].floor < streams[0].floor { return false }
     }
     return true

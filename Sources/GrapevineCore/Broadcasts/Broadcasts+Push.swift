@@ -40,7 +40,8 @@ extension Broadcasts {
     guard streams[place].level == .reliable else { return .wanted }
     let floor = streams[place, on: slot].floor
     if entry.sequence <= floor { return .unwanted }
-    return floor != 0 && entry.sequence &- floor > streams.windows.width ? .blocked : .wanted
+    guard floor != 0, entry.sequence &- floor > streams.windows.width else { return .wanted }
+    return isWaitedFor(slot, in: place) ? .blocked : .unwanted
   }
 
   /// Writes as many messages to push as fit into the datagram, and slices of long ones.
@@ -216,8 +217,9 @@ extension Broadcasts {
   /// Messages looked up for one datagram at most, found or not. This bounds the work that a request can cause.
   private static var lookupsPerDatagram: Int { 1_024 }
 
-  /// The bytes of a single message besides its payload, at most.
-  static var singleOverhead: Int { GossipHeader.lengthLimit + 3 }
+  /// The bytes of a single message besides its payload, at most: age, kind, origin, number and length. That is one byte less
+  /// than `Configuration.payloadLimit` leaves, for LANE.
+  static var singleOverhead: Int { 6 + 1 + 8 + 7 + 2 }
 
   /// Writes one message with a count of `hops`, which for a rumour are cycles.
   func writeSingle(

@@ -141,15 +141,13 @@ extension Broadcasts {
     guard streams.find(entry.origin, .reliable) != nil || high > 0,
       let place = place(entry.origin, .reliable, links, now: now, counters: &counters)
     else { return }
-    if entry.floor > streams[place, on: slot].floor {
+    let hasRisen = entry.floor > streams[place, on: slot].floor
+    if hasRisen {
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
       states[slot].blockingSince = Instant()
       if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
-      if states[slot].isLagging, entry.floor >= streams[place].evictedHigh {
-        states[slot].isLagging = false
-        forgetHeld()
-      }
     }
+    reconsiderWaiting(for: slot, in: place, hasRisen: hasRisen, links, now: now)
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
     streams[place, on: slot].low = entry.floor - entry.available + 1
     states[slot].hops = entry.hops
@@ -186,8 +184,7 @@ extension Broadcasts {
   ///     loss.
   /// - Returns: The messages that were skipped.
   mutating func repair(
-    _ position: inout Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant, counters: inout Counters,
-    into effects: inout Effects
+    _ position: inout Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant
   ) -> GivenUpMessages? {
     let place = Int(streams.incomplete[position])
     guard streams[place].floor < streams[place].knownHigh else {
@@ -196,10 +193,11 @@ extension Broadcasts {
       streams.incomplete[position] = streams.incomplete[streams.incompleteCount]
       return nil
     }
-    position += 1
     let isDue = now >= streams[place].requestAt
-    let lost =
-      isDue ? seek(place, isNewcomer: isNewcomer, links, now: now, counters: &counters, into: &effects) : nil
+    let lost = isDue ? seek(place, isNewcomer: isNewcomer, links, now: now) : nil
+    // After a gap, the stream's next hole is checked at once.
+    if let lost, lost.range.upperBound <= streams[place].floor { return lost }
+    position += 1
     repairAt = min(repairAt, streams[place].floor < streams[place].knownHigh ? streams[place].requestAt : now)
     return lost
   }
@@ -253,8 +251,7 @@ extension Broadcasts {
   }
 
   private mutating func seek(
-    _ place: Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant, counters: inout Counters,
-    into effects: inout Effects
+    _ place: Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant
   ) -> GivenUpMessages? {
     let supply = supply(of: place, links)
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
@@ -283,8 +280,7 @@ extension Broadcasts {
       return nil
     }
     let mayBeHistory = isNewcomer && streams[place].floor < streams[place].firstHigh
-    let lost = giveUp(
-      place, supply, isNewcomer: mayBeHistory, links, now: now, counters: &counters, into: &effects)
+    let lost = giveUp(place, supply, isNewcomer: mayBeHistory, links, now: now)
     let others = supply.hopefuls | supply.others
     if lost == nil, !others.isEmpty { ask(others, place, links, now: now) }
     return lost
@@ -322,11 +318,9 @@ extension Broadcasts {
     states[slot].askedAt = now
   }
 
-  /// No neighbour offers the first missing message: waits for one that does, then reports a gap.
+  /// No neighbour offers the first missing message: waits for one that does, then skips it.
   private mutating func giveUp(
-    _ place: Int, _ supply: Supply, isNewcomer: Bool, _ links: borrowing Links, now: Instant,
-    counters: inout Counters,
-    into effects: inout Effects
+    _ place: Int, _ supply: Supply, isNewcomer: Bool, _ links: borrowing Links, now: Instant
   ) -> GivenUpMessages? {
     streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
     // One neighbour alone cannot make us believe that messages existed and are lost, unless they are its own.
@@ -344,9 +338,11 @@ extension Broadcasts {
     }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
     let usual = links.configuration.gapPatience.asNanoseconds
-    // A newcomer skips at once what most neighbours have forgotten. Otherwise their digests may still be on their way.
+    // A newcomer skips at once what most neighbours have forgotten, and so does a member that skipped too little because the
+    // logs move on. Otherwise their digests may still be on their way.
     let brief = supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
-    let timeout = !isCertain ? Self.partitionFactor * usual : isNewcomer ? brief : usual
+    let timeout =
+      !isCertain ? Self.partitionFactor * usual : isNewcomer || streams[place].hasSkipped ? brief : usual
     guard now >= streams[place].unsuppliedSince + timeout else { return nil }
     let first = streams[place].floor &+ 1
     let held = streams.windows.nextRange(
@@ -360,13 +356,10 @@ extension Broadcasts {
     if streams[place].hasRecalled { absorbRecalled(place) }
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
     streams[place].requestAt = now
-    if !isNewcomer && missing > 0 {
-      counters.messagesLost &+= missing
-      effects.events.append(
-        .gap(origin: MemberID(streams[place].origin), first: first, last: last, missing: missing))
-    }
+    streams[place].hasSkipped = true
     announce(place, links, now: now)
-    return GivenUpMessages(place: place, range: first...max(first, last), isHistory: isNewcomer)
+    return GivenUpMessages(
+      place: place, range: first...max(first, last), missing: missing, isHistory: isNewcomer)
   }
 
   /// Stops waiting for messages that only few neighbours have heard of, and none has. That raises no floor, so the origin's

@@ -4,14 +4,15 @@ extension Broadcasts {
   /// The room that a request needs to be worth writing.
   private static var requestRoom: Int { 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit }
 
-  /// Writes the requests due on a link, as many as fit.
+  /// Writes the requests due on a link, as many as fit, and returns whether there were any.
   mutating func writeRequests(
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
-  ) {
+  ) -> Bool {
+    let start = writer.count
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
       guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
-      guard writer.remaining >= Self.requestRoom else { return }
+      guard writer.remaining >= Self.requestRoom else { break }
       streams[place].isRequestDue = false
       let limit = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
@@ -24,6 +25,7 @@ extension Broadcasts {
       if isCut { scheduleRequest(place, at: now + requestGrace(slot, links)) }
       counters.requestsSent &+= 1
     }
+    return writer.count > start
   }
 
   /// Writes a request for up to `limit` whole messages.
@@ -72,6 +74,26 @@ extension Broadcasts {
       return range
     }
     return nil
+  }
+
+  /// Handles a digest, a request, a PRUNE or a GRAFT.
+  ///
+  /// - Returns: Whether it calls for an acknowledgement.
+  mutating func onControl(
+    _ kind: UInt8, from slot: Int, _ cursor: inout Cursor, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
+  ) throws(DecodeError) -> Bool {
+    switch kind {
+    case MessageKind.digest, MessageKind.digestAsking:
+      try onDigest(
+        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, links, now: now,
+        counters: &counters)
+    case MessageKind.request: try onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
+    case MessageKind.prune: onPrune(slot, now: now)
+    case MessageKind.graft: tree.onGraft(slot)
+    default: throw .unknownKind
+    }
+    return kind == MessageKind.request
   }
 
   /// Handles a neighbour's request, and queues the requested messages up to the limit.

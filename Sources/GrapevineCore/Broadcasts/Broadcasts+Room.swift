@@ -189,7 +189,7 @@ extension Broadcasts {
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
     return links.up.allSatisfy { slot in
-      states[slot].isLagging || index < states[slot].logBase
+      !isWaitedFor(slot, in: place) || index < states[slot].logBase
         || !isPending(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
     }
   }
@@ -232,7 +232,7 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     for slot in links.up where !states[slot].isLagging {
       pushedUntil = min(pushedUntil, states[slot].cursor)
-      guard isReliable else { continue }
+      guard isReliable, isWaitedFor(slot, in: place) else { continue }
       streams[place].heldThrough = min(
         streams[place].heldThrough, streams[place, on: slot].floor)
     }
@@ -257,7 +257,7 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     var isFree = true
     for slot in links.up {
-      guard !states[slot].isLagging else { continue }
+      guard isWaitedFor(slot, in: place) else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
       guard !isHeld || isPending(index, on: slot) else { continue }
       if now.map({ isWorthWaitingFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
@@ -286,22 +286,6 @@ extension Broadcasts {
     }
     // Neighbours send digests this often.
     searchRoomAt = now + pace.usual
-    return false
-  }
-
-  /// Whether a neighbour that holds others back may still do so; it is not waited for after the limit.
-  ///
-  /// Members that forward a message wait an eighth less for each hop that it travelled, and half as long at least. The
-  /// member before them, which waits meanwhile, then sees them continue in time. Nobody waits for the origin, so it
-  /// adds the time of some repairs on a long path.
-  func isWorthWaitingFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
-    if states[slot].blockingSince == Instant() { states[slot].blockingSince = now }
-    let longest = links.configuration.stallLimit.asNanoseconds
-    let limit =
-      hops == 0
-      ? longest + 6 * links[slot].path.roundTrip.least : longest - longest / 8 * UInt64(min(hops, 4))
-    guard now >= states[slot].blockingSince + limit else { return true }
-    states[slot].isLagging = true
     return false
   }
 }

@@ -30,7 +30,7 @@ extension Broadcasts {
   private mutating func findWindow(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
     let (sent, width) = (streams[0].floor, min(streams.windows.width, windowShare(links, now: now)))
     windowEnd = sent &+ Self.windowStep
-    for slot in links.up where !states[slot].isLagging {
+    for slot in links.up where isWaitedFor(slot, in: 0) {
       let end = ownFloor(on: slot) &+ width
       if sent < end || isWorthWaitingFor(slot, hops: 0, links, now: now) { windowEnd = min(windowEnd, end) }
     }
@@ -46,7 +46,7 @@ extension Broadcasts {
     let capacity = UInt64(min(log.messageCount, log.byteCount / max(1, length)))
     var limiting: SlotSet = []
     let stepEnd = windowEnd
-    for slot in links.up where !states[slot].isLagging {
+    for slot in links.up where isWaitedFor(slot, in: 0) {
       let end = slowStart.end(confirmed: ownFloor(on: slot), capacity: capacity)
       if end <= stepEnd { limiting.insert(slot) }
       windowEnd = min(windowEnd, end)

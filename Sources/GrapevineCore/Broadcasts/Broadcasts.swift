@@ -9,6 +9,8 @@
 struct LinkState: BitwiseCopyable {
   /// The index of the log entry to look at next for pushing.
   var cursor: UInt64 = 0
+  /// The index up to which a PRUNE has cancelled pushes.
+  var cancelledUntil: UInt64 = 0
   /// The long entry that was pushed last, and how many of its bytes.
   var slicedIndex: UInt64 = 0
   var slicedBytes: Int = 0
@@ -33,6 +35,10 @@ struct LinkState: BitwiseCopyable {
   var logBase: UInt64 = 0
   /// Since when the link alone keeps the log from forgetting; zero when it does not.
   var blockingSince = Instant()
+  /// Since when the other end is far behind; zero when it is not.
+  var behindSince: Instant = Instant()
+  /// Until when it is waited for although it is behind the log, because it has just skipped a gap.
+  var catchesUpUntil: Instant = Instant()
   /// Limits the messages of the other end that are forwarded as urgent.
   var urgentPaid = LeakyBucket()
   /// The hops that the other end last announced a message with: how far it is from their origins.
@@ -90,6 +96,8 @@ struct Broadcasts: ~Copyable {
   var recalled = RecalledRanges()
   /// The slices of our own messages that were sent.
   var ownSlices: UInt64 = 0
+  /// The messages of our own that found no room.
+  private(set) var refusals: UInt64 = 0
   private(set) var hasHadNeighbours = false
   let states: FixedTable<LinkState>
   let repairs: RequestRing<Repair>
@@ -123,6 +131,7 @@ struct Broadcasts: ~Copyable {
   /// Recognises old messages.
   var past = MemberPast()
   var urgent = UrgentMessages()
+  var slowness: SlowNeighbours = SlowNeighbours()
 
   /// Repairs remembered for one link; more are asked for again. Chosen here: the ranges of one stream's requests, and no
   /// more than there are streams.
@@ -193,8 +202,9 @@ extension Broadcasts {
   /// Returns the kinds of messages to send on a link at once. The digest waits for `LinkState.digestAt`.
   @inline(__always)
   mutating func pending(on slot: Int, _ links: borrowing Links) -> Agenda {
-    var agenda = tree.owes(slot) || owesRumourControl(slot) ? Agenda.control : .none
-    if !repairs.isEmpty(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .messages }
+    let hasControl = tree.owes(slot) || slowness.owesWaiting.contains(slot) || owesRumourControl(slot)
+    var agenda = hasControl ? Agenda.control : .none
+    if !repairs.isEmpty(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .applicationMessages }
     return agenda
   }
 }
@@ -232,6 +242,7 @@ extension Broadcasts {
     loseFromTree(slot, others: others, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
+    slowness.linkDown(slot)
     resendAt = firstResend(on: others)
     repairs.removeAll(on: slot)
     streams.forget(slot)
@@ -316,7 +327,10 @@ extension Broadcasts {
       level == .bestEffort || hasWindow(for: length, links, now: now)
         || isUrgent && isAllPushed(links),
       makeRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
-    else { throw .wouldBlock }
+    else {
+      refusals &+= 1
+      throw .wouldBlock
+    }
     log.append(
       stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level, links),
       hops: 0,

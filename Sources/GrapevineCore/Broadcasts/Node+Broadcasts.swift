@@ -56,7 +56,9 @@ extension Node {
 extension Node {
   /// Resends digests, begins a cycle of rumours, and requests missing messages, as far as these are due.
   mutating func advanceBroadcasts(now: Instant, into effects: inout Effects) {
-    resend(now: now, into: &effects)
+    for slot in broadcasts.resendDigests(on: links.up, now: now, into: &effects) {
+      effects.add(Notice(.messagesRefused, member: MemberID(links[slot].peer)))
+    }
     broadcasts.slowStart.advance(now: now)
     broadcasts.releaseWithheld(links, now: now)
     broadcasts.advanceRumours(links, now: now, counters: &counters)
@@ -70,9 +72,13 @@ extension Node {
     let isNewcomer = now < newcomerUntil && !broadcasts.past.isReturning
     var position = 0
     while position < broadcasts.streams.incompleteCount {
-      let lost = broadcasts.repair(
-        &position, isNewcomer: isNewcomer, links, now: now, counters: &counters, into: &effects)
-      guard let lost else { continue }
+      guard let lost = broadcasts.repair(&position, isNewcomer: isNewcomer, links, now: now) else { continue }
+      if !lost.isHistory, lost.missing > 0 {
+        let (origin, range) = (MemberID(broadcasts.streams[lost.place].origin), lost.range)
+        counters.messagesLost &+= lost.missing
+        effects.events.append(
+          .gap(origin: origin, first: range.lowerBound, last: range.upperBound, missing: lost.missing))
+      }
       order.didGiveUp(lost, broadcasts.streams, counters: &counters, into: &effects)
     }
   }

@@ -14,7 +14,9 @@ extension Node {
 
   /// A number that rises when neighbours receive more of the messages that depend on this node.
   var handoverProgress: UInt64 {
-    let confirmed = links.up.reduce(0) { $0 &+ broadcasts.streams[0, on: $1].floor }
+    let confirmed = links.up.reduce(0) {
+      $0 &+ broadcasts.streams[0, on: $1].floor &+ lane.broadcasts.streams[0, on: $1].floor
+    }
     return confirmed &+ broadcasts.ownSlices &+ transfers.handoverProgress
   }
 

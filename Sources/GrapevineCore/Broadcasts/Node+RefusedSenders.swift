@@ -55,7 +55,7 @@ struct RefusedSenders {
 
 extension Broadcasts {
   /// Whether it is time to report that a neighbour accepts none of our messages: once for each link.
-  fileprivate func isIgnored(by slot: Int, now: Instant) -> Bool {
+  private func isIgnored(by slot: Int, now: Instant) -> Bool {
     let next = ownFloor(on: slot) &+ 1
     guard now.since(states[slot].confirmedAt) >= RefusedSenders.patience, hasWaited(from: next, now: now)
     else { return false }
@@ -69,19 +69,21 @@ extension Broadcasts {
     guard let index = log.find(stream: 0, sequence: first) else { return false }
     return log[index].sentAt.age(at: now) >= RefusedSenders.patience
   }
-}
 
-extension Node {
   /// Announces again what neighbours have not confirmed, and reports senders that are refused.
-  mutating func resend(now: Instant, into effects: inout Effects) {
-    for slot in links.up where now >= broadcasts.states[slot].resendAt {
-      broadcasts.resend(slot, now: now)
-      guard broadcasts.isIgnored(by: slot, now: now) else { continue }
-      effects.add(Notice(.messagesRefused, member: MemberID(links[slot].peer)))
+  ///
+  /// - Returns: The neighbours that have just been found to accept none of our messages.
+  mutating func resendDigests(on slots: SlotSet, now: Instant, into effects: inout Effects) -> SlotSet {
+    var ignoring: SlotSet = []
+    for slot in slots where now >= states[slot].resendAt {
+      resend(slot, now: now)
+      if isIgnored(by: slot, now: now) { ignoring.insert(slot) }
     }
-    broadcasts.resendAt = broadcasts.firstResend(on: links.up)
-    guard broadcasts.refused.unreported != 0 else { return }
-    effects.add(Notice(.senderRefused, member: MemberID(broadcasts.refused.unreported)))
-    broadcasts.refused.didReport()
+    resendAt = firstResend(on: slots)
+    if refused.unreported != 0 {
+      effects.add(Notice(.senderRefused, member: MemberID(refused.unreported)))
+      refused.didReport()
+    }
+    return ignoring
   }
 }

@@ -249,9 +249,11 @@ extension Broadcasts {
     cancelPushes(slot)
   }
 
-  /// Removes a link that has left the tree from the targets of pending reliable messages.
+  /// Removes a link that has left the tree from the targets of pending reliable messages. Each entry is visited once,
+  /// however many PRUNEs arrive.
   private mutating func cancelPushes(_ slot: Int) {
-    for index in max(states[slot].cursor, log.tail)..<log.head
+    defer { states[slot].cancelledUntil = log.head }
+    for index in max(states[slot].cursor, log.tail, states[slot].cancelledUntil)..<log.head
     where streams[Int(log[index].stream)].level == .reliable {
       log[index].targets.remove(slot)
     }

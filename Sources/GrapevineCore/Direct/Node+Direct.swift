@@ -294,9 +294,7 @@ extension Node {
         var writer = Writer(bytes)
         writer.write(UInt8(0))
         write(&writer)
-        _ = try broadcasts.broadcast(
-          UnsafeRawBufferPointer(rebasing: bytes[..<writer.count]), level: .reliable, isTagged: true,
-          links, now: now, counters: &counters)
+        try broadcast(system: writer.written(from: 0), now: now)
       }
     } catch {
       // The message is never too long, and the node is a member, so this is the only error left.
@@ -328,7 +326,8 @@ extension Node {
   private static var longestSpread: UInt64 { 10_000 }
 
   mutating func onQuestion(
-    _ cursor: inout Cursor, isInquiry: Bool = false, isLong: Bool = false, of origin: UInt64, now: Instant,
+    _ cursor: inout Cursor, isInquiry: Bool = false, isLong: Bool = false, of origin: UInt64,
+    age: Nanoseconds, now: Instant,
     into effects: inout Effects
   ) throws(DecodeError) {
     let call = try cursor.readVariable(in: 1...UInt64.max)
@@ -340,6 +339,11 @@ extension Node {
     let flags = try cursor.read(UInt8.self)
     let payload = try cursor.readBytes(UInt64(cursor.remaining))
     guard asker != 0 else { throw .outOfRange }
+    // Logs resend old questions. An earlier run may have answered one, and an old inquiry may undo a later change of keys.
+    let isBeforeRun = age > now.since(broadcasts.past.joinedAt)
+    guard age < lifetime * 1_000_000, !isBeforeRun || !isInquiry && !broadcasts.past.isReturning else {
+      return
+    }
     if let known = membership.table.find(asker), membership.table[known].run != origin {
       counters.droppedStrangers &+= 1
       return
@@ -349,7 +353,7 @@ extension Node {
       guard isMeant else { return }
     }
     let question = Question(
-      asker: asker, run: origin, call: call, until: now + lifetime * 1_000_000,
+      asker: asker, run: origin, call: call, until: now + (lifetime * 1_000_000 - age),
       spread: min(spread, lifetime / 4, Self.longestSpread) * 1_000_000)
     let arrival = DirectArrival(question, isTagged: flags & 1 != 0, isInquiry: isInquiry)
     let hasRoom =
@@ -382,9 +386,7 @@ extension Node {
       var writer = Writer(bytes)
       guard direct.writeLetter(ownID: membership.ownID, to: &writer, now: now) else { return false }
       counters.directLetters &+= 1
-      let sequence = try? broadcasts.broadcast(
-        writer.written(from: 0), level: .reliable, isTagged: true, links, now: now, counters: &counters)
-      return sequence != nil
+      return (try? broadcast(system: writer.written(from: 0), now: now)) != nil
     }
   }
 
@@ -427,17 +429,18 @@ extension Configuration {
 extension Node {
   /// Handles a broadcast question, a request for receipts, or a letter.
   mutating func onCall(
-    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
+    _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, age: Nanoseconds, now: Instant,
+    into effects: inout Effects
   ) {
     var cursor = Cursor(RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: payload[1...])))
     do throws(DecodeError) {
       switch try cursor.read(UInt8.self) {
       case SystemMessage.question:
-        try onQuestion(&cursor, of: run.header.origin, now: now, into: &effects)
+        try onQuestion(&cursor, of: run.header.origin, age: age, now: now, into: &effects)
       case SystemMessage.longQuestion where direct.isEnabled:
-        try onQuestion(&cursor, isLong: true, of: run.header.origin, now: now, into: &effects)
+        try onQuestion(&cursor, isLong: true, of: run.header.origin, age: age, now: now, into: &effects)
       case SystemMessage.inquiry where configuration.answersInquiries:
-        try onQuestion(&cursor, isInquiry: true, of: run.header.origin, now: now, into: &effects)
+        try onQuestion(&cursor, isInquiry: true, of: run.header.origin, age: age, now: now, into: &effects)
       case SystemMessage.receipt:
         try direct.receipts.onRequest(&cursor, of: run.header.origin, from: run.slot, now: now)
       case SystemMessage.letter:

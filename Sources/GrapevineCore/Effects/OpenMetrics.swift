@@ -69,6 +69,7 @@ package struct OpenMetrics: Sendable {
     let others = [
       ("localHealth", "How much the agent doubts itself: 0, well, to 8."),
       ("neighbours", "Members that the agent has a link with."), ("tuples", "Tuples that the agent holds."),
+      ("slowMembers", "Members that are too slow for the messages of the others."),
     ]
     for (name, help) in others {
       if let value = number(name) { addGauge([name], value, help: help) }

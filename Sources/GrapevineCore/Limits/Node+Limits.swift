@@ -54,7 +54,7 @@ extension Node {
   private mutating func waitingKinds(now: Instant) -> Agenda {
     var kinds = Agenda.none
     for slot in links.up { kinds |= agenda(slot, now: now) }
-    return kinds & .payload
+    return (kinds.has(.messages) ? kinds | .messages : kinds) & .payload
   }
 
   /// Returns the part of an agenda that may be sent now.
@@ -76,7 +76,10 @@ extension Node {
   /// Records that payload waits on a link for room. The other end is not to blame for that.
   private mutating func hold(_ slot: Int, _ agenda: Agenda) {
     if agenda.has(.payload) { limits.held.insert(slot) }
-    if agenda.has(.records) { broadcasts.states[slot].blockingSince = Instant() }
+    guard agenda.has(.records) else { return }
+    (broadcasts.states[slot].blockingSince, lane.broadcasts.states[slot].blockingSince) = (
+      Instant(), Instant()
+    )
   }
 
   func hasRoom(_ slot: Int, ahead slack: Nanoseconds, now: Instant) -> Bool {

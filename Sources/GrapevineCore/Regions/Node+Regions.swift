@@ -29,5 +29,8 @@ extension Node {
     coordinates.isPressing = regions.isMeasured
     overlay.wake()
     broadcasts.didSurvey(newBridges: links.surroundings.bridges - bridges, known: known, links)
+    lane.broadcasts.didSurvey(
+      newBridges: links.surroundings.bridges - bridges, known: known & lane.links, links)
+    lane.wake()
   }
 }

@@ -11,6 +11,8 @@ struct Stream: BitwiseCopyable {
   var isRequestDue = false
   /// Whether the last request had no room for all ranges. The next one continues it, without waiting for the answer.
   var isRequestCut = false
+  /// Whether the floor last rose by a gap.
+  var hasSkipped: Bool = false
   /// Whether an earlier run of this node received messages of it that lie beyond the window; see `RecalledRanges`.
   var hasRecalled = false
   /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones
@@ -82,9 +84,20 @@ struct LinkProgress: BitwiseCopyable {
   private(set) var floor: UInt64 = 0
   /// How far above the floor it is known to hold messages, and how many up to the floor it can supply.
   private var ahead: UInt32 = 0
-  private var available: UInt32 = 0
+  private var availableAndFlag: UInt32 = 0
 
   init() {}
+
+  private var available: UInt32 {
+    @inline(__always) get { availableAndFlag >> 1 }
+    @inline(__always) set { availableAndFlag = min(newValue, .max >> 1) << 1 | availableAndFlag & 1 }
+  }
+
+  /// Whether its last digest showed that it lacks messages that have left this node's log.
+  var isBehindLog: Bool {
+    @inline(__always) get { availableAndFlag & 1 != 0 }
+    set { availableAndFlag = availableAndFlag & ~1 | (newValue ? 1 : 0) }
+  }
 
   /// The highest number that it is known to hold.
   var high: UInt64 {
@@ -122,6 +135,8 @@ struct GivenUpMessages {
   /// The index of their stream.
   var place: Int
   var range: ClosedRange<UInt64>
-  /// Whether they were sent before this node joined, so that no gap was reported.
+  /// How many of the range were not received.
+  var missing: UInt64
+  /// Whether they were sent before this node joined, so that they are no gap.
   var isHistory: Bool
 }

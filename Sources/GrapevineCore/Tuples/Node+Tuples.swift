@@ -160,8 +160,7 @@ extension Node {
   ) throws(TupleError) {
     if lifecycle == .connected, isHeard {
       do throws(BroadcastError) {
-        _ = try broadcasts.broadcast(
-          tuples.message(record), level: .reliable, isTagged: true, links, now: now, counters: &counters)
+        try broadcast(system: tuples.message(record), now: now)
       } catch {
         throw .wouldBlock
       }
@@ -225,7 +224,6 @@ extension Node {
 
   private mutating func broadcastMark(now: Instant) {
     guard let mark = tuples.takeMark(membership.table, now: now) else { return }
-    _ = try? broadcasts.broadcast(
-      tuples.message(mark), level: .reliable, isTagged: true, links, now: now, counters: &counters)
+    try? broadcast(system: tuples.message(mark), now: now)
   }
 }

@@ -53,7 +53,7 @@ struct Extensions: OptionSet, BitwiseCopyable {
   static let urgency = Extensions(rawValue: 2)
   /// Acknowledgements may be delayed by up to half a second while messages keep arriving.
   static let lateAcknowledgements = Extensions(rawValue: 4)
-  // 8: `coordinates`, 16: `compression`, 32: `slices`; each is defined with its feature.
+  // 8: `coordinates`, 16: `compression`, 32: `slices`, 64: `lanes`, 128: `sharesLane`; each is defined with its feature.
 }
 
 /// The kinds of messages, by their first byte.
@@ -75,6 +75,7 @@ enum MessageKind {
   /// A digest that also requests the receiver's state of the same streams.
   static let digestAsking: UInt8 = 0x12
   static let request: UInt8 = 0x13
+  // 0x14: `lane`, 0x15: `waiting`; each is defined with its feature.
   static let disconnect: UInt8 = 0x16
   /// Requests an immediate acknowledgement.
   static let probe: UInt8 = 0x17

@@ -70,6 +70,15 @@ struct TopScreenTests {
     #expect(!TopScreen.plain(try self.look([]))[0].contains("ready"))
   }
 
+  @Test func `top and info name slow members and those that were left behind`() throws {
+    let line = #"{"name":"a","counts":{"alive":3},"slow":["b\u001b"],"leftBehind":["c"]}"#
+    let state = try JSONReader.read(Array(line.utf8)[...])
+    let look = TopLook(state: state, members: [], counters: .null, before: nil)
+    #expect(TopScreen.plain(look)[1].hasPrefix(#"3 alive, slow: b\x1b, left behind: c"#))
+    let info = InfoText.state(state, [], now: 0)
+    #expect(info.contains(#"b\x1b: senders wait; see --leave-slow-after"#) && info.contains("c: too slow"))
+  }
+
   @Test func `without a terminal all members are printed`() throws {
     #expect(TopScreen.plain(try look(try members(500))).count == 505)
   }

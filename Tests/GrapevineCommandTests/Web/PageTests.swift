@@ -35,6 +35,8 @@ struct PageTests {
     let page = try PlayedPage("merlot", "syrah")
     try page.run("tell('agent', { name: 'merlot', tupleProgress: { present: 1200, expected: 5000 } })")
     #expect(try page.shows("is not ready: it has 1,200 of 5,000 settings", in: "#troubles"))
+    try page.run("tell('agent', { name: 'merlot', slow: ['syrah'] })")
+    #expect(try page.shows("Too slow for the messages of the others: \u{2068}syrah", in: "#troubles"))
     try page.run("tell('agent', { name: 'merlot', ready: true })")
     #expect(try page.shows("The cluster runs well", in: "#troubles"))
     page.end()

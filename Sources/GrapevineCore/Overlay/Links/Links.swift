@@ -36,7 +36,7 @@ struct Links: ~Copyable {
   private var nonceCount: UInt64 = 0
   let openKey: UInt64
   /// The features that this node understands besides version 1.
-  let extensions: Extensions
+  var extensions: Extensions
   /// The longest payload that this node accepts in slices; 0 when it accepts none.
   let slicedLimit: UInt32
   let keepalive: Nanoseconds

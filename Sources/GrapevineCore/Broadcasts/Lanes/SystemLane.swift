@@ -1,0 +1,114 @@
+// The lane of the nodes' own broadcasts: writes of tuples, questions, letters and reports.
+//
+//   LANE   0x14  broadcasts, digests, requests, PRUNE and GRAFT of this lane, to the end of the datagram
+//
+// The lane has its own streams, log and tree. So its messages neither wait behind those of the application nor evict them,
+// and their loss is no gap.
+
+extension MessageKind {
+  /// The rest of the frame belongs to the system lane. Only for members with `Extensions.lanes` in their handshake.
+  static let lane: UInt8 = 0x14
+}
+
+extension Extensions {
+  /// `MessageKind.lane` and `MessageKind.waiting`.
+  static let lanes: Extensions = Extensions(rawValue: 64)
+}
+
+/// The broadcasts of the system lane, and its turns on the links.
+struct SystemLane: ~Copyable {
+  private let inPlace: InPlace = InPlace()
+  var broadcasts: Broadcasts
+  var sharing: LaneSharing = LaneSharing()
+  /// The links whose two ends have the lane.
+  private(set) var links: SlotSet = []
+  /// Whether it may have work. While it has none, a step does not look at it.
+  private(set) var isAwake: Bool = false
+  /// The links whose last payload was of this lane.
+  private var yielding: SlotSet = []
+  private let isEnabled: Bool
+
+  init(identity: MemberID, configuration: Configuration, seed: UInt64) {
+    isEnabled = configuration.hasLanes
+    broadcasts = Broadcasts(identity: identity, configuration: configuration.ofSystemLane, seed: seed)
+  }
+
+  /// Returns the bytes that the tables use when all are full.
+  static func bytes(_ configuration: Configuration) -> Int { Broadcasts.bytes(configuration.ofSystemLane) }
+
+  /// Records that something may have changed.
+  mutating func wake() { isAwake = isEnabled }
+
+  /// Ends the wakeful state if nothing is left to do.
+  mutating func rest(_ all: borrowing Links) {
+    guard nextDeadline == .never else { return }
+    for slot in links where !broadcasts.pending(on: slot, all).isEmpty { return }
+    isAwake = false
+  }
+
+  /// When the lane has work next.
+  var nextDeadline: Instant {
+    links.reduce(min(broadcasts.nextDeadline, sharing.nextDeadline)) {
+      min($0, broadcasts.states[$1].digestAt)
+    }
+  }
+
+  /// Returns the kinds of messages that are due on a link.
+  @inline(never)
+  mutating func agenda(_ slot: Int, _ all: borrowing Links, now: Instant) -> Agenda {
+    guard links.contains(slot) else { return .none }
+    let pending = broadcasts.pending(on: slot, all)
+    let hasControl = pending.has(.control) || broadcasts.states[slot].digestAt <= now
+    return (hasControl ? .systemControl : .none) | (pending.has(.messages) ? .systemMessages : .none)
+  }
+
+  /// Returns the lane's part of an agenda for the next frame. Its messages alternate with other payload.
+  mutating func takeTurn(on slot: Int, _ agenda: Agenda) -> Agenda {
+    guard agenda.has(.systemMessages) else { return agenda & .system }
+    let isTurn = !yielding.contains(slot) || !agenda.has(.payload - .systemMessages)
+    if isTurn { yielding.insert(slot) } else { yielding.remove(slot) }
+    return agenda & (isTurn ? .system : .systemControl)
+  }
+}
+
+// Links.
+extension SystemLane {
+  mutating func linkUp(_ slot: Int, _ all: borrowing Links, isFirst: Bool, now: Instant) {
+    guard isEnabled else { return }
+    wake()
+    sharing.linkUp(slot, all[slot].extensions, isFirst: isFirst, now: now)
+    guard all[slot].extensions.contains(.lanes) else {
+      broadcasts.states[slot].isLagging = true
+      return
+    }
+    links.insert(slot)
+    broadcasts.linkUp(slot, all, now: now)
+  }
+
+  /// - Parameter others: The remaining links.
+  mutating func linkDown(_ slot: Int, others: SlotSet, _ all: borrowing Links, now: Instant) {
+    guard isEnabled else { return }
+    wake()
+    sharing.linkDown(slot)
+    links.remove(slot)
+    broadcasts.linkDown(slot, others: others & links, all, now: now)
+  }
+}
+
+extension Configuration {
+  /// Whether the node has a system lane. Without members and tuples, it would only forward the broadcasts of others.
+  var hasLanes: Bool { membership != nil || tuples != nil }
+
+  /// The configuration of the system lane's broadcasts. Chosen here: a quarter of the default log, since a comparison of the
+  /// maps repairs the tuples that have left it.
+  fileprivate var ofSystemLane: Configuration {
+    var lane = self
+    lane.logBytes = min(logBytes, hasLanes ? 1 << 20 : 1 << 10)
+    lane.logMessages = min(logMessages, hasLanes ? 8_192 : 16)
+    lane.sequenceWindow = min(sequenceWindow, hasLanes ? 4_096 : 64)
+    if !hasLanes { lane.streamCapacity = 8 }
+    // No message is longer than a datagram, and none can wait for the cycles of rumours.
+    (lane.transfers, lane.broadcast) = (nil, broadcast == .eager ? .eager : .plumtree)
+    return lane
+  }
+}

@@ -1,0 +1,114 @@
+// Names slow members to the whole cluster.
+//
+//   SLOW   0 0x42  run(8)  left behind(1)        as a broadcast on the system lane
+//
+// Only its neighbours see that a member is slow, but senders anywhere wait for it. So they report it for as long as that lasts.
+
+extension SystemMessage {
+  /// A neighbour of the sender is slow.
+  static let slow: UInt8 = 0x42
+}
+
+/// A member that is too slow for the messages of the others.
+package struct SlowMember: Sendable, Equatable {
+  package var run: MemberID
+  /// Whether senders have stopped waiting for it.
+  package var isLeftBehind: Bool
+}
+
+/// The members that were reported as slow of late.
+struct SlowMembers {
+  private var entries: [(member: SlowMember, until: Instant)] = []
+
+  /// The time for which a report counts; it is repeated after a third. Chosen here: a slow reader confirms in steps of seconds.
+  static var lifetime: Nanoseconds { 9_000_000_000 }
+  /// The members that are listed at most. Chosen here: more do not fit into a line.
+  private static var limit: Int { 16 }
+
+  func current(now: Instant) -> [SlowMember] { entries.filter { now < $0.until }.map(\.member) }
+
+  /// Whether no recent report says as much.
+  func lacks(_ member: SlowMember, now: Instant) -> Bool {
+    !entries.contains { covers($0.member, member) && $0.until.since(now) > Self.lifetime / 3 * 2 }
+  }
+
+  /// Records a report, and returns whether it is news.
+  mutating func add(_ member: SlowMember, age: Nanoseconds, now: Instant) -> Bool {
+    guard age < Self.lifetime else { return false }
+    entries.removeAll { now >= $0.until }
+    let until = now + (Self.lifetime - age)
+    guard let index = entries.firstIndex(where: { $0.member.run == member.run }) else {
+      guard entries.count < Self.limit else { return false }
+      entries.append((member, until))
+      return true
+    }
+    let isNews = !covers(entries[index].member, member)
+    entries[index] = (isNews ? member : entries[index].member, max(until, entries[index].until))
+    return isNews
+  }
+
+  private func covers(_ known: SlowMember, _ member: SlowMember) -> Bool {
+    known.run == member.run && (known.isLeftBehind || !member.isLeftBehind)
+  }
+}
+
+extension Node {
+  /// Returns the members that are slow now; this node may be among them.
+  package func slowMembers(now: Instant) -> [SlowMember] { slowReports.current(now: now) }
+
+  /// Checks the neighbours, and reports the slow ones.
+  @inline(never)
+  mutating func checkSlowNeighbours(now: Instant, into effects: inout Effects) {
+    broadcasts.checkLags(links, now: now)
+    for slot in broadcasts.slowness.slow {
+      let member = SlowMember(
+        run: MemberID(links[slot].peer), isLeftBehind: broadcasts.slowness.leftBehind.contains(slot))
+      guard slowReports.lacks(member, now: now) else { continue }
+      record(member, age: 0, now: now, into: &effects)
+      guard configuration.hasLanes else { continue }
+      withUnsafeTemporaryAllocation(byteCount: SystemMessage.header + 9, alignment: 8) { bytes in
+        var writer = Writer(bytes)
+        writer.write(UInt16(SystemMessage.slow))
+        writer.write(member.run.value)
+        writer.write(UInt8(member.isLeftBehind ? 1 : 0))
+        // Without room, the next report follows in time.
+        try? broadcastOnLane(writer.written(from: 0), now: now)
+      }
+    }
+  }
+
+  /// Handles SLOW.
+  mutating func onSlow(
+    _ payload: UnsafeRawBufferPointer, age: Nanoseconds, now: Instant, into effects: inout Effects
+  ) {
+    var cursor = Cursor(
+      RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: payload[SystemMessage.header...])))
+    guard let run = try? cursor.read(UInt64.self), let flags = try? cursor.read(UInt8.self), run != 0 else {
+      counters.droppedInvalid &+= 1
+      return
+    }
+    record(SlowMember(run: MemberID(run), isLeftBehind: flags & 1 != 0), age: age, now: now, into: &effects)
+  }
+
+  private mutating func record(
+    _ member: SlowMember, age: Nanoseconds, now: Instant, into effects: inout Effects
+  ) {
+    guard slowReports.add(member, age: age, now: now) else { return }
+    let kind: Notice.Kind = member.isLeftBehind ? .memberLeftBehind : .slowMember
+    effects.add(Notice(kind, member: member.run == identity ? nil : member.run))
+  }
+}
+
+extension Notice.Kind {
+  /// `member` receives or reads messages more slowly than they are sent, so senders will wait for it.
+  public static let slowMember: Notice.Kind = Notice.Kind("slowMember") { notice in
+    "\(notice.label) is too slow for the messages of the others, and senders wait for it. Speed up its reader or its link, "
+      + "or give all members a slowMemberLimit (--leave-slow-after)"
+  }
+
+  /// `member` has been slow for `Configuration.slowMemberLimit`, and senders no longer wait for it.
+  public static let memberLeftBehind: Notice.Kind = Notice.Kind("memberLeftBehind") { notice in
+    "\(notice.label) is too slow for the messages of the others, and is left behind: it will have gaps. Speed up its reader "
+      + "or its link"
+  }
+}
