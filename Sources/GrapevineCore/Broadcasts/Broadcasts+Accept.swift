@@ -218,7 +218,7 @@ extension Broadcasts {
     let (place, slot) = (run.place, run.slot)
     guard streams[place].level == .reliable else { return }
     if run.hasNew {
-      didLog(run.volume, from: run.header.first, of: place, isUrgent: run.isUrgent, now: now)
+      didLog(run.volume, from: run.header.first, of: place, isUrgent: run.isUrgent, links, now: now)
     }
     announce(place, links, now: now)
     if volume.isFull(log) { announcePortion(links, now: now) }

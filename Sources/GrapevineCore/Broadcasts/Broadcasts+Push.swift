@@ -56,7 +56,7 @@ extension Broadcasts {
       case .whole:
         let count = writeRun(slot, from: index, limit: limit - written.count, to: &writer, links, now: now)
         guard count > 0 else { return written }
-        states[slot].cursor &+= UInt64(count)
+        didPush(count, on: slot)
         written.count += count
         counters.copiesSent &+= UInt64(count)
       case .sliced:
@@ -98,8 +98,12 @@ extension Broadcasts {
     return true
   }
 
-  /// Moves a link's cursor past the entry that was sent.
-  func didPush(on slot: Int) { states[slot].cursor &+= 1 }
+  /// Moves a link's cursor past the entries that were sent.
+  @inline(__always)
+  mutating func didPush(_ count: Int = 1, on slot: Int) {
+    states[slot].cursor &+= UInt64(count)
+    unsent.didPush(log[states[slot].cursor &- 1])
+  }
 
   /// Writes the longest run that begins at an entry and fits.
   ///

@@ -12,7 +12,9 @@ extension Broadcasts {
     var next = digests.first(.dirty, on: slot, below: streams.placesUsed)
     while let place = next, count < .max, writer.remaining >= DigestEntry.headLimit + DigestEntry.rangeLimit {
       digests.remove(place, .dirty, on: slot)
-      writeEntry(place, below: firstUnannounced(of: place, on: slot, links, now: now), to: &writer)
+      writeEntry(
+        place, below: firstUnannounced(of: place, on: slot, links, now: now), to: &writer,
+        isSpared: uplink.spares(slot, now: now) && !tree.isEager(slot))
       count += 1
       let isConfirmed = streams[place, on: slot].floor >= streams[place].floor || isPast(place, now: now)
       if !isConfirmed { digests.insert(place, .unsettled, on: slot) }
@@ -47,8 +49,8 @@ extension Broadcasts {
   private mutating func firstUnannounced(of place: Int, on slot: Int, _ links: borrowing Links, now: Instant)
     -> UInt64?
   {
-    let withheld = firstWithheld(of: place, links, now: now)
-    if withheld != nil { releaseAt = pace.floodUntil }
+    let withheld = place == 0 ? firstUnsent(links) : firstWithheld(of: place, links, now: now)
+    if withheld != nil, place != 0 { releaseAt = pace.floodUntil }
     return firstPending(of: place, on: slot, links).map { min($0, withheld ?? .max) } ?? withheld
   }
 
@@ -73,17 +75,19 @@ extension Broadcasts {
     return pending
   }
 
-  private func isPending(_ sequence: UInt64, of place: Int, on slot: Int) -> Bool {
+  func isPending(_ sequence: UInt64, of place: Int, on slot: Int) -> Bool {
     log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
   }
 
   /// Writes the entry of a stream, without the messages from `pending` on.
-  private func writeEntry(_ place: Int, below pending: UInt64?, to writer: inout Writer) {
+  private func writeEntry(_ place: Int, below pending: UInt64?, to writer: inout Writer, isSpared: Bool) {
     let stream = streams[place]
     let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
     let low = min(stream.evictedHigh, floor)
+    // Others are asked first for the messages of a sender with a thin uplink.
+    let hops = place == 0 && isSpared ? GossipHeader.hopsLimit : hops(of: floor, place)
     DigestEntry(
-      origin: stream.origin, floor: floor, available: floor - low, hops: hops(of: floor, place), ranges: 0
+      origin: stream.origin, floor: floor, available: floor - low, hops: hops, ranges: 0
     ).write(to: &writer)
     let rangesAt = writer.count - 1
     guard stream.ahead > 0, pending == nil else { return }
@@ -132,6 +136,7 @@ extension Broadcasts {
       for _ in 0..<entry.ranges { high = try SequenceRange(after: &high, from: &cursor).last }
       onEntry(entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
     }
+    spareUplink(links, now: now)
   }
 
   private mutating func onEntry(
@@ -270,7 +275,7 @@ extension Broadcasts {
         // It looks again before that: a near neighbour may have it by then.
         streams[place].requestAt = min(end, now + links.configuration.graftTimeout.asNanoseconds)
       } else {
-        ask(suppliers, place, links, now: now)
+        ask(suppliers, place, isTreeAlive: !(supply.hopefuls & tree.eager).isEmpty, links, now: now)
       }
       return nil
     }
@@ -282,12 +287,16 @@ extension Broadcasts {
     let mayBeHistory = isNewcomer && streams[place].floor < streams[place].firstHigh
     let lost = giveUp(place, supply, isNewcomer: mayBeHistory, links, now: now)
     let others = supply.hopefuls | supply.others
-    if lost == nil, !others.isEmpty { ask(others, place, links, now: now) }
+    if lost == nil, !others.isEmpty { ask(others, place, isTreeAlive: false, links, now: now) }
     return lost
   }
 
   /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.
-  private mutating func ask(_ suppliers: SlotSet, _ place: Int, _ links: borrowing Links, now: Instant) {
+  ///
+  /// - Parameter isTreeAlive: Whether later messages have arrived by the tree.
+  private mutating func ask(
+    _ suppliers: SlotSet, _ place: Int, isTreeAlive: Bool, _ links: borrowing Links, now: Instant
+  ) {
     // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
     var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
     let last = Int(streams[place].requestSlot)
@@ -301,11 +310,14 @@ extension Broadcasts {
     let isFirst = strategy == .plumtree && streams[place].requests.count == 0
     guard let slot = isFirst ? nearest(of: choices) : generator.slot(of: choices) else { return }
     // No neighbour that pushes to us has it: the tree is broken here. An eager neighbour that has it and did not push
-    // it may never have got our GRAFT, so it is sent again.
-    if strategy == .plumtree, !links.configuration.ablations.contains(.grafts) {
+    // it may never have got our GRAFT, so it is sent again. A sender with a thin uplink only repairs.
+    if strategy == .plumtree, !isTreeAlive || !isSparing(slot, place, links),
+      !links.configuration.ablations.contains(.grafts)
+    {
+      if !tree.isEager(slot), !isTreeAlive { states[slot].graftedAt = now }
       tree.graft(slot)
     }
-    pace.didMiss(losesFrames: links[slot].sent.losesFrames, now: now)
+    didMiss(on: slot, links, now: now)
     let timeout = answerTime(slot, links, now: now)
     let wait = streams[place].requests.next(timeout: timeout, limit: min(16 * timeout, Path.longestWait))
     request(place, from: slot, timeout: wait, now: now)

@@ -14,7 +14,8 @@ extension Broadcasts {
       guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
       guard writer.remaining >= Self.requestRoom else { break }
       streams[place].isRequestDue = false
-      let limit = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
+      let room = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
+      let limit = min(room, requestLimit(place, links))
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
       let after = streams[place].isRequestCut ? streams[place].requestedThrough : 0
       let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, to: &writer) : 0
@@ -90,7 +91,7 @@ extension Broadcasts {
         counters: &counters)
     case MessageKind.request: try onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
     case MessageKind.prune: onPrune(slot, now: now)
-    case MessageKind.graft: tree.onGraft(slot)
+    case MessageKind.graft: onGraft(slot, now: now)
     default: throw .unknownKind
     }
     return kind == MessageKind.request
@@ -118,7 +119,7 @@ extension Broadcasts {
   mutating func requestedStream(
     _ origin: UInt64, from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
-    pace.didMiss(losesFrames: links[slot].sent.losesFrames, now: now)
+    didMiss(on: slot, links, now: now)
     if let place = streams.find(origin, .reliable) { return place }
     guard origin != identity, streams.rememberedFloor(origin, .reliable) > 0 else { return nil }
     return place(origin, .reliable, links, now: now, counters: &counters)

@@ -46,6 +46,8 @@ struct LinkState: BitwiseCopyable {
   /// When a PRUNE was last sent or received, and when we last sent a request.
   var prunedAt = Instant()
   var askedAt = Instant()
+  /// When a GRAFT of either end last made it eager.
+  var graftedAt: Instant = Instant()
 
   init() {}
 }
@@ -131,6 +133,8 @@ struct Broadcasts: ~Copyable {
   /// Recognises old messages.
   var past = MemberPast()
   var urgent = UrgentMessages()
+  var unsent: UnsentMessages = UnsentMessages()
+  var uplink: Uplink = Uplink()
   var slowness: SlowNeighbours = SlowNeighbours()
 
   /// Repairs remembered for one link; more are asked for again. Chosen here: the ranges of one stream's requests, and no
@@ -243,6 +247,8 @@ extension Broadcasts {
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
     slowness.linkDown(slot)
+    uplink.set(slot, isUnserved: false)
+    unsent.didCancel(slot)
     resendAt = firstResend(on: others)
     repairs.removeAll(on: slot)
     streams.forget(slot)
@@ -264,10 +270,14 @@ extension Broadcasts {
   ///   - count: Their number; a long message counts once for each of its datagrams.
   ///   - isUrgent: Urgent messages prune nothing, so their origin must not keep others from pruning.
   @inline(__always)
-  mutating func didLog(_ count: UInt64, from first: UInt64, of place: Int, isUrgent: Bool, now: Instant) {
+  mutating func didLog(
+    _ count: UInt64, from first: UInt64, of place: Int, isUrgent: Bool, _ links: borrowing Links, now: Instant
+  ) {
     pace.didTake(now: now)
     senders.add(count, to: place, now: now)
-    if !isUrgent { tree.shaper.didLog((streams[place].origin, first), now: now) }
+    if !isUrgent {
+      tree.shaper.didLog((streams[place].origin, first), roundTrip: links.longestRoundTrip, now: now)
+    }
   }
 
   /// Schedules a digest of a changed stream for every neighbour.
@@ -331,16 +341,18 @@ extension Broadcasts {
       refusals &+= 1
       throw .wouldBlock
     }
+    followTree(links, now: now)
     log.append(
       stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level, links),
       hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
       payload: payload, rest: long)
+    if log[log.head &- 1].targets.isEmpty { unsent.didPush(log[log.head &- 1]) }
     streams[place].didSend(sequence, bytes: length)
     counters.broadcasts &+= 1
     if level == .reliable {
       let count = long == nil ? 1 : Self.datagrams(length, links)
-      didLog(count, from: sequence, of: place, isUrgent: isUrgent, now: now)
+      didLog(count, from: sequence, of: place, isUrgent: isUrgent, links, now: now)
     }
     announce(place, links, now: now)
     if volume.isFull(log) { announcePortion(links, now: now) }

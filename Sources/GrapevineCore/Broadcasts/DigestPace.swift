@@ -24,7 +24,7 @@ struct DigestPace: BitwiseCopyable {
   /// second.
   private static var rhythm: Nanoseconds { 200_000_000 }
   /// The time after a loss in which each message is announced soon. Chosen here.
-  private static var caution: Nanoseconds { 10_000_000_000 }
+  static var caution: Nanoseconds { 10_000_000_000 }
 
   /// The pause in a flood after which its senders count as waiting. Chosen here: longer than most pauses of a busy member.
   private static var floodPause: Nanoseconds { 2_000_000 }

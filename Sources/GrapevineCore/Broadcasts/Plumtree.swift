@@ -231,19 +231,29 @@ extension Broadcasts {
       || now < states[slot].prunedAt + pruneSettles(slot, links)
   }
 
+  /// Records a request on a link. One that has just joined the tree had no message to lose: the tree was late or broken.
+  mutating func didMiss(on slot: Int, _ links: borrowing Links, now: Instant) {
+    let losesFrames = links[slot].sent.losesFrames
+    guard losesFrames || now >= states[slot].graftedAt + requestSettles(slot, links) else { return }
+    pace.didMiss(losesFrames: losesFrames, now: now)
+  }
+
   /// Whether messages are lost, and the tree has no more links than it keeps for that.
   private func needsSpareLinks(now: Instant) -> Bool {
     pace.isLossy(now: now) && tree.eager.count <= Self.spareLinks
   }
 
-  /// Handles a PRUNE.
+  /// Handles a PRUNE. It is refused where neighbours have proved too slow to pass our messages on.
   mutating func onPrune(_ slot: Int, now: Instant) {
+    guard !isLastWayOut(slot), !uplink.isThin(now: now) || uplink.unserved.isEmpty else {
+      return tree.graft(slot)
+    }
     states[slot].prunedAt = now
     tree.onPrune(slot)
     cancelPushes(slot)
   }
 
-  private mutating func prune(_ slot: Int, now: Instant) {
+  mutating func prune(_ slot: Int, now: Instant) {
     states[slot].prunedAt = now
     tree.prune(slot)
     cancelPushes(slot)
@@ -253,8 +263,9 @@ extension Broadcasts {
   /// however many PRUNEs arrive.
   private mutating func cancelPushes(_ slot: Int) {
     defer { states[slot].cancelledUntil = log.head }
+    unsent.didCancel(slot)
     for index in max(states[slot].cursor, log.tail, states[slot].cancelledUntil)..<log.head
-    where streams[Int(log[index].stream)].level == .reliable {
+    where streams[Int(log[index].stream)].level == .reliable && !depends(log[index], on: slot) {
       log[index].targets.remove(slot)
     }
   }

@@ -7,16 +7,19 @@
 /// Chooses the same message on all members: the first of a burst, from the least origin that sends.
 struct TreeShaper {
   private var origin: UInt64 = 0
-  /// The first message of the origin's burst, and when it was logged.
+  /// The first message of the origin's burst.
   private var first: UInt64 = 0
-  private var firstAt = Instant()
   /// When the burst ends, unless another message follows.
   private var until = Instant()
 
-  /// The time for which a message counts as travelling. Chosen here: above most round trips.
-  private static var travelTime: Nanoseconds { 100_000_000 }
-  /// The time after which a message has reached all members. Chosen here: 33 processes on two cores need 0.1 s in a flood.
-  private static var longestTravelTime: Nanoseconds { 1_000_000_000 }
+  /// The time for which a message counts as travelling.
+  private var travelTime: Nanoseconds = 0
+  /// When the first message has reached all members.
+  private var arrivedAt = Instant()
+
+  /// The least time for which a message counts as travelling, and ten times that until it has reached all members. Chosen
+  /// here: 33 processes on two cores need 0.1 s in a flood.
+  private static var leastTravelTime: Nanoseconds { 100_000_000 }
 
   /// Returns whether a duplicate of a message may prune its link.
   ///
@@ -24,18 +27,23 @@ struct TreeShaper {
   @inline(__always)
   func mayPrune(_ message: MessageName, now: Instant) -> Bool {
     guard message.origin == origin else { return message.origin < origin || now >= until }
-    return message.sequence <= first || now >= firstAt + Self.longestTravelTime
+    return message.sequence <= first || now >= arrivedAt
   }
 
   /// Returns whether a new message of an origin replaces one that still travels.
   func isReplaced(by origin: UInt64, now: Instant) -> Bool { origin < self.origin && now < until }
 
   /// Records a new message.
+  ///
+  /// - Parameter roundTrip: The longest one to a neighbour. Ways through a tree differ by eight such hops at most.
   @inline(__always)
-  mutating func didLog(_ message: MessageName, now: Instant) {
+  mutating func didLog(_ message: MessageName, roundTrip: @autoclosure () -> Nanoseconds = 0, now: Instant) {
     if message.origin < origin || now >= until {
-      (origin, first, firstAt) = (message.origin, message.sequence, now)
+      travelTime = max(Self.leastTravelTime, 4 * roundTrip())
+      (origin, first, arrivedAt) = (
+        message.origin, message.sequence, now + max(10 * Self.leastTravelTime, 2 * travelTime)
+      )
     }
-    if message.origin == origin { until = now + Self.travelTime }
+    if message.origin == origin { until = now + travelTime }
   }
 }

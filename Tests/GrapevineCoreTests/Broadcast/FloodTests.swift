@@ -118,7 +118,7 @@ struct FloodTests {
     let others = cluster.members.dropFirst().filter { $0 !== stopped }
     let count = cluster.floodUntilBlocked()
     #expect(others.allSatisfy { $0.deliveries.count == count })
-    let wasConfirmed = sender.node.broadcasts.isHandedOver(sender.node.links)
+    let wasConfirmed = sender.node.broadcasts.isHandedOver(to: sender.node.links.up)
     #expect(!wasConfirmed)
     _ = try [UInt8](repeating: 2, count: 8).withUnsafeBytes {
       try sender.node.broadcast(urgent: $0, now: cluster.world.now)
@@ -126,7 +126,7 @@ struct FloodTests {
     cluster.world.settle(sender)
     cluster.run(milliseconds: 250)
     #expect(others.allSatisfy { $0.deliveries.count == count + 1 })
-    let isConfirmed = sender.node.broadcasts.isHandedOver(sender.node.links)
+    let isConfirmed = sender.node.broadcasts.isHandedOver(to: sender.node.links.up)
     #expect(isConfirmed)
   }
 }

@@ -1,0 +1,102 @@
+// One copy of each message leaves a sender whose uplink is the bottleneck.
+//
+// The sender's links bring every message first, so the tree keeps them all, and each gets a share of the uplink. When its
+// pushes wait on all of them, it prunes all but one. The others then graft each other. A neighbour that falls behind that
+// way gets its own copy again: the bottleneck may not be the sender's.
+
+/// Whether the sender's pushes wait for its uplink, and the neighbours that others cannot supply.
+struct Uplink {
+  /// The neighbours that get their own copy.
+  private(set) var unserved: SlotSet = []
+  private var thinUntil: Instant = Instant()
+  /// When the neighbours are checked next, and the last message that had left at the check before.
+  private var checkAt: Instant = Instant()
+  private var sent: UInt64 = 0
+
+  /// The wait of a push that shows a bottleneck, besides the round trips in which a window opens. Chosen here: five times the
+  /// queue at which a window stops growing.
+  static var longWait: Nanoseconds { 250_000_000 }
+
+  /// Whether the uplink counts as thin.
+  func isThin(now: Instant) -> Bool { now < thinUntil }
+
+  /// Whether a neighbour is to get our messages from others.
+  func spares(_ slot: Int, now: Instant) -> Bool { isThin(now: now) && !unserved.contains(slot) }
+
+  /// Records that pushes wait on all links of the tree.
+  mutating func didWait(now: Instant) {
+    if !isThin(now: now) { self = Uplink() }
+    thinUntil = now + DigestPace.caution
+  }
+
+  /// Returns the last message that had left a period ago; nil before that period is over.
+  mutating func check(sent last: UInt64, period: Nanoseconds, now: Instant) -> UInt64? {
+    guard isThin(now: now), now >= checkAt else { return nil }
+    defer { (sent, checkAt) = (last, now + period) }
+    return sent
+  }
+
+  mutating func set(_ slot: Int, isUnserved: Bool) {
+    if isUnserved { unserved.insert(slot) } else { unserved.remove(slot) }
+  }
+}
+
+// The sender.
+extension Broadcasts {
+  /// Adapts the tree to the uplink, while our own messages are under way.
+  @inline(__always)
+  mutating func spareUplink(_ links: borrowing Links, now: Instant) {
+    guard streams[0].needed > 0, strategy == .plumtree else { return }
+    pruneForUplink(links, now: now)
+    if uplink.isThin(now: now) { graftUnserved(links, now: now) }
+    followTree(links, now: now)
+  }
+
+  /// Prunes all links but the fastest, if our own messages wait on all.
+  private mutating func pruneForUplink(_ links: borrowing Links, now: Instant) {
+    var kept: Int?
+    for slot in tree.eager {
+      guard hasPush(slot, links), log[states[slot].cursor].stream == 0,
+        log[states[slot].cursor].sentAt.age(at: now) >= Uplink.longWait + 4 * links[slot].path.roundTrip.least
+      else { return }
+      if states[slot].cursor >= kept.map({ states[$0].cursor }) ?? 0 { kept = slot }
+    }
+    guard let kept else { return }
+    uplink.didWait(now: now)
+    guard uplink.unserved.isEmpty else { return }
+    for slot in tree.eager - links.surroundings.bridges where slot != kept { prune(slot, now: now) }
+  }
+
+  /// Grafts the neighbours that have not got as far as we had sent a while ago.
+  private mutating func graftUnserved(_ links: borrowing Links, now: Instant) {
+    let period = 2 * Uplink.longWait + 4 * links.longestRoundTrip
+    guard let sent = uplink.check(sent: unsent.first - 1, period: period, now: now) else { return }
+    for slot in links.up - tree.eager where streams[0, on: slot].high < sent && isWaitedFor(slot, in: 0) {
+      uplink.set(slot, isUnserved: true)
+      tree.graft(slot)
+    }
+  }
+
+  /// Handles a GRAFT.
+  mutating func onGraft(_ slot: Int, now: Instant) {
+    guard !tree.isEager(slot) else { return tree.onGraft(slot) }
+    guard !uplink.spares(slot, now: now) || tree.eager.isEmpty else { return prune(slot, now: now) }
+    states[slot].graftedAt = now
+    tree.onGraft(slot)
+  }
+}
+
+// Its neighbours.
+extension Broadcasts {
+  /// Whether a neighbour is a stream's origin, and wants others to be asked for its messages.
+  func isSparing(_ slot: Int, _ place: Int, _ links: borrowing Links) -> Bool {
+    links[slot].peer == streams[place].origin && states[slot].hops == GossipHeader.hopsLimit
+  }
+
+  /// Returns the messages of a stream that one request may name. While its origin is sparing, that is few: a request cannot be
+  /// withdrawn, and the origin may turn out to be faster. Chosen here: half a second of datagrams at 1 Mbit/s.
+  func requestLimit(_ place: Int, _ links: borrowing Links) -> UInt64 {
+    let bytes: UInt64 = 64 << 10
+    return links.up.contains { isSparing($0, place, links) } ? max(1, bytes / log.meanSize) : .max
+  }
+}
