@@ -100,7 +100,13 @@ extension TupleMap {
 
   /// Records that a neighbour has the same map.
   mutating func didAgree(with theirs: TupleSummary, now: Instant) {
+    let before = sharedAt
     inherit(from: theirs, now: now)
+    if session.isYielding, sharedAt != before {
+      // Whether to yield was decided by a history that this one replaces.
+      askSummary(session.slot, at: now)
+      endSession()
+    }
     guard writers.isInTouch else { return }
     agreedAt = clock.reading(now)
     didShare(through: agreedAt, since: theirs.sharedSince)

@@ -17,6 +17,12 @@ struct TupleCampaignTests {
     }
   }
 
+  @Test("A member that agrees with a neighbour while it yields to another one drops nothing")
+  func agreesMeanwhile() throws {
+    let report = try TupleCampaign(seed: 53).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("Whatever fails, all end with the same tuples, and with what was written last")
   func converge() throws {
     let reports = try Self.reports(1...16)
