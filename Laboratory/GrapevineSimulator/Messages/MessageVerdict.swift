@@ -154,10 +154,16 @@ extension MessageVerdict {
     let sent = history.messages[message]
     let traffic = messages(
       in: sent.sentAt.moved(by: -Self.margin)...max(end, sent.sentAt).moved(by: Self.margin))
-    let bytes = sums[traffic.upperBound].logged - sums[traffic.lowerBound].logged
-    guard 2 * bytes <= configuration.logBytes, 2 * traffic.count <= configuration.logMessages else {
-      return false
+    // "Messages that a neighbour still lacks, as after a partition, are kept in place of newer ones."
+    let backlog = (0..<traffic.lowerBound).filter { earlier in
+      history.lives.contains { (sent.sentAt...max(end, sent.sentAt)).contains($0[earlier].deliveredAt) }
     }
+    let bytes = backlog.reduce(sums[traffic.upperBound].logged - sums[traffic.lowerBound].logged) {
+      $0 + sums[$1 + 1].logged - sums[$1].logged
+    }
+    guard 2 * bytes <= configuration.logBytes,
+      2 * (traffic.count + backlog.count) <= configuration.logMessages
+    else { return false }
     return sent.shape.length <= Self.longestLogged
       || 2 * end.since(sent.sentAt) <= TransferRules().linger.asNanoseconds
   }
