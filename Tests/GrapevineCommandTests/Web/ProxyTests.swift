@@ -49,8 +49,10 @@ struct ProxyTests {
       \(lines)
       """
     default:
-      // A server whose checks fail is down before the browser has begun.
-      lines.replacing("defaults\n", with: "defaults\n  default-server inter 300ms fall 2\n") + "\n"
+      // A server whose checks fail is down before the browser has begun. Without `timeout check`, a check may only take as
+      // long as `inter` (HAProxy's configuration manual, "timeout check").
+      lines.replacing(
+        "defaults\n", with: "defaults\n  timeout check 60s\n  default-server inter 300ms fall 2\n") + "\n"
     }
   }
 
@@ -94,6 +96,7 @@ struct ProxyTests {
     let directory = try TemporaryDirectory()
     let token = try directory.write(Self.secret, to: "token")
     let web = try WebAgent(["--http-token", token])
+    #expect(try blockUntil { try web.get("/ready").status == 200 })
     let port = reservedPort()
     let proxy = try start(name, in: directory, port: port, page: web.port)
     #expect(blockUntil { !proxy.process.isRunning || (try? TestBrowser(port: port)) != nil })
