@@ -133,10 +133,11 @@ struct TroublePageTests {
   @Test("failures belong together by the time between them, not by the digits of the clock")
   func groups() throws {
     let page = try PlayedPage("merlot", "a", "b", "c", "d", "e")
+    try page.run("window.start = 10000 * Math.floor(now() / 10000) - 60000")
     func fail(_ seconds: [Int]) throws {
       try page.run("begin(false, 'merlot', 'a', 'b', 'c', 'd', 'e')")
       for (name, second) in zip(["a", "b", "c", "d", "e"], seconds) {
-        let time = "10000 * Math.floor(now() / 10000) - 60000 + 1000 * \(second)"
+        let time = "window.start + 1000 * \(second)"
         try page.run("member('\(name)', 'failed', { change: 'failed', time: \(time) })")
       }
     }
