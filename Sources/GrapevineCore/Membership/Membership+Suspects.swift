@@ -73,8 +73,8 @@ extension Membership {
     push(place, from: slot, now: now)
   }
 
-  /// Returns when a suspicion times out. While few members confirm it, a node that doubts its own health
-  /// waits up to five times longer, since it may have missed the answers.
+  /// Returns when a suspicion times out. A node that doubts its own health waits up to five times longer, since it may
+  /// have missed the refutation. The accusers of a fully confirmed one do not: after a partition, all doubt themselves.
   func deadline(of place: Int) -> Instant {
     let entry = table[place]
     let maximum = ablations.contains(.confirmations) ? 1 : rules.suspicionMaximum
@@ -86,9 +86,8 @@ extension Membership {
     let timeout = Suspicion.timeout(
       period: period, factor: rules.suspicionFactor, maximum: maximum,
       members: isCertain ? min(table.livingCount, 10) : table.livingCount, confirmations: confirmations)
-    guard confirmations < Suspicion.confirmationLimit, !ablations.contains(.selfDoubt) else {
-      return entry.since + timeout
-    }
+    let isWitness = confirmations >= Suspicion.confirmationLimit && entry.isAccusedHere
+    guard !isWitness, !ablations.contains(.selfDoubt) else { return entry.since + timeout }
     return entry.since + timeout / 2 &* UInt64(2 + doubt.multiplier)
   }
 
