@@ -70,7 +70,8 @@ package struct Option: Sendable {
       "a number from \(Fixed.short(range.lowerBound)) to \(Fixed.short(range.upperBound))"
     case .time(let range, _, let isEndless):
       "a time from \(TimeText.text(range.lowerBound)) to \(TimeText.text(range.upperBound)), in seconds or with a unit, "
-        + "such as 500ms or 5m" + (isEndless ? ", or \(Self.forever)" : "")
+        + (range.contains(0.5) ? "such as 500ms or 5m" : "such as 30s or 5m")
+        + (isEndless ? ", or \(Self.forever)" : "")
     case .rate(let range):
       "a rate in bytes, from \(ByteText.text(range.lowerBound))/s to \(ByteText.text(range.upperBound))/s, such as 500KB/s or 4MiB/s"
     case .choice(let words, _): words.joined(separator: " or ")

@@ -29,6 +29,11 @@ struct DigestVolume: BitwiseCopyable {
   @inline(__always)
   func isFull(_ log: borrowing MessageLog) -> Bool { log.head >= endIndex || log.bytesHead >= endPosition }
 
+  /// Whether so many messages fill half of a sender's room.
+  func isHalfOfRoom(_ count: UInt64, _ log: borrowing MessageLog) -> Bool {
+    count / UInt64(Self.portions / 2) >= min(messages, bytes / log.meanSize + 1)
+  }
+
   /// Begins the next portion, and returns the duration of the last one.
   mutating func begin(_ log: borrowing MessageLog, now: Instant) -> Nanoseconds {
     defer { (endIndex, endPosition, begunAt) = (log.head &+ messages, log.bytesHead &+ bytes, now) }

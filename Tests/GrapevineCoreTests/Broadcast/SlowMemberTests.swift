@@ -1,3 +1,5 @@
+// Members that read or receive more slowly than others send.
+
 import Testing
 
 @testable import GrapevineCore
@@ -6,8 +8,8 @@ import Testing
 struct SlowMemberTests {
   private let world = World()
 
-  /// Members in a line, with logs of 1,024 messages. The last one's program has room for two messages.
-  private func line(_ count: Int, limit: Duration? = nil) throws -> [Member] {
+  /// Members in a line, with logs of 1,024 messages. The last one's program has room for `room` messages.
+  private func line(_ count: Int, limit: Duration? = nil, room: Int = 2) throws -> [Member] {
     var configuration = World.tuples
     (configuration.logBytes, configuration.sequenceWindow) = (1 << 18, 1_024)
     configuration.slowMemberLimit = limit
@@ -17,7 +19,7 @@ struct SlowMemberTests {
     }
     for number in 1...count {
       let member = try world.add(
-        number, configuration: configuration, deliveryMessages: number == count ? 2 : 4_096)
+        number, configuration: configuration, deliveryMessages: number == count ? room : 4_096)
       world.join(member, number == 1 ? [] : [World.endpoint(number - 1)])
       world.run(500)
     }
@@ -25,17 +27,17 @@ struct SlowMemberTests {
     return world.members
   }
 
-  /// The first member offers 100 messages a second, and the last one reads 20.
+  /// The first member offers `rate` messages a second, and the last one empties its room ten times.
   ///
   /// - Returns: The number of messages that were refused.
   @discardableResult
-  private func send(seconds: Int, among members: [Member]) -> Int {
+  private func send(seconds: Int, rate: Int = 100, among members: [Member]) -> Int {
     (0..<seconds * 10).reduce(0) { refused, _ in
-      let sent = world.fill(members[0], length: 100, limit: 10)
+      let sent = world.fill(members[0], length: 100, limit: rate / 10)
       world.run(100)
       world.takeDeliveries(members[members.count - 1])
       members[members.count - 1].node.resumeDelivery(now: world.now)
-      return refused + 10 - sent
+      return refused + rate / 10 - sent
     }
   }
 
@@ -75,6 +77,22 @@ struct SlowMemberTests {
     #expect(
       members[count - 2].node.links.up.allSatisfy { !members[count - 2].node.broadcasts.states[$0].isLagging }
     )
+  }
+
+  @Test(arguments: [2, 4])
+  func `a reader that slows the sender is named, though it is never two seconds behind`(count: Int) throws {
+    let members = try line(count, room: 32)
+    #expect(send(seconds: 10, rate: 1_000, among: members) > 0)
+    #expect(named(at: members[0]) == ["slowMember \(count)"])
+  }
+
+  @Test func `a slow member that has left is no longer listed`() throws {
+    let members = try line(3)
+    send(seconds: 10, among: members)
+    #expect(members[0].node.slowMembers(now: world.now).count == 1)
+    world.leave(members[2])
+    world.run(3_000)
+    #expect(members[0].node.slowMembers(now: world.now).isEmpty)
   }
 
   @Test func `nobody is named where the way out of the sender is slow`() throws {

@@ -54,7 +54,15 @@ struct SlowMembers {
 
 extension Node {
   /// Returns the members that are slow now; this node may be among them.
-  package func slowMembers(now: Instant) -> [SlowMember] { slowReports.current(now: now) }
+  package func slowMembers(now: Instant) -> [SlowMember] {
+    slowReports.current(now: now).filter { !hasEnded($0.run) }
+  }
+
+  /// Whether the list of members lacks a run, or knows that it is over.
+  private func hasEnded(_ run: MemberID) -> Bool {
+    guard configuration.membership != nil, run != identity else { return false }
+    return membership.table.place(ofRun: run.value).map { !membership.table[$0].isLiving } ?? true
+  }
 
   /// Checks the neighbours, and reports the slow ones.
   @inline(never)
@@ -63,7 +71,7 @@ extension Node {
     for slot in broadcasts.slowness.slow {
       let member = SlowMember(
         run: MemberID(links[slot].peer), isLeftBehind: broadcasts.slowness.leftBehind.contains(slot))
-      guard slowReports.lacks(member, now: now) else { continue }
+      guard !hasEnded(member.run), slowReports.lacks(member, now: now) else { continue }
       record(member, age: 0, now: now, into: &effects)
       guard configuration.hasLanes else { continue }
       withUnsafeTemporaryAllocation(byteCount: SystemMessage.header + 9, alignment: 8) { bytes in
@@ -93,7 +101,7 @@ extension Node {
   private mutating func record(
     _ member: SlowMember, age: Nanoseconds, now: Instant, into effects: inout Effects
   ) {
-    guard slowReports.add(member, age: age, now: now) else { return }
+    guard !hasEnded(member.run), slowReports.add(member, age: age, now: now) else { return }
     let kind: Notice.Kind = member.isLeftBehind ? .memberLeftBehind : .slowMember
     effects.add(Notice(kind, member: member.run == identity ? nil : member.run))
   }

@@ -103,10 +103,11 @@ extension Broadcasts {
           age(of: streams[place, on: slot].floor + 1, place, now: now)
           ?? (slowness.slow.contains(slot) ? .max : 0)
         guard links[slot].peer != streams[place].origin, oldest > latest else { continue }
-        if oldest - latest > SlowNeighbours.period { late.insert(slot) }
-        if oldest - latest > 2 * SlowNeighbours.period + links[slot].path.roundTrip.least {
-          behind.insert(slot)
-        }
+        // A sender's room limits the lag, so a large backlog needs less of it.
+        let backlog = streams[place].floor - streams[place, on: slot].floor
+        let period = SlowNeighbours.period / (volume.isHalfOfRoom(backlog, log) ? 4 : 1)
+        if oldest - latest > period { late.insert(slot) }
+        if oldest - latest > 2 * period + 4 * links[slot].path.roundTrip.least { behind.insert(slot) }
       }
     }
     return (late, behind)
