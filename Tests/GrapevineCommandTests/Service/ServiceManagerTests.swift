@@ -61,7 +61,7 @@ struct ServiceManagerTests {
     let directory = try TemporaryDirectory()
     let manager = try Manager(directory.file("notify"))
     let agent = try agent([], ["NOTIFY_SOCKET": directory.file("notify"), "WATCHDOG_USEC": "200000"])
-    #expect(manager.next() == ["STATUS=joining"])
+    #expect(manager.next(with: "STATUS") == ["STATUS=joining"])
     let ready = manager.next(with: "READY")
     #expect(ready.first == "READY=1" && ready.last?.hasPrefix("STATUS=a member at 127.0.0.1:") == true)
     for _ in 0..<3 { #expect(manager.next() == ["WATCHDOG=1"]) }
@@ -81,7 +81,7 @@ struct ServiceManagerTests {
     let agent = try agent(
       ["--join", "127.0.0.1:9", "--join-timeout", "forever"],
       ["NOTIFY_SOCKET": directory.file("notify"), "WATCHDOG_USEC": "200000"])
-    #expect(manager.next() == ["STATUS=joining through 127.0.0.1:9"])
+    #expect(manager.next(with: "STATUS") == ["STATUS=joining through 127.0.0.1:9"])
     for _ in 0..<3 { #expect(manager.next() == ["WATCHDOG=1", "EXTEND_TIMEOUT_USEC=300000"]) }
     agent.terminate()
   }
