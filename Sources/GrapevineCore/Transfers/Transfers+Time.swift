@@ -3,13 +3,14 @@
 
 extension Transfers {
   /// The silence after which another neighbour is asked: four times the time of a question, and more after each
-  /// fruitless turn. The floor is chosen here: above the pauses of a busy machine.
+  /// fruitless turn. The floor is chosen here: above the pauses of a busy machine. A round trip that was measured across
+  /// a pause of this node can be very long, so several turns must fit into `patience`.
   func stallTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
     let timeout = transfer.parent.map { routes.path($0).roundTrip.timeout } ?? longestTimeout(routes)
     // A node that passes on only complete messages keeps its children waiting for long.
     let base: Nanoseconds =
       ablations.contains(.pipelining) && transfer.received == 0 ? 120_000_000_000 : 250_000_000
-    return transfer.turns.wait(timeout: max(base, 4 * timeout), limit: 2_000_000_000)
+    return transfer.turns.wait(timeout: max(base, min(4 * timeout, patience / 4)), limit: 2_000_000_000)
   }
 
   private func longestTimeout(_ routes: Routes) -> Nanoseconds {

@@ -25,6 +25,12 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(campaign.replayCommand): \(report.failures)")
   }
 
+  @Test("a member that was paused fetches a large message, though it has measured a long round trip")
+  func pausedFetcher() throws {
+    let report = try MessageCampaign(seed: 52_074).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("a run is a function of its seed")
   func repeats() throws {
     let campaign = MessageCampaign(seed: 2, isShort: true)
