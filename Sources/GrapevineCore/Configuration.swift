@@ -177,8 +177,8 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 5 s, chosen here: as long as `linkTimeout`.
   public var stallLimit = Duration.seconds(5)
 
-  /// How long senders wait for a member that stays more than two seconds behind their messages. After that it is left
-  /// behind, and reports gaps once the logs have moved on. Give all members the same value.
+  /// How long senders wait for a member that stays two seconds behind their messages, or half a second with a large
+  /// backlog. After that it is left behind, and reports gaps once the logs have moved on. Give all members the same value.
   ///
   /// Default: nil, as in earlier releases: they wait for as long as it makes progress.
   public var slowMemberLimit: Duration?
