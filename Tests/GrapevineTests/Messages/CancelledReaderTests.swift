@@ -19,27 +19,38 @@ struct CancelledReaderTests {
     return (founder, member)
   }
 
-  /// Reads with a handler that waits, cancels the reader after some elements, and reads the rest with another one.
+  /// Reads the elements with three readers in turn. The first is cancelled while it handles an element. Another task cancels
+  /// the second, at any point.
   ///
-  /// - Returns: The elements that both handled, and the number that the first one got after it was cancelled.
+  /// - Returns: The elements that all handled, and the number that the first one got after it was cancelled.
   private func replace<Elements: AsyncSequence & Sendable>(
     _ elements: @escaping @Sendable () -> Elements, isLast: @escaping @Sendable (Int) -> Bool,
     number: @escaping @Sendable (Elements.Element) -> Int?
   ) async throws -> (handled: [Int], late: Int) where Elements.Element: Sendable {
-    let (progress, told) = AsyncStream.makeStream(of: Int.self)
-    let first = Task.detached {
+    var (handled, late) = try await Task.detached {
       var (handled, late): ([Int], Int) = ([], 0)
       for try await element in elements() {
         if Task.isCancelled { late += 1 }
         if let number = number(element) { handled.append(number) }
-        told.yield(handled.count)
-        try? await Task.sleep(for: .microseconds(100))
+        if handled.count == 20 { withUnsafeCurrentTask { $0?.cancel() } }
       }
       return (handled, late)
+    }.value
+    let (progress, told) = AsyncStream.makeStream(of: Int.self)
+    let second = Task.detached {
+      defer { told.finish() }
+      var handled: [Int] = []
+      for try await element in elements() {
+        if let number = number(element) { handled.append(number) }
+        told.yield(handled.count)
+        // It leaves elements for the third, however late it is cancelled.
+        try? await Task.sleep(for: handled.count < 100 ? .microseconds(100) : .seconds(300))
+      }
+      return handled
     }
     for await count in progress where count >= 20 { break }
-    first.cancel()
-    var (handled, late) = try await first.value
+    second.cancel()
+    handled += try await second.value
     for try await element in elements() {
       guard let number = number(element) else { continue }
       handled.append(number)
