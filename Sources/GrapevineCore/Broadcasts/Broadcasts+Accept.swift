@@ -120,7 +120,7 @@ extension Broadcasts {
   /// Records that the application had no room for the next message of a run.
   func didDefer(_ run: borrowing GossipRun) {
     guard run.header.level == .reliable, run.sequence == streams[run.place].floor &+ 1 else { return }
-    streams[run.place].isNextDeferred = true
+    (streams[run.place].isNextDeferred, streams[run.place].skips) = (true, min(1, streams[run.place].skips))
   }
 
   /// Whether a message may use the room that is kept for its stream's first missing one.
@@ -242,7 +242,7 @@ extension Broadcasts {
   ) {
     if isFirst {
       streams[place].requests.reset()
-      streams[place].hasSkipped = false
+      streams[place].skips = 0
       (streams[place].unsuppliedSince, streams[place].missingSince) = (Instant(), now)
     }
     guard !streams[place].isRequestCut else { return }
@@ -273,7 +273,7 @@ extension Broadcasts {
   mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
-    (streams[place].isRequestCut, streams[place].hasSkipped) = (false, false)
+    (streams[place].isRequestCut, streams[place].skips) = (false, 0)
     streams[place].requests.reset()
     streams[place].unsuppliedSince = Instant()
     streams[place].missingSince = now

@@ -181,6 +181,10 @@ extension Broadcasts {
   /// partition exchange their messages in that time.
   private static var partitionFactor: Nanoseconds { 4 }
 
+  /// Gaps in a row after which a member continues at the latest message: the oldest ones leave the logs before its requests
+  /// arrive. Chosen here: the digests of more than a second in a steady flow.
+  private static var skipLimit: UInt8 { 32 }
+
   /// Checks a stream with something missing: when it is due, chooses a neighbour to ask, or skips lost messages.
   ///
   /// - Parameters:
@@ -354,13 +358,14 @@ extension Broadcasts {
     // logs move on. Otherwise their digests may still be on their way.
     let brief = supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
     let timeout =
-      !isCertain ? Self.partitionFactor * usual : isNewcomer || streams[place].hasSkipped ? brief : usual
+      !isCertain ? Self.partitionFactor * usual : isNewcomer || streams[place].skips > 0 ? brief : usual
     guard now >= streams[place].unsuppliedSince + timeout else { return nil }
     let first = streams[place].floor &+ 1
     let held = streams.windows.nextRange(
       held: true, after: streams[place].floor, through: streams[place].knownHigh, in: streams[place],
       at: place)
-    let resume = min(held?.first ?? .max, supply.lowest, recalled.first(of: streams[place].origin) ?? .max)
+    let offered = streams[place].skips < Self.skipLimit ? supply.lowest : streams[place].knownHigh &+ 1
+    let resume = min(held?.first ?? .max, offered, recalled.first(of: streams[place].origin) ?? .max)
     guard resume != .max else { return nil }
     let last = min(resume &- 1, isNewcomer ? streams[place].firstHigh : streams[place].knownHigh)
     let missing = streams.windows.skip(to: last, in: &streams[place], at: place)
@@ -368,7 +373,7 @@ extension Broadcasts {
     if streams[place].hasRecalled { absorbRecalled(place) }
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
     streams[place].requestAt = now
-    streams[place].hasSkipped = true
+    streams[place].skips = held == nil ? min(streams[place].skips + 1, Self.skipLimit) : 1
     announce(place, links, now: now)
     return GivenUpMessages(
       place: place, range: first...max(first, last), missing: missing, isHistory: isNewcomer)

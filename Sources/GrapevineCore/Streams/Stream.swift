@@ -11,8 +11,8 @@ struct Stream: BitwiseCopyable {
   var isRequestDue = false
   /// Whether the last request had no room for all ranges. The next one continues it, without waiting for the answer.
   var isRequestCut = false
-  /// Whether the floor last rose by a gap.
-  var hasSkipped: Bool = false
+  /// The gaps by which the floor rose since its next message last arrived.
+  var skips: UInt8 = 0
   /// Whether an earlier run of this node received messages of it that lie beyond the window; see `RecalledRanges`.
   var hasRecalled = false
   /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones

@@ -9,7 +9,10 @@ struct SlowMemberTests {
   private let world = World()
 
   /// Members in a line, with logs of 1,024 messages. The last one's program has room for `room` messages.
-  private func line(_ count: Int, limit: Duration? = nil, room: Int = 2) throws -> [Member] {
+  private func line(_ count: Int, limit: Duration? = nil, room: Int = 2, latency: Nanoseconds = 1_000_000)
+    throws -> [Member]
+  {
+    world.latency = latency
     var configuration = World.tuples
     (configuration.logBytes, configuration.sequenceWindow) = (1 << 18, 1_024)
     configuration.slowMemberLimit = limit
@@ -21,7 +24,7 @@ struct SlowMemberTests {
       let member = try world.add(
         number, configuration: configuration, deliveryMessages: number == count ? room : 4_096)
       world.join(member, number == 1 ? [] : [World.endpoint(number - 1)])
-      world.run(500)
+      world.run(max(500, latency / 100_000))
     }
     world.members[count - 1].takesDeliveries = false
     return world.members
@@ -84,6 +87,16 @@ struct SlowMemberTests {
     let members = try line(count, room: 32)
     #expect(send(seconds: 10, rate: 1_000, among: members) > 0)
     #expect(named(at: members[0]) == ["slowMember \(count)"])
+  }
+
+  @Test func `a far member that was left behind in a flood is waited for again once it keeps up`() throws {
+    let members = try line(2, limit: .seconds(1), latency: 600_000_000)
+    send(seconds: 30, rate: 1_000, among: members)
+    #expect(named(at: members[0]).last == "memberLeftBehind 2")
+    members[1].takesDeliveries = true
+    members[1].effects.deliveries = DeliveryBuffer()
+    send(seconds: 40, rate: 300, among: members)
+    #expect(members[0].node.slowMembers(now: world.now).isEmpty)
   }
 
   @Test func `a slow member that has left is no longer listed`() throws {

@@ -21,9 +21,9 @@ struct SlowNeighbours {
   private var excused: (SlotSet, SlotSet, SlotSet) = ([], [], [])
   private var checkAt: Instant = Instant()
 
-  /// The time between two checks, and the lag at which a neighbour is late: digests wait for so long at most.
+  /// The time between two checks, and the lag that a near neighbour may have: digests wait for so long at most.
   static var period: Nanoseconds { DigestPace.longest }
-  /// The time for which a neighbour is two periods behind before it counts as slow. Chosen here: longer than a stall that a
+  /// The time for which a neighbour is behind before it counts as slow. Chosen here: longer than a stall that a
   /// lost link or a burst of losses causes.
   private static var patience: Nanoseconds { 3_000_000_000 }
 
@@ -90,7 +90,8 @@ extension Broadcasts {
     }
   }
 
-  /// Returns the neighbours that lag by more than one period, and by more than two, in streams that still have messages.
+  /// Returns the neighbours that lag by more than a period and two round trips, and by twice that, in streams that still have
+  /// messages.
   private func lags(_ links: borrowing Links, now: Instant) -> (late: SlotSet, behind: SlotSet) {
     var (late, behind): (SlotSet, SlotSet) = ([], [])
     for place in 0..<streams.placesUsed where streams[place].logged > 0 && streams[place].level == .reliable {
@@ -106,8 +107,9 @@ extension Broadcasts {
         // A sender's room limits the lag, so a large backlog needs less of it.
         let backlog = streams[place].floor - streams[place, on: slot].floor
         let period = SlowNeighbours.period / (volume.isHalfOfRoom(backlog, log) ? 4 : 1)
-        if oldest - latest > period { late.insert(slot) }
-        if oldest - latest > 2 * period + 4 * links[slot].path.roundTrip.least { behind.insert(slot) }
+        let allowance = period + 2 * links[slot].path.roundTrip.least
+        if oldest - latest > allowance { late.insert(slot) }
+        if oldest - latest > 2 * allowance { behind.insert(slot) }
       }
     }
     return (late, behind)
