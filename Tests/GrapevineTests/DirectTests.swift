@@ -80,6 +80,9 @@ struct DirectTests {
   func backPressure() async throws {
     let nodes = try await members(2)
     let count = 4_000
+    // Without a reader the oldest messages are dropped, and the task may start late.
+    let reader = nodes[1].directMessages.makeAsyncIterator()
+    defer { withExtendedLifetime(reader) {} }
     let reading = Task {
       var seen = Set<String>()
       for await message in nodes[1].directMessages {

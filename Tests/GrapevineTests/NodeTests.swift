@@ -199,7 +199,8 @@ struct EndTests {
     #expect(await reader.value)
     // The port can be bound again once its descriptor is closed.
     #expect(await eventually { (try? UDPTransport(bind: endpoint)) != nil })
-    #expect(loop == nil)
+    // Its thread releases the socket first.
+    #expect(await eventually { loop == nil })
   }
 
   @Test("a join that is cancelled ends at once, and the node can join elsewhere")

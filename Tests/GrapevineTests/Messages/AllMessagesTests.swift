@@ -34,7 +34,7 @@ struct AllMessagesTests {
     let copy = try #require(await all.next())
     #expect(try copy.decode(Note.self) == Note(number: 7) && copy.topic == "news")
     #expect(await notes.next()?.value == Note(number: 7))
-    #expect(await node.members.member(copy.sender)?.name == "web")
+    #expect(await eventually { await node.members.member(copy.sender)?.name == "web" })
   }
 
   @Test func `the first reader begins with the messages that wait`() async throws {

@@ -166,6 +166,8 @@ struct TakenMessagesTests {
     let founder = try await GossipNode(on: network)
     try await founder.join()
     try await founder.broadcast("old")
+    // Its age counts from when the node's thread takes it.
+    #expect(await eventually { await founder.statistics.core.broadcasts >= 1 })
     try await Task.sleep(for: .milliseconds(300))
     let node = try await returning(founder)
     #expect(await read(1, from: node) == ["<old"])

@@ -118,6 +118,8 @@ struct TupleKeeperTests {
     #expect(stored("b") == StoredTuple(tuple("b", "1")))
     #expect(keeper.record.lastFailure == nil)
     #expect(keeper.record.pending == 0)
+    // A writer that wakes after the delay needs no call to retry, and the next step clears its deadline.
+    advance()
     #expect(keeper.deadline == .never)
   }
 
@@ -136,8 +138,14 @@ struct TupleKeeperTests {
       })
     #expect(MonotonicClock.now() >= start + TupleWriter.delayFirst)
     #expect(keeper.deadline >= start + 3 * TupleWriter.delayFirst)
-    #expect(storage.now.attempts <= 3)
-    #expect(keeper.record.pending == 1)
+    // Each attempt has waited twice as long as the one before, up to the limit.
+    let delays = (0..<storage.now.attempts - 1).map { (retry: Int) -> Nanoseconds in
+      min(TupleWriter.delayFirst << min(retry, 16), TupleWriter.delayLimit)
+    }
+    let waited: Nanoseconds = delays.reduce(0, +)
+    #expect(MonotonicClock.now() >= start + waited)
+    // An attempt that is under way counts too.
+    #expect(await eventually { keeper.record.pending == 1 })
   }
 
   @Test("a caller that is cancelled does not wait for the store")
