@@ -92,7 +92,7 @@ struct SealedNodeTests {
     let founder = try await node(keys(0))
     try await founder.join()
     for layer in [nil, try keys(32)] {
-      let stranger = try await node(layer, joinTimeout: .milliseconds(300))
+      let stranger = try await node(layer, joinTimeout: .seconds(3))
       await #expect(throws: JoinError.noContactAnswered([founder.localEndpoint.text])) {
         try await stranger.join([founder.localEndpoint.text])
       }
@@ -115,7 +115,7 @@ struct SealedNodeTests {
       (try ClusterKeys(keyring: twin), sealed, .otherKeys),
     ]
     for (layer, contact, reason) in cases {
-      let stranger = try await node(layer, joinTimeout: .seconds(2))
+      let stranger = try await node(layer, joinTimeout: .seconds(3))
       var notices = stranger.notices.makeAsyncIterator()
       await #expect(throws: JoinError.self) { try await stranger.join([contact.localEndpoint.text]) }
       let notice = await notices.next()
@@ -159,7 +159,8 @@ struct SealedNodeTests {
     #expect(recorders.allSatisfy { $0.counts.withLock { $0.plain } == 0 })
     // One that was away has the old key, which opens nothing any more, until it is given the new one.
     let away = try keys(0)
-    let late = try await node(away, joinTimeout: .milliseconds(300))
+    // Its second attempt must succeed in this time.
+    let late = try await node(away, joinTimeout: .seconds(4))
     await #expect(throws: JoinError.self) { try await late.join([nodes[0].localEndpoint.text]) }
     try away.install(clusterKey(32))
     try away.use(keyID(32))

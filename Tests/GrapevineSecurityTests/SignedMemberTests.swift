@@ -58,6 +58,9 @@ struct SignedMemberTests {
     configuration.core.membership?.name = name
     configuration.core.membership?.probeInterval = .milliseconds(100)
     configuration.core.membership?.probeTimeout = .milliseconds(50)
+    // Every suspicion has three seconds: a busy machine does not stop a member for so long.
+    configuration.core.membership?.suspicionFactor = 30
+    configuration.core.membership?.suspicionMaximum = 1
     return try await GossipNode(configuration)
   }
 
@@ -113,7 +116,7 @@ struct SignedMemberTests {
       })
     let id = StableID(name: "victim").value
     // Longer than a suspicion has.
-    for round in 0..<60 {
+    for round in 0..<80 {
       let known = try #require(await seen("victim", by: judge))
       #expect(known.status == .alive || known.status == .suspect)
       #expect(known.run == victim.identity && known.endpoint == victim.localEndpoint)

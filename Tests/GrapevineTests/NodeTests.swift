@@ -12,10 +12,10 @@ struct NodeTests {
   }
 
   /// A founder and a member that joined through it.
-  func pair() async throws -> (GossipNode, GossipNode) {
+  func pair(member core: Configuration = .init()) async throws -> (GossipNode, GossipNode) {
     let founder = try await GossipNode(.init(bind: "127.0.0.1:0"))
     try await founder.join()
-    let member = try await GossipNode(.init(bind: "127.0.0.1:0"))
+    let member = try await GossipNode(.init(bind: "127.0.0.1:0", core: core))
     try await member.join([founder.localEndpoint.text])
     return (founder, member)
   }
@@ -136,7 +136,10 @@ struct NodeTests {
 
   @Test("leaving hands over what was just broadcast")
   func leaveHandsOver() async throws {
-    let (founder, member) = try await pair()
+    var core = Configuration()
+    // Longer than a busy machine stops the receiver.
+    core.leaveTimeout = .seconds(30)
+    let (founder, member) = try await pair(member: core)
     // From here on there is a reader, so that nothing is dropped for want of one.
     var messages = founder.messages.makeAsyncIterator()
     for number in 0..<500 { try await member.broadcast("message \(number)") }

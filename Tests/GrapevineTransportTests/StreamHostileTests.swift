@@ -92,10 +92,8 @@ struct StreamHostileTests {
   @Test("silent strangers are limited in number, and time out", arguments: StreamKind.allCases)
   func silent(kind: StreamKind) throws {
     let place = try StreamPlace(kind)
-    let target = try place.transport {
-      $0.strangerLimit = 4
-      $0.helloTimeout = .milliseconds(200)
-    }
+    // With the usual timeout for greetings, which the honest peer at the end must meet.
+    let target = try place.transport { $0.strangerLimit = 4 }
     let bench = Bench([target])
     let peers = (0..<40).map { _ in RawPeer(to: target.localEndpoint, in: place) }
     for peer in peers { peer.send([0x47]) }

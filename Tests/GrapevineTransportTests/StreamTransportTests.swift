@@ -130,7 +130,8 @@ struct StreamTransportTests {
     var gone: StreamTransport? = try place.transport(kind == .unix ? 9 : reservedPort())
     let target = try #require(gone).localEndpoint
     gone = nil
-    let sender = try place.transport()
+    // The second send must fall within the delay, also on a busy machine.
+    let sender = try place.transport { $0.firstBackOff = .seconds(3) }
     let bench = Bench([sender])
     sender.send([[1]], to: target)
     #expect(bench.drive { sender.streams.connectFailures == 1 })

@@ -42,9 +42,9 @@ struct KeptMessageTests {
 
 @Suite("Long messages through the public API", .timeLimit(.minutes(5)))
 struct LongNodeTests {
-  private func pair() async throws -> (GossipNode, GossipNode) {
+  private func pair(first core: Configuration = .init()) async throws -> (GossipNode, GossipNode) {
     let network = MemoryNetwork()
-    let (first, second) = (try await GossipNode(on: network), try await GossipNode(on: network))
+    let (first, second) = (try await GossipNode(on: network, core: core), try await GossipNode(on: network))
     try await first.join()
     try await second.join(endpoints: [first.localEndpoint])
     return (first, second)
@@ -52,7 +52,10 @@ struct LongNodeTests {
 
   @Test("messages of mixed lengths that were broadcast just before leaving all arrive, in order")
   func mixed() async throws {
-    let (first, second) = try await pair()
+    var core = Configuration()
+    // Longer than a busy machine stops the receiver.
+    core.leaveTimeout = .seconds(30)
+    let (first, second) = try await pair(first: core)
     var messages = second.messages.makeAsyncIterator()
     let lengths = (0..<200).map { [10, 1_168, 1_169, 1_500, 20_000][$0 % 5] } + [262_144, 262_145, 10]
     for length in lengths { try await first.broadcast([UInt8](repeating: 7, count: length), order: .fifo) }

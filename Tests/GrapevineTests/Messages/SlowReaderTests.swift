@@ -87,12 +87,13 @@ struct HeldReaderTests {
   )
   func held() async throws {
     var core = Configuration()
-    core.stallLimit = .milliseconds(1_000)
     core.logBytes = 1 << 20
     let sender = try await GossipNode(.init(bind: "127.0.0.1:0", core: core))
     try await sender.join()
     let healthy = try await GossipNode(.init(bind: "127.0.0.1:0", core: core))
     try await healthy.join([sender.localEndpoint.text])
+    // Only this one gives up early: with so short a limit, the sender would leave any member behind that pauses.
+    core.stallLimit = .milliseconds(1_000)
     let held = try await GossipNode(.init(bind: "127.0.0.1:0", core: core))
     try await held.join([sender.localEndpoint.text])
 

@@ -57,7 +57,8 @@ struct SnapshotNodeTests {
     try await founder.join()
     try remember([founder.localEndpoint])
     var core = Configuration()
-    core.joinTimeout = .milliseconds(200)
+    // The second attempt must reach the founder in this time.
+    core.joinTimeout = .seconds(4)
     let node = try await GossipNode(on: network, core: core, dataDirectory: temporary.path)
     let silent = MemoryNetwork.endpoint(port: 77)
     await #expect(throws: JoinError.noContactAnswered([silent.text])) {
