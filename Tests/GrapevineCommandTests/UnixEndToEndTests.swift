@@ -20,7 +20,7 @@ struct UnixEndToEndTests {
 
     /// An agent in the directory, without a transport named: the address says it.
     func agent(_ number: Int? = nil, join: String? = nil, _ more: [String] = []) throws -> WatchedAgent {
-      var line = ["agent", "--json", "--probe-interval", "0.2"]
+      var line = ["agent", "--json", "--probe-interval", WatchedAgent.probeInterval]
       line += ["--bind", "unix:\(path)" + (number.map { "/\($0)" } ?? "")]
       if let join { line += ["--join", join] }
       return try WatchedAgent(running: line + more)

@@ -15,11 +15,16 @@ final class WatchedAgent: @unchecked Sendable {
   private var unfinished: [UInt8] = []
   private var hasEnded = false
 
-  /// Starts an agent that probes five times a second.
+  /// Seconds between probes. A suspicion lasts at least four of them, so a member outlives a pause of two seconds.
+  static let probeInterval = "0.5"
+
+  /// Starts an agent that probes twice a second.
   convenience init(
     _ more: [String] = [], bind: String = "127.0.0.1:0", join: String? = nil, control: String = "none"
   ) throws {
-    var line = ["agent", "--json", "--bind", bind, "--probe-interval", "0.2", "--control", control]
+    var line = [
+      "agent", "--json", "--bind", bind, "--probe-interval", Self.probeInterval, "--control", control,
+    ]
     if let join { line += ["--join", join] }
     try self.init(running: line + more)
   }
