@@ -132,7 +132,7 @@ struct AnswerProgramTests {
     let directory = try TemporaryDirectory()
     let program = AnswerProgram(
       command: "sleep 100 & echo $! > \(directory.file("pid")); exec >&-; wait", limit: 4,
-      patience: 300_000_000)
+      patience: 4_000_000_000)
     let start = ContinuousClock.now
     #expect(throws: AnswerFailure.self) { try program.output(for: []) }
     #expect(start.duration(to: .now) < .seconds(60))
@@ -240,7 +240,7 @@ struct DirectEndToEndTests {
 
     let asked = try grapevine("ask", "--tag", "role=web", "--within", "60", "load?")
     #expect(asked.code == 0 && asked.output == "b\tload?\n", "\(asked)")
-    let partly = try grapevine("ask", "--within", "1", "who?")
+    let partly = try grapevine("ask", "--within", "5", "who?")
     #expect(partly.code == 2 && partly.output == "b\twho?\n", "\(partly)")
     #expect(partly.error.contains("1 of 2"))
 

@@ -38,7 +38,7 @@ struct KeysEndToEndTests {
       _ name: String, join: String? = nil, more: [String] = []
     ) throws -> (agent: WatchedAgent, address: String) {
       let agent = try WatchedAgent(
-        ["--keys", file(name), "--join-timeout", "2"] + more, join: join, control: file(name) + ".sock")
+        ["--keys", file(name)] + more, join: join, control: file(name) + ".sock")
       return (agent, try agent.address())
     }
   }
@@ -185,7 +185,7 @@ struct KeysEndToEndTests {
     let asked = try place.run("keys", "list", "--agent", place.file("a") + ".sock")
     #expect(asked.output == "* \(new)\nrequire-sealed\n", "\(asked.error)")
     // The one that was away knows the old key alone.
-    let (lost, _) = try place.agent("away", join: address)
+    let (lost, _) = try place.agent("away", join: address, more: ["--join-timeout", "2"])
     #expect(lost.finish().code == 1)
     let late = place.file("away")
     #expect(try place.run("keys", "install", place.file("new"), "--file", late).code == 0)

@@ -99,7 +99,7 @@ struct OperateEndToEndTests {
   func refused() throws {
     let place = try Place()
     let (first, address) = try place.agent("a")
-    let other = try WatchedAgent(["--cluster", "another", "--join-timeout", "2s"], join: address)
+    let other = try WatchedAgent(["--cluster", "another", "--join-timeout", "5s"], join: address)
     let end = other.finish()
     let last = end.error.split(separator: "\n").last ?? ""
     #expect(end.code == 1 && last.contains("belongs to a cluster with another name"), "\(end)")

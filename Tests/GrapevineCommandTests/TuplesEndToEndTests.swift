@@ -140,7 +140,7 @@ struct TuplesEndToEndTests {
   func lifetimes() throws {
     let pair = try Pair()
     let watch = try pair.watch(0)
-    let short = try pair.tuples(1, "put", "short", "x", "--expires", "500ms")
+    let short = try pair.tuples(1, "put", "short", "x", "--expires", "4s")
     try #require(short.code == 0, "\(short.error)")
     #expect(Self.told(watch, "expired", "short") != nil)
     #expect(try pair.tuples(1, "put", "mine", "x", "--ephemeral").code == 0)

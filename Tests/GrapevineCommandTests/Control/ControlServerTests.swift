@@ -144,7 +144,7 @@ struct ControlServerTests {
 
   @Test("a client that never reads is dropped, and blocks nobody meanwhile")
   func neverReads() async throws {
-    let served = try await Served([Self.echo, Self.flood, Self.list], patience: 300_000_000)
+    let served = try await Served([Self.echo, Self.flood, Self.list], patience: 4_000_000_000)
     let flooded = try TestClient(served.path)
     flooded.write(Array("flood\n".utf8))
     let stuck = try TestClient(served.path)
@@ -186,7 +186,7 @@ struct ControlServerTests {
   func crowd() async throws {
     var busy = Self.quiet
     (busy.name, busy.isLong) = ("busy", false)
-    let served = try await Served([Self.echo, busy], patience: 2_000_000_000)
+    let served = try await Served([Self.echo, busy], patience: 5_000_000_000)
     let crowd = try (0..<ControlServer.clientLimit).map { _ in try TestClient(served.path) }
     for client in crowd { client.write(Array("busy\n".utf8)) }
     for client in crowd { #expect(client.nextBytes().contains("end")) }

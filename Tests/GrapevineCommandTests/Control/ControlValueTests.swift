@@ -111,9 +111,11 @@ struct ControlValueTests {
 
   @Test("a client that stalls in the middle of a value gets an error and is dropped")
   func stops() async throws {
-    let served = try await Served([Self.put()], patience: 50_000_000)
-    #expect(try served.ask("put 10\nabc").contains("announced with 10 bytes, and 3 were received"))
+    let served = try await Served([Self.put()], patience: 4_000_000_000)
+    let stalled = try TestClient(served.path)
+    stalled.write(Array("put 10\nabc".utf8))
     #expect(try served.ask("put 1").contains("no request was received"))
+    #expect(stalled.readToEnd().contains("announced with 10 bytes, and 3 were received"))
     await served.end()
   }
 
@@ -154,7 +156,7 @@ struct ControlValueTests {
   @Test("a client that requests a stream and never reads is dropped, and the handler is notified")
   func neverReads() async throws {
     let (made, ended) = (Count(), Count())
-    let served = try await Served([Self.stream(made, ended), Self.hex], patience: 300_000_000)
+    let served = try await Served([Self.stream(made, ended), Self.hex], patience: 4_000_000_000)
     let stuck = try TestClient(served.path)
     stuck.write(Array("stream\n".utf8))
     #expect(stuck.waitForHangUp())

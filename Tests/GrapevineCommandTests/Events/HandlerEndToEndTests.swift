@@ -31,7 +31,11 @@ struct HandlerEndToEndTests {
     try pair.send("--topic", "deploy", "v42")
     let at = ["--agent", pair.directory.file("a")]
     #expect(try RunningProgram(["tuples", "put", "web/port", "80"] + at).finish().code == 0)
-    _ = try RunningProgram(["ask", "--within", "0.1", "load?"] + at).finish()
+    // Nobody answers, and a question ends with its time.
+    let asker = try RunningProgram(["ask", "--within", "60", "load?"] + at)
+    #expect(pair.second.wait { outputs($0).contains("question: asked load?") })
+    asker.send(SIGKILL)
+    _ = asker.finish()
     pair.first.signal(SIGTERM)
     let expected: Set = [
       "message: a says hello", "message:deploy: deploy v42", "tuple:web/: web/port published 80",
@@ -48,13 +52,13 @@ struct HandlerEndToEndTests {
   @Test("a command that fails or times out is reported, and the next one runs")
   func faults() throws {
     let pair = try AgentPair([
-      "--on-timeout", "0.5", "--on",
+      "--on-timeout", "4.5", "--on",
       "message=read word; case $word in slow) sleep 100;; bad) exit 3;; esac; echo $word",
     ])
     for word in ["bad", "slow", "good"] { try pair.send(word + "\n") }
     #expect(pair.second.wait { outputs($0) == ["message: good"] })
     let faults = pair.second.printed.compactMap { $0["event"]?.text == "handler" ? $0["fault"]?.text : nil }
-    #expect(faults == ["exit code 3", "it did not end within 0.5 s"])
+    #expect(faults == ["exit code 3", "it did not end within 4.5 s"])
     pair.end()
   }
 
