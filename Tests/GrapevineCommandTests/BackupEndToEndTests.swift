@@ -37,6 +37,9 @@ struct BackupEndToEndTests {
     try #require(pair.tuples(0, "put", "changed", "2").code == 0)
     try #require(pair.tuples(0, "put", "new", "1").code == 0)
     try #require(pair.tuples(0, "remove", "removed").code == 0)
+    // The watch must not take one of these writes for one of the restore.
+    let changed = "bound\t1\nchanged\t2\nnew\t1\nsame\t1\nshort\t1\n"
+    try #require(blockUntil { text(try pair.tuples(1, "list")) == changed })
     let watch = try pair.watch(1)
     let trial = try pair.tuples(0, "restore", file, "--dry-run")
     #expect(text(trial).hasPrefix("2 tuples would be written, 2 as in the backup, 1 left out"))

@@ -44,13 +44,12 @@ struct KeysEndToEndTests {
   }
 
   private func isConnected(_ agent: WatchedAgent) -> Bool {
-    agent.wait(seconds: 15) { $0.contains { $0["state"]?.text == "connected" } }
+    agent.connects()
   }
 
   private func counters(_ agent: WatchedAgent) -> JSONValue? {
     agent.signal(SIGTERM)
     _ = agent.finish()
-    _ = agent.wait { $0.contains { $0["event"]?.text == "counters" } }
     return agent.printed.last { $0["event"]?.text == "counters" }?["sealing"]
   }
 
@@ -79,7 +78,7 @@ struct KeysEndToEndTests {
     let new = try place.draw("new")
     let (first, address) = try place.agent("a", more: ["--name", "a"])
     let (second, _) = try place.agent("b", join: address, more: ["--name", "b"])
-    let (third, _) = try place.agent("c", join: address, more: ["--name", "c"])
+    let (third, away) = try place.agent("c", join: address, more: ["--name", "c"])
     let agents = [first, second, third]
     #expect(agents.allSatisfy(isConnected))
     #expect(first.wait { events in events.count { $0["change"]?.text == "joined" } == 2 })
@@ -101,10 +100,12 @@ struct KeysEndToEndTests {
     }
     // They still hear each other.
     #expect(try place.run("send", "--count", "5", "hello", "--agent", place.file("a.sock")).code == 0)
-    third.signal(SIGSTOP)
+    third.freeze()
     let silent = try keys("list")
     #expect(silent.code == 2 && silent.output.contains("did not answer"), "\(silent)")
     third.signal(SIGCONT)
+    // It may have counted as failed meanwhile.
+    #expect(first.wait { $0.last(of: [away], isOneOf: MembershipEndToEndTests.living) })
     third.signal(SIGTERM)
     #expect(third.finish().code == 0)
     #expect(first.wait { $0.contains { $0["change"]?.text == "left" } })

@@ -44,7 +44,7 @@ struct LostOutputTests {
     let directory = try TemporaryDirectory()
     let path = directory.file("agent.sock")
     let agent = try WatchedAgent(["--answer", "echo yes"], control: path)
-    _ = try agent.address()
+    try #require(agent.connects())
     let at = ["--agent", path]
     #expect(try run(["tuples", "put", "k", "v"] + at, ">/dev/null").code == 0)
     for command in [
@@ -102,6 +102,9 @@ struct LostOutputTests {
       return text.split(separator: 0x0a).compactMap { try? JSONReader.read(Array($0)[...]) }
     }
     try #require(first.wait { $0.contains { $0["change"]?.text == "joined" } })
+    // Its own lines about joining must not be dropped too.
+    try #require(blockUntil { lines().contains { $0["state"]?.text == "connected" } })
+    try #require(blockUntil { lines().contains { $0["change"]?.text == "joined" } })
     // One line, so that nothing fills the file again.
     first.say(String(repeating: "x", count: 10_000) + "\n")
     #expect(second.line(with: "File too large; lines are dropped until it can", of: second.error) != nil)

@@ -19,6 +19,7 @@ struct OperateEndToEndTests {
 
     func agent(_ name: String, join: String? = nil, _ more: [String] = []) throws -> (WatchedAgent, String) {
       let agent = try WatchedAgent(["--name", name] + more, join: join, control: socket(name))
+      if join == nil { try #require(agent.connects()) }
       return (agent, try agent.address())
     }
 
@@ -59,7 +60,7 @@ struct OperateEndToEndTests {
     let (first, address) = try place.agent("a")
     let (second, _) = try place.agent("b", join: address)
     let (dead, _) = try place.agent("c", join: address)
-    #expect(try place.lists(["a", "b", "c"], at: "b"))
+    for name in ["a", "b"] { #expect(try place.lists(["a", "b", "c"], at: name)) }
     let alive = try place.run("forget", "c", at: "a")
     #expect(alive.code == 1 && alive.error.contains("c is alive"), "\(alive)")
     dead.signal(SIGKILL)
@@ -111,7 +112,10 @@ struct OperateEndToEndTests {
     let place = try Place()
     let data = place.directory.file("data")
     let (agent, _) = try place.agent("a", ["--data", data])
+    // Otherwise it may write a file while the directory is emptied.
+    agent.freeze()
     try FileManager.default.removeItem(atPath: data)
+    agent.signal(SIGCONT)
     #expect(try place.run("tags", "set", "role=db", at: "a").code == 0)
     end(agent)
     let (again, _) = try place.agent("a", ["--data", data])
@@ -207,7 +211,7 @@ struct OperateEndToEndTests {
     let (deaf, _) = try place.agent("c", join: address, slow)
     #expect(try place.lists(["a", "b", "c"], at: "a"))
     #expect(try place.run("send", "--count", "5s", "hello", at: "a").code == 0)
-    deaf.signal(SIGSTOP)
+    deaf.freeze()
     let result = try place.run("send", "--count", "500ms", "anybody?", at: "a")
     #expect(result.code == 2 && result.error.contains("not known to have it: c\n"), "\(result)")
     deaf.signal(SIGCONT)

@@ -29,6 +29,7 @@ struct TuplesEndToEndTests {
       for index in 0..<2 {
         try #require(
           agents[index].wait { $0.last(of: [all[1 - index]], isOneOf: MembershipEndToEndTests.living) })
+        try #require(agents[index].connects())
       }
     }
 

@@ -67,9 +67,12 @@ struct UnixEndToEndTests {
     let first = try place.agent(1)
     #expect(try first.address() == "unix:1")
     let files = FileManager.default
+    // Otherwise it may make its files anew while the directory is emptied.
+    first.freeze()
     try files.removeItem(atPath: place.path)
     try files.createDirectory(
       atPath: place.path, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
+    first.signal(SIGCONT)
     let newcomer = try place.agent(join: "unix:\(place.path)/1")
     #expect(try newcomer.address() == "unix:2")
     #expect(sees(newcomer, ["unix:1"]) && sees(first, ["unix:2"]))

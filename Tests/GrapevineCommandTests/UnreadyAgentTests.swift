@@ -11,6 +11,7 @@ struct UnreadyAgentTests {
     let (first, second) = (folder.file("first"), folder.file("second"))
     let giver = try WatchedAgent(["--rate-limit", "16KB/s", "--tuple-handover", "0.5"], control: first)
     let address = try giver.address()
+    try #require(giver.connects())
     // Six minutes at that rate.
     for number in 0..<90 {
       let put = try RunningProgram.tuples(

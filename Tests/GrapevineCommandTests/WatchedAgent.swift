@@ -80,16 +80,28 @@ final class WatchedAgent: @unchecked Sendable {
     return try #require(printed.first { $0["event"]?.text == "listening" }?["address"]?.text)
   }
 
+  /// Waits until it is a member, which it is not yet when it says its address; false when it ends before.
+  func connects() -> Bool { wait { $0.contains { $0["state"]?.text == "connected" } } }
+
   /// Writes to its standard input.
   func say(_ text: String) { running.say(text) }
 
   /// Sends a signal, unless it has ended already.
   func signal(_ number: Int32) { running.send(number) }
 
-  /// Waits until it ends; returns its standard error and its exit code.
+  /// Stops it until SIGCONT, and waits for that: its threads run on until one of them has taken the signal.
+  func freeze() {
+    running.send(SIGSTOP)
+    var information = siginfo_t()
+    let process = id_t(running.process.processIdentifier)
+    while waitid(P_PID, process, &information, WSTOPPED | WEXITED | WNOWAIT) < 0, errno == EINTR {}
+  }
+
+  /// Waits until it ends and `printed` is complete; returns its standard error and its exit code.
   func finish() -> (error: String, code: Int32) {
     let error = running.error.fileHandleForReading.readDataToEndOfFile()
     running.process.waitUntilExit()
+    _ = wait { _ in false }
     return (String(decoding: error, as: UTF8.self), running.process.terminationStatus)
   }
 }

@@ -118,6 +118,7 @@ struct ControlEndToEndTests {
     #expect(listening["control"]?.text == path)
     #expect(try directory.mode(of: "grapevine/\(port).sock") == 0o600)
     #expect(try directory.mode(of: "grapevine") == 0o700)
+    #expect(agent.line(with: "\"connected\"") != nil)
     for line in [["members"], ["members", "--agent", "\(port)", "--json"], ["members", "--agent", path]] {
       let result = try RunningProgram(line, environment: environment).finish()
       #expect(result.code == 0 && result.output.contains("alive"), "\(result)")
@@ -164,6 +165,9 @@ struct ControlEndToEndTests {
       var wait = pollfd(fd: socket.descriptor, events: Int16(POLLIN), revents: 0)
       #expect(poll(&wait, 1, 20_000) == 1)
       let client = UnixSocket.accept(socket.descriptor)
+      // Its request comes first: one that cannot be written is another error.
+      var request = pollfd(fd: client, events: Int16(POLLIN), revents: 0)
+      #expect(poll(&request, 1, 20_000) == 1)
       _ = Standard.write(Array(answer.utf8), to: client)
       close(client)
       let result = command.finish()

@@ -242,7 +242,8 @@ struct ControlServerTests {
     }
     let server = try ControlServer(try #require(make()), requests: [Self.echo], renew: make)
     try await server.start()
-    try FileManager.default.removeItem(atPath: directory.file("place"))
+    // In one step: the server could make its socket anew while the directory is emptied.
+    try #require(rename(directory.file("place"), directory.file("gone")) == 0)
     let isThere = await eventually { (try? TestClient(path)) != nil }
     #expect(isThere)
     let client = try TestClient(path)

@@ -4,6 +4,7 @@ import GrapevineCore
 import Foundation
 import GrapevineConsole
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import GrapevineCommand
@@ -160,8 +161,9 @@ struct ControlValueTests {
     let stuck = try TestClient(served.path)
     stuck.write(Array("stream\n".utf8))
     #expect(stuck.waitForHangUp())
-    for _ in 0..<10_000 where ended.now == 0 { _ = try served.ask("hex a\n") }
-    #expect(ended.now == 1 && made.now < 2_000)
+    let hasEnded = await eventually { ended.now > 0 }
+    #expect(try served.ask("hex a\n").contains("61"))
+    #expect(hasEnded && ended.now == 1 && made.now < 2_000)
     await served.end()
   }
 }

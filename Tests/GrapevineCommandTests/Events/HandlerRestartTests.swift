@@ -38,12 +38,18 @@ private struct GatedAgent {
   func openGate() { #expect(FileManager.default.createFile(atPath: directory.file("gate"), contents: nil)) }
 
   /// Ends the agent while a command runs. Returns how many more it started.
-  func stop() -> Int {
-    agent.signal(SIGTERM)
-    // Usually longer than the agent needs to take the signal.
+  func stop() throws -> Int {
+    // This ends it as a signal does. Once a later request is answered by the node, it starts no more commands.
+    let leaver = try TestClient(directory.file("socket"))
+    leaver.write(Array("leave\n".utf8))
+    let later = try TestClient(directory.file("socket"))
+    later.write(Array("health\n".utf8))
+    #expect(later.readToEnd().contains("lifecycle"))
+    // An agent that does not wait ends meanwhile.
     Thread.sleep(forTimeInterval: 0.1)
     #expect(!agent.isEnded, "it waits for the command")
     openGate()
+    _ = leaver.readToEnd()
     #expect(agent.finish().code == 0)
     return ran.count - 1
   }
@@ -63,7 +69,7 @@ struct HandlerRestartTests {
     let first = try GatedAgent(in: directory, data)
     try first.send(["one", "two", "three"])
     #expect(blockUntil { first.ran == ["one"] })
-    let late = first.stop()
+    let late = try first.stop()
     #expect(first.reports("kept") == [.integer(2 - Int64(late))])
     let second = try GatedAgent(in: directory, data)
     let expected = ["one", late > 0 ? "two" : "two1", "three1"]
@@ -107,7 +113,7 @@ struct HandlerRestartTests {
     let agent = try GatedAgent(in: try TemporaryDirectory())
     try agent.send(["one", "two", "three"])
     #expect(blockUntil { agent.ran == ["one"] })
-    let late = agent.stop()
+    let late = try agent.stop()
     #expect(agent.reports("missed") == [.integer(2 - Int64(late))])
     #expect(agent.reports("reason") == [.string("stopped")])
   }
@@ -118,7 +124,7 @@ struct HandlerRestartTests {
     let first = try GatedAgent(in: directory, ["--data", directory.file("data")])
     try first.send(["one", "two", "three"])
     #expect(blockUntil { first.ran == ["one"] })
-    let left = Int64(2 - first.stop())
+    let left = try Int64(2 - first.stop())
     let without = try WatchedAgent(["--data", directory.file("data")])
     #expect(without.wait { $0.contains { $0["event"]?.text == "handler" && $0["missed"] == .integer(left) } })
     without.signal(SIGTERM)

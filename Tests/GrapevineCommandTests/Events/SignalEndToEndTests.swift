@@ -59,6 +59,8 @@ struct SignalEndToEndTests {
     #expect(founder.wait { $0.contains { $0["change"]?.text == "joined" } })
     // Four seconds of them.
     for number in 0..<200 { agent.say("\(number) " + String(repeating: ".", count: 1_000) + "\n") }
+    // Lines that are still in the pipe are not accepted.
+    #expect(agent.wait { $0.count { $0["event"]?.text == "broadcast" } == 200 })
     #expect(founder.wait { $0.contains { $0["payload"]?.text?.hasPrefix("5 ") == true } })
     if isSignalled {
       agent.signal(SIGTERM)
@@ -74,7 +76,8 @@ struct SignalEndToEndTests {
   @Test func `an agent says goodbye also where a signal comes twice, as from timeout`() throws {
     let agent = try RunningProgram(["agent", "--json", "--bind", "127.0.0.1:0", "--control", "none"])
     #expect(agent.line(with: "connected") != nil)
-    for _ in 0..<2 { agent.send(SIGINT) }
+    // It finds both at once, however slow this thread is. Two of one kind would merge while they wait.
+    for number in [SIGSTOP, SIGINT, SIGTERM, SIGCONT] { agent.send(number) }
     let end = agent.finish()
     #expect(end.code == 0 && end.output.contains("destroyed"), "\(end)")
   }

@@ -85,8 +85,13 @@ struct InfoEndToEndTests {
   @Test("health is seen from the exit code: a member, one that still joins, and none")
   func health() throws {
     let pair = try Pair()
-    let well = try pair.run("health")
-    #expect(well.code == 0 && well.output == "connected; local health 0\n", "\(well)")
+    // One late answer to a probe raises the local health for a moment.
+    var well: (output: String, error: String, code: Int32) = ("", "", 0)
+    let isWell = try blockUntil {
+      well = try pair.run("health")
+      return well.code == 0 && well.output == "connected; local health 0\n"
+    }
+    #expect(isWell, "\(well)")
     let socket = pair.directory.file("c.sock")
     // Nobody listens where it looks for its contact.
     let joining = try WatchedAgent(join: "127.0.0.1:9", control: socket)

@@ -21,6 +21,7 @@ struct AgentPair {
       ["--name", "b"] + more, join: try first.address(), control: directory.file("b"))
     for agent in [first, second] {
       try #require(agent.wait { $0.contains { $0["change"]?.text == "joined" } })
+      try #require(agent.connects())
     }
   }
 

@@ -61,16 +61,21 @@ struct MonitoringTests {
       RunningProgram.grapevine, ["agent", "--json", "--bind", "127.0.0.1:0", "--control", control],
       input: nil,
       output: full, error: full)
-    #expect(blockUntil { FileManager.default.fileExists(atPath: control) })
+    #expect(blockUntil { (try? TestClient(control)) != nil })
     try wait(control, "alive", 1)
     var metrics = RecordedMetrics()
     try metrics.record(["a": control], minutes: 20)
+    func dropped() throws -> String? {
+      try RecordedMetrics.samples(of: control).first { $0.name == "grapevine_lines_dropped_total" }?.value
+    }
+    let before = try dropped()
     // The agent prints a line when a member joins.
     let samples = try RunningProgram(["info", "--json", "--agent", control]).finish().output
     let state = try JSONReader.read(Array((samples.split(separator: "\n").last ?? "").utf8)[...])
     let other = try WatchedAgent(join: try #require(state["address"]?.text))
     _ = try other.address()
     try wait(control, "alive", 2)
+    #expect(try blockUntil { try dropped() != before })
     try metrics.record(["a": control], minutes: 5)
     try metrics.expect(["GrapevineDiskFailing"])
     #expect(agent.isRunning)

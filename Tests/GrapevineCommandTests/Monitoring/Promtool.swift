@@ -43,11 +43,23 @@ struct RecordedMetrics {
     }
   }
 
+  /// The metrics of an agent once it is ready and does not doubt itself. A moment of either must not last for minutes.
+  private static func settledSamples(of control: String) throws -> [(name: String, value: String)] {
+    var last: [(name: String, value: String)] = []
+    _ = try blockUntil {
+      last = try samples(of: control)
+      let isUnready = last.contains { $0.name == "grapevine_ready" && $0.value == "0" }
+      let isDoubting = last.contains { $0.name == "grapevine_local_health" && $0.value != "0" }
+      return !isUnready && !isDoubting
+    }
+    return last
+  }
+
   /// Reads the metrics of agents, by their control sockets, and repeats them for some minutes. An agent without a socket is
   /// down.
   mutating func record(_ agents: [String: String?], minutes count: Int) throws {
     for (instance, control) in agents {
-      let samples = try control.map { try Self.samples(of: $0) } ?? []
+      let samples = try control.map { try Self.settledSamples(of: $0) } ?? []
       for (name, value) in samples + [("up", control == nil ? "0" : "1")] {
         add(name, of: instance, [String](repeating: value, count: count))
       }

@@ -33,7 +33,14 @@ struct CompressionEndToEndTests {
     let after = try #require(counters["bytesAfterCompression"]?.count)
     #expect(before >= text.utf8.count && after > 0 && after * 5 < before, "\(counters)")
     let metrics = try RunningProgram(["info", "--openmetrics", "--agent", directory.file("a.sock")]).finish()
-    #expect(metrics.output.contains("grapevine_bytes_after_compression_total \(after)\n"))
+    let sample = try #require(
+      RecordedMetrics.samples(in: metrics.output).first {
+        $0.name == "grapevine_bytes_after_compression_total"
+      })
+    // It grows when something is sent again meanwhile.
+    let later = try #require(try self.counters("a.sock")["bytesAfterCompression"]?.count)
+    let metric = try #require(UInt64(sample.value))
+    #expect(after <= metric && metric <= later)
     // It gets what the others still keep.
     let third = try WatchedAgent(join: address)
     #expect(third.wait { $0.contains { $0["payload"]?.text == text } })

@@ -64,6 +64,8 @@ struct ServiceManagerTests {
     #expect(manager.next(with: "STATUS") == ["STATUS=joining"])
     let ready = manager.next(with: "READY")
     #expect(ready.first == "READY=1" && ready.last?.hasPrefix("STATUS=a member at 127.0.0.1:") == true)
+    // A keepalive from before it was ready may still be on its way.
+    #expect(blockUntil { manager.next() == ["WATCHDOG=1"] })
     for _ in 0..<3 { #expect(manager.next() == ["WATCHDOG=1"]) }
     agent.send(SIGHUP)
     let reloading = manager.next(with: "RELOADING")

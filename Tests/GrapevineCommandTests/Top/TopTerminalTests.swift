@@ -71,7 +71,7 @@ struct TopTerminalTests {
   @Test func `a dumb terminal gets plain lines`() throws {
     let directory = try TemporaryDirectory()
     let agent = try WatchedAgent(["--name", "数据"], control: directory.file("a.sock"))
-    _ = try agent.address()
+    try #require(agent.connects())
     let terminal = try TestTerminal(["top", "--agent", directory.file("a.sock")], term: "dumb")
     #expect(terminal.process.terminationStatus == 0)
     terminal.screen(with: "* 数据")
