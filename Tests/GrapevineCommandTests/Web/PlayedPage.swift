@@ -16,6 +16,9 @@ final class PlayedPage {
       addEventListener(name, ear) { this.ears[name] = ear; }
       close() { this.isOpen = false; }
     };
+    // As the real server does. A page gives up a stream that is silent for ten seconds.
+    let lastAgent = null;
+    setInterval(() => lastAgent && source.isOpen && tell("agent", lastAgent), 2000);
     const brief = ({ value, ...tuple }) => (value.length > 1024 ? tuple : { ...tuple, value });
     const answer = (question) => {
       const found = tuples.filter(({ key }) => key.startsWith(question.get("prefix") ?? question.get("key")));
@@ -24,7 +27,10 @@ final class PlayedPage {
     };
     Object.assign(window, {
       asked: [], tuples: [], processes: {}, now: () => Date.now(),
-      tell: (event, data = {}) => source.ears[event]({ data: JSON.stringify(data) }),
+      tell: (event, data = {}) => {
+        if (event === "agent") lastAgent = data;
+        source.ears[event]({ data: JSON.stringify(data) });
+      },
       member: (name, status, more = {}) => tell("member",
         { id: name, member: name + "-run", name, address: "127.0.0.1:7946", status, ...more }),
       change: (name, status, change) => member(name, status, { change, time: Date.now() }),

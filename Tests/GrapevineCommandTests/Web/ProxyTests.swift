@@ -113,7 +113,7 @@ struct ProxyTests {
     for probe in ["/health", "/ready"] {
       let script =
         "(() => { const ask = new XMLHttpRequest(); ask.open('GET', '\(probe)', false); ask.send(); "
-      #expect(try page.text(script + "return ask.status; })()") == "200")
+      #expect(try blockUntil { try page.text(script + "return ask.status; })()") == "200" })
     }
     page.close()
     proxy.terminate()

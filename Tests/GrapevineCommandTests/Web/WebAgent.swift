@@ -39,6 +39,9 @@ struct WebAgent {
     try TestBrowser.get(path, port: port, method: method, headers)
   }
 
+  /// Waits until a probe succeeds. It fails rightly while the agent needs 0.9 s to answer.
+  func passes(_ probe: String) throws -> Bool { try blockUntil { try get(probe).status == 200 } }
+
   func end() {
     agent.signal(SIGTERM)
     #expect(agent.finish().code == 0)

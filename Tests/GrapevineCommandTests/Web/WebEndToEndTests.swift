@@ -57,14 +57,17 @@ struct WebEndToEndTests {
       "/metrics", ["Accept": "application/openmetrics-text;version=1.0.0,text/plain;q=0.5"])
     #expect(open.headers["content-type"]?.hasPrefix("application/openmetrics-text; version=1.0.0") == true)
     #expect(open.body.contains("\n# TYPE grapevine_deliveries counter\n") && open.body.hasSuffix("# EOF\n"))
-    #expect(try web.get("/health").status == 200 && web.get("/ready").status == 200)
+    #expect(try web.passes("/health") && web.passes("/ready"))
     // As load balancers ask: HTTP/1.0 without a Host.
-    let probe = try TestBrowser(port: web.port)
-    probe.ask("/health", port: web.port, ["Host": ""], version: "1.0")
-    #expect(try probe.head().status == 200)
+    let isHealthy = try blockUntil {
+      let probe = try TestBrowser(port: web.port)
+      probe.ask("/health", port: web.port, ["Host": ""], version: "1.0")
+      return try probe.head().status == 200
+    }
+    #expect(isHealthy)
     // Nobody listens where it looks for its contact.
     let joining = try WebAgent(["--join-timeout", "forever"], join: "127.0.0.1:9")
-    #expect(try joining.get("/health").status == 200 && joining.get("/ready").status == 503)
+    #expect(try joining.passes("/health") && joining.get("/ready").status == 503)
     joining.end()
     // Stopped, it answers nobody, and its page's program says so.
     web.agent.signal(SIGSTOP)
@@ -147,7 +150,7 @@ struct WebEndToEndTests {
     let refused = try web.get("/")
     #expect(refused.status == 401 && refused.headers["www-authenticate"] == #"Bearer realm="grapevine""#)
     #expect(try web.get("/api/events").status == 401)
-    #expect(try web.get("/metrics").status == 401 && web.get("/health").status == 200)
+    #expect(try web.get("/metrics").status == 401 && web.passes("/health"))
     #expect(try web.get("/?token=fedcba9876543210").status == 401)
     let first = try web.get("/?token=" + secret)
     #expect(first.status == 303 && first.headers["location"] == "/")
@@ -166,16 +169,17 @@ struct WebEndToEndTests {
     let web = try RunningProgram(["web", "--agent", directory.file("a.sock"), "--http", "127.0.0.1:0"])
     let line = try #require(web.line(with: "the web page is at http://127.0.0.1:"))
     let port = try #require(UInt16(line.split(separator: ":").last?.dropLast() ?? ""))
-    #expect(try TestBrowser.get("/ready", port: port).status == 200)
+    #expect(try blockUntil { try TestBrowser.get("/ready", port: port).status == 200 })
     let page = try TestBrowser.events(port: port)
     _ = try #require(try page.event("present"))
     // A dead agent is told again and again, and to new pages with its last state.
-    let death = UInt64(Date().timeIntervalSince1970 * 1_000)
+    let alive = UInt64(Date().timeIntervalSince1970 * 1_000)
     agent.signal(SIGKILL)
     _ = agent.finish()
+    let dead = UInt64(Date().timeIntervalSince1970 * 1_000)
     for _ in 0..<3 {
       let since = try #require(try page.event("silence")?["since"]?.count)
-      #expect(since + 2_000 > death && since < death + 2_000)
+      #expect(since + 2_000 > alive && since < dead + 2_000)
     }
     let later = try TestBrowser.events(port: port)
     #expect(try later.event("silence")?["since"] != nil)
@@ -194,10 +198,13 @@ struct WebEndToEndTests {
       let host = address.ipv4 == nil ? "::1" : "127.0.0.1"
       let script =
         "exec 3<>/dev/tcp/\(host)/\(web.port); printf 'GET /health HTTP/1.0\\r\\n\\r\\n' >&3; head -n 1 <&3"
-      let answer = try RunningProgram(["-c", script], program: URL(filePath: "/bin/bash")).finish()
-      #expect(
-        answer.output.hasPrefix("HTTP/1.0 200") || answer.output.hasPrefix("HTTP/1.1 200"),
-        "\(host): \(answer)")
+      var answer = ""
+      // The status is 503 while the agent is slow.
+      _ = try blockUntil {
+        answer = try RunningProgram(["-c", script], program: URL(filePath: "/bin/bash")).finish().output
+        return !answer.contains(" 503 ")
+      }
+      #expect(answer.hasPrefix("HTTP/1.0 200") || answer.hasPrefix("HTTP/1.1 200"), "\(host): \(answer)")
     }
     web.end()
   }
