@@ -61,6 +61,12 @@ struct BridgeTests {
       try await until { await bridge.native.members.with(tag: "bridge.gossip-python").count == 2 }
       try await until { await bridge.python.members.count == 2 }
     }
+    // A bridge learns of the other one a moment after its membership does. Until then both would carry.
+    try await until {
+      let first = await bridges[0].bridge.carries(for: "gossip-python")
+      let second = await bridges[1].bridge.carries(for: "gossip-python")
+      return first != second
+    }
     for number in 1...20 {
       try await native.broadcast("n\(number)")
       try await python.broadcast("p\(number)")
@@ -141,6 +147,8 @@ extension BridgeTests {
     if !clojure.isEmpty {
       let end = try await clojureNode()
       try await end.join(clojure.map(\.localEndpoint))
+      // The wire has no answer to a subscription, so `join` returns before the contact has it.
+      try await until { await clojure[0].members.contains(end.localEndpoint) }
       ports.append(DialectPort(name: "clojure-gossip", node: end, hasPartialView: true))
     }
     let events = Events()

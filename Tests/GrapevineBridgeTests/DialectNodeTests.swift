@@ -135,6 +135,10 @@ struct DialectNodeTests {
     let reader = try await pythonNode()
     try await node.join()
     try await reader.join([node.localEndpoint])
+    // The node sends to the reader only once that has answered a probe, which is after `join` returns. Until then
+    // broadcasts wait for nobody, and the log keeps too few of them. A first message shows that this time is over.
+    try await node.broadcast("first")
+    try #require(await texts(1, of: reader.messages) == ["first"])
     for number in 1...200 { try await node.broadcast("\(number)") }
     #expect(Set(await texts(200, of: reader.messages)) == Set((1...200).map(String.init)))
     await node.leave()
