@@ -40,7 +40,8 @@ struct MalformedTests {
   private func check(_ own: OwnNode, _ neighbour: OwnNode, malformed: UInt64) async throws {
     #expect(await eventually { await own.node.counters.malformed == malformed })
     #expect(await own.node.status == neighbour.node.status)
-    let before = own.log.values.count
+    // Not from the log, whose reader may be behind the node.
+    let before = await own.node.status
     try await neighbour.node.publish("neighbour", "1")
     try await own.node.publish("own", "1")
     #expect(await own.wait(for: before + 2))

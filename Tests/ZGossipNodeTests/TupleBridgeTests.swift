@@ -30,6 +30,9 @@ struct TupleBridgeTests {
     #expect(here == there)
     #expect(here?.expiresAt != nil)
 
+    // The bridge counts a version after it has given it, and that may reach the other node first.
+    #expect(await eventually { await bridge.bridge.toGrapevine.given >= 4 })
+    #expect(await eventually { await bridge.bridge.toZGossip.given >= 3 })
     // It is one version everywhere, so nothing goes round.
     let given = (await bridge.bridge.toGrapevine.given, await bridge.bridge.toZGossip.given)
     #expect(given == (4, 3))
