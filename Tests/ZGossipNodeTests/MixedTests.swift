@@ -133,7 +133,9 @@ struct MixedTests {
     #expect(await own.wait(for: 150))
     #expect(try server.wait(for: 150) == 150)
     #expect(try client.wait(for: 150) == 150)
-    await own.node.close()
+    // At its limit, `close` returns with the sockets still open. The port would be in use then, and the client
+    // could write its next tuple, which it never repeats, into the old connection.
+    await own.node.close(within: .seconds(60))
     try server.publish("meanwhile", "1")
     try client.publish("too", "2")
     own = try OwnNode()

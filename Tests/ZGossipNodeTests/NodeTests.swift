@@ -95,7 +95,8 @@ struct NodeTests {
   func closed() async throws {
     let node = try makeNode()
     let place = try await node.bind(endpoint("tcp"))
-    await node.close()
+    // At its limit, `close` returns whether or not the library has released the port.
+    await node.close(within: .seconds(60))
     await node.close()
     #expect(await node.isClosed)
     await #expect(throws: ZGossipNodeError.closed) { try await node.publish("a", "b") }
