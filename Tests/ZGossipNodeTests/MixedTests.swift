@@ -49,6 +49,8 @@ struct MixedTests {
     arguments: [false, true])
   func shapes(isRing: Bool) async throws {
     let nodes = try await Six()
+    // These two have real clients in the ring.
+    if isRing { for node in nodes.real.dropFirst() { try node.keepSilentClients() } }
     let order = isRing ? [0, 1, 2, 3, 4, 5] : [0, 3, 1, 4, 2, 5]
     for (index, other) in zip(order, order.dropFirst()) { try await nodes.connect(index, to: other) }
     if isRing { try await nodes.connect(order[5], to: order[0]) }
@@ -158,7 +160,12 @@ struct MixedTests {
     }
     var endpoint = ""
     if let base = real[0] {
-      try base.ask("set server/timeout 100")
+      // Only clients of ours outlast the timeout of a real base.
+      if real[1] == nil, real[2] == nil {
+        try base.ask("set server/timeout 100")
+      } else {
+        try base.keepSilentClients()
+      }
       endpoint = try base.bind()
     } else if let base = own[0] {
       endpoint = try await base.bind()

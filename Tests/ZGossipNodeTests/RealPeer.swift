@@ -122,6 +122,10 @@ extension RealPeer {
     return endpoint
   }
 
+  /// Has it keep silent clients; to be called before they connect. Real clients send no signs of life, so after a
+  /// pause of `server/timeout` they are told nothing any more, and their next tuple is lost.
+  func keepSilentClients() throws { try ask("set server/timeout 0") }
+
   /// Connects.
   func connect(_ endpoint: String) throws { try ask("connect \(endpoint)") }
 

@@ -10,6 +10,7 @@ struct RealPeerTests {
   func pair() throws {
     let first = try RealPeer()
     let second = try RealPeer()
+    try first.keepSilentClients()
     let endpoint = try first.bind()
     try first.ask("loud")
     try first.publish("a", "one two")

@@ -33,7 +33,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { NODES = 64, LINE = 70000, WINDOW = 1000, ANSWER_MS = 2000, LIFETIME_S = 600 };
+enum { NODES = 64, LINE = 70000, WINDOW = 1000, ANSWER_MS = 20000, LIFETIME_S = 600 };
 
 typedef struct {
   unsigned flips;
