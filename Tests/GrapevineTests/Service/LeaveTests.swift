@@ -27,8 +27,11 @@ struct LeaveTests {
   #if os(Linux)
     @Test func `a node that has left holds no descriptor`() async {
       await #expect(processExitsWith: .success) {
-        func descriptors() throws -> Int {
-          try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").count
+        // Threads of the runtime read files of the kernel now and then.
+        func descriptors() throws -> [String] {
+          try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")
+            .compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)") }
+            .filter { !$0.hasPrefix("/proc/") && !$0.hasPrefix("/sys/") }.sorted()
         }
         var configuration = GossipNode.Configuration(bind: "127.0.0.1:0")
         configuration.transport = .udpOrTCP
