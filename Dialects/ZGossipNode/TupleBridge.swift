@@ -48,6 +48,9 @@ public actor TupleBridge {
   /// member, after the bridge is gone. Chosen here.
   private static var ephemeralTime: Duration { .seconds(30) }
 
+  /// The time by which such a copy may overtake its original. Chosen here: a lost broadcast is repaired by then.
+  private static var originalTime: Duration { .seconds(3) }
+
   /// Time between comparisons of the two maps: the longer, the longer they brought nothing. Chosen here.
   private static var shortestPause: Duration { .seconds(1) }
   private static var longestPause: Duration { .seconds(60) }
@@ -115,15 +118,29 @@ public actor TupleBridge {
     for await batch in deliveries {
       guard !Task.isCancelled else { return }
       if batch.lost > 0 { await sweep() }
-      for delivery in batch {
-        let tuple = Tuple(
-          key: delivery.key, value: delivery.value, version: delivery.version, expiresAt: delivery.expiresAt)
+      let tuples = batch.map {
+        Tuple(key: $0.key, value: $0.value, version: $0.version, expiresAt: $0.expiresAt)
+      }
+      await waitForOriginals(of: tuples)
+      for (delivery, tuple) in zip(batch, tuples) {
         switch delivery.kind {
         case .published, .renewed: await giveGrapevine(StoredTuple(tuple))
         case .removed: await giveGrapevine(StoredTuple(tuple, isTombstone: true))
         case .expired, .departed, .forgotten: break
         }
       }
+    }
+  }
+
+  /// Waits if one of the tuples may be another bridge's copy of an ephemeral one that has not arrived here yet.
+  private func waitForOriginals(of tuples: [Tuple]) async {
+    for tuple in tuples {
+      guard let end = tuple.expiresAt,
+        .milliseconds(end &- tuple.version.clock.milliseconds) == Self.ephemeralTime,
+        await native.tuples.stored(TupleKey(tuple.key))?.tuple.value != tuple.value
+      else { continue }
+      try? await Task.sleep(for: Self.originalTime)
+      return
     }
   }
 
@@ -161,7 +178,9 @@ public actor TupleBridge {
       guard let other else { await giveZGossip(tuple); continue }
       if other.tuple.version > tuple.version { await giveGrapevine(other) }
     }
-    for tuple in await zgossip.snapshot() {
+    let theirs = await zgossip.snapshot()
+    await waitForOriginals(of: theirs)
+    for tuple in theirs {
       guard !Task.isCancelled else { return }
       let other = await native.tuples.stored(TupleKey(tuple.key))
       guard let other else { await giveGrapevine(StoredTuple(tuple)); continue }

@@ -87,6 +87,23 @@ struct TupleBridgeTests {
     #expect(await eventually { await world.values == world.all([]) })
     await world.end(bridges)
   }
+
+  @Test func `a copy that overtakes its ephemeral original does not take its place`() async throws {
+    let world = try await World()
+    let bridge = try await world.bridge()
+    // As another bridge makes it, but with a later version than the original.
+    let writer = try await GossipNode(.init(bind: "127.0.0.1:0"))
+    try await writer.tuples.publish("here", "I am", lifetime: .ephemeral)
+    try await Task.sleep(for: .milliseconds(2))
+    try await world.zgossip.publish("here", "I am", lifetime: .renewed(every: .seconds(30)))
+    #expect(await eventually { await bridge.zgossip.snapshot().count == 1 })
+    try await writer.join(endpoints: [bridge.native.localEndpoint])
+    #expect(await eventually { await bridge.bridge.toGrapevine.known > 0 })
+    #expect(await world.native.tuples.stored("here")?.tuple.isEphemeral != false)
+    #expect(await bridge.bridge.toGrapevine.given == 0)
+    await writer.leave()
+    await world.end([bridge])
+  }
 }
 
 /// A node of each side.
