@@ -22,11 +22,21 @@ extension Node {
     guard isRemembered || membership.isAnnounced && !links[slot].handshake.isContact && links[slot].peer != 0,
       links[slot].peer != challenge.sender, membership.table.place(ofRun: challenge.sender) == nil
     else { return true }
+    let roundTrip = now.since(links[slot].handshake.sentAt)
     links.free(slot)
     links.passive.remove(source)
     links.lost.fail(source, now: now)
-    membership.identify(challenge.sender, at: source, now: now, counters: &counters, into: &effects)
+    membership.identify(
+      challenge.sender, at: source, roundTrip: roundTrip, now: now, counters: &counters, into: &effects)
     return false
+  }
+
+  /// Lets a greeting that is under way accept a member that has identified itself. On a long path, there always is one.
+  mutating func expect(_ record: PeerRecord) {
+    guard let slot = links.slot(of: record.endpoint), links[slot].phase == .greeting,
+      links[slot].handshake.isContact
+    else { return }
+    links[slot].peer = record.id
   }
 
   /// Stops contacting a member of another cluster.
@@ -46,14 +56,17 @@ extension Node {
 
 extension Membership {
   /// Requests the name of an unknown run.
+  ///
+  /// - Parameter roundTrip: The time that its greeting took.
   fileprivate mutating func identify(
-    _ run: UInt64, at endpoint: Endpoint, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ run: UInt64, at endpoint: Endpoint, roundTrip: Nanoseconds, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     var call = Call()
     call.reason = .stranger
     call.number = nextNumber()
     call.run = run
-    call.deadline = now + period
+    call.deadline = now + period + roundTrip
     guard calls.add(call) else { return }
     send(
       MessageKind.ping, number: call.number, to: endpoint, run: run, counters: &counters, into: &effects)

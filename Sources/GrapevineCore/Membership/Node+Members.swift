@@ -101,6 +101,7 @@ extension Node {
       membership.doubted = []
     }
     while let record = membership.introductions.take() {
+      expect(record)
       overlay.algorithm.introduce(record, &links, now: now)
     }
     avoidForeigner(into: &effects)
