@@ -23,7 +23,9 @@ struct TopTerminalTests {
     others[0].signal(SIGKILL)
 
     // The failed member goes to the top, in bold and red, and stays in its column beside wide names.
-    let screen = terminal.screen(with: "4 alive, 1 failed")
+    // The counts and the list come from two requests, so either may show the failure first.
+    terminal.screen(with: "4 alive, 1 failed")
+    let screen = terminal.screen { !$0.places(of: "failed  ").isEmpty }
     let failed = try #require(screen.places(of: "failed  ").first)
     #expect(failed.line == 5 && failed.style == [1, 31] && screen.lines[5].hasPrefix("  node-10 "))
     let columns = Set((screen.places(of: "alive  ") + [failed]).map(\.column))

@@ -13,7 +13,12 @@ final class TestBrowser {
     var body: String
   }
 
-  struct NoAnswer: Error {}
+  struct NoAnswer: Error {
+    let line: Int
+    let code = errno
+
+    init(line: Int = #line) { self.line = line }
+  }
 
   private let descriptor: Int32
   private var incoming: [UInt8] = []
