@@ -32,8 +32,6 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let surprise = Ablations(rawValue: 1 << 11)
   /// Tuples: memories of removals are discarded at once.
   package static let tombstones = Ablations(rawValue: 1 << 12)
-  /// Tuples: a node that was away for long brings back tuples that were removed meanwhile.
-  package static let yielding = Ablations(rawValue: 1 << 13)
   /// Tuples: the version received last counts, whenever it was written.
   package static let versionOrder = Ablations(rawValue: 1 << 14)
   /// Order: messages are delivered as they arrive.
@@ -43,8 +41,6 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   /// Large messages: no parity is sent.
   package static let parity = Ablations(rawValue: 1 << 17)
 
-  /// Tuples: since when a member has been in touch is neither kept over a restart nor adopted from neighbours.
-  package static let continuity = Ablations(rawValue: 1 << 18)
   /// Tuples: a clock that is behind at the start counts for more than the time of the store.
   package static let storeTime = Ablations(rawValue: 1 << 19)
   /// Tuples: removals that a member missed, or that happened before it joined, stay for the whole horizon.
@@ -53,6 +49,8 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let streamRelease = Ablations(rawValue: 1 << 21)
   /// Members: a returning node that reaches nobody discards the addresses that it remembered.
   package static let returning = Ablations(rawValue: 1 << 22)
+  /// Tuples: a released tombstone leaves nothing.
+  package static let removedKeys: Ablations = Ablations(rawValue: 1 << 23)
 
   /// SWIM as in the paper of 2002, without Lifeguard and later additions.
   package static let plainSWIM: Ablations = [

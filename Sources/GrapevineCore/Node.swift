@@ -171,7 +171,8 @@ extension Node {
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
-        tuples.linkUp(slot, peer: links[slot].peer, now: now)
+        tuples.hasReleasedMembers = lane.sharing.isShared
+        tuples.linkUp(slot, peer: links[slot].peer, provesRemovals: lane.links.contains(slot), now: now)
         tuples.follow(links[slot].path, on: slot)
         tuples.compareClocks(slot, now: now)
         transfers.linkUp(slot, routes)

@@ -49,7 +49,7 @@ final class OpenStore {
     let store = try OpenStore(connection, upgradedFrom: upgradedFrom)
     try? tables.createHistory()
     store.remember = try? connection.prepare(
-      "INSERT OR REPLACE INTO history(id, clock, since, doubt, sum) VALUES(1, ?1, ?2, ?3, ?4)")
+      "INSERT OR REPLACE INTO history(id, clock, since, doubt, sum, proven) VALUES(1, ?1, ?2, ?3, ?4, ?5)")
     return store
   }
 
@@ -87,6 +87,7 @@ final class OpenStore {
     do throws(StoreFault) {
       var loaded = LoadedTuples()
       loaded.history = try tables.history()
+      loaded.removedKeys = RemovedKeysTable(connection: connection).read()
       if try !read(into: &loaded) { loaded.findings = try tables.repair() }
       loaded.findings.upgradedFrom = upgradedFrom
       return loaded
@@ -131,7 +132,8 @@ final class OpenStore {
 
   /// Writes a batch in one transaction.
   func save(
-    _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
+    _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory,
+    removedKeys: [RemovedKeysPage] = []
   ) throws(StoreFault) {
     try begin.run()
     do throws(StoreFault) {
@@ -146,6 +148,7 @@ final class OpenStore {
       try share.bind(history.sharedAt.checksum, at: 2)
       try share.run()
       try put(history)
+      try RemovedKeysTable(connection: connection).put(removedKeys)
       try commit.run()
     } catch {
       // Some errors have rolled back already; then this one fails, and nothing is lost.
@@ -159,6 +162,7 @@ final class OpenStore {
     try remember?.bind(Int64(bitPattern: history.sharedSince.bits), at: 2)
     try remember?.bind(Int64(bitPattern: history.doubt), at: 3)
     try remember?.bind(history.checksum, at: 4)
+    try remember?.bind(history.isProven ? 1 : 0, at: 5)
     try remember?.run()
   }
 }

@@ -21,8 +21,10 @@ import GrapevinePlatform
 /// the node runs is recreated with the next batch; one that is replaced is left unchanged, for the next
 /// start.
 ///
+/// Tuples that the node drops for removals of long ago go to `NAME.dropped`, which is a backup.
+///
 /// After a power failure, the batches written are as safe as the disk makes `fsync`.
-public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
+public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked Sendable {
   /// The file.
   public let path: String
   /// The maximum number of pages in the file; nil for SQLite's own limit. Tests use small limits to simulate
@@ -117,6 +119,12 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
   public func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
   ) throws(TupleStoreError) {
+    try save(tuples, forgetting: keys, history: history, remains: TupleRemains())
+  }
+
+  package func save(
+    _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory, remains: TupleRemains
+  ) throws(TupleStoreError) {
     guard lock != nil else { throw TupleStoreError(.closed, "the store \(path) is not open") }
     do throws(StoreFault) {
       if open == nil { try reopen() }
@@ -130,10 +138,28 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
       }
       if !place.holds(found) { try makeAnew(found) }
       defer { open?.noteContent(of: path) }
-      try open?.save(tuples, forgetting: keys, history: history)
+      if !remains.dropped.isEmpty { try setAside(remains.dropped) }
+      try open?.save(tuples, forgetting: keys, history: history, removedKeys: remains.removedKeys)
       if place.log == nil { place.log = StorePlace(of: path).log }
     } catch {
       throw error.error(path)
+    }
+  }
+
+  /// Adds tuples to `NAME.dropped`. A file of that name that is damaged or foreign is renamed.
+  private func setAside(_ tuples: [StoredTuple]) throws(StoreFault) {
+    func add(to file: String) throws(StoreFault) {
+      try StoreFiles.examine(file)
+      let store = try OpenStore.openAndUpgrade(file, pageLimit: nil)
+      try store.save(tuples, forgetting: [], history: TupleHistory())
+      try store.settle()
+    }
+    do throws(StoreFault) {
+      try add(to: path + ".dropped")
+    } catch {
+      guard error.isDamage || error.reason == .foreign || error.reason == .newerVersion else { throw error }
+      _ = try StoreFiles.setAside(path + ".dropped")
+      try add(to: path + ".dropped")
     }
   }
 
@@ -171,7 +197,15 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
 
   /// Closes the file, and releases the lock for other nodes. A deleted file is recreated first, if possible;
   /// a replaced one is left unchanged.
-  public func close() {
+  ///
+  /// A node reports a file that could not be recreated as a failed write.
+  public func close() { try? finish() }
+
+  package func finish() throws(TupleStoreError) {
+    defer {
+      open = nil
+      lock = nil
+    }
     let found = StorePlace(of: path)
     if isReplaced(found) {
       open?.abandon()
@@ -179,9 +213,7 @@ public final class SQLiteTupleStorage: TupleStorage, @unchecked Sendable {
       // SQLite would read it into the new file.
       if let log = place.log, log == found.log { unlink(path + "-wal") }
     } else if open != nil, !place.holds(found) {
-      try? makeAnew(found)
+      do throws(StoreFault) { try makeAnew(found) } catch { throw error.error(path) }
     }
-    open = nil
-    lock = nil
   }
 }

@@ -106,6 +106,7 @@ struct StoreTables {
       if hasChecksums || row.isPlausible { try copy.put(row, &findings) } else { findings.note(damaged: row) }
     }
     if let shared = try? old.shared() { try putShared(shared) }
+    try RemovedKeysTable(connection: connection).put(RemovedKeysTable(connection: old.connection).read())
   }
 
   /// Returns up to when others have all tuples; 0 when that is not known, since the row is missing or
@@ -119,11 +120,16 @@ struct StoreTables {
 
   /// Creates the table of the history, which files of this version need not have.
   ///
-  /// Its row is valid as long as `shared` has the same clock: earlier programs update only that table.
+  /// Its row is valid as long as `shared` has the same clock: earlier programs update only that table. Those of 0.3.0
+  /// replace the row without `proven`, which is NULL then (https://sqlite.org/lang_insert.html).
   func createHistory() throws(StoreFault) {
     try connection.run(
       "CREATE TABLE IF NOT EXISTS history(id INTEGER PRIMARY KEY CHECK(id = 1), clock INTEGER NOT NULL, "
         + "since INTEGER NOT NULL, doubt INTEGER NOT NULL, sum INTEGER NOT NULL)")
+    guard
+      try connection.number("SELECT count(*) FROM pragma_table_info('history') WHERE name = 'proven'") == 0
+    else { return }
+    try connection.run("ALTER TABLE history ADD COLUMN proven INTEGER")
   }
 
   /// Returns the history of removals.
@@ -133,10 +139,11 @@ struct StoreTables {
     else {
       return known
     }
-    let found = TupleHistory(
+    var found = TupleHistory(
       sharedAt: TupleClock(bits: UInt64(bitPattern: row.number(0))),
       sharedSince: TupleClock(bits: UInt64(bitPattern: row.number(1))),
       doubt: UInt64(bitPattern: row.number(2)))
+    found.isProven = (try? connection.number("SELECT proven FROM history")) == 1
     return found.checksum == row.number(3) && found.sharedAt == known.sharedAt ? found : known
   }
 

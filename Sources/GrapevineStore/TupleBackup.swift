@@ -46,7 +46,7 @@ public enum TupleBackup {
 
   private static func fill(_ path: String, with records: LoadedTuples) throws(StoreFault) {
     let store = try OpenStore.openAndUpgrade(path, pageLimit: nil)
-    try store.save(records.tuples, forgetting: [], history: records.history)
+    try store.save(records.tuples, forgetting: [], history: records.history, removedKeys: records.removedKeys)
     try store.settle()
   }
 
@@ -69,6 +69,7 @@ public enum TupleBackup {
     let hasChecksums = try OpenStore.version(of: tables.connection) > 1
     var loaded = LoadedTuples()
     if hasChecksums { loaded.history = (try? tables.history()) ?? TupleHistory() }
+    loaded.removedKeys = RemovedKeysTable(connection: tables.connection).read()
     let fault = try tables.readFromBothEnds(hasChecksums: hasChecksums) { row in
       if row.isWhole { loaded.tuples.append(row.stored) } else { loaded.findings.note(damaged: row) }
     }

@@ -107,6 +107,24 @@ struct OperateEndToEndTests {
     self.end(first)
   }
 
+  @Test func `the data directory of another cluster is refused until it is adopted`() throws {
+    let place = try Place()
+    let data = ["--data", place.directory.file("data")]
+    let file = place.directory.file("data/cluster")
+    end(try place.agent("a", data).0)
+    let (named, _) = try place.agent("a", data + ["--cluster", "te\"st"])
+    #expect(blockUntil { FileManager.default.fileExists(atPath: file) })
+    end(named)
+    for more in [[], ["--cluster", "prod"]] {
+      let refused = try WatchedAgent(data + more).finish()
+      #expect(refused.code == 1 && refused.error.contains("belongs to the cluster"), "\(refused)")
+      #expect(refused.error.contains("delete the file \(file)"))
+    }
+    end(try place.agent("a", data + ["--cluster", "te\"st"]).0)
+    try FileManager.default.removeItem(atPath: file)
+    end(try place.agent("a", data + ["--cluster", "prod"]).0)
+  }
+
   @Test("tags are kept though somebody has deleted the data directory")
   func deletedDirectory() throws {
     let place = try Place()

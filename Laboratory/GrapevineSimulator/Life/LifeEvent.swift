@@ -28,6 +28,7 @@ enum LifeEvent: Equatable {
   case messages(count: Int)
   /// A member is gone for good and forgotten by hand; another one takes its place.
   case replacement(member: Int)
+  case `operator`(OperatorEvent)
 }
 
 /// An event and when it happens, in seconds from the start.
@@ -75,6 +76,11 @@ struct LifePlan {
         events.append(TimedLifeEvent(second: start + generator.below(active), event: event))
       }
       checks.append(start + length * 3 / 5)
+    }
+    for episode in 0..<episodes where generator.chance(0.4) {
+      let event = OperatorEvent.draw(members: members, horizon: horizon, using: &generator)
+      events.append(
+        TimedLifeEvent(second: episode * length + 30 + generator.below(length / 3), event: .operator(event)))
     }
     events.sort { $0.second < $1.second }
   }

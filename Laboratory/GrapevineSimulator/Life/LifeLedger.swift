@@ -17,7 +17,6 @@ struct SettingsLedger {
   }
 
   private var ends: [[UInt8]: [[UInt8]?]] = [:]
-  private var latest: [[UInt8]: Write] = [:]
   /// The writes since the last check.
   private var recent: [(key: [UInt8], write: Write)] = []
   /// By key, the runs whose removals are possible ends and may not have reached every member.
@@ -42,7 +41,6 @@ struct SettingsLedger {
     ends[key] = before.filter { $0 != seen || seen == nil && !removers[key, default: []].isEmpty } + [value]
     if value == nil { removers[key, default: []].insert(writers.own) }
     let write = Write(value: value, member: member, second: second, replaced: before)
-    latest[key] = write
     recent.append((key, write))
     count += 1
     if value == nil { lastRemoval = second }
@@ -54,13 +52,6 @@ struct SettingsLedger {
       // A write that another member has replaced brings nothing back.
       guard ends[key]?.contains(write.value) == true else { continue }
       ends[key] = (ends[key] ?? []) + write.replaced
-    }
-  }
-
-  /// A member may bring back what it has, as far as that was written since a time.
-  mutating func bringBack(_ known: [[UInt8]: [UInt8]], since second: UInt64 = 0) {
-    for (key, value) in known where latest[key].map({ $0.second >= second || second == 0 }) ?? true {
-      ends[key] = (ends[key] ?? [nil]) + [value]
     }
   }
 

@@ -103,7 +103,10 @@ extension LifeRun {
   private func checkIdle() {
     run(20)
     let cost = measureIdleCost()
-    guard members.allSatisfy({ simulation.now.since($0.start) > 120 * Self.second }) else { return }
+    // "A member that is alone keeps asking for the others."
+    guard up.count > 1, members.allSatisfy({ simulation.now.since($0.start) > 120 * Self.second }) else {
+      return
+    }
     guard let baseline else {
       // Fewer members have fewer links, and send less.
       if members.allSatisfy(\.isUp) { baseline = cost }

@@ -31,6 +31,7 @@ extension LifeRun {
     case .settings(let count): for number in 0..<count { after(Double(number)) { $0.writeSetting() } }
     case .messages(let count): for number in 0..<count { after(Double(number)) { $0.sendMessage() } }
     case .replacement(let member): retire(member)
+    case .operator(let event): happen(event)
     }
   }
 
@@ -46,7 +47,7 @@ extension LifeRun {
     }
   }
 
-  private func leaveFor(_ seconds: Int, _ member: Int, isKill: Bool) {
+  func leaveFor(_ seconds: Int, _ member: Int, isKill: Bool) {
     // Somebody stays who knows everything.
     guard up.contains(where: { $0 != member && members[$0].hasDirectory }) else { return }
     lastDeparture = max(lastDeparture, simulation.now + Nanoseconds(seconds) * Self.second)
@@ -116,7 +117,6 @@ extension LifeRun {
   private func cutPower(network: Int, behind: Int, setAfter: Int) {
     let victims = members.indices.filter { members[$0].isUp }
     guard victims.contains(where: { isConnected($0) && members[$0].hasDirectory }) else { return }
-    lastPowerCut = simulation.now
     if behind > 0 { lastDeparture = max(lastDeparture, simulation.now) }
     for index in victims { stop(index, isKill: true) }
     after(10) { run in

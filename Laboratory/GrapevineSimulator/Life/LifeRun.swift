@@ -11,9 +11,6 @@ struct LifeMember {
   /// When its machine started, and its node.
   var boot = Instant()
   var start = Instant()
-  /// When it stopped, and whether it was killed.
-  var stop = Instant()
-  var wasKilled = false
   /// Whether another member was forgotten while its disk was full, so that its directory still lists that one.
   var missedForget = false
   /// The second since which its clock is so far ahead that others refuse its writes.
@@ -45,8 +42,6 @@ final class LifeRun {
   private var memberOf: [Int: Int] = [:]
   /// When somebody was last missed who may come back, and when clocks were last in question.
   var lastDeparture = Instant()
-  /// When all members last stopped at once.
-  var lastPowerCut = Instant()
   /// The seconds at which short-lived senders started.
   var jobStarts: [UInt64] = []
   var replacements = 0
@@ -100,7 +95,6 @@ extension LifeRun {
     // The first start names others, but for the founder's; later ones have the directory alone.
     let isFirst = members[index].directory.members == nil && time > 0
     if members[index].hasDirectory {
-      forgive(index)
       let contacts = isFirst ? others : []
       simulation.start(
         members[index].process, with: members[index].directory, since: members[index].boot, contacts: contacts
@@ -128,19 +122,6 @@ extension LifeRun {
         run.simulation.rejoin(run.members[index].process, contacts: others)
       }
       run.keepJoining(index)
-    }
-  }
-
-  /// After a long absence, tuples come back in two cases. Nobody can prove that they were removed if all others were
-  /// restarted at once. And a killed member does not know whether others ever had the last ones.
-  private func forgive(_ index: Int) {
-    let member = members[index]
-    guard simulation.now.since(member.stop) / Self.second * 2 > plan.horizon else { return }
-    if member.stop < lastPowerCut {
-      settings.bringBack(member.directory.store.image.values)
-    } else if member.wasKilled || member.directory.isFull {
-      let stop = member.stop.nanoseconds / Self.second
-      settings.bringBack(member.directory.store.image.values, since: stop - min(stop, 60))
     }
   }
 
@@ -184,7 +165,6 @@ extension LifeRun {
     simulation.crash(members[index].process)
     members[index].directory.store.crash()
     members[index].isUp = false
-    (members[index].stop, members[index].wasKilled) = (simulation.now, wasKilled)
     let isKept = members[index].hasDirectory && !members[index].directory.isFull
     messages.end(
       index, since: isKept ? second - min(second, 1) : 0, returns: members[index].remembersMessages,
@@ -252,7 +232,7 @@ extension LifeRun {
     }
     guard members[index].hasDirectory else { return }
     members[index].directory.store.note(change)
-    members[index].directory.commit(simulation.tupleHistory(at: process))
+    members[index].directory.commit(process, of: simulation)
   }
 
   /// Gives a member another process, as another machine takes its place.
@@ -266,7 +246,6 @@ extension LifeRun {
     let process = simulation.addProcess()
     members[index] = LifeMember(process: process, hasDirectory: members[index].hasDirectory)
     memberOf[process] = index
-    members[index].stop = simulation.now
   }
 
   /// A text that nobody else sends or writes.

@@ -11,7 +11,9 @@ struct ProcessDirectory {
   var isFull = false
 
   /// Writes the tuples that changed, if there is room.
-  mutating func commit(_ history: TupleHistory) { if !isFull { store.commit(history) } }
+  mutating func commit(_ process: Int, of simulation: Simulation) {
+    if !isFull { simulation.commit(process, to: &store) }
+  }
 }
 
 extension Simulation {
@@ -32,7 +34,7 @@ extension Simulation {
     unread: [MessageID] = []
   ) {
     guard let node = processes[process].node else { return }
-    directory.commit(node.pointee.tupleHistory)
+    directory.commit(process, of: self)
     guard !directory.isFull else { return }
     if !isComplete { directory.members = node.pointee.memberSnapshot }
     let time = machineTime(of: process, since: boot)

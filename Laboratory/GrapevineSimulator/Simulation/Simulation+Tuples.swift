@@ -89,6 +89,11 @@ extension Simulation {
     return UInt64(max(0, Int64(clamping: rightTime) &+ special.timeOfDay.error(at: now)))
   }
 
+  /// The time of day that the node of a process goes by: it ignores a clock that was set back by mistake.
+  func tupleTime(at process: Int) -> UInt64 {
+    processes[process].node?.pointee.tupleTime(now: clock(of: process)) ?? 0
+  }
+
   /// The time of day by a clock that is right.
   var rightTime: UInt64 { (epoch ?? 0) &+ now.nanoseconds / 1_000_000 }
 
@@ -130,10 +135,16 @@ extension Simulation {
       milliseconds: timeOfDay(of: process), now: clock(of: process))
   }
 
+  /// Writes the changes of a process's node to its store.
+  func commit(_ process: Int, to store: inout TupleStoreModel) {
+    store.commit(
+      tupleHistory(at: process), removedKeys: processes[process].node?.pointee.takeRemovedKeys() ?? [])
+  }
+
   /// Hands the changes of tuples to the observer.
   func reportChanges(_ process: Int) {
     guard effects.changes.count > 0 else { return }
-    for index in 0..<effects.changes.count {
+    for index in 0..<effects.changes.count where !effects.changes.record(index).isDropped {
       let observation = TupleObservation(
         record: effects.changes.record(index), key: effects.changes.key(index),
         value: effects.changes.value(index))
@@ -151,6 +162,7 @@ extension Simulation {
       if isTaken != true { refused.append(stored) }
       reportChanges(process)
     }
+    processes[process].node?.pointee.recall(image.removedKeys.values.sorted { $0.number < $1.number })
     processes[process].node?.pointee.recallTuples(image.history, now: clock(of: process))
     return refused
   }

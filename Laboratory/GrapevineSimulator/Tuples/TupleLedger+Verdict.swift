@@ -77,7 +77,6 @@ extension TupleLedger {
   /// No member may show a replaced version, even with wrong clocks, as long as one of them has known the replacing
   /// one. A process that did not come back has told nobody.
   private func checkOrder(of key: [UInt8], _ members: [Int], in simulation: Simulation) {
-    guard longAbsenceSince == nil else { return }
     let replaced = replaced(of: key, knownTo: members.reduce(0) { $0 | 1 << UInt64($1) })
     for process in members {
       guard let present = simulation.tuple(key, at: process)?.version,

@@ -23,8 +23,6 @@ struct TupleWrite {
   var follows: TupleVersion?
   /// The version that it had before a wrong clock was set right.
   var original: TupleVersion?
-  /// A removal that was given up when somebody knew both: nobody may show this write again.
-  var closedBy: TupleVersion?
 }
 
 /// The writes by key and version. Tuples of two keys may have one version once a wrong clock was set right.
@@ -67,18 +65,16 @@ final class TupleLedger {
   private(set) var writes = TupleWrites()
   private(set) var versions: [[UInt8]: [TupleVersion]] = [:]
   var seats: [TupleSeat] = []
-  /// Keys with an open end: a node yielded a version of them, or wrote them with a wrong clock.
+  /// Keys with an open end: a node wrote them with a wrong clock.
   private(set) var contested: Set<[UInt8]> = []
   private(set) var failures: [String] = []
   private(set) var changeCount = 0
   private(set) var yields = 0
   private(set) var lateReturns = 0
-  /// When a node first went away for longer than removals are remembered, in milliseconds since 1970; else nil.
-  /// Writes from shortly before that may be unknown to others.
-  var longAbsenceSince: UInt64?
-  private var hasLongAbsence: Bool { longAbsenceSince != nil }
-  /// It was a split: then one side counts as the absent one, and its removals as never made.
-  var hadLongSplit = false
+  /// Whether a node was away for longer than tombstones are kept.
+  var hasLongAbsence: Bool = false
+  /// Milliseconds for which a tombstone waits for a process that has stopped.
+  var horizon: UInt64 = .max
   var hadWildClock = false
   /// Milliseconds by which clocks that are right differ at most.
   var slack: UInt64 = 0
@@ -106,6 +102,7 @@ extension TupleLedger {
         + "\(record.isTold ? "" : " untold")\(record.isStored ? "" : " unstored") expires \(record.expiresAt)"
     )
     if record.isStored, record.kind == .forgotten { return forget(process, key, record, simulation) }
+    if writes[key, record.version] == nil { enterRemade(key, record) }
     if writes[key, record.version] == nil { enterDatedAnew(process, key, record, isBack: true, simulation) }
     if writes[key, record.version] == nil { enter(process, key, change, simulation) }
     if writes[key, record.version] == nil { enterDatedAnew(process, key, record, isBack: false, simulation) }
@@ -129,6 +126,17 @@ extension TupleLedger {
   private func show(_ process: Int, _ key: [UInt8], _ record: ChangeBuffer.Record) {
     let isVisible = record.kind == .published || record.kind == .renewed
     seats[process].shown[key] = isVisible ? record.version : nil
+  }
+
+  /// A tombstone that was made anew: it stands just before a version that removed the key, or has ended.
+  private func enterRemade(_ key: [UInt8], _ record: ChangeBuffer.Record) {
+    guard record.isTombstone, record.version.writer.value == .max,
+      let removal = versions[key]?.first(where: { $0.clock.bits == record.version.clock.bits + 1 }),
+      var write = writes[key, removal], write.isRemoval || write.isEphemeral || write.expiresAt != 0
+    else { return }
+    (write.isRemoval, write.holders, write.original) = (true, 0, first(removal, of: key))
+    writes[key, record.version] = write
+    versions[key, default: []].append(record.version)
   }
 
   /// A version that was dated by a wrong clock, and is dated back; or further ahead, as its clock has gone.
@@ -171,7 +179,7 @@ extension TupleLedger {
     write.original = write.original ?? before
     (write.expiresAt, write.isRemoval) = (expiresAt, isRemoval)
     write.isWild = true
-    (write.holders, write.closedBy) = (0, nil)
+    write.holders = 0
     writes[key, version] = write
     versions[key, default: []].append(version)
     contested.insert(key)
@@ -194,12 +202,15 @@ extension TupleLedger {
       return
     }
     write.expiresAt = record.expiresAt
-    let lifetime = record.expiresAt - min(record.expiresAt, record.version.clock.milliseconds)
+    // A renewal keeps the date of its write, and counts from the node's time.
+    let start = max(
+      record.version.clock.milliseconds, write.lifetime == 0 ? 0 : simulation.tupleTime(at: process))
+    let lifetime = record.expiresAt - min(record.expiresAt, start)
     if write.lifetime == 0 { write.lifetime = lifetime }
     if lifetime > write.lifetime + 100 {
       fail("\(process) renews \(name(key)) to last longer than it was written to", simulation)
     }
-    (write.holders, write.closedBy) = (0, nil)
+    write.holders = 0
     write.isWild = seats[process].isWild
     (write.follows, write.original) = (seats[process].present[key]?.version, nil)
     writes[key, record.version] = write
@@ -232,9 +243,7 @@ extension TupleLedger {
       return
     }
     if let removal = seats[process].givenUp[key], record.version < removal,
-      hasLongAbsence && (write.closedBy == nil || hadLongSplit || isJustBeforeAbsence(record.version))
-        || write.isWild
-        || writes[key, removal]?.isWild == true
+      write.isWild || writes[key, removal].map({ $0.isWild || outlasts(write, record.version, $0) }) == true
     {
       lateReturns += 1
       contested.insert(key)
@@ -244,11 +253,10 @@ extension TupleLedger {
     fail("\(process) went back from \(floor) of \(name(key)) to \(record.version)", simulation)
   }
 
-  /// Whether a version is dated so shortly before the long absence that it may count as never shared: members wait half
-  /// a minute until they believe that a write has reached the others.
-  private func isJustBeforeAbsence(_ version: TupleVersion) -> Bool {
-    guard let since = longAbsenceSince else { return false }
-    return version.clock.milliseconds + 30_000 + 2 * slack >= since
+  /// "A tuple that expires or departs leaves none: an older write that it has not replaced, or that is still renewed, may count
+  /// again."
+  private func outlasts(_ write: TupleWrite, _ version: TupleVersion, _ ended: TupleWrite) -> Bool {
+    !ended.isRemoval && (write.isRenewed || write.isEphemeral || write.isRemoval || ended.follows != version)
   }
 
   private func forget(
@@ -257,27 +265,21 @@ extension TupleLedger {
     seats[process].present[key] = nil
     if !record.isTombstone {
       yields += 1
-      contested.insert(key)
-      (seats[process].floors[key], seats[process].shown[key]) = (nil, nil)
-      if !hasLongAbsence, !seats[process].isWild, writes[key, record.version]?.isWild != true {
-        fail("\(process) gave up \(name(key)) \(record.version)", simulation)
-      }
-      return
+      return fail("\(process) gave up \(name(key)) \(record.version)", simulation)
     }
     seats[process].givenUp[key] = record.version
     // One dated long ago by a wrong clock is forgotten at once.
     guard let removal = writes[key, record.version], !seats[process].isWild, !removal.isWild else { return }
-    for version in versions[key] ?? [] where version < record.version {
-      guard let write = writes[key, version], write.holders & removal.holders != 0 else { continue }
-      writes[key, version]?.closedBy = record.version
-    }
-    for other in seats.indices where !seats[other].isWild {
+    // "It stays for up to `horizon`, unless the map is half full." A tombstone that was made anew was released before.
+    guard !hasLongAbsence, record.version.writer.value != .max,
+      simulation.processes[process].node?.pointee.hasMadeRoom != true
+    else { return }
+    let age = simulation.rightTime + slack - min(simulation.rightTime, record.version.clock.milliseconds)
+    for other in seats.indices where !seats[other].isWild && (seats[other].isRunning || age < horizon) {
       guard let version = valueHeld(by: other, key), version < record.version,
         let write = writes[key, version],
         write.expiresAt == 0 || write.expiresAt > simulation.timeOfDay(of: other)
       else { continue }
-      contested.insert(key)
-      guard !hasLongAbsence else { continue }
       fail(
         "\(process) gave up the removal \(record.version) of \(name(key)), and \(other) has \(version)",
         simulation)
@@ -302,7 +304,7 @@ extension TupleLedger {
   /// Commits the changes of a process to its disk.
   func commit(_ process: Int, in simulation: Simulation) {
     guard seats[process].hasDisk else { return }
-    seats[process].store.commit(simulation.tupleHistory(at: process))
+    simulation.commit(process, to: &seats[process].store)
     seats[process].storedFloors = seats[process].floors
     seats[process].storedGivenUp = seats[process].givenUp
   }

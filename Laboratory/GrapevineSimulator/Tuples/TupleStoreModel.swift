@@ -8,6 +8,8 @@ public struct TupleStoreImage: Sendable, Equatable {
   public var tuples: [[UInt8]: StoredTuple] = [:]
   /// The knowledge of removals at the last commit.
   public var history = TupleHistory()
+  /// The pages of removed keys, by their numbers.
+  var removedKeys: [Int: RemovedKeysPage] = [:]
   /// Up to when the tuples are known to others.
   public var sharedAt: TupleClock {
     get { history.sharedAt }
@@ -46,11 +48,15 @@ struct TupleStoreModel {
   }
 
   /// Writes all that was noted to the disk.
-  mutating func commit(_ history: TupleHistory) {
+  mutating func commit(_ history: TupleHistory, removedKeys: [RemovedKeysPage] = []) {
+    for page in removedKeys { image.removedKeys[page.number] = page }
     for change in pending { image.tuples[change.key] = change.stored }
     pending.removeAll(keepingCapacity: true)
     image.history = history
   }
+
+  /// A program of 0.3.0 has written the store.
+  mutating func rollBack() { image.history.isProven = false }
 
   /// A crash: uncommitted changes are gone.
   mutating func crash() { pending.removeAll() }

@@ -16,7 +16,10 @@ extension NodeDriver {
   func wantChanges(_ isWanted: Bool) { effects.wantChanges(isWanted || tupleKeeper != nil) }
 
   /// Passes new tuples to the store. Call it after each step, once the changes were handled.
-  func keepTuples() { tupleKeeper?.advance(now: MonotonicClock.now(), history: node.tupleHistory) }
+  func keepTuples() {
+    tupleKeeper?.note(node.takeRemovedKeys())
+    tupleKeeper?.advance(now: MonotonicClock.now(), history: node.tupleHistory)
+  }
 
   /// Returns the tuple of a key.
   func tuple(at key: TupleKey) -> Tuple? {
@@ -90,6 +93,7 @@ extension NodeDriver {
         made = tuple
         return tuple
       }
+      if record.isDropped { tupleKeeper?.setAside(make()) }
       tupleKeeper?.note(
         record.kind, isStored: record.isStored, isTombstone: record.isTombstone,
         tuple: { make().stored(record) }, key: key)

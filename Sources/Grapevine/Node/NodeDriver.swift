@@ -190,6 +190,7 @@ final class NodeDriver {
 
   /// Ends the node: nothing is sent or delivered any more.
   func destroy() {
+    tupleKeeper?.note(node.takeRemovedKeys())
     if node.lifecycle != .destroyed { tupleKeeper?.part(history: node.tupleHistory) }
     node.destroy(into: &effects)
   }

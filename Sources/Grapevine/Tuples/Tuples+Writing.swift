@@ -148,7 +148,7 @@ extension GossipNode {
   func tuples(prefix: TupleKey) -> [Tuple] { client.driver.node.tuples(prefix: prefix.bytes) }
   var tupleRecords: LoadedTuples {
     var records = LoadedTuples(tuples: client.driver.node.storedTuples)
-    records.history = client.driver.node.tupleHistory
+    (records.history, records.removedKeys) = (client.driver.node.tupleHistory, client.driver.node.removedKeys)
     return records
   }
   var tupleCount: Int { client.driver.node.tupleCount }

@@ -69,6 +69,7 @@ actor Agent {
   func run() async {
     do {
       try options.prepareData()
+      if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
       keys = try options.readKeys()
       var configuration = options.node
       configuration.layer = keys
@@ -118,6 +119,9 @@ actor Agent {
       defer { doubts.cancel() }
       try await node.join(contacts)
       hasJoined = true
+      if let fault = DirectoryCluster(options)?.record() {
+        log.complain("the cluster's name is not recorded: \(fault)")
+      }
       Task { await tellReadiness(of: node) }
       listeners.didJoin()
       try startInput(node, listeners)

@@ -324,7 +324,7 @@ enum AgentCommand {
       help: "Time by which other machines' clocks may be ahead; tuples that are dated later wait"),
     Option(
       name: "--tuple-horizon", placeholder: "TIME", value: .time(1...10_000_000, default: 86_400),
-      help: "Time for which removed tuples are remembered for agents that are away"),
+      help: "Time for which tombstones of removed tuples wait for agents that are away"),
     Option(
       name: "--tuple-handover", placeholder: "TIME", value: .time(0.001...3_600, default: 10),
       help: "Timeout for leaving while no other agent has all tuples written here"),

@@ -125,15 +125,8 @@ final class AgentTags: Sendable {
         if let value = tags[key] { object.field("value", value) }
       }
     }
-    let new = file + ".new"
     // Somebody may have deleted the data directory; the node makes it anew too.
     _ = mkdir(String(file.dropLast("/tags".count)), 0o700)
-    let descriptor = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { return "\(new): \(String(cString: strerror(errno)))" }
-    let isWritten = Standard.write(writer.bytes, to: descriptor) && fsync(descriptor) == 0
-    let error = errno
-    close(descriptor)
-    guard isWritten else { return "\(new): \(String(cString: strerror(error)))" }
-    return rename(new, file) == 0 ? nil : "\(file): \(String(cString: strerror(errno)))"
+    return replaceFile(file, with: writer.bytes)
   }
 }

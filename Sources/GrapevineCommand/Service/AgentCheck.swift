@@ -175,7 +175,9 @@ struct AgentCheck {
     guard let directory = options.node.dataDirectory else {
       return add("data", "none: members and tuples are forgotten at the end")
     }
-    if let fault = paths.fault(ofData: directory) { return faults.append(fault) }
+    if let fault = paths.fault(ofData: directory) ?? DirectoryCluster(options)?.fault {
+      return faults.append(fault)
+    }
     add("data", directory + (access(directory, F_OK) == 0 ? "" : ", which will be made"))
   }
 

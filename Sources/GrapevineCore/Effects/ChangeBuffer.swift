@@ -24,6 +24,8 @@ public struct ChangeBuffer: ~Copyable {
     public var lead: UInt64 = 0
     /// A hash of the value that watchers saw before; 0 when they saw none, or `valueKey` is nil.
     package var replaced: UInt64 = 0
+    /// Whether it is a tuple to set aside, with its value: the next change drops it for a removal of long ago.
+    package var isDropped: Bool = false
     var offset: Int
     var keyLength: Int
     var valueLength: Int

@@ -151,7 +151,7 @@ public struct Counters: Sendable, Equatable {
   public var tuplesExpired: UInt64 = 0
   /// Tombstones dropped: all members have them, or their horizon has passed.
   public var tombstonesDropped: UInt64 = 0
-  /// Tuples dropped because they were removed while this node was away for too long.
+  /// Tuples dropped after a long absence because others lacked them, by the rule of 0.3.0.
   public var tuplesYielded: UInt64 = 0
   /// Tuples sent to neighbours that lacked them, not counting broadcasts and updates between replicas.
   public var tuplesRepaired: UInt64 = 0

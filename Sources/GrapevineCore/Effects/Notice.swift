@@ -36,6 +36,8 @@ public struct Notice: Sendable, Equatable, CustomStringConvertible {
   public var amount: Duration?
   /// How many things it is about; nil for notices without a number.
   public var count: Int?
+  /// Words about a thing that is no member.
+  var subject: String?
 
   /// Creates a notice.
   public init(_ kind: Kind, member: MemberID? = nil, name: String? = nil, amount: Duration? = nil) {

@@ -10,6 +10,9 @@ extension Node {
     tuples.clock.set(milliseconds: milliseconds, now: now)
   }
 
+  /// Returns the time of day that tuples go by, in milliseconds since 1970.
+  package func tupleTime(now: Instant) -> UInt64 { tuples.clock.milliseconds(now) }
+
   /// Writes a tuple: it counts here at once, and travels to all members.
   ///
   /// A node that is not a member may write too; its tuples travel when it has joined.
@@ -64,6 +67,11 @@ extension Node {
     tuples.writers.fill(membership.table)
     return try stored.withRecord { record throws(TupleError) in
       guard try tuples.checkMerge(stored, record, now: now, changes: effects.changes) else { return false }
+      if let tombstone = tuples.proof(against: record, now: now) {
+        // The other cluster learns of the removal from its tombstone.
+        _ = tuples.take(tombstone, isProof: true, now: now, counters: &counters, into: &effects.changes)
+        return false
+      }
       // Broadcasts of old versions are not believed, since logs repeat them: comparisons are.
       let isHeard = tuples.isRecent(record.clock, now)
       try write(record, isHeard: isHeard, isOwn: false, now: now, into: &effects)
@@ -180,11 +188,10 @@ extension Node {
   }
 
   private mutating func advanceDueTuples(now: Instant, into effects: inout Effects) {
+    tuples.hasReleasedMembers = lane.sharing.isShared
     tuples.writers.note(membership.table)
     if tuples.table.count > 0 { tuples.writers.fill(membership.table) }
-    if !tuples.writers.isInTouch {
-      (tuples.sharedNext, tuples.agreedAt) = (TupleClock(bits: 0), TupleClock(bits: 0))
-    }
+    if !tuples.writers.isInTouch { tuples.dates.didLoseTouch() }
     tuples.noteMember(lifecycle == .connected, membership.table, now: now)
     // A node outside the cluster still renews its own tuples, and shares them when it rejoins.
     renewTuples(now: now, into: &effects)
@@ -197,6 +204,7 @@ extension Node {
     tuples.advance(up: links.up, now: now, counters: &counters, into: &effects.changes)
     tuples.tellClocks(membership.table, now: now, into: &effects)
     tuples.reportGaps(counters: counters, into: &effects)
+    tuples.notices.report(now: now, into: &effects)
     tuples.didAdvance(up: links.up)
   }
 

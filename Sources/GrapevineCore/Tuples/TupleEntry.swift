@@ -51,6 +51,8 @@ struct TupleRecord {
   var traits: TupleTraits
   /// When it expires, in milliseconds since 1970; 0 when it does not.
   var expiresAt: UInt64 = 0
+  /// The milliseconds of a renewed tuple that is written here; otherwise 0. Never sent.
+  var lifetime: UInt64 = 0
 
   var version: TupleVersion { TupleVersion(clock: clock, writer: MemberID(writer)) }
 

@@ -5,11 +5,36 @@
 // others wrote. So a node compares once more before it leaves if it has written since it last agreed with a
 // neighbour, or if no neighbour is ready.
 
+/// What a node has written that no neighbour is known to have, and the time for handing that over.
+struct TupleHandover {
+  /// Whether it has written since it last agreed with a neighbour.
+  private(set) var hasUnshared: Bool = false
+  /// The reading up to which a neighbour has had its writes.
+  private(set) var sharedThrough: TupleClock = TupleClock(bits: 0)
+  private(set) var end: Instant = .never
+
+  var isActive: Bool { end != .never }
+
+  mutating func didWrite() { hasUnshared = true }
+
+  mutating func begin(until time: Instant) { end = time }
+
+  /// Records that a neighbour has all that this node has.
+  mutating func didShare(through reading: TupleClock) {
+    (hasUnshared, end, sharedThrough) = (false, .never, reading)
+  }
+
+  mutating func giveUp() { end = .never }
+}
+
 extension TupleMap {
   /// Begins to hand over what neighbours may lack.
   mutating func beginHandover(up: SlotSet, now: Instant) {
-    guard isEnabled, table.count > 0, !up.isEmpty, hasUnshared || isOnlyHolder(up) else { return }
-    handoverEnd = now + rules.handoverTimeout.asNanoseconds
+    guard isEnabled, table.count > 0 else { return }
+    // A node that is cut off can only say so.
+    let isCutOff = !writers.isAlone && handover.hasUnshared && up.isEmpty && unsharedCount > 0
+    guard isCutOff || !up.isEmpty && (handover.hasUnshared || isOnlyHolder(up)) else { return }
+    handover.begin(until: now + rules.handoverTimeout.asNanoseconds)
     // This node is leaving, so it does not need the tuples of others.
     for slot in up { askSummary(slot, at: now) }
   }
@@ -18,7 +43,7 @@ extension TupleMap {
   ///
   /// The next summary follows the last tuple, and ends the handover.
   mutating func handOverAll(to slot: Int, now: Instant, counters: inout Counters) {
-    guard links[slot].streamAfter == Instant() else { return didHandOver() }
+    guard links[slot].streamAfter == Instant() else { return handover.didShare(through: clock.last) }
     offerStream(to: slot, now: now, counters: &counters)
   }
 
@@ -27,18 +52,16 @@ extension TupleMap {
     readiness.isReached && !up.contains { links[$0].isReady }
   }
 
-  /// Ends the handover: a neighbour has all that this node has.
-  mutating func didHandOver() { (hasUnshared, handoverEnd) = (false, .never) }
-
   /// Whether the node may leave.
   ///
   /// - Returns: False while tuples are handed over.
   mutating func mayLeave(up: SlotSet, now: Instant, into effects: inout Effects) -> Bool {
-    guard handoverEnd != .never else { return true }
-    guard up.isEmpty || now >= handoverEnd else { return false }
-    handoverEnd = .never
+    guard handover.isActive else { return true }
+    guard up.isEmpty || now >= handover.end else { return false }
+    handover.giveUp()
     var notice = Notice(.tuplesNotHandedOver)
-    notice.count = max(unsharedCount, table.count - min(table.count, most(up)))
+    let isCutOff = up.isEmpty && unsharedCount > 0 && handover.sharedThrough.bits != 0
+    notice.count = isCutOff ? unsharedCount : max(unsharedCount, table.count - min(table.count, most(up)))
     effects.add(notice)
     return true
   }
@@ -49,7 +72,8 @@ extension TupleMap {
   /// The number of this node's tuples that neighbours may lack.
   private var unsharedCount: Int {
     (0..<table.placesUsed).count {
-      !table[$0].isFree && table[$0].writer == identity && table[$0].clock > agreedAt.bits
+      !table[$0].isFree && table[$0].writer == identity
+        && table[$0].clock > max(dates.agreedAt, handover.sharedThrough).bits
     }
   }
 }

@@ -55,6 +55,10 @@ struct TupleLink: BitwiseCopyable {
   /// The version whose value is being sent, 0 for none, and how much of it was.
   var sending: UInt64 = 0
   var sent: UInt32 = 0
+  /// Whether it keeps removed keys, what it has said of them before its next summary, and when it may be asked for them.
+  var provesRemovals: Bool = false
+  var removals: RemovalSummary = RemovalSummary()
+  var exchangeAt: Instant = Instant()
   /// Whether our request for their whole map is pending.
   var wantsStream = false
 
@@ -121,6 +125,8 @@ struct TupleSession {
   var since = TupleClock(bits: 0)
   /// Whether the tuples that it lacks were dropped here.
   var hasYielded = false
+  /// Whether all that others once had is still to be dropped, because the neighbour sends its whole map.
+  var yieldsAll: Bool = false
 
   /// The next differences to send, and to request.
   var pushNext = 0

@@ -10,12 +10,10 @@ extension TupleMap {
   private static var firstSymbols: Int { 16 }
   private static var symbolsAtOnce: Int { 2_048 }
   /// Times a question is sent again.
-  private static var attemptLimit: Int { 8 }
+  static var attemptLimit: Int { 8 }
   /// Times that one of the maps may become another one during a comparison. Chosen here: each costs a step for every
   /// symbol, and honest neighbours keep theirs as they are for seconds.
   private static var restartLimit: Int { 16 }
-  /// The time for which a sketch stays frozen for all questions of a neighbour together. Chosen here.
-  private static var freezeLimit: Nanoseconds { 10_000_000_000 }
   /// Versions asked for that may be on their way. Chosen here: 4 datagrams of questions.
   private static var outstandingLimit: Int { 512 }
   /// Growths of the sketch that a neighbour may ask for. Chosen here: each needs a tenth of a second for 10^6 tuples.
@@ -74,7 +72,7 @@ extension TupleMap {
   /// Ends the comparison that this node leads.
   mutating func endSession() {
     session = TupleSession()
-    if frozenUntil == .never { sketch.thaw() }
+    if !hold.isHeld { sketch.thaw() }
   }
 
   /// Ends the comparison, schedules a check whether the maps are the same now, and notifies other neighbours of new
@@ -137,8 +135,7 @@ extension TupleMap {
       }
       sketch.grow(to: end)
     }
-    if frozenUntil == .never { frozenSince = now }
-    frozenUntil = now + 2 * links[slot].answerTime
+    hold.extend(by: 2 * links[slot].answerTime, now: now)
     sketch.freeze()
     links[slot].symbolsSession = number
     links[slot].symbolsNext = UInt32(truncatingIfNeeded: first)
@@ -229,7 +226,7 @@ extension TupleMap {
   /// hashes are needed.
   private mutating func giveUpComparing(now: Instant, counters: inout Counters) {
     if session.isYielding {
-      yieldsAll = true
+      session.yieldsAll = true
     } else {
       offerStream(to: session.slot, now: now, counters: &counters)
     }
@@ -258,9 +255,9 @@ extension TupleMap {
       // A yielding node has the neighbour's map now. Otherwise, if nothing had to be sent, all tuples from here are
       // there.
       let lacksNothing = !(0..<decoder.count).contains { !decoder.isTheirs($0) }
-      if lacksNothing { didHandOver() }
-      if session.isYielding || lacksNothing {
-        didShare(through: session.startedAt, since: session.since)
+      if lacksNothing { handover.didShare(through: clock.last) }
+      if session.isYielding || lacksNothing, writers.isInTouch {
+        dates.didShare(through: session.startedAt, since: session.since)
       }
       return finishSession(up: up, now: now, counters: counters)
     }
@@ -293,7 +290,7 @@ extension TupleMap {
   /// Whether a difference is a version of theirs that has not arrived, and is not being fetched. A node that leaves
   /// needs none.
   private func isMissing(_ index: Int) -> Bool {
-    handoverEnd == .never && decoder.isTheirs(index) && table.find(hash: decoder.item(index)) == nil
+    !handover.isActive && decoder.isTheirs(index) && table.find(hash: decoder.item(index)) == nil
       && parts.find(decoder.item(index)) == nil
   }
 
@@ -302,32 +299,7 @@ extension TupleMap {
     guard !decoder.isTheirs(session.pushNext),
       let place = table.find(hash: decoder.item(session.pushNext))
     else { return nil }
-    return session.isYielding && table[place].clock <= sharedAt.bits ? nil : place
-  }
-
-  /// Forgets old tuples that the neighbour lacks: they must have been removed.
-  mutating func yieldDifferences(counters: inout Counters, into changes: inout ChangeBuffer) {
-    guard session.phase == .exchanging, session.isYielding, !session.hasYielded else { return }
-    for index in 0..<decoder.count where !decoder.isTheirs(index) {
-      guard let place = table.find(hash: decoder.item(index)), table[place].clock <= sharedAt.bits else {
-        continue
-      }
-      guard changes.hasRoom(for: 2 * table[place].keyLength, changes: 2) else { return }
-      discard(place, into: &changes)
-      counters.tuplesYielded &+= 1
-    }
-    session.hasYielded = true
-  }
-
-  /// Removes all that was known to others when this node was last in touch: it is about to be received again.
-  mutating func yieldAll(counters: inout Counters, into changes: inout ChangeBuffer) {
-    guard yieldsAll else { return }
-    for place in 0..<table.placesUsed where !table[place].isFree && table[place].clock <= sharedAt.bits {
-      guard changes.hasRoom(for: 2 * table[place].keyLength, changes: 2) else { return }
-      discard(place, into: &changes)
-      counters.tuplesYielded &+= 1
-    }
-    yieldsAll = false
+    return session.isYielding && table[place].clock <= dates.sharedAt.bits ? nil : place
   }
 
   /// Whether the exchange has something to send to its neighbour.
@@ -371,14 +343,10 @@ extension TupleMap {
     }
   }
 
-  /// When a frozen sketch is released.
-  var thawAt: Instant { frozenUntil == .never ? .never : min(frozenUntil, frozenSince + Self.freezeLimit) }
-
   /// Releases a sketch that nobody requests any more.
   mutating func advanceFreeze(now: Instant) {
-    guard now >= thawAt else { return }
-    frozenUntil = .never
-    if session.phase == .idle || now >= frozenSince + Self.freezeLimit { sketch.thaw() }
+    guard now >= hold.end else { return }
+    if hold.release(now: now) || session.phase == .idle { sketch.thaw() }
     if session.phase == .idle, !sketch.isGrowing { sketch.shrink(to: Sketch.startSize) }
   }
 }

@@ -7,23 +7,22 @@ extension TupleMap {
   /// The timeout of a comparison while another neighbour waits for one. Chosen here: long enough for a large
   /// map on a slow link.
   private static var sessionTime: Nanoseconds { 60_000_000_000 }
-  /// Time for which a node that was away for long waits for a neighbour that was not. Chosen here.
-  static var doubtTime: Nanoseconds { 30_000_000_000 }
 
-  mutating func linkUp(_ slot: Int, peer: UInt64, now: Instant) {
+  /// - Parameter provesRemovals: Whether the other end keeps removed keys.
+  mutating func linkUp(_ slot: Int, peer: UInt64, provesRemovals: Bool = false, now: Instant) {
     touch()
     links[slot] = TupleLink()
     wanted.removeAll(on: slot)
     guard isEnabled else { return }
     links[slot].isSenior = identity < peer
-    links[slot].peer = peer
+    (links[slot].peer, links[slot].provesRemovals) = (peer, provesRemovals)
     parts.linkUp(slot)
     // A node with an empty map has nothing to announce. The other end sends a request, if it has tuples.
-    if table.count > 0 { askSummary(slot, at: now) }
+    if hasContent { askSummary(slot, at: now) }
     findReadiness(slot, now: now)
     guard syncAt == .never else { return }
     syncAt = now + jittered(rules.syncInterval.asNanoseconds)
-    doubtedUntil = now + Self.doubtTime
+    dates.didFindFirstNeighbour(now: now)
   }
 
   /// Adopts the present timeouts of a link's path.
@@ -36,10 +35,14 @@ extension TupleMap {
     wanted.removeAll(on: slot)
     guard isEnabled else { return }
     parts.linkDown(slot)
+    if removals.keys.isEnabled { removals.exchange.linkDown(slot) }
     if session.phase != .idle, session.slot == slot { endSession() }
-    if source == slot { source = nil }
+    source.end(on: slot)
     if up.isEmpty { syncAt = .never }
   }
+
+  /// Whether there is anything that a neighbour may lack.
+  var hasContent: Bool { table.count > 0 || removals.keys.sum != 0 }
 
   mutating func jittered(_ interval: Nanoseconds) -> Nanoseconds {
     interval / 4 * 3 + UInt64(generator.below(Int(truncatingIfNeeded: interval / 2 + 1)))
@@ -92,6 +95,8 @@ extension TupleMap {
     case MessageKind.value:
       try onValue(&cursor, from: slot, now: now, counters: &counters, into: &changes)
       return true
+    case MessageKind.removalSummary...MessageKind.removed:
+      return try onRemovals(kind, &cursor, from: slot, now: now)
     default:
       throw .unknownKind
     }
@@ -103,7 +108,7 @@ extension TupleMap {
   func owesControl(_ slot: Int, now: Instant) -> Bool {
     guard isEnabled else { return false }
     return links[slot].summaryAt <= now || links[slot].wantsStream || hasQuestion(slot) || hasFetch(slot)
-      || hasPartsQuestion(slot)
+      || hasPartsQuestion(slot) || removals.exchange.hasQuestion(slot)
   }
 
   /// Writes the control messages that are due on a link, as many as fit.
@@ -121,6 +126,7 @@ extension TupleMap {
     }
     writePartsQuestions(slot, to: &writer, now: now)
     writeFetch(slot, to: &writer, now: now)
+    removals.exchange.writeQuestion(slot, to: &writer, timeout: links[slot].answerTime, now: now)
     return writer.count > start
   }
 
@@ -141,7 +147,12 @@ extension TupleMap {
       switch kind {
       case SystemMessage.tuple:
         let (record, apart) = try TupleRecord.read(from: &cursor, origin: origin)
-        guard isRecent(record.clock, now) else {
+        // A renewal keeps the date of its write.
+        let mayBeRenewal = !record.traits.isDisjoint(with: [.timed, .ephemeral]) && !hasReleasedMembers
+        guard
+          isRecent(record.clock, now)
+            || mayBeRenewal && age / 1_000_000 < clock.skew &+ Self.settleMilliseconds
+        else {
           counters.tuplesStale &+= 1
           break
         }
@@ -180,6 +191,11 @@ extension TupleMap {
     _ record: TupleRecord, _ apart: (hash: UInt64, length: Int)?, from slot: Int, isRepair: Bool = false,
     now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) -> Bool {
+    if let tombstone = proof(against: record, now: now) {
+      // A member that is not ready fetches the removed keys, and drops the tuple by itself.
+      guard links[slot].isReady || !links[slot].provesRemovals || !isRepair else { return false }
+      return take(tombstone, isProof: true, now: now, counters: &counters, into: &changes) == .taken
+    }
     guard let apart else {
       switch take(record, now: now, counters: &counters, into: &changes) {
       case .taken, .deferred: return true
@@ -188,6 +204,7 @@ extension TupleMap {
     }
     guard apart.length <= rules.valueLimit else {
       counters.tuplesRefusedSize &+= 1
+      notices.didRefuse(record.key, length: apart.length, limit: rules.valueLimit, now: now)
       return false
     }
     guard clock.accepts(record.clock, now) else {
@@ -213,7 +230,7 @@ extension TupleMap {
     let count = try cursor.read(UInt8.self)
     guard count > 0 else { throw .outOfRange }
     let isOfSession = session.phase != .idle && session.slot == slot
-    if source == slot { sourceUntil = now + links[slot].answerTime }
+    source.extend(on: slot, until: now + links[slot].answerTime)
     let refusedBefore = counters.tuplesRefusedClock
     for _ in 0..<count {
       let (record, apart) = try TupleRecord.read(from: &cursor, origin: 0)
@@ -234,11 +251,11 @@ extension TupleMap {
 extension TupleMap {
   /// Returns our summary for a neighbour.
   private func summary(to slot: Int, asks: Bool, now: Instant) -> TupleSummary {
-    let isBusy = source != nil && source != slot && now < sourceUntil
+    let isBusy = source.isActive(except: slot, now: now)
     var summary = TupleSummary(
       flags: TupleSummary.takesValues | (asks ? TupleSummary.asks : 0) | (isBusy ? TupleSummary.isBusy : 0),
       count: UInt64(table.count),
-      fingerprint: table.fingerprint, sharedAt: sharedAt, sharedSince: sharedSince)
+      fingerprint: table.fingerprint, sharedAt: dates.sharedAt, sharedSince: dates.sharedSince)
     writeClock(to: &summary, for: slot, now: now)
     writeReadiness(to: &summary)
     return summary
@@ -246,8 +263,11 @@ extension TupleMap {
 
   /// Writes our summary if it is due.
   mutating func writeSummary(_ slot: Int, to writer: inout Writer, now: Instant) {
-    guard links[slot].summaryAt <= now, writer.remaining >= TupleSummary.lengthLimit else { return }
+    guard links[slot].summaryAt <= now,
+      writer.remaining >= RemovalSummary.lengthLimit + TupleSummary.lengthLimit
+    else { return }
     let asks = links[slot].asks
+    if links[slot].provesRemovals { removalSummary.write(to: &writer) }
     summary(to: slot, asks: asks, now: now).write(to: &writer)
     links[slot].summaryAt = .never
     links[slot].asks = false
@@ -261,6 +281,7 @@ extension TupleMap {
     _ theirs: TupleSummary, from slot: Int, now: Instant, counters: inout Counters,
     into changes: inout ChangeBuffer
   ) {
+    let mayYield = takeRemovalSummary(from: slot, now: now).yields || !links[slot].provesRemovals
     readClock(of: theirs, from: slot, now: now)
     links[slot].takesValues = theirs.flags & TupleSummary.takesValues != 0
     noteOlder(theirs, now: now)
@@ -283,50 +304,24 @@ extension TupleMap {
       links[slot].repeats.reset()
       links[slot].agreed = table.fingerprint
       didCompare(with: slot, now: now)
-      didHandOver()
+      handover.didShare(through: clock.last)
       // Two nodes that may both have been away for long cannot judge each other.
-      if !isDoubted(now) || isLonger(theirs.sharedAt, than: sharedAt) {
+      if !isDoubted(now) || dates.wasAway(until: theirs.sharedAt) {
         didAgree(with: theirs, now: now)
       }
       return
     }
-    if clock.accepts(theirs.sharedAt, now), theirs.sharedAt > sharedElsewhere {
+    if clock.accepts(theirs.sharedAt, now), dates.didHear(theirs.sharedAt) {
       // Tombstones that they have dropped by that date must not be sent to them again.
-      sharedElsewhere = theirs.sharedAt
       if table.tombstoneCount > 0, dropNext == nil { dropNext = 0 }
     }
-    let isBehind = mustYield(to: theirs, now: now)
-    if isAnswer && !isAhead(of: theirs) || isBehind {
+    let isBehind = mustYield(to: theirs, on: slot, now: now)
+    if isAnswer && !(mayYield && dates.isAhead(of: theirs)) || isBehind {
       lead(theirs, slot, isYielding: isBehind, now: now, counters: &counters)
-    } else if theirs.count > 4 * UInt64(table.count) + 64, source == nil || now >= sourceUntil {
+    } else if theirs.count > 4 * UInt64(table.count) + 64, !source.isActive(now: now) {
       // They are about to send all they have: others need not.
-      source = slot
-      sourceUntil = now + links[slot].answerTime
+      source.begin(on: slot, until: now + links[slot].answerTime)
     }
-  }
-
-  /// Whether this node was away for so long that others have dropped tombstones from that time. Then its
-  /// tuples that a neighbour lacks count as removed. The neighbour must have been in touch all the time: one
-  /// that joined later has seen no removals.
-  private func mustYield(to theirs: TupleSummary, now: Instant) -> Bool {
-    // A neighbour that claims to have been in touch in the future has a wrong clock, and proves nothing.
-    sharedAt.bits != 0 && clock.accepts(theirs.sharedAt, now) && !ablations.contains(.yielding)
-      && isLonger(theirs.sharedAt, than: sharedAt) && theirs.sharedSince.bits != 0
-      && theirs.sharedSince <= sharedAt
-  }
-
-  /// Whether a neighbour was away for so long that it must yield. Then it leads the comparison.
-  private func isAhead(of theirs: TupleSummary) -> Bool {
-    theirs.sharedAt.bits != 0 && isLonger(sharedAt, than: theirs.sharedAt) && sharedSince.bits != 0
-      && sharedSince <= theirs.sharedAt
-  }
-
-  /// Whether this node may have been away for so long that it should first adopt the map of others.
-  ///
-  /// After some time without a neighbour that was in touch for longer, it assumes that there is none.
-  func isDoubted(_ now: Instant) -> Bool {
-    now < doubtedUntil && sharedAt.bits != 0
-      && clock.milliseconds(now) > sharedAt.milliseconds &+ (horizon - horizon / 4)
   }
 
   /// Begins a comparison with a neighbour that has a different map.
@@ -340,10 +335,10 @@ extension TupleMap {
       guard now >= session.heldUntil else { return askSummary(slot, at: now + links[slot].answerTime) }
       endSession()
     }
-    guard isYielding || !isDoubted(now) else { return askSummary(slot, at: doubtedUntil) }
+    guard isYielding || !isDoubted(now) else { return askSummary(slot, at: dates.doubtedUntil) }
     guard !isBusy(with: slot, now: now) else { return askSummary(slot, at: now + links[slot].answerTime / 5) }
     let (ours, others) = (UInt64(table.count), theirs.count)
-    if handoverEnd != .never, others > 4 * ours + 64 {
+    if handover.isActive, others > 4 * ours + 64 {
       return handOverAll(to: slot, now: now, counters: &counters)
     }
     if !isYielding, ours > 4 * others + 64 {

@@ -11,8 +11,7 @@ extension TupleMap {
     session.phase = .receiving
     session.deadline = now + 4 * links[session.slot].answerTime
     links[session.slot].wantsStream = true
-    source = session.slot
-    sourceUntil = now + links[session.slot].answerTime
+    source.begin(on: session.slot, until: now + links[session.slot].answerTime)
   }
 
   /// Begins to send the whole map.
@@ -44,7 +43,7 @@ extension TupleMap {
 
   /// A neighbour has sent its whole map. The last of it may still be on its way, and some of it lost.
   mutating func onStreamEnd(from slot: Int, now: Instant) {
-    if source == slot { source = nil }
+    source.end(on: slot)
     guard session.phase == .receiving, session.slot == slot else { return }
     session.deadline = now
   }
@@ -56,7 +55,7 @@ extension TupleMap {
     return !wanted.isEmpty(slot) || link.streamNext != 0 || link.sending != 0 || link.owesStreamEnd
       || hasExchange(slot)
       || link.symbolsNext < min(link.symbolsEnd, UInt32(truncatingIfNeeded: sketch.size))
-      || hasParts(slot)
+      || hasParts(slot) || link.provesRemovals && removals.exchange.hasAnswers(slot)
   }
 
   /// Writes tuples that are to be sent on a link, as many as fit.
@@ -69,6 +68,7 @@ extension TupleMap {
     let start = writer.count
     _ = writeSymbols(slot, to: &writer)
     writeParts(slot, to: &writer)
+    if links[slot].provesRemovals { removals.exchange.writeAnswers(slot, of: removals.keys, to: &writer) }
     while writeValue(slot, to: &writer), writeRecords(slot, to: &writer, counters: &counters) {}
     return end(slot, start, to: &writer, now: now)
   }

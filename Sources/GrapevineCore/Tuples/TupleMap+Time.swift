@@ -8,7 +8,7 @@ extension TupleMap {
   mutating func advance(
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
-    distrustFuture(now)
+    dates.distrustFuture(of: clock, now)
     settleClock(up: up, now: now, counters: &counters, into: &changes)
     keepRightDates(now: now, into: &changes)
     expire(now: now, counters: &counters, into: &changes)
@@ -18,8 +18,9 @@ extension TupleMap {
       _ = sketch.continueGrowth(places: table.placesUsed, budget: Self.slice, item: { table[$0].hash })
     }
     advanceParts(up: up, now: now, counters: &counters, into: &changes)
-    yieldDifferences(counters: &counters, into: &changes)
-    yieldAll(counters: &counters, into: &changes)
+    yieldDifferences(now: now, counters: &counters, into: &changes)
+    yieldAll(now: now, counters: &counters, into: &changes)
+    advanceRemovals(up: up, now: now, counters: &counters, into: &changes)
     advanceReadiness(now: now, counters: counters)
     advanceSession(up: up, now: now, counters: &counters)
     advanceFreeze(now: now)
@@ -28,7 +29,8 @@ extension TupleMap {
     guard now >= syncAt else { return }
     syncAt = now + jittered(rules.syncInterval.asNanoseconds)
     if table.tombstoneCount > 0 { dropNext = 0 }
-    if table.count > 0, let slot = generator.slot(of: up) { askSummary(slot, at: now) }
+    makeRoom(now: now)
+    if hasContent, let slot = generator.slot(of: up) { askSummary(slot, at: now) }
   }
 
   /// Requests summaries again that were lost or are never sent. A late one still counts as the answer.
@@ -48,14 +50,15 @@ extension TupleMap {
   /// - Parameter asked: Messages that were due by then are known to wait for their links.
   func nextDeadline(up: SlotSet, asked: Instant? = nil) -> Instant {
     guard isEnabled else { return .never }
-    if sketch.isGrowing || writers.isDirty || yieldsAll || dropNext != nil { return Instant() }
+    if sketch.isGrowing || writers.isDirty || session.yieldsAll || dropNext != nil { return Instant() }
     var deadline = min(
-      min(syncAt, sessionDeadline), min(partsDeadline, min(markAt, min(readiness.decideAt, handoverEnd))))
-    deadline = min(deadline, writers.deadline(ephemeralGrace))
-    deadline = min(deadline, thawAt)
+      min(syncAt, sessionDeadline),
+      min(partsDeadline, min(marks.markAt, min(readiness.decideAt, handover.end))))
+    deadline = min(deadline, writers.deadline(rules.ephemeralGrace.asNanoseconds))
+    deadline = min(deadline, hold.end)
     if let due = timers.due { deadline = min(deadline, clock.instant(of: due)) }
-    if defendedCount > 0 { deadline = min(deadline, defendAt) }
-    if marks.isDirty { deadline = min(deadline, settleAt) }
+    deadline = min(deadline, renewals.deadline, removals.deadline)
+    if marks.isDirty { deadline = min(deadline, marks.settleAt) }
     deadline = min(deadline, watch.deadline(isInQuestion: clock.isInQuestion))
     for slot in up {
       let link = links[slot]
@@ -126,7 +129,7 @@ extension TupleMap {
   mutating func endOverdue(now: Instant, counters: inout Counters, into changes: inout ChangeBuffer) {
     guard writers.isInTouch, !writers.isAlone else { return }
     // One at a time: each costs a way through the map.
-    if let writer = writers.takeOverdue(ephemeralGrace, now: now) {
+    if let writer = writers.takeOverdue(rules.ephemeralGrace.asNanoseconds, now: now) {
       for place in 0..<table.placesUsed where !table[place].isFree && table[place].writer == writer {
         guard table.traits(place).contains(.hidden) else { continue }
         guard changes.hasRoom(for: table[place].keyLength) else {
@@ -141,10 +144,11 @@ extension TupleMap {
   /// Whether the memory of a removal of this date has been discarded, or is to be.
   func isForgotten(_ date: TupleClock) -> Bool {
     // The time of a store may be in the future.
-    let latest = clock.isResumed ? 0 : max(sharedAt, sharedElsewhere).milliseconds
+    let latest = clock.isResumed ? 0 : dates.latest.milliseconds
     // A removal from before the clock was set right is younger than its date suggests.
     let removed = clock.leap.contains(date.milliseconds) ? clock.leap.upperBound : date.milliseconds
     return date.bits <= marks.stableThrough || ablations.contains(.tombstones)
+      || date.milliseconds / Self.markMilliseconds < removals.evictedMinute
       || horizon < latest && removed < latest - horizon
   }
 
@@ -160,22 +164,9 @@ extension TupleMap {
         dropNext = place
         return
       }
-      forget(place, into: &changes)
+      release(place, into: &changes)
       counters.tombstonesDropped &+= 1
     }
     dropNext = end < table.placesUsed ? end : nil
-  }
-
-  /// Forgets a tuple that should never have been here.
-  ///
-  /// Call only when there is room for two changes.
-  mutating func discard(_ place: Int, into changes: inout ChangeBuffer) {
-    if table.isVisible(place) {
-      let record = table.record(place)
-      var change = ChangeBuffer.Record(record, kind: .removed, isTold: true, isStored: false)
-      change.replaced = changes.hash(of: record.value)
-      changes.append(change, key: record.key, value: UnsafeRawBufferPointer(start: nil, count: 0))
-    }
-    forget(place, into: &changes)
   }
 }

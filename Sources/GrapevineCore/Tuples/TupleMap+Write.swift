@@ -12,6 +12,9 @@ extension TupleMap {
     guard value.count <= rules.valueLimit else { throw .valueTooLong(limit: rules.valueLimit) }
     let place = table.find(key)
     try check(condition, at: place)
+    if let date = removals.keys.removal(of: key, after: clock.reading(now)), clock.accepts(date, now) {
+      clock.observe(date)
+    }
     var record = TupleRecord(
       key: key, value: value, clock: lag > .zero ? early(after: place, lag, now) : next(after: place, now),
       writer: identity, traits: [])
@@ -23,8 +26,9 @@ extension TupleMap {
     case .expires(let time), .renewed(let time):
       guard Self.lifetimes.contains(time) else { throw .lifetimeOutOfRange }
       record.traits = .timed
-      if case .renewed = lifetime { record.traits = [.timed, .renewed] }
-      record.expiresAt = record.clock.milliseconds + max(1, time.asNanoseconds / 1_000_000)
+      let milliseconds = max(1, time.asNanoseconds / 1_000_000)
+      if case .renewed = lifetime { (record.traits, record.lifetime) = ([.timed, .renewed], milliseconds) }
+      record.expiresAt = record.clock.milliseconds + milliseconds
     }
     try checkRoom(for: record, at: place, changes)
     return record
@@ -51,11 +55,15 @@ extension TupleMap {
   }
 
   /// Returns the record that renews a tuple with the same value.
+  ///
+  /// Its version is the next after the present one, so it beats no later write. Released members ignore broadcasts of old
+  /// versions, and need a new one.
   mutating func composeRenewal(_ place: Int, now: Instant) -> TupleRecord {
     var record = table.record(place)
-    let lifetime = record.expiresAt - min(record.expiresAt, record.clock.milliseconds)
-    record.clock = next(after: place, now)
-    if record.traits.contains(.timed) { record.expiresAt = record.clock.milliseconds + lifetime }
+    record.clock = hasReleasedMembers ? next(after: place, now) : TupleClock(bits: record.clock.bits &+ 1)
+    if record.traits.contains(.renewed) {
+      record.expiresAt = max(record.clock.milliseconds, clock.milliseconds(now)) + renewals[lifetime: place]
+    }
     return record
   }
 
@@ -63,6 +71,12 @@ extension TupleMap {
   private mutating func next(after place: Int?, _ now: Instant) -> TupleClock {
     if let place {
       clock.observe(replacedClock(place, now: now))
+      // The rest of its millisecond is for renewals that this node has not heard of.
+      if table[place].writer != identity, !table.traits(place).isDisjoint(with: [.timed, .ephemeral]),
+        !hasReleasedMembers
+      {
+        clock.observe(TupleClock(bits: table[place].clock | 0xffff))
+      }
       noteReplaced(place, now: now)
     }
     return clock.next(now)
@@ -179,45 +193,31 @@ extension TupleMap {
 
   /// Whether a tuple that is to be renewed has less than half of its lifetime left.
   func isUrgent(_ place: Int, now: Instant) -> Bool {
-    let (end, start) = (table.expiresAt(place), TupleClock(bits: table[place].clock).milliseconds)
-    return end != 0 && clock.milliseconds(now) >= start + (end - min(start, end)) / 2
-  }
-
-  /// Schedules the rewrite of a tuple that others wrongly ended.
-  mutating func defend(_ place: Int) {
-    for index in 0..<defendedCount where Int(defended[index]) == place { return }
-    guard defendedCount < defended.count else { return }
-    defended[defendedCount] = UInt32(truncatingIfNeeded: place)
-    defendedCount += 1
+    table.traits(place).contains(.renewed)
+      && clock.milliseconds(now) &+ renewals[lifetime: place] / 2 >= table.expiresAt(place)
   }
 
   /// Postpones all pending broadcasts: there is nobody to receive them.
   mutating func postponeWrites(now: Instant) {
     let later = now + 1_000_000_000
-    if markAt <= now { markAt = later }
-    if defendedCount > 0, defendAt <= now { defendAt = later }
+    if marks.markAt <= now { marks.markAt = later }
+    if renewals.deadline <= now { renewals.postpone(to: later) }
   }
-
-  /// The minimum interval between rewrites of tuples that others wrongly ended. Chosen here: nobody can make
-  /// a node write more than ten a second.
-  private static var defenceInterval: Nanoseconds { 100_000_000 }
 
   /// Returns a tuple that is due for renewal; nil when there is none.
   mutating func takeRenewal(now: Instant) -> Int? {
-    while defendedCount > 0, now >= defendAt {
-      defendedCount -= 1
-      let place = Int(defended[defendedCount])
+    while let place = renewals.take(now: now) {
       // It may have been overwritten since, by a tuple that needs no renewal.
       guard !table[place].isFree, table[place].writer == identity, table.isVisible(place),
         !table.traits(place).isDisjoint(with: [.ephemeral, .renewed])
       else { continue }
-      defendAt = now + Self.defenceInterval
       return place
     }
     guard let due = timers.due, due <= clock.milliseconds(now) else { return nil }
     let place = timers.first
     return table.traits(place).contains(.renewed) ? place : nil
   }
+
   /// Schedules a retry of a renewal that failed.
   ///
   /// Tuples are retried in turn, so that those with time left do not block one that has none.
@@ -226,8 +226,8 @@ extension TupleMap {
       let later = clock.milliseconds(now) + Self.renewalRetry / 1_000_000
       timers.postpone(to: later, of: table)
     } else {
-      defend(place)
-      defendAt = now + Self.renewalRetry
+      renewals.add(place)
+      renewals.postpone(to: now + Self.renewalRetry)
     }
   }
 }

@@ -14,7 +14,6 @@ struct TupleMap: ~Copyable {
   /// The longest record that travels whole; the value of a longer one is fetched apart.
   let recordLimit: Int
   let horizon: UInt64
-  let ephemeralGrace: Nanoseconds
 
   /// When a step has something to do here; the beginning of time after every change.
   var dueAt = Instant()
@@ -26,40 +25,19 @@ struct TupleMap: ~Copyable {
   var table: TupleTable
   var clock: HybridClock
   var timers: TupleTimers
-  /// Indices of tuples of this node that others treated as departed: to be written again. The first `defendedCount` count.
-  var defended: InlineArray<16, UInt32> = .init(repeating: 0)
-  var defendedCount = 0
-  /// When the next of them may be.
-  var defendAt = Instant()
+  var renewals: TupleRenewals
+  var removals: TupleRemovalState
+  var notices: TupleNotices = TupleNotices()
+  /// Whether the cluster has members of the releases up to 0.3.0; replicas count as such.
+  var hasReleasedMembers: Bool = true
   /// The members, as far as ephemeral tuples and splits need them.
   var writers: TupleWriters
-  /// Up to which reading other members have all that is here.
-  var sharedAt = TupleClock(bits: 0)
-  /// The last reading at which a neighbour had the same map; 0 while this node may be cut off.
-  var agreedAt = TupleClock(bits: 0)
-  /// Its next value, unless this node turns out to be cut off; 0 for none.
-  var sharedNext = TupleClock(bits: 0)
-  /// Since when the map reflects all removals, here or at its source; 0 while that is not known.
-  var sharedSince = TupleClock(bits: 0)
-  /// The same as an earlier run knew it, until a neighbour confirms it.
-  var recalledSince = TupleClock(bits: 0)
-  /// Whether a disk lost tuples since `sharedAt`. Tuples that are missing here do not count as removed then.
-  var hasLost = false
-  /// The greatest `sharedAt` that a neighbour reported.
-  var sharedElsewhere = TupleClock(bits: 0)
-  /// How long to wait for a neighbour with a longer unbroken history.
-  var doubtedUntil = Instant()
-  /// All that is older than `sharedAt` is to be forgotten.
-  var yieldsAll = false
+  var dates: SharedDates
   /// The time up to which all members know the removals.
   var marks: TupleMarks
-  var markAt = Instant.never
-  var settleAt = Instant()
   /// The index at which the search for tombstones to discard continues; nil while there is none.
   var dropNext: Int?
-  /// Whether this node has written since it last agreed with a neighbour, and until when it hands that over; `never` while
-  /// it does not.
-  var (hasUnshared, handoverEnd) = (false, Instant.never)
+  var handover: TupleHandover = TupleHandover()
   /// Whether this node has the tuples of its cluster.
   var readiness = TupleReadiness()
   /// The known state of clocks.
@@ -68,17 +46,13 @@ struct TupleMap: ~Copyable {
   var sketch: Sketch
   var decoder: SketchDecoder
   var session = TupleSession()
-  /// Until when the sketch stays as it is for others that compare, and since when.
-  var frozenUntil = Instant.never
-  var frozenSince = Instant()
+  var hold: SketchHold = SketchHold()
   /// When the next comparison begins.
   var syncAt = Instant.never
   let links: FixedTable<TupleLink>
   /// Hashes of versions that neighbours asked for: a ring for each link.
   let wanted: RequestRing<UInt64>
-  /// The neighbour that streams its map to this node, and when that stream times out.
-  var source: Int?
-  var sourceUntil = Instant()
+  var source: StreamSource = StreamSource()
   var parts: TupleParts
   /// A record that is being broadcast.
   let scratch: FixedTable<UInt8>
@@ -123,12 +97,14 @@ struct TupleMap: ~Copyable {
     self.ablations = ablations
     self.recordLimit = recordLimit
     horizon = rules.horizon.asNanoseconds / 1_000_000
-    ephemeralGrace = rules.ephemeralGrace.asNanoseconds
+    dates = SharedDates(horizon: horizon)
     generator = Generator(seed: seed)
     table = TupleTable(
       capacity: rules.capacity, bytes: rules.bytes, secret: SecretKey(using: &generator))
     clock = HybridClock(skew: rules.clockSkew)
     timers = TupleTimers(capacity: rules.capacity)
+    renewals = TupleRenewals(capacity: rules.capacity)
+    removals = TupleRemovalState(capacity: rules.capacity, links: isEnabled && news == 0 ? slots : 0)
     let members = isEnabled ? members : 0
     writers = TupleWriters(capacity: members, seed: generator.next())
     marks = TupleMarks(capacity: members)
@@ -177,7 +153,7 @@ struct TupleMap: ~Copyable {
     return agenda
   }
 
-  private func nextStep(up: SlotSet) -> Instant { min(nextDeadline(up: up), watch.tellAt) }
+  private func nextStep(up: SlotSet) -> Instant { min(nextDeadline(up: up), watch.tellAt, notices.deadline) }
 
   /// Bytes of the tables of a full map.
   static func bytes(_ configuration: Configuration) -> Int {
@@ -188,6 +164,8 @@ struct TupleMap: ~Copyable {
     let members = configuration.membership?.capacity ?? 0
     return TupleTable.bytes(capacity: rules.capacity, bytes: rules.bytes)
       + TupleTimers.bytes(capacity: rules.capacity) + links
+      + TupleRenewals.bytes(capacity: rules.capacity)
+      + TupleRemovalState.bytes(capacity: rules.capacity, links: configuration.linkSlots)
       + TupleWriters.bytes(capacity: members) + TupleMarks.bytes(capacity: members)
       + Sketch.bytes(limit: rules.symbolLimit, pendingLimit: pendingLimit)
       + SketchDecoder.bytes(limit: rules.symbolLimit)
@@ -206,8 +184,10 @@ extension TupleMap {
   /// - Parameters:
   ///   - isOwn: Whether it was written here, and so is neither counted nor checked for its date.
   ///   - isRecalled: Whether it was here in an earlier run.
+  ///   - isProof: Whether it is a tombstone that was made anew here.
   mutating func take(
-    _ incoming: TupleRecord, isOwn: Bool = false, isRecalled: Bool = false, now: Instant,
+    _ incoming: TupleRecord, isOwn: Bool = false, isRecalled: Bool = false, isProof: Bool = false,
+    now: Instant,
     counters: inout Counters,
     into changes: inout ChangeBuffer
   ) -> Reception {
@@ -215,6 +195,7 @@ extension TupleMap {
     var record = incoming
     guard record.value.count <= rules.valueLimit, record.key.count <= Self.keyLimit else {
       counters.tuplesRefusedSize &+= 1
+      notices.didRefuse(record.key, length: record.value.count, limit: rules.valueLimit, now: now)
       return .refused
     }
     let isOfFuture = !clock.accepts(record.clock, now)
@@ -226,7 +207,7 @@ extension TupleMap {
     let keyHash = table.keyHash(record.key)
     let place = table.find(record.key, keyHash)
     let hash = record.hash
-    guard isNews(record, hash, at: place) else {
+    guard isProof && place == nil || isNews(record, hash, at: place) else {
       counters.tuplesStale &+= 1
       return .stale
     }
@@ -242,10 +223,14 @@ extension TupleMap {
       return .refused
     }
     if !isOwn, let place, isPremature(record, at: place, now: now) {
-      if record.writer == identity { defend(place) }
+      if record.writer == identity { renewals.add(place) }
       return .stale
     }
-    if isOwn { hasUnshared = true } else { counters.tuplesAccepted &+= 1 }
+    if let place, record.isRemade, !reportDropped(place, before: 1, now: now, into: &changes) {
+      return .deferred
+    }
+    if !record.traits.contains(.tombstone) { dismissFutureRemoval(of: record, now: now) }
+    if isOwn { handover.didWrite() } else { counters.tuplesAccepted &+= 1 }
     if record.traits.contains(.ephemeral), !writers.isLiving(record.writer, own: identity) {
       record.traits.insert(.hidden)
     }
@@ -288,30 +273,32 @@ extension TupleMap {
     return had != has ? has : hash > present.hash
   }
 
-  /// Enters a version into the table and into all that follows it.
+  /// Enters a version into the table, the sketch and the timers.
   mutating func put(_ record: TupleRecord, _ hash: UInt64, _ keyHash: UInt64, at old: Int?) {
     let told = news.isKept ? readersTold(record, at: old) : []
+    let weight = weight(of: record, replacing: old)
     if let old {
       sketch.remove(table[old].hash, at: old)
       if table.traits(old).contains(.timed) { timers.remove(old, of: table) }
     }
     let place = table.put(record, hash: hash, keyHash: keyHash, at: old)
     sketch.insert(hash, at: place)
+    setWeight(weight, at: place)
+    if record.lifetime > 0 { renewals[lifetime: place] = record.lifetime }
     if record.traits.contains(.timed) { timers.add(place, due: due(place), to: table) }
     if news.isKept { news.note(hash, at: place, unneeded: told) }
     guard record.traits.contains(.tombstone) else { return }
     marks.latestRemoval = max(marks.latestRemoval, record.clock)
-    if markAt == .never, writers.isListed { markAt = Instant() }
+    if marks.markAt == .never, writers.isListed { marks.markAt = Instant() }
   }
 
   /// When something is to be done about a timed tuple: it is written again a third into its time, or expires.
   private func due(_ place: Int) -> UInt64 {
-    let (expiry, written) = (table.expiresAt(place), TupleClock(bits: table[place].clock).milliseconds)
-    guard table.traits(place).contains(.renewed) else { return expiry }
-    return written + (expiry - min(expiry, written)) / 3
+    let lifetime = table.traits(place).contains(.renewed) ? renewals[lifetime: place] : 0
+    return table.expiresAt(place) - min(table.expiresAt(place), lifetime - lifetime / 3)
   }
 
-  /// Removes an entry and all that follows it.
+  /// Removes an entry from the table, the sketch and the timers, without a tombstone.
   mutating func forget(_ place: Int, into changes: inout ChangeBuffer) {
     let record = table.record(place)
     changes.append(

@@ -6,8 +6,8 @@
 //
 // A departed member may return with a tuple that was removed meanwhile. While one is remembered, nobody sends
 // a mark. A newcomer is not notified of members that departed long ago. It sends no mark until it receives
-// one, whose sender knows of no departed member. Otherwise it waits for the horizon: unknown members that
-// return after that yield.
+// one, whose sender knows of no departed member. Otherwise it waits for the horizon, or until the map needs
+// the room. After that, `RemovedKeys` keep the tuples removed.
 
 /// A member's checksum of its tombstones.
 struct TupleMark {
@@ -45,6 +45,9 @@ struct TupleMarkEntry: BitwiseCopyable {
 struct TupleMarks: ~Copyable {
   fileprivate let entries: FixedTable<TupleMarkEntry>
   private var next = 0
+  /// When this node sends its next mark, and when all marks are checked next.
+  var markAt: Instant = .never
+  var settleAt: Instant = Instant()
   /// Whether marks were received since the last check.
   var isDirty = false
   /// All removals up to this date are known to all members; and when that was found out.
@@ -134,7 +137,7 @@ struct TupleMarks: ~Copyable {
 extension TupleMap {
   /// The interval between marks: a minute for each 64 members, since everybody receives everybody's.
   /// Chosen here.
-  private static var markMilliseconds: UInt64 { 60_000 }
+  static var markMilliseconds: UInt64 { 60_000 }
   private static var membersPerInterval: Int { 64 }
   /// The time for which a broadcast may be in flight. Chosen here: several attempts of repair.
   static var settleMilliseconds: UInt64 { 10_000 }
@@ -164,7 +167,7 @@ extension TupleMap {
     else { return }
     marks.doubt = 0
     // Send our mark for the same date.
-    markAt = now
+    marks.markAt = now
   }
 
   /// By how much the age of a broadcast may be wrong. Chosen here: several hops.
@@ -172,18 +175,16 @@ extension TupleMap {
 
   /// Returns the mark to broadcast now; nil when there is none.
   mutating func takeMark(_ members: borrowing MemberTable, now: Instant) -> TupleMark? {
-    guard now >= markAt else { return nil }
+    guard now >= marks.markAt else { return nil }
     guard table.tombstoneCount > 0, writers.isListed else {
-      markAt = .never
+      marks.markAt = .never
       return nil
     }
     let interval = Self.markMilliseconds * UInt64(max(1, members.livingCount) / Self.membersPerInterval + 1)
     let present = clock.milliseconds(now)
-    markAt = clock.instant(of: (present / interval + 1) * interval)
-    // All tuples with earlier dates have arrived, unless a clock is wrong by more than is allowed. Twice the
-    // skew: broadcasts are applied for `skew` and `settleMilliseconds`, and clocks may differ by `skew`.
-    let settled = present - min(present, 2 * clock.skew + Self.settleMilliseconds)
-    let through = TupleClock(milliseconds: settled / interval * interval)
+    marks.markAt = clock.instant(of: (present / interval + 1) * interval)
+    makeRoom(now: now)
+    let through = TupleClock(milliseconds: settledMilliseconds(now) / interval * interval)
     guard through.bits > marks.stableThrough else { return nil }
     guard marks.knowsGone, !members.isAnyMissed(within: rules.horizon.asNanoseconds, now: now),
       !ablations.contains(.earlyRelease) || members.goneCount == 0
@@ -192,6 +193,12 @@ extension TupleMap {
     guard mark.sum != 0 else { return nil }
     marks.note(mark, of: identity)
     return mark
+  }
+
+  /// Returns the date before which all tuples have arrived, unless a clock is wrong by more than is allowed. Twice the skew:
+  /// broadcasts are applied for `skew` and `settleMilliseconds`, and clocks may differ by `skew`.
+  func settledMilliseconds(_ now: Instant) -> UInt64 {
+    clock.milliseconds(now) - min(clock.milliseconds(now), 2 * clock.skew + Self.settleMilliseconds)
   }
 
   /// Returns the mark for a date.
@@ -214,14 +221,14 @@ extension TupleMap {
 
   /// Checks whether all members sent the same mark as this node did last.
   mutating func settleMarks(_ members: borrowing MemberTable, now: Instant) {
-    guard marks.isDirty, now >= settleAt else { return }
+    guard marks.isDirty, now >= marks.settleAt else { return }
     marks.isDirty = false
-    settleAt = now + Self.settleTime
+    marks.settleAt = now + Self.settleTime
     guard table.tombstoneCount > 0, let own = marks.last(of: identity), own.through.bits > marks.stableThrough
     else { return }
     for place in 0..<members.placesUsed {
       let member = members[place]
-      // A departed member may return with its tuples, unless it was forgotten or will yield.
+      // A departed member may return with its tuples, unless it was forgotten or the horizon is over.
       let isAway =
         member.isGone && (member.isForgotten || now.since(member.since) > rules.horizon.asNanoseconds)
       guard !member.isFree, !isAway, member.run != identity else { continue }

@@ -15,6 +15,8 @@ struct TupleReadiness {
   var expected: UInt64 = 0
   /// The number of tuples still missing when the last neighbour with them left, until that is reported.
   var missing = 0
+  /// Whether it is ready once it has a neighbour's removed keys.
+  var lacksOnlyRemovedKeys: Bool = false
   /// Whether it was reported that the map refuses tuples.
   var isFullReported = false
 
@@ -64,11 +66,17 @@ extension TupleMap {
 
   /// Records that this node has all that a neighbour had.
   mutating func didCompare(with slot: Int, now: Instant) {
-    if links[slot].isReady { becomeReady(now: now) }
+    guard links[slot].isReady else { return }
+    if !removals.isBusy {
+      becomeReady(now: now)
+    } else {
+      readiness.lacksOnlyRemovedKeys = true
+    }
   }
 
   /// Handles the timeout for finding a ready neighbour.
   mutating func advanceReadiness(now: Instant, counters: borrowing Counters) {
+    if readiness.lacksOnlyRemovedKeys, !removals.isBusy { becomeReady(now: now) }
     guard now >= readiness.decideAt else { return }
     // A full map cannot accept all that a neighbour has.
     let isBehind =

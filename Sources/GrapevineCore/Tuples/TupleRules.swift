@@ -27,8 +27,8 @@ public struct TupleRules: Sendable, Equatable {
 
   /// The maximum time that a tombstone is kept, when it is not known that all members have it.
   ///
-  /// A member that was away for about as long, or longer, adopts the map of the others, and brings back
-  /// nothing that was removed meanwhile. Default: 24 hours, chosen here: longer than the repair of a machine,
+  /// After that, only the hash of its key and its date remain. A member of 0.3.0 or earlier that was away for about as long
+  /// adopts the map of the others. Default: 24 hours, chosen here: longer than the repair of a machine,
   /// and below `memory` of the members.
   public var horizon = Duration.seconds(86_400)
 

@@ -1,11 +1,12 @@
 // All tuples of a node, found by key and by version.
 
-/// The tuples: entries that do not move, two indexes over them, and the arena with their bytes.
+/// The tuples: entries that do not move, three indexes over them, and the arena with their bytes.
 struct TupleTable: ~Copyable {
   private let entries: FixedTable<TupleEntry>
   private var arena: TupleArena
   private var byKey: GrowingIndex
   private var byHash: GrowingIndex
+  private let byPrefix: TuplePrefixIndex
   private let secret: SecretKey
   /// The head of the free list: an index plus 1.
   private var firstFree: UInt32 = 0
@@ -28,17 +29,21 @@ struct TupleTable: ~Copyable {
     byteLimit = bytes
     byKey = GrowingIndex(capacity: capacity)
     byHash = GrowingIndex(capacity: capacity)
+    byPrefix = TuplePrefixIndex(capacity: capacity, secret: secret.first)
     self.secret = secret
   }
 
   /// Returns the size of a full table in bytes.
   static func bytes(capacity: Int, bytes: Int) -> Int {
     capacity * MemoryLayout<TupleEntry>.stride + TupleArena.bytes(bytes) + 2
-      * GrowingIndex.bytes(capacity: capacity)
+      * GrowingIndex.bytes(capacity: capacity) + TuplePrefixIndex.bytes(capacity: capacity)
   }
 
   /// The number of tuples that are neither tombstones nor hidden.
   var visibleCount: Int { count - tombstoneCount - hiddenCount }
+
+  /// Whether half of its entries or bytes are in use.
+  var isHalfFull: Bool { 2 * count >= entries.count || 2 * arena.liveUnits * TupleArena.unit >= byteLimit }
 
   subscript(place: Int) -> TupleEntry { entries[place] }
 
@@ -99,12 +104,23 @@ struct TupleTable: ~Copyable {
   /// Returns the visible tuples with keys that begin with `prefix`, in order of their keys.
   func tuples(prefix: [UInt8]) -> [Tuple] {
     var found: [Tuple] = []
-    for place in 0..<placesUsed where !self[place].isFree {
+    if !prefix.isEmpty { extendPrefixIndex() }
+    byPrefix.forEach(prefix: prefix, keys: { key($0) }) { if isVisible($0) { found.append(tuple($0)) } }
+    for place in byPrefix.covered..<placesUsed where !self[place].isFree {
       guard isVisible(place), key(place).starts(with: prefix) else { continue }
       found.append(tuple(place))
     }
     found.sort { $0.key.lexicographicallyPrecedes($1.key) }
     return found
+  }
+
+  /// The entries that one read adds to the index of prefixes. Chosen here: some hundredths of a second.
+  private static var indexedAtOnce: Int { 1 << 15 }
+
+  private func extendPrefixIndex() {
+    let end = min(placesUsed, byPrefix.covered + Self.indexedAtOnce)
+    for place in byPrefix.covered..<end where !self[place].isFree { byPrefix.insert(place) { key($0) } }
+    byPrefix.covered = end
   }
 
   /// Returns the hash of a key for this node's index.
@@ -156,6 +172,7 @@ extension TupleTable {
       let place = takePlace()
       fill(place, arena.allocate(units, for: place, traits: record.traits), with: record, hash: hash)
       byKey.enter(place, keyHash)
+      if place < byPrefix.covered { byPrefix.insert(place) { key($0) } }
       count += 1
       return place
     }
@@ -230,6 +247,7 @@ extension TupleTable {
     uncount(place)
     byHash.leave(place, scattered(entries[place].hash))
     byKey.leave(place, keyHash(key(place)))
+    if place < byPrefix.covered { byPrefix.remove(place) { key($0) } }
     arena.release(entries[place].block)
     entries[place] = TupleEntry()
     entries[place].lengths = firstFree

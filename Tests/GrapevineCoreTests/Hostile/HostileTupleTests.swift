@@ -28,6 +28,28 @@ struct HostileTupleTests {
     try siege.expectHonestMaps()
   }
 
+  @Test(arguments: 0x5b...0x5d as ClosedRange<UInt8>)
+  func `random messages about removed keys are dropped or bounded, and remove no tuple`(kind: UInt8) throws {
+    let siege = try TupleSiege(tuples: 20)
+    var intruder = try Intruder(67, id: 67, linksWith: siege.victim, extensions: .lanes, in: siege.world)
+    var generator = Generator(seed: UInt64(kind))
+    // The victim asks it for its removed keys.
+    intruder.send(
+      [MessageKind.removalSummary, 0, 1, 2, 3, 4, 0] + bytes(of: [.tuple(siege.otherSummary())]),
+      in: siege.world)
+    expect(siege.victim.node.tuples.removals.isBusy)
+    for round in 0..<1_200 {
+      let head = [kind, UInt8(generator.below(2)), UInt8(generator.below(40)), UInt8(generator.below(18))]
+      let rest = (0..<generator.below(300)).map { _ in UInt8(generator.below(round % 2 == 0 ? 17 : 256)) }
+      intruder.send(head + rest, in: siege.world)
+      if round % 100 == 0 { siege.world.run(50) }
+    }
+    siege.world.run(30_000)
+    #expect(siege.victim.node.tupleCount == 20 && siege.victim.counters.droppedInvalid > 0)
+    expect(!siege.victim.node.tuples.removals.isBusy)
+    try siege.expectHonestMaps()
+  }
+
   @Test("numbers beyond what there may be are refused, and no symbols are computed for them")
   func numbers() throws {
     var siege = try TupleSiege(tuples: 20)

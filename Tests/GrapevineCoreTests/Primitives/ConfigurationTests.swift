@@ -171,7 +171,9 @@ struct ConfigurationTests {
     // Entries, two indexes and the timers; the living, as many dead and a block; symbols and their decoder; values
     // that arrive in parts.
     let table = rules.capacity * (MemoryLayout<TupleEntry>.stride + 2 * 8 + MemoryLayout<TupleTimer>.stride)
-    let bytes = table + rules.bytes * 5 / 2 + rules.symbolLimit * (16 + 53) + (4 << 20)
+    // The index of prefixes, lifetimes and weights; the removed keys.
+    let more = rules.capacity * (8 + 8 + 1) + (4 << 20)
+    let bytes = table + more + rules.bytes * 5 / 2 + rules.symbolLimit * (16 + 53) + (4 << 20)
     #expect(configuration.memoryBound - without >= bytes)
     #expect(configuration.memoryBound - without <= bytes + (8 << 20))
   }

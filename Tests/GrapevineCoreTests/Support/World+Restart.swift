@@ -7,9 +7,10 @@ struct Disk {
   var members: MemberSnapshot
   var tuples: [StoredTuple]
   var history: TupleHistory
+  var removedKeys: [RemovedKeysPage]
 
   init(of member: Member) {
-    members = member.node.memberSnapshot
+    (members, removedKeys) = (member.node.memberSnapshot, member.node.removedKeys)
     (tuples, history) = (member.node.storedTuples, member.node.tupleHistory)
   }
 }
@@ -37,6 +38,7 @@ extension World {
     member.clockError = clockError
     member.node.setTimeOfDay(milliseconds: timeOfDay(member), now: now)
     member.node.recall(disk.members)
+    member.node.recall(disk.removedKeys)
     _ = member.node.recall(disk.tuples, disk.history, isWhole: true, now: now, into: &member.effects)
     member.node.rejoin(now: now, into: &member.effects)
     settle(member)

@@ -99,6 +99,19 @@ struct TupleHistoryTests {
     #expect([back, fresh, returned].map { $0.text("k") } == ["new", "new", "new"])
   }
 
+  @Test func `members that restart before their network find each other, though a round trip takes 1.2 s`()
+    throws
+  {
+    let disks = try cluster(2).map { world.stop($0, isKill: true) }
+    (world.latency, world.isLost) = (600_000_000, { _ in true })
+    let members = try (1...2).map {
+      try world.start($0, id: UInt64(10 + $0), with: disks[$0 - 1], configuration)
+    }
+    world.run(60_000)
+    world.isLost = { _ in false }
+    #expect(world.run(60_000) { members.allSatisfy { $0.node.neighbourCount == 1 } })
+  }
+
   @Test("tombstones are dropped within 250 s, also when a member was restarted with its store meanwhile")
   func released() throws {
     var members = try cluster(3)

@@ -31,7 +31,7 @@ struct TupleLateTests {
     let members = try world.cluster(1, configuration: World.tuples)
     try world.publish("k", [1], by: members[0], lifetime: .ephemeral)
     let place = try #require(Array("k".utf8).withUnsafeBytes { members[0].node.tuples.table.find($0) })
-    members[0].node.tuples.defend(place)
+    members[0].node.tuples.renewals.add(place)
     let version = try Array("k".utf8).withUnsafeBytes { key in
       try [UInt8(2)].withUnsafeBytes { value in
         try members[0].node.publish(value, at: key, now: world.now, into: &members[0].effects)
@@ -49,12 +49,12 @@ struct TupleLateTests {
     try world.publish("k", [1], by: members[0])
     // It takes a while until it is clear that the cluster had not come apart.
     world.run(80_000)
-    #expect(members[1].node.tuples.sharedAt.milliseconds > world.timeOfDay(members[0]) + 900_000)
+    #expect(members[1].node.tuples.dates.sharedAt.milliseconds > world.timeOfDay(members[0]) + 900_000)
     // A store gets the date by the neighbours' clocks.
     #expect(members[1].node.tuplesSharedAt.milliseconds <= world.timeOfDay(members[0]))
     members[1].clockError = 0
     world.run(20_000)
-    #expect(members[1].node.tuples.sharedAt.milliseconds <= world.timeOfDay(members[0]))
+    #expect(members[1].node.tuples.dates.sharedAt.milliseconds <= world.timeOfDay(members[0]))
     #expect(members[1].node.tuplesSharedAt.milliseconds <= world.timeOfDay(members[0]))
   }
 

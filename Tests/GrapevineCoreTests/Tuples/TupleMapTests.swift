@@ -170,9 +170,9 @@ struct TupleMapTests {
   @Test(
     "A member that returns from beyond the horizon adopts the others' map; without the rule it does not",
     arguments: [true, false])
-  func horizon(yields: Bool) throws {
+  func horizon(hasRule: Bool) throws {
     let (world, members) = try cluster(4) {
-      if !yields { $0.ablations = .yielding }
+      if !hasRule { $0.ablations = .removedKeys }
       $0.tuples?.horizon = .seconds(120)
       $0.tuples?.clockSkew = .seconds(1)
       $0.tuples?.syncInterval = .seconds(2)
@@ -189,7 +189,7 @@ struct TupleMapTests {
     world.isLost = { _ in false }
     world.run(120_000)
     #expect(areEqual(members))
-    #expect(members[0].tuples.count == (yields ? 26 : 51))
+    #expect(members[0].tuples.count == (hasRule ? 26 : 51))
     #expect(members[0].tuples["new/alone"] == [2])
   }
 

@@ -43,6 +43,7 @@ final class TupleKeeper {
   /// Loads the stored tuples into the node, before it joins.
   func recall(into node: inout Node, effects: inout Effects, now: Instant) {
     let isWhole = loaded.damage == nil && findings.damaged == 0
+    node.recall(loaded.removedKeys)
     let (refused, over) = node.recall(
       loaded.tuples, loaded.history, isWhole: isWhole, now: now, into: &effects)
     for key in over { batch.note(.forget, of: key) }
@@ -72,6 +73,12 @@ final class TupleKeeper {
       batch.note(.keep(StoredTuple(tuple, isTombstone: isTombstone)), of: tuple.key)
     }
   }
+
+  /// Records the pages of removed keys that have changed.
+  func note(_ pages: [RemovedKeysPage]) { if !isEnded, writer.keepsRemains { batch.note(pages) } }
+
+  /// Records a tuple that the node is about to drop.
+  func setAside(_ tuple: Tuple) { if !isEnded, writer.keepsRemains { batch.setAside(tuple) } }
 
   /// The ticket to wait for until all changes so far are on the disk; 0 before the first one.
   var ticket: UInt64 { batch.isEmpty ? number - 1 : number }

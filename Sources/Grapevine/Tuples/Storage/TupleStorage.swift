@@ -43,8 +43,7 @@ public protocol TupleStorage: AnyObject, Sendable {
   /// Writes a batch as `save(_:forgetting:sharedAt:)` does, with all that `load` must return as
   /// `LoadedTuples.history`.
   ///
-  /// By default a store keeps `sharedAt` alone. Then removals are remembered for longer after a restart, and
-  /// a member that was away for long may restore removed tuples if all others were restarted meanwhile.
+  /// By default a store keeps `sharedAt` alone. Then tombstones are kept for longer after a restart.
   func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
   ) throws(TupleStoreError)
@@ -62,6 +61,29 @@ extension TupleStorage {
   }
 }
 
+/// What a batch has besides its records.
+package struct TupleRemains: Sendable {
+  /// Pages of removed keys, in place of earlier ones of their numbers.
+  package var removedKeys: [RemovedKeysPage] = []
+  /// Tuples that the batch drops for removals of long ago, to be set aside.
+  package var dropped: [StoredTuple] = []
+
+  package init(removedKeys: [RemovedKeysPage] = [], dropped: [StoredTuple] = []) {
+    (self.removedKeys, self.dropped) = (removedKeys, dropped)
+  }
+}
+
+/// A store that keeps what removals leave, too.
+package protocol RemovalStorage: TupleStorage {
+  /// Writes a batch as `save(_:forgetting:history:)` does.
+  func save(
+    _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory, remains: TupleRemains
+  ) throws(TupleStoreError)
+
+  /// Closes the store as `close` does, and reports content that it could not write.
+  func finish() throws(TupleStoreError)
+}
+
 /// The content of a store when a node starts.
 public struct LoadedTuples: Sendable, Equatable {
   /// The records, in any order; each key once.
@@ -72,6 +94,8 @@ public struct LoadedTuples: Sendable, Equatable {
   public var damage: TupleStoreDamage?
   /// Further findings, such as damaged records.
   public var findings = TupleStoreFindings()
+  /// The keys whose tombstones were released.
+  package var removedKeys: [RemovedKeysPage] = []
 
   /// Creates the content of a store; empty by default.
   public init(

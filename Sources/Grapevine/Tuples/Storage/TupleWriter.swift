@@ -50,14 +50,18 @@ final class TupleWriter: Sendable {
   static let lastAttempts = 3
 
   private let storage: any TupleStorage
+  /// The same store, if it keeps what removals leave.
+  private let whole: (any RemovalStorage)?
   private let signal = ThreadSignal()
   private let state = Mutex(State())
   /// When the node's thread should call `retry`; `Instant.never` as nanoseconds when nothing failed.
   private let retryTime = Atomic<UInt64>(Instant.never.nanoseconds)
 
   init(_ storage: any TupleStorage) {
-    self.storage = storage
+    (self.storage, whole) = (storage, storage as? any RemovalStorage)
   }
+
+  var keepsRemains: Bool { whole != nil }
 
   /// Starts the thread, which loads the store.
   ///
@@ -194,7 +198,12 @@ extension TupleWriter {
   private func write(_ attempt: Attempt) -> Bool {
     let parts = attempt.batch.parts
     do throws(TupleStoreError) {
-      try storage.save(parts.tuples, forgetting: parts.forgotten, history: attempt.history)
+      if let whole {
+        try whole.save(
+          parts.tuples, forgetting: parts.forgotten, history: attempt.history, remains: attempt.batch.remains)
+      } else {
+        try storage.save(parts.tuples, forgetting: parts.forgotten, history: attempt.history)
+      }
       var wasFailing = false
       tell(attempt.number, nil) { state in
         wasFailing = state.failed != nil
@@ -234,7 +243,14 @@ extension TupleWriter {
   }
 
   private func close() {
-    storage.close()
+    do throws(TupleStoreError) {
+      if let whole { try whole.finish() } else { storage.close() }
+    } catch {
+      state.withLock { state in
+        (state.record.failures, state.record.lastFailure) = (state.record.failures &+ 1, error.description)
+        return state.onTurn
+      }?(error)
+    }
     retryTime.store(Instant.never.nanoseconds, ordering: .relaxed)
     tell(.max, TupleStoreError(.closed, "the node has left: its store is closed")) { state in
       state.isClosed = true

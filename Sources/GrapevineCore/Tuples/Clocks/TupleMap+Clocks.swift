@@ -153,8 +153,9 @@ extension TupleMap {
   private mutating func beginAnew(lead: UInt64, now: Instant) {
     (watch.dateBackBy, watch.objectionsUntil) = (lead, .never)
     marks.restart(own: identity)
+    removals.evictedMinute = 0
     clock.follow(now)
-    distrustFuture(now)
+    dates.distrustFuture(of: clock, now)
     noteLead()
   }
 
@@ -189,6 +190,12 @@ extension TupleMap {
     let latest = max(clock.milliseconds(now), common) &+ clock.skew
     for place in 0..<table.placesUsed where !table[place].isFree {
       let date = TupleClock(bits: table[place].clock).milliseconds
+      // A renewal keeps its date, and only its expiry is in the future.
+      if table.traits(place).contains(.renewed), date <= latest,
+        table.expiresAt(place) > latest &+ renewals[lifetime: place]
+      {
+        renewals.add(place)
+      }
       // When the lead is not known, another member backdates its own tuples.
       guard date > latest else { continue }
       let back = min(lead, room(of: date, at: place))
@@ -220,7 +227,12 @@ extension TupleMap {
   ) -> Bool {
     var record = table.record(place)
     guard changes.hasRoom(for: record.key.count + record.value.count) else { return false }
-    let lifetime = record.expiresAt - min(record.expiresAt, record.clock.milliseconds)
+    var lifetime = record.expiresAt - min(record.expiresAt, record.clock.milliseconds)
+    if record.traits.contains(.renewed) {
+      // It may have been renewed by the new time already.
+      let age = clock.milliseconds(now) - min(clock.milliseconds(now), reading.milliseconds)
+      lifetime = min(lifetime, age + renewals[lifetime: place])
+    }
     record.clock = reading
     var kind: TupleChangeKind? = table.isVisible(place) ? .renewed : nil
     if record.traits.contains(.timed) {

@@ -81,7 +81,7 @@ extension TupleReplica {
   mutating func didCompare(_ slot: Int, now: Instant) {
     guard comparers.contains(slot) else { return }
     comparers.remove(slot)
-    if comparers.isEmpty, map.frozenUntil != .never { map.frozenUntil = min(map.frozenUntil, now) }
+    if comparers.isEmpty { map.hold.cutShort(now: now) }
   }
 
   private mutating func settleReceived(_ slot: Int, now: Instant) {

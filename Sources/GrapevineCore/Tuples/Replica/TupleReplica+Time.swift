@@ -37,7 +37,7 @@ extension TupleReplica {
   private mutating func askNeighbours(now: Instant) {
     guard now >= askAt, !replicas.isEmpty else { return }
     // Neighbours need not send tuples that another one is already sending.
-    let isTaking = map.session.phase != .idle || map.source != nil && now < map.sourceUntil
+    let isTaking = map.session.phase != .idle || map.source.isActive(now: now)
     guard !isTaking || now >= askBy else {
       askAt = now + map.jittered(Self.gatherTime)
       return
@@ -62,7 +62,7 @@ extension TupleReplica {
   private mutating func forget(now: Instant) {
     guard !wasLinked, map.table.tombstoneCount > 0, now >= forgetAt else { return }
     forgetAt = now + map.rules.syncInterval.asNanoseconds
-    map.sharedElsewhere = map.clock.reading(now)
+    _ = map.dates.didHear(map.clock.reading(now))
     if map.dropNext == nil { map.dropNext = 0 }
   }
 }

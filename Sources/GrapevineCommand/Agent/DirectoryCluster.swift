@@ -1,0 +1,48 @@
+// The file `cluster` of a data directory: the name of the cluster that its tuples belong to.
+
+import Grapevine
+import GrapevineConsole
+import GrapevineCore
+import GrapevinePlatform
+
+/// Keeps an agent from bringing the tuples of one cluster into another. A cluster without a name may be given one.
+struct DirectoryCluster {
+  private let directory: String
+  private let name: String
+
+  /// Nil for an agent without a data directory.
+  init?(_ options: AgentOptions) {
+    guard let directory = options.node.dataDirectory else { return nil }
+    (self.directory, name) = (directory, options.node.core.clusterName)
+  }
+
+  private var file: String { directory + "/cluster" }
+
+  /// The name as the file has it. That is JSON, so any name fits into a line.
+  private var recorded: String? {
+    guard let bytes = try? readFile(file, limit: 64 << 10) else { return nil }
+    return (try? JSONReader.read(bytes.drop { $0 != UInt8(ascii: "{") }))?["name"]?.text ?? ""
+  }
+
+  /// Why the agent must not use the directory; nil when it may.
+  var fault: String? {
+    guard let recorded, recorded != name else { return nil }
+    let remedy = "To bring its tuples into this agent's cluster, delete the file \(file)"
+    guard !recorded.isEmpty else {
+      return "the data directory \(directory) has an unreadable name of its cluster. \(remedy)"
+    }
+    return "the data directory \(directory) belongs to the cluster \(quoted(recorded)), and this agent to "
+      + (name.isEmpty ? "one without a name" : quoted(name))
+      + ": correct --cluster, or name another directory. \(remedy)"
+  }
+
+  /// Records the name. Call it once the agent is a member: a mistyped name has then been noticed.
+  ///
+  /// - Returns: Why it is not recorded; nil when it is, or need not be.
+  func record() -> String? {
+    guard !name.isEmpty, recorded == nil else { return nil }
+    var writer = JSONWriter()
+    writer.object { $0.field("name", name) }
+    return replaceFile(file, with: writer.bytes)
+  }
+}

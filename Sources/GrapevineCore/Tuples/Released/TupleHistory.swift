@@ -1,0 +1,107 @@
+// How long a member's map has reflected what all members wrote and removed.
+//
+// Members of the releases up to 0.3.0 yield by these dates (`TupleMap+Yielding.swift`), and only to a map that has reflected all
+// removals since they left. So this history survives restarts, and a newcomer inherits it together with the map.
+
+/// A member's knowledge of removals, which a store keeps together with its tuples.
+public struct TupleHistory: Hashable, Sendable, BitwiseCopyable {
+  /// Up to when other members have all of this member's tuples; 0 when it never met any.
+  public var sharedAt: TupleClock
+  /// Since when its map reflects all removals; 0 when that is unknown.
+  public var sharedSince: TupleClock
+  /// Milliseconds for which departed members that it does not know of may still return; 0 when it knows all
+  /// of them.
+  public var doubt: UInt64
+  /// Whether the cluster has the removed keys of all removals that the store may have missed.
+  package var isProven: Bool = false
+
+  /// Creates a history; by default that of a new member.
+  public init(
+    sharedAt: TupleClock = TupleClock(bits: 0), sharedSince: TupleClock = TupleClock(bits: 0),
+    doubt: UInt64 = .max
+  ) {
+    self.sharedAt = sharedAt
+    self.sharedSince = sharedSince
+    self.doubt = doubt
+  }
+}
+
+extension TupleMap {
+  /// The longest absence after which a member still learns who left meanwhile. Chosen here: for ten minutes,
+  /// neighbours notify newcomers of departed members.
+  private static var awayMilliseconds: UInt64 { 600_000 }
+
+  /// The history to keep for the next run.
+  var history: TupleHistory {
+    var history = TupleHistory(
+      sharedAt: rightDate(of: dates.stored.at), sharedSince: rightDate(of: dates.stored.since),
+      doubt: max(marks.doubt, marks.nextDoubt))
+    history.isProven = !dates.hasReleasedStore
+    return history
+  }
+
+  /// Returns a reading of this node's clock minus its lead over the neighbours' clocks. Otherwise the next
+  /// run would not know for how long it was away.
+  private func rightDate(of reading: TupleClock) -> TupleClock {
+    guard watch.lead > 0, reading.milliseconds > watch.rightUntil else { return reading }
+    return TupleClock(milliseconds: reading.milliseconds - min(reading.milliseconds, watch.lead))
+  }
+
+  /// Continues the history of an earlier run.
+  ///
+  /// - Parameters:
+  ///   - isWhole: Whether the store lost no tuple.
+  ///   - now: The present time; without it, the clock cannot continue at the time of the store.
+  mutating func recall(_ history: TupleHistory, isWhole: Bool, now: Instant?) {
+    dates.recall(history, isWhole: isWhole)
+    guard let now else { return }
+    resumeClock(at: history.sharedAt.milliseconds, now: now)
+    let away = clock.milliseconds(now) - min(clock.milliseconds(now), history.sharedAt.milliseconds)
+    let isUpToDate = away < Self.awayMilliseconds && !clock.isResumed && !ablations.contains(.earlyRelease)
+    marks.doubt = isUpToDate ? history.doubt : .max
+  }
+
+  /// Whether a stored tuple has expired, or a removal is older than the horizon.
+  func isOver(_ stored: StoredTuple, now: Instant) -> Bool {
+    let present = clock.milliseconds(now)
+    guard !stored.isTombstone else { return stored.tuple.version.clock.milliseconds &+ horizon < present }
+    return stored.tuple.expiresAt.map { $0 <= present } ?? false
+  }
+
+  /// Records that this node leaves after it has handed over its broadcasts. When the neighbours had the same
+  /// map before, all tuples are shared.
+  mutating func didPart(up: SlotSet, now: Instant) {
+    guard isEnabled, writers.isInTouch, dates.agreedAt.bits != 0, !isDoubted(now) else { return }
+    if up.allSatisfy({ links[$0].agreed != 0 }) { dates.didAgree(at: clock.reading(now)) }
+  }
+
+  /// Begins the history of a new cluster, unless this node continues one.
+  mutating func found(now: Instant) {
+    guard isEnabled, dates.found(at: clock.reading(now)) else { return }
+    (marks.doubt, marks.foundedAt) = (0, dates.sharedSince)
+  }
+
+  /// Detects a neighbour that was a member before this node founded the cluster: a restarted founder without
+  /// a store does not know who left.
+  mutating func noteOlder(_ theirs: TupleSummary, now: Instant) {
+    guard marks.foundedAt.bits != 0, theirs.sharedSince.bits != 0, theirs.sharedSince < marks.foundedAt else {
+      return
+    }
+    marks.foundedAt = TupleClock(bits: 0)
+    marks.beginDoubt(horizon: horizon, now: now)
+  }
+
+  /// Records that a neighbour has the same map.
+  mutating func didAgree(with theirs: TupleSummary, now: Instant) {
+    let before = dates.sharedAt
+    if clock.accepts(theirs.sharedAt, now) { dates.inherit(from: theirs) }
+    if session.isYielding, dates.sharedAt != before {
+      // Whether to yield was decided by a history that this one replaces.
+      askSummary(session.slot, at: now)
+      endSession()
+    }
+    guard writers.isInTouch else { return }
+    dates.didAgree(at: clock.reading(now))
+    dates.didShare(through: dates.agreedAt, since: theirs.sharedSince)
+  }
+}
