@@ -79,11 +79,7 @@ struct SealedNodeTests {
       if count == 1_002 { break }
     }
     let statistics = await founder.statistics
-    let layer = try #require(statistics.transport.layer)
-    // A member whose answer is late turns to a stream, and sends some datagrams both ways.
-    let changes = await member.statistics.transport.streams?.changesToStream ?? 0
-    let copies: UInt64 = changes > 0 ? layer.refusedReplayed : 0
-    #expect(layer.opened > 0 && layer.refused == copies)
+    #expect((statistics.transport.layer?.opened ?? 0) > 0 && statistics.transport.layer?.refused == 0)
     await member.leave()
     await founder.leave()
     let counts = recorder.counts.withLock { $0 }

@@ -173,13 +173,12 @@ struct WebEndToEndTests {
     let page = try TestBrowser.events(port: port)
     _ = try #require(try page.event("present"))
     // A dead agent is told again and again, and to new pages with its last state.
-    let alive = UInt64(Date().timeIntervalSince1970 * 1_000)
+    let death = UInt64(Date().timeIntervalSince1970 * 1_000)
     agent.signal(SIGKILL)
     _ = agent.finish()
-    let dead = UInt64(Date().timeIntervalSince1970 * 1_000)
     for _ in 0..<3 {
       let since = try #require(try page.event("silence")?["since"]?.count)
-      #expect(since + 2_000 > alive && since < dead + 2_000)
+      #expect(since + 2_000 > death && since < death + 2_000)
     }
     let later = try TestBrowser.events(port: port)
     #expect(try later.event("silence")?["since"] != nil)

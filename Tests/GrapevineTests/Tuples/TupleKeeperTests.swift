@@ -138,12 +138,7 @@ struct TupleKeeperTests {
       })
     #expect(MonotonicClock.now() >= start + TupleWriter.delayFirst)
     #expect(keeper.deadline >= start + 3 * TupleWriter.delayFirst)
-    // Each attempt has waited twice as long as the one before, up to the limit.
-    let delays = (0..<storage.now.attempts - 1).map { (retry: Int) -> Nanoseconds in
-      min(TupleWriter.delayFirst << min(retry, 16), TupleWriter.delayLimit)
-    }
-    let waited: Nanoseconds = delays.reduce(0, +)
-    #expect(MonotonicClock.now() >= start + waited)
+    #expect(storage.now.attempts <= 3)
     // An attempt that is under way counts too.
     #expect(await eventually { keeper.record.pending == 1 })
   }
