@@ -1,4 +1,4 @@
-// Dating writes while clocks are behind: TupleMap+StoreTime.swift and HybridClock.swift.
+// Dating writes while clocks are behind: NeighbourClocks.swift and HybridClock.swift.
 //
 // Three members start with a stored tuple and an old time of day. A tick is 10 seconds.
 //

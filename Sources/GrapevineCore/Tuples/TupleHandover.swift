@@ -43,7 +43,7 @@ extension TupleMap {
   ///
   /// The next summary follows the last tuple, and ends the handover.
   mutating func handOverAll(to slot: Int, now: Instant, counters: inout Counters) {
-    guard links[slot].streamAfter == Instant() else { return handover.didShare(through: clock.last) }
+    guard streams.offerAt(slot) == Instant() else { return handover.didShare(through: clock.last) }
     offerStream(to: slot, now: now, counters: &counters)
   }
 

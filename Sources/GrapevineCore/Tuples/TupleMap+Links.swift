@@ -4,19 +4,14 @@ extension TupleMap {
   /// The delay from receiving one neighbour's tuples to notifying the others. Chosen here: tuples arrive in
   /// bursts.
   private static var gatherTime: Nanoseconds { 20_000_000 }
-  /// The timeout of a comparison while another neighbour waits for one. Chosen here: long enough for a large
-  /// map on a slow link.
-  private static var sessionTime: Nanoseconds { 60_000_000_000 }
 
   /// - Parameter provesRemovals: Whether the other end keeps removed keys.
   mutating func linkUp(_ slot: Int, peer: UInt64, provesRemovals: Bool = false, now: Instant) {
     touch()
-    links[slot] = TupleLink()
-    wanted.removeAll(on: slot)
     guard isEnabled else { return }
+    reset(slot, isUp: true)
     links[slot].isSenior = identity < peer
     (links[slot].peer, links[slot].provesRemovals) = (peer, provesRemovals)
-    parts.linkUp(slot)
     // A node with an empty map has nothing to announce. The other end sends a request, if it has tuples.
     if hasContent { askSummary(slot, at: now) }
     findReadiness(slot, now: now)
@@ -31,14 +26,21 @@ extension TupleMap {
 
   mutating func linkDown(_ slot: Int, now: Instant, up: SlotSet) {
     touch()
-    links[slot] = TupleLink()
-    wanted.removeAll(on: slot)
     guard isEnabled else { return }
-    parts.linkDown(slot)
-    if removals.keys.isEnabled { removals.exchange.linkDown(slot) }
-    if session.phase != .idle, session.slot == slot { endSession() }
-    source.end(on: slot)
+    reset(slot, isUp: false)
     if up.isEmpty { syncAt = .never }
+  }
+
+  /// Forgets all about a link.
+  private mutating func reset(_ slot: Int, isUp: Bool) {
+    links[slot] = TupleLink()
+    neighbourClocks.reset(slot, isUp: isUp)
+    incoming.reset(slot)
+    outgoing.reset(slot)
+    removals.reset(slot)
+    streams.reset(slot)
+    sketch.reset(slot)
+    if comparison.isWith(slot) { comparison.end(&sketch) }
   }
 
   /// Whether there is anything that a neighbour may lack.
@@ -73,7 +75,8 @@ extension TupleMap {
     case MessageKind.summary:
       onSummary(try TupleSummary(from: &cursor), from: slot, now: now, counters: &counters, into: &changes)
     case MessageKind.symbolsWanted:
-      try onSymbolsWanted(&cursor, from: slot, now: now, counters: &counters)
+      try sketch.onQuestion(
+        &cursor, from: slot, timeout: 2 * links[slot].answerTime, now: now, counters: &counters)
     case MessageKind.symbols:
       try onSymbols(&cursor, from: slot, now: now, counters: &counters)
       return true
@@ -83,17 +86,15 @@ extension TupleMap {
       try onRecords(&cursor, from: slot, now: now, counters: &counters, into: &changes)
       return true
     case MessageKind.streamWanted:
-      onStreamWanted(from: slot, now: now, counters: &counters)
+      streams.onQuestion(from: slot, mayAnswer: !isDoubted(now), now: now, counters: &counters)
     case MessageKind.streamEnd:
-      onStreamEnd(from: slot, now: now)
+      streams.didReceiveEnd(from: slot)
+      comparison.onStreamEnd(from: slot, now: now)
       return true
     case MessageKind.partsWanted:
-      try onPartsWanted(&cursor, from: slot)
-    case MessageKind.part:
-      try onPart(&cursor, from: slot, now: now, counters: &counters, into: &changes)
-      return true
-    case MessageKind.value:
-      try onValue(&cursor, from: slot, now: now, counters: &counters, into: &changes)
+      try outgoing.onQuestion(&cursor, from: slot)
+    case MessageKind.part, MessageKind.value:
+      try onValue(kind, &cursor, from: slot, now: now, counters: &counters, into: &changes)
       return true
     case MessageKind.removalSummary...MessageKind.removed:
       return try onRemovals(kind, &cursor, from: slot, now: now)
@@ -107,8 +108,9 @@ extension TupleMap {
   @inline(__always)
   func owesControl(_ slot: Int, now: Instant) -> Bool {
     guard isEnabled else { return false }
-    return links[slot].summaryAt <= now || links[slot].wantsStream || hasQuestion(slot) || hasFetch(slot)
-      || hasPartsQuestion(slot) || removals.exchange.hasQuestion(slot)
+    return links[slot].summaryAt <= now || streams.hasQuestion(slot)
+      || comparison.hasQuestion(slot, sketch.symbols)
+      || comparison.hasFetch(slot) || incoming.hasQuestion(slot) || removals.hasQuestion(slot)
   }
 
   /// Writes the control messages that are due on a link, as many as fit.
@@ -118,15 +120,12 @@ extension TupleMap {
   mutating func writeControl(_ slot: Int, to writer: inout Writer, now: Instant) -> Bool {
     touch()
     writeSummary(slot, to: &writer, now: now)
-    let start = writer.count
-    writeQuestion(slot, to: &writer)
-    if links[slot].wantsStream, writer.remaining > 0 {
-      writer.write(MessageKind.streamWanted)
-      links[slot].wantsStream = false
-    }
-    writePartsQuestions(slot, to: &writer, now: now)
-    writeFetch(slot, to: &writer, now: now)
-    removals.exchange.writeQuestion(slot, to: &writer, timeout: links[slot].answerTime, now: now)
+    let (start, around) = (writer.count, circumstances)
+    comparison.writeQuestion(slot, sketch.symbols, to: &writer)
+    streams.writeQuestion(slot, to: &writer)
+    incoming.writeQuestions(slot, to: &writer, timeout: links[slot].partTime, now: now)
+    comparison.writeFetch(slot, table, incoming, around, to: &writer, until: now + links[slot].answerTime)
+    removals.writeQuestion(slot, to: &writer, timeout: links[slot].answerTime, now: now)
     return writer.count > start
   }
 
@@ -157,7 +156,7 @@ extension TupleMap {
           break
         }
         // Its writer's clock was wrong then. If that is corrected by now, the writer has backdated the tuple.
-        guard age < ClockWatch.tellTime || clock.accepts(record.clock, now, age: age) else {
+        guard age < ClockNotices.delay || clock.accepts(record.clock, now, age: age) else {
           counters.tuplesRefusedClock &+= 1
           break
         }
@@ -216,7 +215,7 @@ extension TupleMap {
       return false
     }
     let isSent = isRepair && links[slot].takesValues
-    parts.want(
+    incoming.want(
       record, hash: apart.hash, length: apart.length, from: slot, isSent: isSent,
       deadline: now + (isSent ? links[slot].pieceTime : links[slot].partTime))
     return true
@@ -229,21 +228,19 @@ extension TupleMap {
   ) throws(DecodeError) {
     let count = try cursor.read(UInt8.self)
     guard count > 0 else { throw .outOfRange }
-    let isOfSession = session.phase != .idle && session.slot == slot
-    source.extend(on: slot, until: now + links[slot].answerTime)
+    let deadline = now + links[slot].answerTime
+    streams.didReceive(from: slot, until: deadline)
     let refusedBefore = counters.tuplesRefusedClock
+    var useful = 0
     for _ in 0..<count {
       let (record, apart) = try TupleRecord.read(from: &cursor, origin: 0)
-      let isOfUse = receive(
-        record, apart, from: slot, isRepair: true, now: now, counters: &counters, into: &changes)
-      guard isOfSession, session.phase == .exchanging || session.phase == .receiving else { continue }
-      session.outstanding = max(0, session.outstanding - 1)
-      // A refused record stays missing, and would be resent with each request.
-      if isOfUse { session.arrivals += 1 }
+      if receive(record, apart, from: slot, isRepair: true, now: now, counters: &counters, into: &changes) {
+        useful += 1
+      }
     }
-    guard isOfSession else { return }
-    session.deadline = now + links[slot].answerTime
-    if counters.tuplesRefusedClock != refusedBefore { session.isRefused = true }
+    comparison.didReceive(
+      Int(count), useful: useful, isRefused: counters.tuplesRefusedClock != refusedBefore, from: slot,
+      until: deadline)
   }
 }
 
@@ -251,12 +248,12 @@ extension TupleMap {
 extension TupleMap {
   /// Returns our summary for a neighbour.
   private func summary(to slot: Int, asks: Bool, now: Instant) -> TupleSummary {
-    let isBusy = source.isActive(except: slot, now: now)
+    let isBusy = streams.isReceiving(except: slot, now: now)
     var summary = TupleSummary(
       flags: TupleSummary.takesValues | (asks ? TupleSummary.asks : 0) | (isBusy ? TupleSummary.isBusy : 0),
       count: UInt64(table.count),
       fingerprint: table.fingerprint, sharedAt: dates.sharedAt, sharedSince: dates.sharedSince)
-    writeClock(to: &summary, for: slot, now: now)
+    neighbourClocks.write(to: &summary, for: slot, clock, until: now + 2 * links[slot].answerTime, now: now)
     writeReadiness(to: &summary)
     return summary
   }
@@ -271,7 +268,6 @@ extension TupleMap {
     summary(to: slot, asks: asks, now: now).write(to: &writer)
     links[slot].summaryAt = .never
     links[slot].asks = false
-    links[slot].owesClock = false
     guard asks else { return }
     links[slot].isAsking = true
     links[slot].answerBy = now + links[slot].answerTime
@@ -318,50 +314,9 @@ extension TupleMap {
     let isBehind = mustYield(to: theirs, on: slot, now: now)
     if isAnswer && !(mayYield && dates.isAhead(of: theirs)) || isBehind {
       lead(theirs, slot, isYielding: isBehind, now: now, counters: &counters)
-    } else if theirs.count > 4 * UInt64(table.count) + 64, !source.isActive(now: now) {
+    } else if theirs.count > 4 * UInt64(table.count) + 64, !streams.isReceiving(now: now) {
       // They are about to send all they have: others need not.
-      source.begin(on: slot, until: now + links[slot].answerTime)
-    }
-  }
-
-  /// Begins a comparison with a neighbour that has a different map.
-  private mutating func lead(
-    _ theirs: TupleSummary, _ slot: Int, isYielding: Bool, now: Instant, counters: inout Counters
-  ) {
-    if session.phase != .idle {
-      guard slot != session.slot else { return }
-      // One comparison at a time, since the current one may resolve all differences. But no neighbour may
-      // block this node for ever.
-      guard now >= session.heldUntil else { return askSummary(slot, at: now + links[slot].answerTime) }
-      endSession()
-    }
-    guard isYielding || !isDoubted(now) else { return askSummary(slot, at: dates.doubtedUntil) }
-    guard !isBusy(with: slot, now: now) else { return askSummary(slot, at: now + links[slot].answerTime / 5) }
-    let (ours, others) = (UInt64(table.count), theirs.count)
-    if handover.isActive, others > 4 * ours + 64 {
-      return handOverAll(to: slot, now: now, counters: &counters)
-    }
-    if !isYielding, ours > 4 * others + 64 {
-      if theirs.flags & TupleSummary.isBusy != 0 {
-        askSummary(slot, at: now + jittered(2 * links[slot].answerTime))
-      } else {
-        offerStream(to: slot, now: now, counters: &counters)
-      }
-      return
-    }
-    counters.tupleSyncs &+= 1
-    session = TupleSession()
-    session.slot = slot
-    session.number = UInt32(truncatingIfNeeded: generator.next())
-    session.startedAt = clock.reading(now)
-    session.heldUntil = now + Self.sessionTime
-    session.isYielding = isYielding
-    session.since = theirs.sharedSince
-    session.acceptedBefore = counters.tuplesAccepted
-    if !isYielding, others > 4 * ours + 64 {
-      askStream(now: now)
-    } else {
-      beginComparison(ours, others, now: now)
+      streams.expect(from: slot, until: now + links[slot].answerTime)
     }
   }
 }

@@ -14,16 +14,14 @@ extension TupleMap {
     expire(now: now, counters: &counters, into: &changes)
     applyWriters(now: now, counters: &counters, into: &changes)
     endOverdue(now: now, counters: &counters, into: &changes)
-    if sketch.isGrowing {
-      _ = sketch.continueGrowth(places: table.placesUsed, budget: Self.slice, item: { table[$0].hash })
-    }
-    advanceParts(up: up, now: now, counters: &counters, into: &changes)
+    sketch.continueGrowth(table, budget: Self.slice)
+    advanceValues(up: up, now: now, counters: &counters, into: &changes)
     yieldDifferences(now: now, counters: &counters, into: &changes)
     yieldAll(now: now, counters: &counters, into: &changes)
     advanceRemovals(up: up, now: now, counters: &counters, into: &changes)
     advanceReadiness(now: now, counters: counters)
-    advanceSession(up: up, now: now, counters: &counters)
-    advanceFreeze(now: now)
+    advanceComparison(up: up, now: now, counters: &counters)
+    sketch.advance(isLeading: !comparison.isIdle, now: now)
     dropTombstones(counters: &counters, into: &changes)
     retrySummaries(up, now: now)
     guard now >= syncAt else { return }
@@ -38,7 +36,7 @@ extension TupleMap {
     for slot in up where now >= links[slot].answerBy {
       links[slot].answerBy = .never
       // After twice the time, since some neighbours keep no tuples; soon while they may object to this node's clock.
-      let isPressing = watch.objectionsUntil != .never && links[slot].clock == nil
+      let isPressing = watch.awaitsObjections && !neighbourClocks.isKnown(slot)
       let timeout = links[slot].answerTime
       askSummary(
         slot, at: now + links[slot].repeats.next(timeout: timeout, limit: isPressing ? 0 : 256 * timeout))
@@ -50,16 +48,18 @@ extension TupleMap {
   /// - Parameter asked: Messages that were due by then are known to wait for their links.
   func nextDeadline(up: SlotSet, asked: Instant? = nil) -> Instant {
     guard isEnabled else { return .never }
-    if sketch.isGrowing || writers.isDirty || session.yieldsAll || dropNext != nil { return Instant() }
+    if sketch.symbols.isGrowing || writers.isDirty || comparison.mustYieldAll || dropNext != nil {
+      return Instant()
+    }
     var deadline = min(
-      min(syncAt, sessionDeadline),
-      min(partsDeadline, min(marks.markAt, min(readiness.decideAt, handover.end))))
+      min(syncAt, comparison.deadline),
+      min(valuesDeadline, min(marks.markAt, min(readiness.decideAt, handover.end))))
     deadline = min(deadline, writers.deadline(rules.ephemeralGrace.asNanoseconds))
-    deadline = min(deadline, hold.end)
+    deadline = min(deadline, sketch.deadline)
     if let due = timers.due { deadline = min(deadline, clock.instant(of: due)) }
     deadline = min(deadline, renewals.deadline, removals.deadline)
     if marks.isDirty { deadline = min(deadline, marks.settleAt) }
-    deadline = min(deadline, watch.deadline(isInQuestion: clock.isInQuestion))
+    deadline = min(deadline, watch.deadline(clock))
     for slot in up {
       let link = links[slot]
       deadline = min(deadline, link.answerBy)

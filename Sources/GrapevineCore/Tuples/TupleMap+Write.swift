@@ -77,7 +77,9 @@ extension TupleMap {
       {
         clock.observe(TupleClock(bits: table[place].clock | 0xffff))
       }
-      noteReplaced(place, now: now)
+      watch.noteReplaced(
+        place, date: table[place].version.clock.milliseconds, isOwn: table[place].writer == identity, clock,
+        now: now)
     }
     return clock.next(now)
   }

@@ -1,8 +1,8 @@
 // The tuples of this node, and how its map becomes the same as all others.
 //
 // Writes travel as broadcasts and are ordered by their versions, so that all members end with the same map, in any
-// order of arrival. Neighbours compare their maps to find missing tuples (`+Compare`). One with a nearly empty map is
-// streamed the whole map (`+Stream`).
+// order of arrival. Neighbours compare their maps to find missing tuples (`Comparison/`). One with a nearly empty map is
+// streamed the whole map.
 
 /// The map of tuples of one node.
 struct TupleMap: ~Copyable {
@@ -23,10 +23,9 @@ struct TupleMap: ~Copyable {
   var talkers = SlotSet.all
 
   var table: TupleTable
-  var clock: HybridClock
   var timers: TupleTimers
   var renewals: TupleRenewals
-  var removals: TupleRemovalState
+  var removals: Removals
   var notices: TupleNotices = TupleNotices()
   /// Whether the cluster has members of the releases up to 0.3.0; replicas count as such.
   var hasReleasedMembers: Bool = true
@@ -40,33 +39,25 @@ struct TupleMap: ~Copyable {
   var handover: TupleHandover = TupleHandover()
   /// Whether this node has the tuples of its cluster.
   var readiness = TupleReadiness()
-  /// The known state of clocks.
-  var watch = ClockWatch()
 
-  var sketch: Sketch
-  var decoder: SketchDecoder
-  var session = TupleSession()
-  var hold: SketchHold = SketchHold()
+  var clock: HybridClock
+  var neighbourClocks: NeighbourClocks
+  var watch: ClockWatch = ClockWatch()
+  var clockNotices: ClockNotices = ClockNotices()
+
+  let links: FixedTable<TupleLink>
   /// When the next comparison begins.
   var syncAt = Instant.never
-  let links: FixedTable<TupleLink>
-  /// Hashes of versions that neighbours asked for: a ring for each link.
-  let wanted: RequestRing<UInt64>
-  var source: StreamSource = StreamSource()
-  var parts: TupleParts
+  var sketch: MapSketch
+  var comparison: TupleComparison
+  var streams: TupleStreams
+  var incoming: IncomingValues
+  var outgoing: OutgoingValues
   /// A record that is being broadcast.
   let scratch: FixedTable<UInt8>
   var generator: Generator
   /// New versions, and the links that get them at once; empty on a node, which broadcasts its writes.
   var news: TupleNews
-
-  /// The key of the sketches: all members must have the same.
-  static var sketchKey: UInt64 { 0x7475_706c_655f_6d61 }
-  /// Versions that a neighbour may have asked for and not yet have got. Chosen here: 8 datagrams of
-  /// questions.
-  static var wantedPerLink: Int { 1_024 }
-  /// Changes of a frozen sketch that wait. Chosen here: a second of 16,000 writes.
-  private static var pendingLimit: Int { 1 << 15 }
 
   /// The map of a node.
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
@@ -104,17 +95,19 @@ struct TupleMap: ~Copyable {
     clock = HybridClock(skew: rules.clockSkew)
     timers = TupleTimers(capacity: rules.capacity)
     renewals = TupleRenewals(capacity: rules.capacity)
-    removals = TupleRemovalState(capacity: rules.capacity, links: isEnabled && news == 0 ? slots : 0)
+    let used = isEnabled ? slots : 0
+    removals = Removals(capacity: rules.capacity, links: news == 0 ? used : 0)
     let members = isEnabled ? members : 0
     writers = TupleWriters(capacity: members, seed: generator.next())
     marks = TupleMarks(capacity: members)
-    sketch = Sketch(
-      key: Self.sketchKey, limit: rules.symbolLimit, pendingLimit: isEnabled ? Self.pendingLimit : 0)
-    decoder = SketchDecoder(limit: rules.symbolLimit)
+    neighbourClocks = NeighbourClocks(links: used)
     links = FixedTable(count: slots)
     for slot in 0..<slots { links[slot] = TupleLink() }
-    self.wanted = RequestRing(links: slots, capacity: isEnabled ? Self.wantedPerLink : 0)
-    parts = TupleParts(valueLimit: rules.valueLimit, links: isEnabled ? slots : 0)
+    sketch = MapSketch(limit: rules.symbolLimit, links: used)
+    comparison = TupleComparison(symbolLimit: rules.symbolLimit)
+    streams = TupleStreams(links: used)
+    incoming = IncomingValues(valueLimit: rules.valueLimit, links: used)
+    outgoing = OutgoingValues(links: used)
     self.scratch = FixedTable(count: isEnabled ? scratch : 0)
     self.news = TupleNews(size: news, places: rules.capacity, links: slots)
   }
@@ -153,23 +146,26 @@ struct TupleMap: ~Copyable {
     return agenda
   }
 
-  private func nextStep(up: SlotSet) -> Instant { min(nextDeadline(up: up), watch.tellAt, notices.deadline) }
+  private func nextStep(up: SlotSet) -> Instant {
+    min(nextDeadline(up: up), clockNotices.deadline, notices.deadline)
+  }
 
   /// Bytes of the tables of a full map.
   static func bytes(_ configuration: Configuration) -> Int {
     guard let rules = configuration.tuples else { return 0 }
-    let links =
-      configuration.linkSlots * MemoryLayout<TupleLink>.stride
-      + RequestRing<UInt64>.bytes(links: configuration.linkSlots, capacity: wantedPerLink)
-    let members = configuration.membership?.capacity ?? 0
-    return TupleTable.bytes(capacity: rules.capacity, bytes: rules.bytes)
-      + TupleTimers.bytes(capacity: rules.capacity) + links
-      + TupleRenewals.bytes(capacity: rules.capacity)
-      + TupleRemovalState.bytes(capacity: rules.capacity, links: configuration.linkSlots)
-      + TupleWriters.bytes(capacity: members) + TupleMarks.bytes(capacity: members)
-      + Sketch.bytes(limit: rules.symbolLimit, pendingLimit: pendingLimit)
-      + SketchDecoder.bytes(limit: rules.symbolLimit)
-      + TupleParts.bytes(valueLimit: rules.valueLimit, links: configuration.linkSlots)
+    let (links, members) = (configuration.linkSlots, configuration.membership?.capacity ?? 0)
+    let tuples =
+      TupleTable.bytes(capacity: rules.capacity, bytes: rules.bytes)
+      + TupleTimers.bytes(capacity: rules.capacity)
+      + TupleRenewals.bytes(capacity: rules.capacity) + Removals.bytes(capacity: rules.capacity, links: links)
+    let comparisons =
+      MapSketch.bytes(limit: rules.symbolLimit, links: links) + SketchDecoder.bytes(limit: rules.symbolLimit)
+      + TupleStreams.bytes(links: links) + NeighbourClocks.bytes(links: links) + links
+      * MemoryLayout<TupleLink>.stride
+    let values =
+      IncomingValues.bytes(valueLimit: rules.valueLimit, links: links) + OutgoingValues.bytes(links: links)
+    return tuples + comparisons + values + TupleWriters.bytes(capacity: members)
+      + TupleMarks.bytes(capacity: members)
       + keyLimit + configuration.datagramLimit
   }
 }
@@ -229,7 +225,7 @@ extension TupleMap {
     if let place, record.isRemade, !reportDropped(place, before: 1, now: now, into: &changes) {
       return .deferred
     }
-    if !record.traits.contains(.tombstone) { dismissFutureRemoval(of: record, now: now) }
+    if !record.traits.contains(.tombstone) { removals.dismissFutureRemoval(of: record, clock, now: now) }
     if isOwn { handover.didWrite() } else { counters.tuplesAccepted &+= 1 }
     if record.traits.contains(.ephemeral), !writers.isLiving(record.writer, own: identity) {
       record.traits.insert(.hidden)
@@ -276,14 +272,14 @@ extension TupleMap {
   /// Enters a version into the table, the sketch and the timers.
   mutating func put(_ record: TupleRecord, _ hash: UInt64, _ keyHash: UInt64, at old: Int?) {
     let told = news.isKept ? readersTold(record, at: old) : []
-    let weight = weight(of: record, replacing: old)
+    let weight = removals.weight(of: record, replacing: old, in: table)
     if let old {
       sketch.remove(table[old].hash, at: old)
       if table.traits(old).contains(.timed) { timers.remove(old, of: table) }
     }
     let place = table.put(record, hash: hash, keyHash: keyHash, at: old)
     sketch.insert(hash, at: place)
-    setWeight(weight, at: place)
+    removals.setWeight(weight, at: place)
     if record.lifetime > 0 { renewals[lifetime: place] = record.lifetime }
     if record.traits.contains(.timed) { timers.add(place, due: due(place), to: table) }
     if news.isKept { news.note(hash, at: place, unneeded: told) }

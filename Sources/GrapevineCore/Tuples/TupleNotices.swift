@@ -31,7 +31,7 @@ struct TupleNotices {
   /// Records that a tuple was dropped. Those of one comparison share a notice.
   mutating func didDrop(now: Instant) {
     dropped += 1
-    deadline = min(deadline, now + ClockWatch.tellTime)
+    deadline = min(deadline, now + ClockNotices.delay)
   }
 
   /// Gives the notices that are due.

@@ -96,7 +96,7 @@ struct HostileRecordTests {
       siege.liar.intruder.send(
         .records([WireRecord(apart: number + 1, length: 60_000, of: tuple)]), in: world)
     }
-    expect(siege.victim.node.tuples.parts.headsWaiting <= TupleParts.headCount)
+    expect(siege.victim.node.tuples.incoming.headsWaiting <= IncomingValues.headCount)
     let value = (0..<10_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
     try world.publish("long", value, by: siege.members[1])
     siege.liar.linger(30_000, in: world)

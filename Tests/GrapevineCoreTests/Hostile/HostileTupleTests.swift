@@ -63,16 +63,16 @@ struct HostileTupleTests {
       refused += 3
     }
     #expect(siege.victim.counters.droppedInvalid - invalid == refused)
-    expect(siege.victim.node.tuples.sketch.size == Sketch.startSize)
+    expect(siege.victim.node.tuples.sketch.symbols.size == Sketch.startSize)
     for number in 0..<200 as Range<UInt64> {
       siege.liar.intruder.send(
         .symbolsWanted(session: UInt32(number), first: number << 10, count: 1 << 22), in: siege.world)
       siege.liar.linger(10, in: siege.world)
     }
-    expect(siege.victim.node.tuples.sketch.size <= 4_096)
+    expect(siege.victim.node.tuples.sketch.symbols.size <= 4_096)
     // A node that asks all the time does not keep the map from others.
     try siege.expectHonestMaps(within: 20_000)
-    expect(!siege.victim.node.tuples.sketch.isFrozen)
+    expect(!siege.victim.node.tuples.sketch.symbols.isFrozen)
   }
 
   @Test("symbols that never come to a difference end in one exchange of whole maps, and not at once again")
@@ -140,7 +140,7 @@ struct HostileTupleTests {
     var second = try TupleLiar(67, linksWith: siege.victim, in: siege.world)
     let summary = siege.otherSummary()
     // Further items that the liar claims to have. When it is asked for them, it sends something else.
-    var sketch = Sketch(key: TupleMap.sketchKey, limit: 4_096, pendingLimit: 0)
+    var sketch = Sketch(key: MapSketch.key, limit: 4_096, pendingLimit: 0)
     let table = siege.victim.node.tuples.table.placesUsed
     for place in 0..<table { sketch.insert(siege.victim.node.tuples.table[place].hash, at: place) }
     for fake in 1...5 as ClosedRange<UInt64> { sketch.insert(fake &* 0x9e37_79b9_7f4a_7c15, at: 0) }

@@ -144,7 +144,7 @@ struct TupleRemovalTests {
     let entry = Array("late".utf8).withUnsafeBytes {
       RemovedKey(key: $0, weight: 1, date: TupleClock(milliseconds: world.timeOfDay(members[0]) + 30_000))
     }
-    for member in members { member.node.tuples.removals.keys.insert(entry) }
+    for member in members { member.node.tuples.removals.insert(entry) }
     for key in ["user/1", "late"] { try world.publish(key, [2], by: members[1]) }
     world.run(1_000)
     #expect(members.allSatisfy { $0.tuples == ["kept": [1], "user/1": [2], "late": [2]] })
@@ -155,7 +155,7 @@ struct TupleRemovalTests {
     let entry = Array("k".utf8).withUnsafeBytes {
       RemovedKey(key: $0, weight: 1, date: TupleClock(milliseconds: world.timeOfDay(members[0]) + 100_000))
     }
-    members[0].node.tuples.removals.keys.insert(entry)
+    members[0].node.tuples.removals.insert(entry)
     try world.publish("k", [1], by: members[1])
     world.run(120_000)
     try world.publish("other", [1], by: members[1])
@@ -247,7 +247,7 @@ struct RemovedKeysTests {
     let founder = try world.cluster(1, configuration: World.tuples)[0]
     var generator = Generator(seed: 1)
     for _ in 0..<20_000 {
-      founder.node.tuples.removals.keys.insert(
+      founder.node.tuples.removals.insert(
         RemovedKey(word: generator.next(), date: TupleClock(milliseconds: 1)))
     }
     (world.latency, world.isLost) = (300_000_000, { [world] _ in world.sent.count % 20 == 0 })

@@ -236,7 +236,7 @@ struct WrongClockTests {
     members[0].clockError = -Self.hour
     world.isLost = { $0.source == members[0].endpoint }
     world.run(1_000)
-    let known = { (0..<links).count { members[0].node.tuples.links[$0].clock != nil } }
+    let known = { (0..<links).count { members[0].node.tuples.neighbourClocks.isKnown($0) } }
     #expect(known() == 0)
     world.isLost = { _ in false }
     world.run(1_000)

@@ -22,7 +22,7 @@ extension WireVector {
 
   /// The first three symbols of the set of two versions.
   private static var symbols: [SketchSymbol] {
-    var sketch = Sketch(key: TupleMap.sketchKey, limit: 64, pendingLimit: 0)
+    var sketch = Sketch(key: MapSketch.key, limit: 64, pendingLimit: 0)
     sketch.insert(web.hash, at: 0)
     sketch.insert(removed.hash, at: 1)
     return (0..<3).map { sketch[$0] }

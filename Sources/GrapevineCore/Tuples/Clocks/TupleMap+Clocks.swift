@@ -1,7 +1,4 @@
-// Determines the correct time, and corrects the timestamps of tuples written with a wrong clock.
-//
-// Neighbours send their time of day with their summaries. The median of their clocks decides, not a single
-// one of several.
+// Compares clocks with the neighbours, and corrects the timestamps of tuples written with a wrong one.
 
 extension TupleMap {
   /// Schedules a request from one end of a new link, so that both compare their clocks before a tuple has to
@@ -10,115 +7,32 @@ extension TupleMap {
     if isEnabled, links[slot].isSenior { askSummary(slot, at: now) }
   }
 
-  /// Adds our time of day for a neighbour that requested it, and requests theirs.
-  func writeClock(to summary: inout TupleSummary, for slot: Int, now: Instant) {
-    if links[slot].owesClock {
-      summary.flags |= TupleSummary.tellsClock | (clock.isInQuestion ? TupleSummary.isSteady : 0)
-      summary.clock = clock.toldMilliseconds(now)
-    }
-    // Every request for a summary also requests the clock. A reply requests it only once, or replies would
-    // never end.
-    guard summary.flags & TupleSummary.asks != 0 || links[slot].clock == nil && !links[slot].hasAskedClock
-    else {
-      return
-    }
-    summary.flags |= TupleSummary.asksClock
-    links[slot].hasAskedClock = true
-    // A later reply would measure the clock too roughly.
-    links[slot].clockBy = now + 2 * links[slot].answerTime
-  }
-
   /// Handles the clock data in a neighbour's summary.
   mutating func readClock(of theirs: TupleSummary, from slot: Int, now: Instant) {
-    if theirs.flags & TupleSummary.asksClock != 0 {
-      links[slot].owesClock = true
-      links[slot].summaryAt = min(links[slot].summaryAt, now)
-    }
-    guard theirs.flags & TupleSummary.tellsClock != 0 else { return }
-    links[slot].isSteady = theirs.flags & TupleSummary.isSteady != 0
-    links[slot].sharedAt = theirs.sharedAt.milliseconds
-    noteNewClock(slot, now: now)
-    noteClock(theirs.clock, of: slot, now: now)
+    if theirs.flags & TupleSummary.asksClock != 0 { links[slot].summaryAt = min(links[slot].summaryAt, now) }
+    guard neighbourClocks.read(theirs, from: slot, now: now) else { return }
+    watch.didMeasure(neighbourClocks, clock)
+    clockNotices.didMeasure(isWrong: neighbourClocks.wrongLead(of: slot, clock) != nil, now: now)
   }
 
-  /// Updates a neighbour's time of day.
-  private mutating func noteClock(_ milliseconds: UInt64, of slot: Int, now: Instant) {
-    guard now <= links[slot].clockBy else { return }
-    links[slot].clock = HybridClock.origin(milliseconds, now)
-    watch.isContradicted = false
-    noteLead()
-    if isOff(slot) || watch.toldOwn != 0 { watch.tellSoon(now) }
-  }
-
-  /// Records up to which timestamp this node's writes are correct, if neighbours agreed with its clock before
-  /// it was set.
-  private mutating func keepRightDate(now: Instant) {
-    guard watch.isCompared, watch.lead == 0 else { return }
-    watch.rightUntil = HybridClock.milliseconds(watch.told, now) &+ clock.skew
-  }
-
-  /// Records the timestamp of the version that a write replaces.
-  mutating func noteReplaced(_ place: Int, now: Instant) {
-    let isSet = (clock.told &- watch.told).magnitude > clock.skew
-    if isSet { keepRightDate(now: now) }
-    watch.noteReplaced(
-      place, date: TupleClock(bits: table[place].clock).milliseconds, isOwn: table[place].writer == identity,
-      isKnown: watch.isCompared && !isSet)
-  }
-
-  /// Returns by how many milliseconds a neighbour's clock is ahead of this node's; nil when that is not
-  /// known.
-  func lead(of slot: Int) -> Int64? { links[slot].clock.map { $0 &- clock.told } }
-
-  /// Whether a neighbour's clock and this node's differ by more than is allowed.
-  func isOff(_ slot: Int) -> Bool { (lead(of: slot) ?? 0).magnitude > clock.skew }
-
-  /// Returns the median of the neighbours' clocks, as the time of day at the driver's origin, and the number
-  /// of clocks. Of two in the middle, the one nearer to ours counts. Returns nil while only one of several
-  /// neighbours has reported.
-  ///
-  /// - Parameter own: Our own clock; nil for the driver's time.
-  func commonOrigin(near own: Int64? = nil, least: Int = 2) -> (origin: Int64, voices: Int)? {
-    let neighbours = (0..<links.count).count { links[$0].peer != 0 }
-    let origins = (0..<links.count).compactMap { clock(of: $0) }.sorted()
-    guard !origins.isEmpty, origins.count >= min(least, neighbours) else { return nil }
-    let (low, high) = (origins[(origins.count - 1) / 2], origins[origins.count / 2])
-    let own = own ?? clock.told
-    return ((low &- own).magnitude <= (high &- own).magnitude ? low : high, origins.count)
-  }
-
-  /// Updates by how much this node's clock is ahead of the others, or was before it was set back a little.
-  private mutating func noteLead() {
-    guard let common = commonOrigin(near: clock.latest)?.origin else { return }
-    let isAhead = clock.origin > common &+ Int64(clamping: clock.skew)
-    let before = watch.lead
-    watch.lead = isAhead ? UInt64(clock.latest &- common) : 0
-    watch.isCompared = true
-    if !isAhead, !clock.isInQuestion, watch.dateBackBy == nil { watch.forgetReplaced() }
-    if watch.lead > before &+ clock.skew { watch.keepNext = 0 }
-  }
-
-  /// Schedules requests for the neighbours' clocks.
-  private mutating func askClocks(now: Instant) {
-    keepRightDate(now: now)
-    (watch.isContradicted, watch.isCompared) = (false, false)
-    for slot in 0..<links.count where links[slot].peer != 0 {
-      links[slot].clock = nil
-      askSummary(slot, at: now)
-    }
-  }
-}
-
-// Tuples with timestamps too far ahead.
-extension TupleMap {
   /// Counts a tuple that is refused for its timestamp, and records its writer, whose clock may be wrong.
   mutating func refuseClock(of record: TupleRecord, now: Instant, counters: inout Counters) {
     counters.tuplesRefusedClock &+= 1
-    watch.noteRefused(record.writer, lead: record.clock.milliseconds &- clock.milliseconds(now), now: now)
-    for slot in 0..<links.count
-    where links[slot].peer != 0 && links[slot].clock == nil && !links[slot].hasAskedClock {
-      askSummary(slot, at: now)
-    }
+    clockNotices.didRefuse(
+      record.writer, lead: record.clock.milliseconds &- clock.milliseconds(now), now: now)
+    for slot in neighbourClocks.slots where neighbourClocks.isUnasked(slot) { askSummary(slot, at: now) }
+  }
+
+  /// Gives the due notices about clocks.
+  mutating func tellClocks(_ members: borrowing MemberTable, now: Instant, into effects: inout Effects) {
+    guard now >= clockNotices.deadline else { return }
+    writers.fill(members)
+    clockNotices.report(clock, neighbourClocks, links, writers, members, own: identity, into: &effects)
+  }
+
+  /// Continues at a time that a store kept.
+  mutating func resumeClock(at milliseconds: UInt64, now: Instant) {
+    if !ablations.contains(.storeTime) { clock.resume(at: milliseconds, now: now) }
   }
 }
 
@@ -129,56 +43,28 @@ extension TupleMap {
   mutating func settleClock(
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
-    let step = clock.origin &- watch.origin
-    watch.origin = clock.origin
-    if watch.lead > 0, step > Int64(clamping: clock.skew) {
-      moveRefused(by: UInt64(step), now: now, into: &changes)
-    }
-    if (clock.told &- watch.told).magnitude > clock.skew {
+    if let step = watch.takeJump(clock) { moveRefused(by: step, now: now, into: &changes) }
+    if watch.takeSetting(clock, now: now) {
       // Neighbours on the same machine have other clocks by now, too.
-      askClocks(now: now)
-      (watch.told, watch.objectionsUntil) = (clock.told, .never)
-      watch.forgetRefused()
+      neighbourClocks.forget()
+      for slot in neighbourClocks.slots { askSummary(slot, at: now) }
+      clockNotices.forgetRefused()
     }
-    followStores(up, now: now)
+    if let time = neighbourClocks.timeOfStores(up, clock, now: now) { resumeClock(at: time, now: now) }
     if ablations.contains(.storeTime) { dateStoreAnew(now: now) }
-    if clock.isInQuestion, isRightlySetBack(up: up, now: now) {
-      // Use the lead over the neighbours' clocks, since this step back may be one of several.
-      beginAnew(lead: watch.lead > 0 ? watch.lead : clock.setBack, now: now)
+    if clock.isInQuestion, watch.isRightlySetBack(clock, neighbourClocks, up: up, now: now) {
+      watch.follow(&clock, neighbourClocks, now: now)
+      marks.restart(own: identity)
+      removals.forgetEviction()
+      dates.distrustFuture(of: clock, now)
     }
     dateBack(up: up, now: now, counters: &counters, into: &changes)
   }
 
-  /// Adopts the driver's time of day, and schedules the backdating of tuples of the future.
-  private mutating func beginAnew(lead: UInt64, now: Instant) {
-    (watch.dateBackBy, watch.objectionsUntil) = (lead, .never)
-    marks.restart(own: identity)
-    removals.evictedMinute = 0
-    clock.follow(now)
-    dates.distrustFuture(of: clock, now)
-    noteLead()
-  }
-
-  /// Whether the neighbours' clocks confirm the step back, or none replies in time. A node without neighbours
-  /// waits for the first.
-  private mutating func isRightlySetBack(up: SlotSet, now: Instant) -> Bool {
-    guard !clock.isBeyondReason(now) else { return true }
-    guard !up.isEmpty else {
-      watch.objectionsUntil = .never
-      return false
-    }
-    guard !watch.isContradicted else { return false }
-    guard !clock.isResumed || isStoreOutvoted(up) else {
-      watch.objectionsUntil = .never
-      return false
-    }
-    if watch.objectionsUntil == .never { watch.objectionsUntil = now + ClockWatch.objectionTime }
-    let isLate = now >= watch.objectionsUntil
-    guard let common = commonOrigin(least: isLate ? 1 : 2)?.origin else { return isLate }
-    watch.isContradicted = (clock.told &- common).magnitude > (clock.origin &- common).magnitude
-    // These neighbours may leave, and the next ones need time to object as well.
-    if watch.isContradicted { watch.objectionsUntil = .never }
-    return !watch.isContradicted
+  /// Redates versions of the future ten seconds after the start, as if they were written then; for an ablation.
+  private mutating func dateStoreAnew(now: Instant) {
+    guard let joined = marks.joinedAt, !clock.isInQuestion else { return }
+    if (10_000_000_000...20_000_000_000).contains(now.since(joined)) { watch.dateBackToPresent() }
   }
 
   /// Backdates all tuples that are further ahead than others accept, as if the clock had been correct.
@@ -186,7 +72,7 @@ extension TupleMap {
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
     guard let lead = watch.dateBackBy else { return }
-    let common = commonOrigin().map { HybridClock.milliseconds($0.origin, now) } ?? 0
+    let common = neighbourClocks.commonOrigin(clock).map { HybridClock.milliseconds($0.origin, now) } ?? 0
     let latest = max(clock.milliseconds(now), common) &+ clock.skew
     for place in 0..<table.placesUsed where !table[place].isFree {
       let date = TupleClock(bits: table[place].clock).milliseconds
@@ -204,8 +90,7 @@ extension TupleMap {
       guard move(place, to: reading, now: now, into: &changes) else { return }
       counters.tuplesRefusedClock &+= 1
     }
-    watch.dateBackBy = nil
-    watch.forgetReplaced()
+    watch.didDateBack()
     askOthers(except: nil, up: up, now: now)
   }
 
@@ -303,11 +188,10 @@ extension TupleMap {
       let record = table.record(place)
       guard lead(of: record, at: place, now: now) > 0 else { continue }
       guard changes.hasRoom(for: record.key.count + record.value.count) else {
-        watch.keepNext = place
-        return
+        return watch.continueKeeping(at: place)
       }
       append(record, nil, at: place, now: now, to: &changes)
     }
-    watch.keepNext = nil
+    watch.continueKeeping(at: nil)
   }
 }

@@ -33,18 +33,12 @@ extension TupleMap {
 
   /// The history to keep for the next run.
   var history: TupleHistory {
+    // Without the clock's lead: the next run would not know for how long it was away.
     var history = TupleHistory(
-      sharedAt: rightDate(of: dates.stored.at), sharedSince: rightDate(of: dates.stored.since),
+      sharedAt: watch.rightDate(of: dates.stored.at), sharedSince: watch.rightDate(of: dates.stored.since),
       doubt: max(marks.doubt, marks.nextDoubt))
     history.isProven = !dates.hasReleasedStore
     return history
-  }
-
-  /// Returns a reading of this node's clock minus its lead over the neighbours' clocks. Otherwise the next
-  /// run would not know for how long it was away.
-  private func rightDate(of reading: TupleClock) -> TupleClock {
-    guard watch.lead > 0, reading.milliseconds > watch.rightUntil else { return reading }
-    return TupleClock(milliseconds: reading.milliseconds - min(reading.milliseconds, watch.lead))
   }
 
   /// Continues the history of an earlier run.
@@ -95,10 +89,10 @@ extension TupleMap {
   mutating func didAgree(with theirs: TupleSummary, now: Instant) {
     let before = dates.sharedAt
     if clock.accepts(theirs.sharedAt, now) { dates.inherit(from: theirs) }
-    if session.isYielding, dates.sharedAt != before {
+    if comparison.terms.isYielding, dates.sharedAt != before {
       // Whether to yield was decided by a history that this one replaces.
-      askSummary(session.slot, at: now)
-      endSession()
+      askSummary(comparison.terms.slot, at: now)
+      comparison.end(&sketch)
     }
     guard writers.isInTouch else { return }
     dates.didAgree(at: clock.reading(now))

@@ -21,25 +21,25 @@ extension TupleMap {
 
   /// Forgets old tuples that the neighbour lacks: they must have been removed.
   mutating func yieldDifferences(now: Instant, counters: inout Counters, into changes: inout ChangeBuffer) {
-    guard session.phase == .exchanging, session.isYielding, !session.hasYielded else { return }
-    for index in 0..<decoder.count where !decoder.isTheirs(index) {
-      guard let place = table.find(hash: decoder.item(index)), table[place].clock <= dates.sharedAt.bits
-      else {
+    guard comparison.mustYieldDifferences else { return }
+    for index in 0..<comparison.differences {
+      let (hash, isTheirs) = comparison.difference(index)
+      guard !isTheirs, let place = table.find(hash: hash), table[place].clock <= dates.sharedAt.bits else {
         continue
       }
       guard giveUp(at: place, now: now, counters: &counters, into: &changes) else { return }
     }
-    session.hasYielded = true
+    comparison.didYield()
   }
 
   /// Removes all that was known to others when this node was last in touch: it is about to be received again.
   mutating func yieldAll(now: Instant, counters: inout Counters, into changes: inout ChangeBuffer) {
-    guard session.yieldsAll else { return }
+    guard comparison.mustYieldAll else { return }
     for place in 0..<table.placesUsed where !table[place].isFree && table[place].clock <= dates.sharedAt.bits
     {
       guard giveUp(at: place, now: now, counters: &counters, into: &changes) else { return }
     }
-    session.yieldsAll = false
+    comparison.didYield()
   }
 
   /// Forgets a tuple that others have removed, and returns whether there was room for the changes.

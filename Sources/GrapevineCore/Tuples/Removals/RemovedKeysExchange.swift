@@ -86,7 +86,7 @@ extension RemovedKeysExchange {
     guard now >= deadline else { return }
     deadline = .never
     attempts.fail()
-    guard attempts.count <= TupleMap.attemptLimit else { return end() }
+    guard attempts.count <= TupleComparison.attemptLimit else { return end() }
     while let part = unanswered.takeFirst() { unasked.insert(part) }
   }
 

@@ -1,65 +1,7 @@
 // Keeps removed tuples removed after their tombstones are released, and lets tombstones make room.
 //
-//   REMOVAL_SUMMARY   0x5b  flags(1)  checksum(4)  minute(v)        before a SUMMARY, unless all three are 0
-//
 // A member that is offered an old version of a removed key makes the tombstone anew, and comparisons spread that. One that
 // has such a version, and learns of the removal, drops it.
-
-/// What a member says about removals with each summary.
-struct RemovalSummary: BitwiseCopyable, Equatable {
-  /// Whether it goes by the rules of `TupleMap+Yielding.swift`.
-  var yields: Bool = false
-  /// The checksum of its removed keys.
-  var sum: UInt32 = 0
-  /// The minute since 1970 before which tombstones have made room.
-  var evictedMinute: UInt64 = 0
-
-  static var lengthLimit: Int { 1 + 1 + 4 + 5 }
-
-  func write(to writer: inout Writer) {
-    guard self != RemovalSummary() else { return }
-    writer.write(MessageKind.removalSummary)
-    writer.write(UInt8(yields ? 1 : 0))
-    writer.write(sum)
-    writer.writeVariable(evictedMinute)
-  }
-}
-
-extension RemovalSummary {
-  init(from cursor: inout Cursor) throws(DecodeError) {
-    yields = try cursor.read(UInt8.self) & 1 != 0
-    sum = try cursor.read(UInt32.self)
-    evictedMinute = try cursor.readVariable(in: 0...TupleClock.lastMillisecond / TupleMap.markMilliseconds)
-  }
-}
-
-/// The state of removals beyond their tombstones.
-struct TupleRemovalState: ~Copyable {
-  var keys: RemovedKeys
-  var exchange: RemovedKeysExchange
-  /// The minute before which tombstones have made room, here or at another member.
-  var evictedMinute: UInt64 = 0
-  /// The index at which the check of the own tuples against new removed keys continues; nil while there is none.
-  fileprivate var checkNext: Int?
-  /// For each entry of the table, the weight of the tuples that it has replaced and that would outlive it; 0 for none.
-  fileprivate let weights: FixedTable<UInt8>
-
-  /// - Parameter links: 0 for a map that keeps no removed keys.
-  init(capacity: Int, links: Int) {
-    keys = RemovedKeys(isEnabled: links > 0)
-    exchange = RemovedKeysExchange(links: links)
-    weights = FixedTable(count: capacity)
-  }
-
-  /// Whether removed keys are being fetched, or the own tuples are still to be checked against them.
-  var isBusy: Bool { exchange.source != nil || checkNext != nil }
-
-  var deadline: Instant { exchange.source == nil && checkNext != nil ? Instant() : exchange.deadline }
-
-  static func bytes(capacity: Int, links: Int) -> Int {
-    RemovedKeys.bytes + RemovedKeysExchange.bytes(links: links) + capacity
-  }
-}
 
 extension TupleRecord {
   /// The writer of a tombstone that was made anew. It beats all versions of its date.
@@ -108,43 +50,9 @@ extension TupleMap {
     return true
   }
 
-  /// Forgets the removal of a key that is dated in the future: it would end this tuple when its time has come.
-  @inline(__always)
-  mutating func dismissFutureRemoval(of record: TupleRecord, now: Instant) {
-    guard let date = removals.keys.removal(of: record.key, after: record.clock), !clock.accepts(date, now)
-    else { return }
-    removals.keys.remove(record.key)
-  }
-
-  /// Returns the weight of a version that replaces the one at an index; nil when the weight stays.
-  @inline(__always)
-  func weight(of record: TupleRecord, replacing old: Int?) -> UInt8? {
-    guard let old else { return record.traits.contains(.tombstone) ? 1 : 0 }
-    guard !record.traits.isDisjoint(with: .shared), record.version != table[old].version else { return nil }
-    let traits = table.traits(old)
-    let endsLater = traits.contains(.timed) && table.expiresAt(old) <= record.expiresAt
-    let endsWithIt =
-      traits.intersection(record.traits).contains(.ephemeral) && table[old].writer == record.writer
-    guard !endsLater, !endsWithIt, !traits.contains(.tombstone) || record.traits.contains(.tombstone) else {
-      return nil
-    }
-    let life =
-      record.clock.milliseconds - min(record.clock.milliseconds, table[old].version.clock.milliseconds)
-    return max(removals.weights[old], RemovedKey.weight(milliseconds: life))
-  }
-
-  @inline(__always)
-  func setWeight(_ weight: UInt8?, at place: Int) {
-    // Pages of zeros that are only read need no memory.
-    if let weight, removals.weights[place] != weight { removals.weights[place] = weight }
-  }
-
-  /// Releases a tombstone. A tuple that has merely ended leaves nothing, since every member ends it too.
+  /// Releases a tombstone.
   mutating func release(_ place: Int, into changes: inout ChangeBuffer) {
-    if removals.weights[place] > 0, ablations.isDisjoint(with: [.removedKeys, .tombstones]) {
-      removals.keys.insert(
-        RemovedKey(key: table.key(place), weight: removals.weights[place], date: table[place].version.clock))
-    }
+    if ablations.isDisjoint(with: [.removedKeys, .tombstones]) { removals.keepKey(at: place, in: table) }
     forget(place, into: &changes)
   }
 
@@ -156,17 +64,12 @@ extension TupleMap {
 
   private mutating func evict(before minute: UInt64) {
     // Released members would keep the tombstones, and never have the same map as others.
-    guard minute > removals.evictedMinute, !hasReleasedMembers else { return }
-    (removals.evictedMinute, dropNext) = (minute, 0)
+    if !hasReleasedMembers, removals.evict(before: minute) { dropNext = 0 }
   }
 }
 
 // Neighbours.
 extension TupleMap {
-  /// The time before a neighbour is asked for its removed keys again. Chosen here: they differ for a moment whenever tombstones
-  /// are released, and one member that has an entry is enough.
-  private static var exchangeInterval: Nanoseconds { 600_000_000_000 }
-
   var removalSummary: RemovalSummary {
     RemovalSummary(
       yields: dates.hasReleasedStore, sum: removals.keys.sum, evictedMinute: removals.evictedMinute)
@@ -179,17 +82,8 @@ extension TupleMap {
     throws(DecodeError) -> Bool
   {
     guard links[slot].provesRemovals else { throw .unknownKind }
-    switch kind {
-    case MessageKind.removalSummary: links[slot].removals = try RemovalSummary(from: &cursor)
-    case MessageKind.removedWanted: try removals.exchange.onQuestion(&cursor, from: slot)
-    default:
-      let before = removals.keys.sum
-      defer { if removals.keys.sum != before { removals.checkNext = 0 } }
-      try removals.exchange.onPart(
-        &cursor, from: slot, into: &removals.keys,
-        latest: TupleClock(milliseconds: clock.milliseconds(now) &+ clock.skew),
-        timeout: links[slot].answerTime, now: now)
-    }
+    let latest = TupleClock(milliseconds: clock.milliseconds(now) &+ clock.skew)
+    try removals.receive(kind, &cursor, from: slot, latest: latest, timeout: links[slot].answerTime, now: now)
     return kind == MessageKind.removed
   }
 
@@ -197,35 +91,26 @@ extension TupleMap {
   mutating func advanceRemovals(
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
-    removals.exchange.advance(now: now)
-    guard removals.exchange.source == nil, let start = removals.checkNext else { return }
+    guard let start = removals.advance(now: now) else { return }
     let (end, before) = (min(start + Self.slice, table.placesUsed), table.count)
     defer { if table.count != before { askOthers(except: nil, up: up, now: now) } }
     for place in start..<end where !table[place].isFree {
       guard let tombstone = proof(against: table.record(place), now: now) else { continue }
       guard take(tombstone, isProof: true, now: now, counters: &counters, into: &changes) != .deferred else {
-        removals.checkNext = place
-        return
+        return removals.continueCheck(at: place)
       }
       // The others have released it, and may refuse it.
       if changes.hasRoom(for: table[place].keyLength) { forget(place, into: &changes) }
     }
-    removals.checkNext = end < table.placesUsed ? end : nil
+    removals.continueCheck(at: end < table.placesUsed ? end : nil)
   }
 
   /// Acts on what came before a neighbour's summary, and returns it.
   mutating func takeRemovalSummary(from slot: Int, now: Instant) -> RemovalSummary {
-    let theirs = links[slot].removals
-    links[slot].removals = RemovalSummary()
+    let theirs = removals.takeSummary(from: slot, now: now)
     // A later minute comes from a clock that is ahead.
     let settled = (settledMilliseconds(now) &+ clock.skew) / Self.markMilliseconds
     if theirs.evictedMinute <= settled { evict(before: theirs.evictedMinute) }
-    if theirs.sum != 0, theirs.sum != removals.keys.sum, removals.exchange.source == nil,
-      now >= links[slot].exchangeAt
-    {
-      links[slot].exchangeAt = now + Self.exchangeInterval
-      removals.exchange.begin(with: slot)
-    }
     return theirs
   }
 }
@@ -238,12 +123,8 @@ extension Node {
   package var removedKeys: [RemovedKeysPage] { tuples.removals.keys.all }
 
   /// Returns the removed keys that have changed since the last call. A store writes them with that step's changes.
-  package mutating func takeRemovedKeys() -> [RemovedKeysPage] { tuples.removals.keys.takeChanged() }
+  package mutating func takeRemovedKeys() -> [RemovedKeysPage] { tuples.removals.takeChanged() }
 
   /// Restores the removed keys of a store, before joining.
-  package mutating func recall(_ pages: [RemovedKeysPage]) {
-    for page in pages { tuples.removals.keys.recall(page) }
-    // The earlier run may have ended before it had checked its tuples.
-    if !pages.isEmpty { tuples.removals.checkNext = 0 }
-  }
+  package mutating func recall(_ pages: [RemovedKeysPage]) { tuples.removals.recall(pages) }
 }

@@ -38,13 +38,7 @@ extension TupleReplica {
     defer { map.news.unneeded = .all }
     // A new comparison must include all present versions. Comparisons in progress restart.
     if kind == MessageKind.symbolsWanted, !comparers.contains(slot) { map.sketch.thaw() }
-    let session = map.session.number
     _ = try map.onLinkMessage(kind, from: slot, &cursor, now: now, counters: &counters, into: &changes)
-    if map.session.phase == .comparing, map.session.number != session {
-      map.sketch.thaw()
-      map.sketch.freeze()
-      map.session.ownVersion = map.sketch.version
-    }
     if kind == MessageKind.symbolsWanted {
       comparers.insert(slot)
     } else if kind != MessageKind.symbols, kind != MessageKind.part {
@@ -81,14 +75,14 @@ extension TupleReplica {
   mutating func didCompare(_ slot: Int, now: Instant) {
     guard comparers.contains(slot) else { return }
     comparers.remove(slot)
-    if comparers.isEmpty { map.hold.cutShort(now: now) }
+    if comparers.isEmpty { map.sketch.cutHoldShort(now: now) }
   }
 
   private mutating func settleReceived(_ slot: Int, now: Instant) {
     settleOverrun()
-    guard map.news.hasLost || map.parts.hasLost else { return }
+    guard map.news.hasLost || map.incoming.hasLost else { return }
     map.news.hasLost = false
-    map.parts.hasLost = false
+    map.incoming.didReportLoss()
     map.askSummary(slot, at: now + Self.gatherTime)
   }
 }

@@ -37,7 +37,7 @@ extension TupleReplica {
   private mutating func askNeighbours(now: Instant) {
     guard now >= askAt, !replicas.isEmpty else { return }
     // Neighbours need not send tuples that another one is already sending.
-    let isTaking = map.session.phase != .idle || map.source.isActive(now: now)
+    let isTaking = !map.comparison.isIdle || map.streams.isReceiving(now: now)
     guard !isTaking || now >= askBy else {
       askAt = now + map.jittered(Self.gatherTime)
       return
