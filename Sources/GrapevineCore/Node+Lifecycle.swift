@@ -3,7 +3,7 @@
 extension Node {
   /// Time after joining in which messages that were forgotten everywhere are history, not losses. Chosen
   /// here.
-  private static var newcomerPeriod: Nanoseconds { 5_000_000_000 }
+  static var newcomerPeriod: Nanoseconds { 5_000_000_000 }
 
   /// Joins the cluster through whichever of `contacts` answers first; with none, founds one.
   ///

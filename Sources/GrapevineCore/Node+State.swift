@@ -110,6 +110,7 @@ extension Node {
     } else if lifecycle == .connected {
       // The user wants the member there, also when a remembered one had the address.
       if links.areContactsRemembered { links.contacts.removeAll { $0 == contact } }
+      meeting.ask(contact)
       overlay.algorithm.meet(contact, &links, now: now)
     }
   }

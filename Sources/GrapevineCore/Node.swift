@@ -78,6 +78,7 @@ public struct Node: ~Copyable {
   var compression: LinkCompression
   var strangers = KnownStrangers()
   var slowReports: SlowMembers = SlowMembers()
+  var meeting: Meeting = Meeting()
   var limits: SendingLimits
   var phaseDeadline = Instant.never
   var handover = HandoverTimer()
@@ -166,8 +167,11 @@ extension Node {
       for slot in changes.up {
         broadcasts.linkUp(slot, links, now: now)
         lane.linkUp(slot, links, isFirst: lifecycle == .joining, now: now)
-        if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
-        if lifecycle == .leaving, lane.links.contains(slot) { lane.broadcasts.handOver(to: slot, now: now) }
+        if lifecycle == .leaving { broadcasts.handOver(to: slot, since: handover.recentSince) }
+        if lifecycle == .leaving, lane.links.contains(slot) {
+          lane.broadcasts.handOver(to: slot, since: handover.recentSince)
+        }
+        announceMeeting(on: slot, now: now)
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
@@ -268,6 +272,7 @@ extension Node {
     case SystemMessage.calls: onCall(payload, run, age: age, now: now, into: &effects)
     case SystemMessage.forget: onForget(payload, now: now, into: &effects)
     case SystemMessage.shared: lane.sharing.didHear(age: age, now: now)
+    case SystemMessage.met: onMet(age: age, now: now)
     case SystemMessage.slow: onSlow(payload, age: age, now: now, into: &effects)
     default:
       tuples.writers.fill(membership.table)

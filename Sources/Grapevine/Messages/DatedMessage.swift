@@ -23,6 +23,7 @@ extension DatedMessage {
   }
 
   /// Whether it was sent before this member first joined the cluster. With a data directory that is the first run.
+  /// When `grapevine join` makes two clusters one, the earlier messages of each are history in the other.
   public var isHistory: Bool { traits.contains(.history) }
 
   /// Whether the application may have received it already. That happens when an earlier run with the same

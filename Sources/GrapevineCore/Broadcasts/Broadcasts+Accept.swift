@@ -44,7 +44,7 @@ struct GossipRun: ~Copyable {
   /// Whether it is a message that passes by others.
   let isUrgent: Bool
   /// When the messages were sent, and whether they are history.
-  let arrival: Arrival
+  var arrival: Arrival
 
   @inline(__always)
   init(

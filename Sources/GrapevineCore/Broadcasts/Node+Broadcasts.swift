@@ -14,6 +14,9 @@ extension Node {
       return try broadcasts.skip(header, from: slot, payloads: &cursor, links, now: now, counters: &counters)
     }
     defer { broadcasts.settle(run, links, now: now) }
+    if prefix.age > 0, meeting.isHistory(of: header.origin, age: run.arrival.sentAt.age(at: now), now: now) {
+      run.arrival.traits.insert(.history)
+    }
     while run.sequence <= run.last {
       let payload = try cursor.readBytes(try cursor.readVariable())
       if broadcasts.isNew(payload, run, links, now: now, counters: &counters) {
@@ -72,9 +75,11 @@ extension Node {
     let isNewcomer = now < newcomerUntil && !broadcasts.past.isReturning
     var position = 0
     while position < broadcasts.streams.incompleteCount {
-      guard let lost = broadcasts.repair(&position, isNewcomer: isNewcomer, links, now: now) else { continue }
+      let origin = broadcasts.streams[Int(broadcasts.streams.incomplete[position])].origin
+      let isNew = isNewcomer || meeting.isNewcomer(to: origin, now: now)
+      guard let lost = broadcasts.repair(&position, isNewcomer: isNew, links, now: now) else { continue }
       if !lost.isHistory, lost.missing > 0 {
-        let (origin, range) = (MemberID(broadcasts.streams[lost.place].origin), lost.range)
+        let (origin, range) = (MemberID(origin), lost.range)
         counters.messagesLost &+= lost.missing
         effects.events.append(
           .gap(origin: origin, first: range.lowerBound, last: range.upperBound, missing: lost.missing))

@@ -12,7 +12,7 @@ public struct DeliveryTraits: OptionSet, Sendable, BitwiseCopyable {
   public static let tagged = DeliveryTraits(rawValue: 1)
   /// The payload lies outside of the buffer.
   public static let large = DeliveryTraits(rawValue: 2)
-  /// It was sent before this member first joined.
+  /// It was sent before this member first joined, or in another cluster before the two became one.
   public static let history = DeliveryTraits(rawValue: 4)
   /// The application may have received it in an earlier run, which was killed before it could record that.
   public static let repeated = DeliveryTraits(rawValue: 8)

@@ -1,0 +1,86 @@
+// Clusters that an operator makes one.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct MeetingTests {
+  private let world = World()
+
+  /// Starts a cluster whose members deliver no history.
+  private func cluster(_ numbers: ClosedRange<Int>) throws -> [Member] {
+    var configuration = World.tuples
+    configuration.deliversHistory = false
+    let members = try numbers.map { number in
+      let member = try world.add(number, configuration: configuration)
+      world.join(member, number == numbers.lowerBound ? [] : [World.endpoint(numbers.lowerBound)])
+      return member
+    }
+    world.run(20_000)
+    return members
+  }
+
+  private func join(_ member: Member, to contact: Member) {
+    member.node.meet(contact.endpoint, now: world.now)
+    world.settle(member)
+  }
+
+  @Test(arguments: [(1, 64), (1, 1_500), (1, 20_000), (300, 64), (300, 1_500)] as [(UInt64, Int)])
+  func `what another cluster has sent before the two met is history`(milliseconds: UInt64, length: Int) throws
+  {
+    world.latency = milliseconds * 1_000_000
+    let (ours, theirs) = (try cluster(1...3), try cluster(11...13))
+    let texts = ["o", "t", "n"].map { String(repeating: $0, count: length) }
+    try world.broadcast(bytes: Array(texts[0].utf8), from: ours[2])
+    try world.broadcast(bytes: Array(texts[1].utf8), from: theirs[2])
+    world.run(20_000)
+    join(theirs[0], to: ours[0])
+    world.run(30_000)
+    try world.broadcast(bytes: Array(texts[2].utf8), from: theirs[2])
+    world.run(20_000)
+    #expect(ours[...1].allSatisfy { $0.texts == [texts[0], texts[2]] })
+    #expect(theirs[...1].allSatisfy { $0.texts == [texts[1], texts[2]] })
+    #expect(world.members.allSatisfy { $0.counters.messagesUnwanted == 1 && $0.gaps.isEmpty })
+  }
+
+  @Test func `messages that have left the other cluster's logs are no gap`() throws {
+    let (ours, theirs) = (try cluster(1...3), try cluster(11...13))
+    for _ in 0..<3_000 {
+      try world.broadcast("old", from: theirs[2])
+      world.run(2)
+    }
+    world.run(5_000)
+    join(theirs[0], to: ours[0])
+    world.run(30_000)
+    try world.broadcast("new", from: theirs[2])
+    world.run(5_000)
+    #expect(ours.allSatisfy { $0.texts == ["new"] && $0.gaps.isEmpty })
+  }
+
+  @Test func `a late message of the own cluster is no history`() throws {
+    let (ours, theirs) = (try cluster(1...3), try cluster(11...13))
+    world.isLost = { $0.source == ours[2].endpoint }
+    try world.broadcast("late", from: ours[2])
+    world.run(500)
+    join(theirs[0], to: ours[0])
+    world.run(500)
+    world.isLost = { _ in false }
+    world.run(20_000)
+    #expect(ours[...1].allSatisfy { $0.texts == ["late"] })
+  }
+
+  @Test func `a join that heals a partition makes no history`() throws {
+    let members = try cluster(1...3)
+    world.isLost = { ($0.source == members[0].endpoint) != ($0.destination == members[0].endpoint) }
+    world.run(60_000)
+    let newcomer = try world.add(4, configuration: members[0].node.configuration)
+    world.join(newcomer, [members[1].endpoint])
+    world.run(5_000)
+    try world.broadcast("apart", from: newcomer)
+    world.run(5_000)
+    world.isLost = { _ in false }
+    join(members[0], to: members[1])
+    world.run(20_000)
+    #expect(members[0].texts == ["apart"])
+  }
+}
