@@ -169,8 +169,8 @@ extension Node {
   /// Neighbours that leave too may disconnect before they have forwarded a message, and a full member drops its youngest
   /// neighbours for newcomers. Then another neighbour is looked for.
   private func isInherited(now: Instant) -> Bool {
-    guard !heirs.isEmpty || mayHaveOthers(now: now) else { return isLaneHandedOver(heirs: nil, now: now) }
-    return broadcasts.isInherited(by: heirs, now: now) && isLaneHandedOver(heirs: heirs, now: now)
+    guard !heirs.isEmpty || mayHaveOthers(now: now) else { return isLaneHandedOver(heirs: nil) }
+    return broadcasts.isInherited(by: heirs, since: handover.recentSince) && isLaneHandedOver(heirs: heirs)
   }
 
   /// The links to members that stay.

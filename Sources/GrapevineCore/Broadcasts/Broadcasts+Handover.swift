@@ -5,10 +5,6 @@
 // until one that stays has the latest messages, its own and those of others.
 
 extension Broadcasts {
-  /// The time for which a member answers for messages that others may not have yet. Chosen here: longer than leaving lasts
-  /// by default.
-  static var handoverPeriod: Nanoseconds { 5_000_000_000 }
-
   /// Messages of a stream that a new neighbour gets unasked. Chosen here: it requests any others.
   private static var handoverCount: UInt64 { 8 }
 
@@ -27,16 +23,16 @@ extension Broadcasts {
   }
 
   /// Whether neighbours that stay have received the latest messages of this node and of others.
-  func isInherited(by heirs: SlotSet, now: Instant) -> Bool {
+  func isInherited(by heirs: SlotSet, since: Instant) -> Bool {
     (0..<streams.placesUsed).allSatisfy { place in
       let floor = streams[place].floor
-      return !isRecent(place, now: now) || heirs.contains { streams[place, on: $0].floor >= floor }
+      return !isActive(place, since: since) || heirs.contains { streams[place, on: $0].floor >= floor }
     }
   }
 
   /// Sends a new neighbour the latest messages at once: it may close the link again before it has requested them.
-  func handOver(to slot: Int, now: Instant) {
-    for place in 0..<streams.placesUsed where isRecent(place, now: now) {
+  func handOver(to slot: Int, since: Instant) {
+    for place in 0..<streams.placesUsed where isActive(place, since: since) {
       let last = streams[place].floor
       let first = max(streams[place].evictedHigh &+ 1, last &- min(last, Self.handoverCount) &+ 1)
       guard first <= last else { continue }
@@ -44,10 +40,10 @@ extension Broadcasts {
     }
   }
 
-  /// Whether others may lack messages of a stream that this node has.
-  func isRecent(_ place: Int, now: Instant) -> Bool {
+  /// Whether a stream has had reliable messages since a time, which others may lack.
+  func isActive(_ place: Int, since: Instant) -> Bool {
     let lastActive = place == 0 ? pace.lastMessage : streams[place].lastActive
     return streams[place].level == .reliable && streams[place].logged > 0
-      && now < lastActive + Self.handoverPeriod
+      && lastActive >= since
   }
 }

@@ -35,13 +35,13 @@ extension Node {
     guard mayHaveOthers(now: now) || counts.failed > 0 || broadcasts.hasHadNeighbours else { return }
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
     let heirs = counts.alive > 0 ? heirs : nil
-    let recent = Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, Broadcasts.handoverPeriod))
+    let recent = handover.recentSince
     let large = transfers.unsafe(heirs: heirs, confirmedSince: recent)
       .filter { !broadcasts.isConfirmedInSlices($0, by: heirs ?? links.up, links) }
     var notice = Notice(.messagesNotHandedOver)
     notice.count =
       unsentMessages + large.count
-      + broadcasts.unsafeCount(heirs: heirs, up: links.up, besides: large, now: now)
+      + broadcasts.unsafeCount(heirs: heirs, up: links.up, besides: large, since: recent, now: now)
     if notice.count != 0 { effects.add(notice) }
   }
 }
@@ -60,7 +60,9 @@ extension Broadcasts {
   /// Counts the application's messages that no neighbour has confirmed, and the recent ones that no heir has.
   ///
   /// - Parameter counted: Numbers of our own messages to omit.
-  fileprivate func unsafeCount(heirs: SlotSet?, up: SlotSet, besides counted: [UInt64], now: Instant) -> Int {
+  fileprivate func unsafeCount(
+    heirs: SlotSet?, up: SlotSet, besides counted: [UInt64], since: Instant, now: Instant
+  ) -> Int {
     let confirmed = up.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].floor) }
     // Without neighbours, the log has dropped messages that nobody received.
     let dropped = Int(clamping: streams[0].evictedHigh - min(confirmed, streams[0].evictedHigh))
@@ -69,8 +71,8 @@ extension Broadcasts {
         let (place, sequence) = (Int(log[index].stream), log[index].sequence)
         guard isFromApplication(index), place != 0 || !counted.contains(sequence) else { return false }
         guard place != 0 || sequence <= confirmed else { return true }
-        let isNew = log[index].sentAt.age(at: now) < Self.handoverPeriod
-        guard let heirs, isNew, isRecent(place, now: now) else { return false }
+        let isNew = log[index].sentAt.age(at: now) < now.since(since)
+        guard let heirs, isNew, isActive(place, since: since) else { return false }
         return !heirs.contains { streams[place, on: $0].floor >= sequence }
       }
   }

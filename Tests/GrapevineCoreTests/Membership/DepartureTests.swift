@@ -24,6 +24,19 @@ struct DepartureTests {
     #expect(losses(of: members[0]) == [2])
   }
 
+  @Test func `two that only reach each other report their messages, however long they have waited`() throws {
+    let world = World()
+    var configuration = World.listing()
+    configuration.leaveTimeout = .seconds(8)
+    configuration.membership?.probeInterval = .seconds(30)
+    let members = try world.cluster(3, configuration: configuration)
+    world.isLost = { [$0.source, $0.destination].contains(members[0].endpoint) }
+    try world.broadcast("line", from: members[1])
+    members[1...].forEach(world.leave)
+    world.run(20_000)
+    #expect(members[2].texts == ["line"] && members[1...].map(losses) == [[1], [1]])
+  }
+
   @Test("members that send and then leave together report no loss")
   func together() throws {
     let world = World()

@@ -147,9 +147,9 @@ extension Node {
   /// lanes are shared, it has none that must outlast this node.
   ///
   /// - Parameter heirs: The links to members that stay; nil when there is nobody.
-  func isLaneHandedOver(heirs: SlotSet?, now: Instant) -> Bool {
+  func isLaneHandedOver(heirs: SlotSet?) -> Bool {
     lane.sharing.isShared
       || lane.broadcasts.isHandedOver(to: lane.links)
-        && heirs.map { lane.broadcasts.isInherited(by: $0, now: now) } ?? true
+        && heirs.map { lane.broadcasts.isInherited(by: $0, since: handover.recentSince) } ?? true
   }
 }
