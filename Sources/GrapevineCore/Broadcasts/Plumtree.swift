@@ -13,6 +13,7 @@
 // - A new link beside a shaped tree begins lazy, so that repairs of the overlay cause no flood.
 // - An end that loses an eager link grafts a lazy one at once, before a message is missing.
 // - Far links that others stand in for are quiet: they announce messages and never become eager.
+// - A member leaves a parent that is a second behind its other neighbours, so a slow member becomes a leaf.
 // - Where messages get lost, the tree keeps spare links.
 // - Of messages that travel at the same time, only one prunes (`TreeShaper`).
 
@@ -282,6 +283,29 @@ extension Broadcasts {
     guard isShorter, tree.isEager(parent), !wasJustPruned else { return }
     tree.graft(slot)
     prune(parent, now: now)
+  }
+
+  /// Replaces the parents that still lack messages which lazy neighbours had announced at the last check. Such a parent is
+  /// slow, or behind a slow member. It brings a message often enough to escape the graft timeout.
+  mutating func leaveLateParents(_ links: borrowing Links, now: Instant) {
+    guard strategy == .plumtree else { return }
+    for position in 0..<streams.incompleteCount {
+      let place = Int(streams.incomplete[position])
+      let (announced, parent) = (streams[place].checkedHigh, Int(streams[place].parent))
+      streams[place].checkedHigh = streams[place].knownHigh
+      guard streams[place].floor < announced, tree.isEager(parent),
+        streams[place, on: parent].high < announced,
+        links[parent].peer != streams[place].origin
+      else { continue }
+      var ahead = links.up - tree.eager - far(links)
+      for slot in ahead where streams[place, on: slot].floor < announced || isSparing(slot, place, links) {
+        ahead.remove(slot)
+      }
+      guard let next = nearest(of: ahead) else { continue }
+      tree.graft(next)
+      prune(parent, now: now)
+      streams[place].parent = UInt8(truncatingIfNeeded: next)
+    }
   }
 
   /// Neighbours far away, where others are near.

@@ -41,6 +41,8 @@ struct Stream: BitwiseCopyable {
   var evictedHigh: UInt64 = 0
   /// Every neighbour has the messages up to this number.
   var heldThrough: UInt64 = 0
+  /// The value of `knownHigh` when lags were last checked.
+  var checkedHigh: UInt64 = 0
   /// The last number requested.
   var requestedThrough: UInt64 = 0
   /// Since when the first missing message is missing.

@@ -63,6 +63,30 @@ struct SlowMemberTests {
     #expect(members.allSatisfy { $0.gaps.isEmpty })
   }
 
+  @Test(arguments: [nil, .seconds(1)] as [Duration?])
+  func `a slow member in the middle of the tree becomes a leaf`(limit: Duration?) throws {
+    var configuration = World.tuples
+    (configuration.logBytes, configuration.sequenceWindow) = (1 << 18, 1_024)
+    configuration.slowMemberLimit = limit
+    let members = try world.cluster(16, configuration: configuration)
+    world.run(10_000)
+    for _ in 0..<3 { send(seconds: 1, among: members) }
+    let slow = try #require(members.dropFirst().max { $0.counters.copiesSent < $1.counters.copiesSent })
+    #expect(slow.counters.copiesSent >= 300)
+    slow.takesDeliveries = false
+    slow.effects.deliveries = DeliveryBuffer(messages: 2)
+    let order = members.filter { $0 !== slow } + [slow]
+    // The logs have room for all that it lacks.
+    #expect(send(seconds: 8, rate: 50, among: order) == 0)
+    for member in order.dropFirst() {
+      let place = try #require(member.node.broadcasts.streams.find(members[0].id.value, .reliable))
+      let parent = member.node.links[Int(member.node.broadcasts.streams[place].parent)].peer
+      #expect(parent != slow.id.value)
+    }
+    #expect(order.dropFirst().dropLast().allSatisfy { $0.deliveries.count == 700 })
+    #expect(Set(order.dropLast().flatMap(named).map { $0.split(separator: " ")[1] }) == ["\(slow.id.value)"])
+  }
+
   @Test(arguments: [2, 4])
   func `with a limit, senders leave it behind, and wait for it again once it keeps up`(count: Int) throws {
     let members = try line(count, limit: .seconds(1))

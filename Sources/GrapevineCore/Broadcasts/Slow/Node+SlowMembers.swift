@@ -67,6 +67,7 @@ extension Node {
   /// Checks the neighbours, and reports the slow ones.
   @inline(never)
   mutating func checkSlowNeighbours(now: Instant, into effects: inout Effects) {
+    broadcasts.leaveLateParents(links, now: now)
     broadcasts.checkLags(links, now: now)
     for slot in broadcasts.slowness.slow {
       let member = SlowMember(
