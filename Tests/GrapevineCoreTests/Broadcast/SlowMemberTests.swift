@@ -79,7 +79,8 @@ struct SlowMemberTests {
     // The logs have room for all that it lacks.
     #expect(send(seconds: 8, rate: 50, among: order) == 0)
     for member in order.dropFirst() {
-      let place = try #require(member.node.broadcasts.streams.find(members[0].id.value, .reliable))
+      let found = member.node.broadcasts.streams.find(members[0].id.value, .reliable)
+      let place = try #require(found)
       let parent = member.node.links[Int(member.node.broadcasts.streams[place].parent)].peer
       #expect(parent != slow.id.value)
     }
