@@ -24,7 +24,7 @@ struct TupleComparison: ~Copyable {
     var accepted: UInt64 = 0
   }
 
-  /// Why a comparison cannot go on as it is.
+  /// Why a comparison cannot continue as it is.
   enum Outcome {
     /// The neighbour does not answer.
     case silent
@@ -202,7 +202,7 @@ extension TupleComparison {
     return nil
   }
 
-  /// Prepares for symbols of a version of the neighbour's sketch, and returns whether the comparison goes on.
+  /// Prepares for symbols of a version of the neighbour's sketch, and returns whether the comparison continues.
   private mutating func follow(_ version: UInt32, _ own: borrowing Sketch) -> Bool {
     // When one of the maps has changed, earlier symbols are of no use.
     if progress.version != nil, progress.version != version || progress.ownVersion != own.version {
