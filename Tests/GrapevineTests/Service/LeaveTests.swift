@@ -27,11 +27,13 @@ struct LeaveTests {
   #if os(Linux)
     @Test func `a node that has left holds no descriptor`() async {
       await #expect(processExitsWith: .success) {
-        // Threads of the runtime read files of the kernel now and then.
+        // Threads of the runtime read files of the kernel now and then, and open a timerfd whenever they first need one. A node
+        // opens none.
         func descriptors() throws -> [String] {
           try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")
             .compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)") }
-            .filter { !$0.hasPrefix("/proc/") && !$0.hasPrefix("/sys/") }.sorted()
+            .filter { !$0.hasPrefix("/proc/") && !$0.hasPrefix("/sys/") && !$0.hasSuffix("[timerfd]") }
+            .sorted()
         }
         var configuration = GossipNode.Configuration(bind: "127.0.0.1:0")
         configuration.transport = .udpOrTCP
