@@ -219,6 +219,14 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 15 s, chosen here: two rounds of attempts at every contact.
   public var joinTimeout = Duration.seconds(15)
 
+  /// Whether a new cluster is ready only once every contact is one of its members.
+  ///
+  /// Then all machines can have the same contacts, and none begins a second, empty cluster while the first one is silent. Nodes
+  /// that meet a ready member, or have a store of the cluster's tuples, wait for no contact.
+  ///
+  /// Default: false, chosen here: programs of earlier releases start without all of their contacts.
+  public var waitsForContacts: Bool = false
+
   /// How long `leave` waits for neighbours to receive the messages that they lack.
   ///
   /// Unless a program sets it, it lasts six round trips at least, and begins anew whenever neighbours receive more, for up to

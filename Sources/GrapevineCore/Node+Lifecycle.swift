@@ -20,19 +20,29 @@ extension Node {
   public mutating func join(
     _ contacts: [Endpoint], areFollowed: Bool, now: Instant, into effects: inout Effects
   ) {
+    join(contacts, areFollowed: areFollowed, remembered: [], now: now, into: &effects)
+  }
+
+  /// - Parameter remembered: Addresses of the members of an earlier run.
+  mutating func join(
+    _ contacts: [Endpoint], areFollowed: Bool, remembered: [Endpoint], now: Instant,
+    into effects: inout Effects
+  ) {
     guard lifecycle == .initialized || lifecycle == .disconnected else { return }
-    let usable = contacts.filter(\.isUsable)
-    let isFounder = contacts.isEmpty && !areFollowed
-    links.setContacts(usable, areFollowed: areFollowed)
+    let isFounder = contacts.isEmpty && !areFollowed && remembered.isEmpty
+    links.contacts = Contacts()
+    links.contacts.name(contacts.filter(\.isUsable), areFollowed: areFollowed)
+    links.contacts.remember(remembered)
     (links.isOpen, links.isLeaving) = (true, false)
-    tuples.readiness = TupleReadiness()
+    tuples.beginReadiness(waitsForContacts: configuration.waitsForContacts)
+    roll = ContactRoll()
     overlay.algorithm.open(&links, now: now)
     membership.open(isFounder: isFounder, now: now)
     enter(.joining, into: &effects)
     phaseDeadline = now + configuration.joinTimeout.asNanoseconds
     if isFounder {
       becomeConnected(now: now, into: &effects)
-    } else if usable.isEmpty, !areFollowed {
+    } else if links.contacts.all.isEmpty, !areFollowed {
       // No contact can be asked, and the caller did not mean to found a cluster.
       effects.events.append(.joinFailed)
       disconnect(now: now, into: &effects)
@@ -45,7 +55,7 @@ extension Node {
   public mutating func replaceContacts(_ contacts: [Endpoint], now: Instant) {
     let usable = contacts.filter(\.isUsable)
     guard lifecycle == .joining || lifecycle == .connected, !usable.isEmpty else { return }
-    links.setContacts(usable, areFollowed: true)
+    links.contacts.name(usable, areFollowed: true)
     overlay.algorithm.contactsChanged(now: now)
   }
 
@@ -117,12 +127,11 @@ extension Node {
   /// Finishes joining or leaving, or aborts it, when that is due.
   mutating func advanceLifecycle(now: Instant, into effects: inout Effects) {
     switch lifecycle {
-    case .joining where links.contacts.isEmpty && !links.awaitsContacts:
-      // Every contact was this node itself.
+    case .joining where links.up.isEmpty && isOnlyContact:
       foundCluster(now: now, into: &effects)
     case .joining where !links.up.isEmpty && membership.isReady:
       becomeConnected(now: now, into: &effects)
-    case .joining where now >= phaseDeadline && links.areContactsRemembered:
+    case .joining where now >= phaseDeadline && links.contacts.areRemembered:
       foundWithoutOthers(now: now, into: &effects)
     case .joining where now >= phaseDeadline:
       effects.events.append(.joinFailed)

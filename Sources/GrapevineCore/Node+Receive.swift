@@ -123,7 +123,7 @@ extension Node {
       guard kind == MessageKind.slice else {
         return try onControl(kind, slot, from: &cursor, now: now, into: &effects)
       }
-      try receiveSlice(age: prefix.age, from: slot, &cursor, now: now, into: &effects)
+      try receiveSlice(prefix.unhurried, from: slot, &cursor, now: now, into: &effects)
       prefix = GossipPrefix()
       return true
     }
@@ -174,7 +174,9 @@ extension Node {
       let hello = try Hello(from: &cursor)
       if hello.sender == identity.value {
         counters.droppedOwn &+= 1
-        links.onOwnHello(hello)
+        if let contact = links.onOwnHello(hello), isOwn(contact, seenAs: source) {
+          links.contacts.remove(contact)
+        }
       } else {
         links.onHello(hello, from: source, now: now, counters: &counters, into: &effects)
       }

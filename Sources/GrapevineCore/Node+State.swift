@@ -105,12 +105,12 @@ extension Node {
   /// While the node joins, it asks that member too.
   package mutating func meet(_ contact: Endpoint, now: Instant) {
     guard contact.isUsable, links.slot(of: contact) == nil else { return }
-    if lifecycle == .joining, !links.contacts.contains(contact) {
-      replaceContacts(links.contacts + [contact], now: now)
+    if lifecycle == .joining, !links.contacts.named.contains(contact) {
+      replaceContacts(Array(links.contacts.named) + [contact], now: now)
     } else if lifecycle == .connected {
       // The user wants the member there, also when a remembered one had the address.
-      if links.areContactsRemembered { links.contacts.removeAll { $0 == contact } }
-      meeting.ask(contact)
+      if links.contacts.isRemembered(contact) { links.contacts.remove(contact) }
+      meetings.insert(contact)
       overlay.algorithm.meet(contact, &links, now: now)
     }
   }

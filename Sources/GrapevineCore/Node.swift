@@ -78,7 +78,9 @@ public struct Node: ~Copyable {
   var compression: LinkCompression
   var strangers = KnownStrangers()
   var slowReports: SlowMembers = SlowMembers()
-  var meeting: Meeting = Meeting()
+  var roll: ContactRoll = ContactRoll()
+  /// The addresses that this node was told to join, until they answer.
+  var meetings: Set<Endpoint> = []
   var limits: SendingLimits
   var phaseDeadline = Instant.never
   var handover = HandoverTimer()
@@ -272,7 +274,8 @@ extension Node {
     case SystemMessage.calls: onCall(payload, run, age: age, now: now, into: &effects)
     case SystemMessage.forget: onForget(payload, now: now, into: &effects)
     case SystemMessage.shared: lane.sharing.didHear(age: age, now: now)
-    case SystemMessage.met: onMet(age: age, now: now)
+    case SystemMessage.conflict: onConflict(payload, into: &effects)
+    case SystemMessage.met: broadcasts.past.didMeet(ago: age, now: now)
     case SystemMessage.slow: onSlow(payload, age: age, now: now, into: &effects)
     default:
       tuples.writers.fill(membership.table)

@@ -54,11 +54,7 @@ extension Simulation {
       node.pointee.recall(messages, at: machineTime(of: process, since: boot), now: present)
     }
     _ = recall(directory.store.image, into: process)
-    if contacts.isEmpty {
-      node.pointee.rejoin(now: present, into: &effects)
-    } else {
-      node.pointee.join(contacts.map(Self.endpoint), now: present, into: &effects)
-    }
+    node.pointee.rejoin(contacts.map(Self.endpoint), now: present, into: &effects)
     settle(process)
   }
 

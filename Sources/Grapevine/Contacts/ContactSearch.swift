@@ -16,7 +16,7 @@ final class ContactSearch: @unchecked Sendable {
   /// How a node stands, which says how urgent its contacts are.
   enum Standing: Equatable {
     case joining
-    /// A member without neighbours: the others may be elsewhere by now.
+    /// A member without neighbours, or one that is not ready: the others may be elsewhere.
     case alone
     case linked
   }
@@ -108,6 +108,9 @@ final class ContactSearch: @unchecked Sendable {
       return .unresolved(text: name.text, host: host, reason: "the name server has not answered yet")
     }
   }
+
+  /// Whether a name has no address.
+  var hasUnknown: Bool { names.contains(where: \.endpoints.isEmpty) }
 
   /// The contacts for people: their endpoints, and the names that have none.
   var labels: [String] { contacts.map(\.text) + names.filter(\.endpoints.isEmpty).map(\.text) }

@@ -62,10 +62,12 @@ extension NodeClient {
     let now = MonotonicClock.now()
     let isJoining = driver.node.lifecycle == .joining
     let neighbours = driver.node.neighbourCount
+    let isSettled = neighbours > 0 && driver.node.isReady
     search.setMemberCount(isJoining ? 0 : max(driver.node.memberCounts.alive, neighbours + 1))
-    if let contacts = search.advance(now: now, isJoining ? .joining : neighbours == 0 ? .alone : .linked) {
+    if let contacts = search.advance(now: now, isJoining ? .joining : isSettled ? .linked : .alone) {
       driver.node.replaceContacts(contacts, now: now)
     }
+    driver.node.setContactsUnknown(search.hasUnknown)
     for failure in search.takeFailures() {
       notices.send(Notice(.contactUnknown, name: failure.description))
     }

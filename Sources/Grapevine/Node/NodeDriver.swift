@@ -148,14 +148,13 @@ final class NodeDriver {
     }
   }
 
-  /// Joins through whichever of `contacts` answers first. With none, a node with a data directory returns to
-  /// the members that it remembers, and another one founds a cluster. Contacts that are followed may be added
-  /// later.
+  /// Joins through whichever of `contacts` answers first, or through the members that a data directory remembers. With
+  /// neither, the node founds a cluster. Contacts that are followed may be added later.
   func join(_ contacts: [Endpoint], areFollowed: Bool = false) {
     let now = MonotonicClock.now()
     if node.lifecycle == .initialized || node.lifecycle == .disconnected { keeper?.rejoin() }
-    if keeper != nil, contacts.isEmpty, !areFollowed {
-      node.rejoin(now: now, into: &effects)
+    if keeper != nil {
+      node.rejoin(contacts, areFollowed: areFollowed, now: now, into: &effects)
     } else {
       node.join(contacts, areFollowed: areFollowed, now: now, into: &effects)
     }

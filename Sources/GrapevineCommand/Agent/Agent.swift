@@ -140,9 +140,9 @@ actor Agent {
   /// Returns the contacts without the agent itself. A silent name server does not block this: joining retries
   /// the lookup.
   private func contacts(of node: GossipNode) async -> [String] {
-    let (contacts, own) = (options.contacts, node.localEndpoint)
+    let (contacts, own, waits) = (options.contacts, node.localEndpoint, options.node.core.waitsForContacts)
     let others = await blocking("grapevine-names", atMost: .seconds(2)) {
-      InterfaceAddress.others(among: contacts, than: own)
+      InterfaceAddress.others(among: contacts, than: own, keepsNames: waits)
     }
     if others?.isEmpty == true, !contacts.isEmpty {
       log.write(.info, "the only contact is this agent itself: it founds a cluster, or returns to its own")

@@ -37,6 +37,11 @@ enum AgentCommand {
         defaultText: "15 s; with --dialect and --exit-at-end 5 s"
       ),
       Option(
+        name: "--wait-for-contacts", value: .flag,
+        help:
+          "A new cluster is ready only once every contact of --join is a member. Then all machines can have the same options, and "
+          + "none begins an empty cluster while the others are silent"),
+      Option(
         name: "--dialect", placeholder: "SYSTEM",
         value: .choice(["grapevine"] + AgentDialect.all.map(\.name), default: "grapevine"),
         help:

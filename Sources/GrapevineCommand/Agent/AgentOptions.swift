@@ -61,6 +61,7 @@ struct AgentOptions: Sendable {
     var core = Configuration()
     core.clusterName = arguments.text("--cluster")
     core.joinTimeout = arguments.time("--join-timeout") ?? .seconds(Int64.max)
+    core.waitsForContacts = arguments.has("--wait-for-contacts")
     Self.setOverlay(of: &core, arguments)
     core.broadcast = Self.broadcast(arguments)
     core.deliversHistory = arguments.text("--history") != "skip"

@@ -16,8 +16,8 @@ enum JoinCommand {
         isRepeated: true)
     ],
     notes: """
-      The clusters must have the same --cluster, and keys in common. One contact that answers is enough. Messages from
-      before are not caught up on; tuples are.
+      The clusters must have the same --cluster, and keys in common. One contact that answers is enough. Each cluster gets
+      the other's tuples. Its earlier messages are history, and run no commands.
       """,
     exitCodes: [
       (ExitCode.success, "a contact is a member of the agent's cluster"),

@@ -46,7 +46,11 @@ package enum InterfaceAddress {
   ///
   /// An agent with no contact left rejoins the members that it remembers, or founds a cluster. Resolving a
   /// name may block for seconds. A name is kept if it has no address, or also another machine's.
-  package static func others(among contacts: [String], than own: Endpoint) -> [String] {
+  ///
+  /// - Parameter keepsNames: Whether to keep the name of a service that lists only this agent so far.
+  package static func others(among contacts: [String], than own: Endpoint, keepsNames: Bool = false)
+    -> [String]
+  {
     let isEverywhere = own.ipv4 == 0 || own.high | own.low == 0
     let places = isEverywhere ? endpoints(port: own.port) : [own]
     return contacts.filter { contact in
@@ -54,7 +58,7 @@ package enum InterfaceAddress {
         let endpoints = try? Endpoint.resolve(contact)
       else { return true }
       let isOwnName = Endpoint.isOwnName(contact, endpoints) && endpoints.allSatisfy { $0.port == own.port }
-      return !isOwnName && !endpoints.allSatisfy(places.contains)
+      return !isOwnName && (keepsNames || !endpoints.allSatisfy(places.contains))
     }
   }
 

@@ -136,7 +136,7 @@ extension Broadcasts {
       index &+= 1
     }
     guard count > 0 else { return 0 }
-    write(age: age, to: &writer)
+    write(age: age, on: slot, links, to: &writer, now: now)
     header(of: first, count: count).write(to: &writer)
     for index in start..<start &+ UInt64(count) {
       let entry = log[index]
@@ -243,7 +243,7 @@ extension Broadcasts {
   ) -> Bool {
     let entry = log[index]
     guard writer.remaining >= Self.singleOverhead + payload.count else { return false }
-    write(age: age(of: entry, for: slot, links, now: now), to: &writer)
+    write(age: age(of: entry, for: slot, links, now: now), on: slot, links, to: &writer, now: now)
     var head = header(of: entry, count: 1)
     (head.hops, head.isTagged) = (hops, isTagged)
     head.write(to: &writer)
@@ -278,9 +278,10 @@ extension Broadcasts {
   }
 
   @inline(__always)
-  func write(age: UInt32, to writer: inout Writer) {
+  func write(age: UInt32, on slot: Int, _ links: borrowing Links, to writer: inout Writer, now: Instant) {
     guard age > 0 else { return }
-    writer.write(MessageKind.age)
+    let isEarly = past.isBeforeMeeting(age: Nanoseconds(age &+ 1) << CoarseTime.shift, now: now)
+    writer.write(isEarly && links[slot].extensions.contains(.lanes) ? MessageKind.earlyAge : MessageKind.age)
     writer.writeVariable(UInt64(age))
   }
 }

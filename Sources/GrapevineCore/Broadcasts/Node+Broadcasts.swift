@@ -14,9 +14,7 @@ extension Node {
       return try broadcasts.skip(header, from: slot, payloads: &cursor, links, now: now, counters: &counters)
     }
     defer { broadcasts.settle(run, links, now: now) }
-    if prefix.age > 0, meeting.isHistory(of: header.origin, age: run.arrival.sentAt.age(at: now), now: now) {
-      run.arrival.traits.insert(.history)
-    }
+    if prefix.age > 0 { markForeign(&run, isEarly: prefix.isEarly, now: now) }
     while run.sequence <= run.last {
       let payload = try cursor.readBytes(try cursor.readVariable())
       if broadcasts.isNew(payload, run, links, now: now, counters: &counters) {
@@ -76,7 +74,7 @@ extension Node {
     var position = 0
     while position < broadcasts.streams.incompleteCount {
       let origin = broadcasts.streams[Int(broadcasts.streams.incomplete[position])].origin
-      let isNew = isNewcomer || meeting.isNewcomer(to: origin, now: now)
+      let isNew = isNewcomer || hasJustMet(origin, now: now)
       guard let lost = broadcasts.repair(&position, isNewcomer: isNew, links, now: now) else { continue }
       if !lost.isHistory, lost.missing > 0 {
         let (origin, range) = (MemberID(origin), lost.range)

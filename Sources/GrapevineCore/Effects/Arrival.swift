@@ -41,6 +41,9 @@ struct MemberPast {
   /// delivery.
   var killedFor: Nanoseconds?
 
+  /// When its cluster last became one with another, at the earliest; `never` when it has not.
+  var metAt: Instant = .never
+
   /// Whether the member had joined before it did so last: in an earlier run, or earlier in this one.
   var isReturning = false
 

@@ -19,7 +19,8 @@ struct Call: BitwiseCopyable {
   /// The run that was probed.
   var run: UInt64 = 0
   var deadline = Instant()
-  /// Relay: the requesting member, and the number of its request. Rival: the address that was probed.
+  /// Relay: the requesting member, and the number of its request. Rival: the address that was probed, and its
+  /// incarnation.
   var requester = Endpoint.zero
   var requesterRun: UInt64 = 0
   var requesterNumber: UInt32 = 0

@@ -37,6 +37,10 @@ extension Membership {
   /// ACCEPT on its link is soon retried.
   private static var firstWait: Nanoseconds { 20_000_000 }
 
+  /// The incarnations by which a member is ahead of the one whose name it takes, so that it keeps the name if that one returns.
+  /// Chosen here: a member that returns refutes one suspicion, and a few more if it was cut off with others.
+  private static var successorLead: UInt32 { 16 }
+
   /// Whether the node is a member as far as its list is concerned; with no list it always is.
   var isReady: Bool { !isEnabled || isAnnounced }
 
@@ -168,6 +172,8 @@ extension Membership {
     let own = table[MemberTable.own].incarnation
     let isLater = own == 0 || answer.status != nil && table[MemberTable.own].isOlder(than: answer.incarnation)
     claim.incarnation = isLater ? answer.incarnation : own
+    let mayReturn: Bool = answer.status != nil && answer.status != .left && answer.endpoint != seen
+    if mayReturn { claim.incarnation &+= Self.successorLead }
     // Nobody else can have a name that is an address.
     guard answer.isHeld, !rules.name.isEmpty, answer.endpoint != seen, answer.run != run,
       answer.endpoint.isUsable

@@ -293,15 +293,20 @@ extension Membership {
       return
     }
     guard isLater || own.incarnation == alive.incarnation else { return }
-    // An earlier run of this node, or another member with its name. Of two living ones, the greater run keeps the name.
+    // An earlier run of this node, or another member with its name. Of two living ones, the later incarnation keeps the name, so
+    // a member that was replaced gives way when it returns. Of equal ones, the greater run keeps it.
     if alive.endpoint != own.endpoint {
       counters.nameConflicts &+= 1
-      if alive.run > run, now >= rivalAt { askRival(alive, now: now, counters: &counters, into: &effects) }
+      if isLater || alive.run > run {
+        if now >= rivalAt { askRival(alive, now: now, counters: &counters, into: &effects) }
+        return
+      }
     }
     refute(above: alive.incarnation, now: now, counters: &counters)
   }
 
-  /// Probes a member that is reported to have this node's name. Only an answer under that name proves the conflict.
+  /// Probes a member that is reported to have this node's name. Only an answer under that name proves the conflict; without
+  /// one, the report is refuted.
   private mutating func askRival(
     _ alive: AliveNews, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -311,11 +316,18 @@ extension Membership {
     call.number = nextNumber()
     call.run = alive.run
     call.deadline = now + period
-    call.requester = alive.endpoint
-    guard calls.add(call) else { return }
+    (call.requester, call.requesterNumber) = (alive.endpoint, alive.incarnation)
+    guard calls.add(call) else { return refute(above: alive.incarnation, now: now, counters: &counters) }
     send(
       MessageKind.ping, number: call.number, to: alive.endpoint, run: alive.run, counters: &counters,
       into: &effects)
+  }
+
+  /// Refutes the report of a rival that has not answered under this node's name, unless another refutation has.
+  mutating func outbid(_ call: Call, now: Instant, counters: inout Counters) {
+    let own = table[MemberTable.own]
+    guard !hasLeft, own.isOlder(than: call.requesterNumber &+ 1) else { return }
+    refute(above: call.requesterNumber, now: now, counters: &counters)
   }
 
   /// The minimum time between two refutations, so that one refutes many false accusations. Chosen here.

@@ -23,6 +23,7 @@ extension Membership {
   /// Handles timeouts of pending probes.
   mutating func expireCalls(now: Instant, counters: inout Counters, into effects: inout Effects) {
     while var call = calls.takeOverdue(now: now) {
+      if call.reason == .rival { outbid(call, now: now, counters: &counters) }
       guard call.reason == .relay, !call.hasNacked else { continue }
       // The requester waits until its period ends, so a late ACK is still forwarded.
       call.hasNacked = true
@@ -199,8 +200,9 @@ extension Membership {
       return
     }
     if call.reason == .stranger { return judgeStranger(sender) }
-    // Two members have one name, and this run is the lesser.
-    if call.reason == .rival, sender.id == ownID { conflict = call.requester }
+    if call.reason == .rival {
+      if sender.id == ownID { conflict = call.requester } else { outbid(call, now: now, counters: &counters) }
+    }
     guard call.reason == .relay else { return }
     send(
       MessageKind.pingAnswer, number: call.requesterNumber, to: call.requester, run: call.requesterRun,

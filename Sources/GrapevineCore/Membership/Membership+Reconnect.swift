@@ -69,8 +69,8 @@ extension Membership {
   /// Returns a contact that is no member's address, if it is this node's turn to try it.
   private mutating func strangeContact(of links: borrowing Links) -> Endpoint? {
     let chance = max(Self.leastShare, 1 / Double(max(1, table.livingCount)))
-    guard !links.up.isEmpty, !links.contacts.isEmpty, generator.chance(chance) else { return nil }
-    let strangers = links.contacts.filter { contact in
+    guard !links.up.isEmpty, !links.contacts.all.isEmpty, generator.chance(chance) else { return nil }
+    let strangers = links.contacts.all.filter { contact in
       links.slot(of: contact) == nil && !hasLivingMember(at: contact)
     }
     return strangers.isEmpty ? nil : strangers[generator.below(strangers.count)]
@@ -81,7 +81,7 @@ extension Membership {
     (0..<table.placesUsed).contains { table[$0].endpoint == endpoint }
   }
 
-  private func hasLivingMember(at endpoint: Endpoint) -> Bool {
+  func hasLivingMember(at endpoint: Endpoint) -> Bool {
     for place in 0..<table.placesUsed where table[place].endpoint == endpoint && table[place].isLiving {
       return true
     }

@@ -84,6 +84,7 @@ struct Membership: ~Copyable {
   var refutedBy: UInt32?
   /// The address of another living member with this node's name.
   var conflict: Endpoint?
+  var conflicts: IdentityConflicts = IdentityConflicts()
   /// The allowance for checks of signed facts.
   let allowance: FactAllowance
   /// When the reported holder of this node's name may be probed again. Independent of refutations, which two

@@ -18,7 +18,7 @@ extension Node {
     guard let slot = links.slot(of: source), links[slot].phase == .greeting,
       links[slot].handshake.nonce == challenge.nonce
     else { return true }
-    let isRemembered = links.areContactsRemembered && membership.isOpen && links[slot].handshake.isContact
+    let isRemembered = links.contacts.isRemembered(source) && membership.isOpen
     guard isRemembered || membership.isAnnounced && !links[slot].handshake.isContact && links[slot].peer != 0,
       links[slot].peer != challenge.sender, membership.table.place(ofRun: challenge.sender) == nil
     else { return true }
@@ -49,7 +49,7 @@ extension Node {
     membership.foreigner = nil
     links.lost.remove(endpoint)
     links.passive.remove(endpoint)
-    if links.areContactsRemembered { links.contacts.removeAll { $0 == endpoint } }
+    if links.contacts.isRemembered(endpoint) { links.contacts.remove(endpoint) }
     if strangers.add(endpoint) { effects.add(Notice(.addressReused, endpoint: endpoint)) }
   }
 }

@@ -105,6 +105,9 @@ extension Node {
       overlay.algorithm.introduce(record, &links, now: now)
     }
     avoidForeigner(into: &effects)
+    if let (run, place) = membership.conflicts.take() {
+      reportConflict(run, at: place, now: now, into: &effects)
+    }
     forgetContacts(now: now)
     if let contact = membership.strangeContact {
       membership.strangeContact = nil

@@ -1,31 +1,33 @@
-// Returning to the members of an earlier run, without an address from the user.
+// Returning to the members of an earlier run.
 //
-// All members may start at the same time, or before the network is up. A node that reaches none of them founds a
+// All members may start at the same time, or before the network is up. A node without contacts that reaches none of them founds a
 // cluster and keeps their addresses as contacts, so the founders merge as soon as they reach each other.
 
 extension Node {
-  /// Joins through members that this node remembers; founds a cluster when it remembers none, or none answers within
-  /// `joinTimeout`.
-  package mutating func rejoin(now: Instant, into effects: inout Effects) {
+  /// Joins through contacts, or through members that this node remembers. Without contacts, it founds a cluster when it
+  /// remembers none, or none answers within `joinTimeout`.
+  package mutating func rejoin(
+    _ contacts: [Endpoint] = [], areFollowed: Bool = false, now: Instant, into effects: inout Effects
+  ) {
     let remembered = membership.contacts(using: &links.generator)
-    join(remembered, now: now, into: &effects)
-    links.areContactsRemembered = !remembered.isEmpty
+    join(contacts, areFollowed: areFollowed, remembered: remembered, now: now, into: &effects)
   }
 
   /// Founds a cluster because no remembered member answered. Their addresses remain contacts.
   mutating func foundWithoutOthers(now: Instant, into effects: inout Effects) {
-    if configuration.ablations.contains(.returning) { links.setContacts([], areFollowed: false) }
+    if configuration.ablations.contains(.returning) { links.contacts.forgetRemembered() }
     membership.open(isFounder: true, now: now)
     becomeConnected(now: now, into: &effects)
   }
 
-  /// Removes remembered contacts after the time for which departed members are remembered. A node without
-  /// neighbours keeps them: it has no other contacts.
+  /// Removes remembered contacts once the node has a neighbour. A node without named ones keeps them for as long as departed
+  /// members are remembered.
   mutating func forgetContacts(now: Instant) {
-    guard links.areContactsRemembered, !links.up.isEmpty,
-      now.since(broadcasts.past.joinedAt) > membership.rules.memory.asNanoseconds
+    guard links.contacts.hasRemembered, lifecycle == .connected, !links.up.isEmpty,
+      !links.contacts.areRemembered
+        || now.since(broadcasts.past.joinedAt) > membership.rules.memory.asNanoseconds
     else { return }
-    links.setContacts([], areFollowed: false)
+    links.contacts.forgetRemembered()
   }
 }
 

@@ -117,7 +117,7 @@ struct FullView: OverlayAlgorithm {
   /// Greets everybody known, a few at a time; without a neighbour, a contact.
   private mutating func connect(_ links: inout Links, now: Instant) {
     nextConnect = .never
-    if links.up.isEmpty, !links.contacts.isEmpty {
+    if links.up.isEmpty, !links.contacts.all.isEmpty {
       if let contact = links.freeContact() { links.greet(contact, peer: 0, need: .join, now: now) }
       nextConnect = now + links.contactPause(&contactBackoff, limit: 5_000_000_000)
     }

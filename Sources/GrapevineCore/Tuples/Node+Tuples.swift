@@ -201,6 +201,7 @@ extension Node {
       tuples.postponeWrites(now: now)
     }
     tuples.settleMarks(membership.table, now: now)
+    if now >= tuples.readiness.decideAt { checkContacts(now: now, into: &effects) }
     tuples.advance(up: links.up, now: now, counters: &counters, into: &effects.changes)
     tuples.tellClocks(membership.table, now: now, into: &effects)
     tuples.reportGaps(counters: counters, into: &effects)

@@ -9,6 +9,9 @@
 struct TupleReadiness {
   /// Whether it has them. It stays true until the node leaves.
   private(set) var isReached = false
+  /// Whether the node joined without the history of a cluster, and whether it then waits for its contacts.
+  fileprivate(set) var isNew: Bool = false
+  fileprivate(set) var waitsForContacts: Bool = false
   /// When the node is ready, if no neighbour turns out to have more; `never` while it has no neighbour.
   var decideAt = Instant.never
   /// The highest number of tuples that a neighbour has announced.
@@ -29,6 +32,13 @@ struct TupleReadiness {
 }
 
 extension TupleMap {
+  /// Starts anew for a node that joins.
+  mutating func beginReadiness(waitsForContacts: Bool) {
+    let isNew = history.sharedAt.bits == 0 && history.sharedSince.bits == 0
+    readiness = TupleReadiness()
+    (readiness.isNew, readiness.waitsForContacts) = (isNew, isNew && waitsForContacts)
+  }
+
   /// Requests a new neighbour's summary, even when there is nothing to compare here.
   mutating func findReadiness(_ slot: Int, now: Instant) {
     // Replicas have no cluster to join.
@@ -62,7 +72,7 @@ extension TupleMap {
     }
   }
 
-  private var hasReadyNeighbour: Bool { (0..<links.count).contains { links[$0].isReady } }
+  var hasReadyNeighbour: Bool { (0..<links.count).contains { links[$0].isReady } }
 
   /// Records that this node has all that a neighbour had.
   mutating func didCompare(with slot: Int, now: Instant) {

@@ -41,7 +41,8 @@ struct HostileMemberTests {
       let incarnation = stage.ownIncarnation
       guard run > 0 else { continue }
       stage.say(0, .alive(AliveRecord(number, run: run, incarnation: incarnation + 3, name: "victim")))
-      stage.pass(200)
+      // Another address is probed first, for one period: a living successor would keep the name.
+      stage.pass(number == 1 ? 200 : 1_200)
       #expect(stage.ownIncarnation == incarnation + 4, "run \(run) at \(number)")
       let member = try #require(stage.member.member(own))
       #expect(member.run == stage.member.id && member.endpoint == stage.member.endpoint)

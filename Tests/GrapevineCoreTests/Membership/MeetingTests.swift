@@ -43,6 +43,25 @@ struct MeetingTests {
     #expect(world.members.allSatisfy { $0.counters.messagesUnwanted == 1 && $0.gaps.isEmpty })
   }
 
+  @Test(arguments: [0, 5, 15], 1...4 as ClosedRange<UInt64>)
+  func `old messages are history although they overtake the news of the meeting`(percent: Int, seed: UInt64)
+    throws
+  {
+    let (ours, theirs) = (try cluster(1...3), try cluster(11...13))
+    for (text, members) in [("ours", ours), ("theirs", theirs)] {
+      try world.broadcast(text, from: members[2])
+      try world.publish(text, [1], by: members[2])
+    }
+    world.run(20_000)
+    var generator = Generator(seed: seed)
+    world.isLost = { _ in generator.below(100) < percent }
+    join(theirs[0], to: ours[0])
+    world.run(60_000)
+    #expect(
+      ours[...1].allSatisfy { $0.texts == ["ours"] } && theirs[...1].allSatisfy { $0.texts == ["theirs"] })
+    #expect(world.members.allSatisfy { $0.counters.messagesUnwanted == 1 })
+  }
+
   @Test func `messages that have left the other cluster's logs are no gap`() throws {
     let (ours, theirs) = (try cluster(1...3), try cluster(11...13))
     for _ in 0..<3_000 {

@@ -38,7 +38,7 @@ struct ReturnTests {
     }
     member.node.recall(MemberSnapshot(incarnation: 1, members: remembered))
     member.node.rejoin(now: world.now, into: &member.effects)
-    let contacts = member.node.links.contacts
+    let contacts = member.node.links.contacts.all
     #expect(contacts.count == 32 && Set(contacts).count == 32 && !contacts.contains(member.endpoint))
     let first = (1...17).filter { $0 != 5 }.map(World.endpoint)
     #expect(Set(contacts).isSuperset(of: first))

@@ -191,7 +191,7 @@ extension WireMessage {
     case MessageKind.prune: self = .prune
     case MessageKind.graft: self = .graft
     case MessageKind.urgent: self = .urgent
-    case MessageKind.age: self = .age(try cursor.readVariable())
+    case MessageKind.age, MessageKind.earlyAge: self = .age(try cursor.readVariable())
     case MessageKind.coordinates: self = .coordinates(try Self.positions(from: &cursor))
     case MessageKind.forwardJoin: self = .forwardJoin(try ForwardJoin(from: &cursor))
     case MessageKind.shuffle:

@@ -51,20 +51,16 @@ struct SnapshotNodeTests {
     #expect(seen == [.lifecycle(.joining), .lifecycle(.connected)])
   }
 
-  @Test("contacts that were named are asked and nobody else: when they are silent, joining fails")
+  @Test(
+    "remembered members are asked beside the contacts that were named, so silent contacts stop no restart")
   func named() async throws {
     let founder = try await GossipNode(on: network, port: 9)
     try await founder.join()
     try remember([founder.localEndpoint])
     var core = Configuration()
-    // The second attempt must reach the founder in this time.
-    core.joinTimeout = .seconds(4)
+    core.joinTimeout = .seconds(60)
     let node = try await GossipNode(on: network, core: core, dataDirectory: temporary.path)
-    let silent = MemoryNetwork.endpoint(port: 77)
-    await #expect(throws: JoinError.noContactAnswered([silent.text])) {
-      try await node.join(endpoints: [silent])
-    }
-    try await node.join()
+    try await node.join(endpoints: [MemoryNetwork.endpoint(port: 77)])
     #expect(await node.neighbours.map(\.member) == [founder.identity])
   }
 

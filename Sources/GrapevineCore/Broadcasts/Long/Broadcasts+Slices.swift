@@ -210,7 +210,7 @@ extension Broadcasts {
       - Slice.overhead(header, length: Int(entry.length), offset: offset)
     guard room > 0 else { return nil }
     let range = offset..<min(end, offset + room)
-    write(age: age, to: &writer)
+    write(age: age, on: slot, links, to: &writer, now: now)
     Slice.write(range, of: log.payload(of: entry), header, to: &writer)
     counters.fragmentsSent &+= 1
     if entry.stream == 0 { ownSlices &+= 1 }

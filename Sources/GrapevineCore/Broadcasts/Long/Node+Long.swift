@@ -32,7 +32,7 @@ extension Node {
   /// Receives a slice, and the message that it completes.
   @inline(never)
   mutating func receiveSlice(
-    age: UInt32, from slot: Int, _ cursor: inout Cursor, now: Instant, into effects: inout Effects
+    _ prefix: GossipPrefix, from slot: Int, _ cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) {
     let slice = try Slice(sender: links[slot].peer, limit: links.slicedLimit, from: &cursor)
     guard slice.header.origin != identity.value else {
@@ -44,7 +44,7 @@ extension Node {
     else { return }
     var message = Cursor(RawSpan(_unsafeBytes: encoded))
     try receiveGossip(
-      slice.header, GossipPrefix(age: age), from: slot, payloads: &message, now: now, into: &effects)
+      slice.header, prefix, from: slot, payloads: &message, now: now, into: &effects)
     let name = (slice.header.origin, slice.header.first)
     guard broadcasts.streams.hasTaken(name) else { return broadcasts.partials.reopen(index) }
     if effects.reportsLongMessages {

@@ -30,6 +30,9 @@ extension Membership {
     // A stranger may only announce itself.
     guard isOpen, isOwnWord || sender?.isKnown ?? true else { return false }
     let id = alive.id
+    if let place = table.find(id), place != MemberTable.own, isForeign(key, at: place) {
+      conflicts.didRefuse(alive.run, at: place, now: now)
+    }
     if isNews(alive, id, key: key, counters: &counters) {
       let fact = SignedFact(
         publicKey: Array(key), signature: Array(signature),
@@ -85,7 +88,7 @@ extension Membership {
         || own.run != alive.run && own.incarnation == alive.incarnation
     }
     guard let place = table.find(id) else { return true }
-    if table.proofs.isBound(place), !key.elementsEqual(table.proofs.key(place)) {
+    if isForeign(key, at: place) {
       counters.factsRefused &+= 1
       return false
     }
@@ -93,6 +96,11 @@ extension Membership {
     // An update about a departed member can be a hint that it is alive, or require a reply.
     return entry.isOlder(than: alive.incarnation) || entry.isGone
       || entry.incarnation == alive.incarnation && entry.run < alive.run
+  }
+
+  /// Whether a name is bound to another key. That of a forgotten member is free.
+  private func isForeign(_ key: UnsafeRawBufferPointer, at place: Int) -> Bool {
+    table.proofs.isBound(place) && !table[place].isHidden && !key.elementsEqual(table.proofs.key(place))
   }
 
   private mutating func onSignedLeft(

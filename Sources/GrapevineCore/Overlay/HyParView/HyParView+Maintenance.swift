@@ -33,7 +33,7 @@ extension HyParView {
       links.pendingCount < Configuration.handshakeSlots, !(hasJoined && ablations.contains(.replacement))
     else { return false }
     return links.passive.count > 0 || links.lost.count > 0 && links.up.isEmpty
-      || links.contacts.contains { links.slot(of: $0) == nil }
+      || links.contacts.all.contains { links.slot(of: $0) == nil }
   }
 
   /// Begins one handshake: with a remembered member, else with a contact, without any neighbour also with a
@@ -80,7 +80,7 @@ extension HyParView {
   /// network meet within seconds, and other contacts are few.
   private func lonelyLimit(_ links: borrowing Links) -> Nanoseconds? {
     guard links.up.isEmpty else { return nil }
-    return links.areContactsRemembered ? 1_500_000_000 : 5_000_000_000
+    return links.contacts.areRemembered ? 1_500_000_000 : 5_000_000_000
   }
 
   /// Whether a full member should make room: there is no neighbour, or two slots of the view stay free although many

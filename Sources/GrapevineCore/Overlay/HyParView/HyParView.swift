@@ -227,7 +227,7 @@ struct HyParView: OverlayAlgorithm {
     if links.isLeaving { nextContact = now }
     // Most neighbours are down: perhaps most of the cluster is. Those left can be full of each other and yet few.
     guard links.neighbourCount * 2 < target, links.lost.count > 0, nextRescue == .never,
-      !links.contacts.isEmpty
+      !links.contacts.all.isEmpty
     else { return }
     rescues = 0
     nextRescue = now + links.jittered(Self.rescueDelay)

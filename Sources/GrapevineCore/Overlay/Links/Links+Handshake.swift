@@ -76,16 +76,18 @@ extension Links {
     _ = sendOpen(to: source, counters: &counters, into: &effects) { challenge.write(to: &$0) }
   }
 
-  /// Handles our own HELLO: one of the addresses we know is ours. Removes it.
-  mutating func onOwnHello(_ hello: Hello) {
-    for slot in 0..<links.count
-    where links[slot].phase == .greeting && links[slot].handshake.nonce == hello.nonce {
-      let endpoint = links[slot].endpoint
-      links.free(slot)
-      contacts.removeAll { $0 == endpoint }
-      passive.remove(endpoint)
-      lost.remove(endpoint)
-    }
+  /// Handles our own HELLO, and returns the address that it was sent to.
+  mutating func onOwnHello(_ hello: Hello) -> Endpoint? {
+    guard
+      let slot = pending.first(where: {
+        links[$0].phase == .greeting && links[$0].handshake.nonce == hello.nonce
+      })
+    else { return nil }
+    let endpoint = links[slot].endpoint
+    links.free(slot)
+    passive.remove(endpoint)
+    lost.remove(endpoint)
+    return endpoint
   }
 
   /// CHALLENGE: the greeted member is there; asks it to become a neighbour, unless it is one at another address.
@@ -99,6 +101,7 @@ extension Links {
       counters.droppedUnproven &+= 1
       return
     }
+    contacts.didAnswer(challenge.sender, at: source)
     guard !isNeighbour(challenge.sender) else {
       links.free(slot)
       passive.remove(source)
@@ -345,7 +348,7 @@ extension Links {
     link.peer = peer
     link.handshake.nonce = nextNonce()
     link.handshake.need = need
-    link.handshake.isContact = contacts.contains(endpoint)
+    link.handshake.isContact = contacts.all.contains(endpoint)
     link.handshake.nextAttempt = now
     links.occupy(slot, with: link)
     passive.delay(endpoint, until: now + 2_000_000_000)
@@ -359,7 +362,7 @@ extension Links {
     // With other candidates, fewer attempts are made: after a disaster most of them are dead. An arc is bound to one
     // peer, so it has no other candidate.
     let hasOthers =
-      link.handshake.isContact ? hasManyContacts : !link.arc.isOut && passive.count > 1
+      link.handshake.isContact ? contacts.areMany : !link.arc.isOut && passive.count > 1
     // A node with nobody but a few contacts asks them more often: datagrams may get lost.
     let isInNeed = link.handshake.isContact && up.isEmpty && !hasOthers
     let usual = configuration.handshakeAttempts

@@ -18,15 +18,7 @@ struct Links: ~Copyable {
   var passive: PeerTable
   /// Members that were lost, to be tried again in case it was the network.
   var lost: PeerTable
-  var contacts: [Endpoint] = []
-  /// Whether the contacts are resolved from names, and may change when these are looked up again.
-  private var areContactsFollowed = false
-  /// Whether nobody named the contacts: they are the addresses of members that an earlier run knew.
-  var areContactsRemembered = false
-  /// Whether no contact has been named yet, and one may be.
-  private(set) var awaitsContacts = false
-  /// Contacts asked, counted so that each has its turn.
-  private var contactsAsked: UInt32 = 0
+  var contacts: Contacts = Contacts()
   var generator: Generator
   /// The key of cookies.
   let secret: SecretKey
@@ -254,37 +246,22 @@ extension Links {
     generator.slot(of: up - excluded)
   }
 
-  /// Exchanges the contacts.
-  mutating func setContacts(_ contacts: [Endpoint], areFollowed: Bool) {
-    self.contacts = contacts
-    areContactsFollowed = areFollowed
-    areContactsRemembered = false
-    awaitsContacts = areFollowed && contacts.isEmpty
-  }
-
   /// Returns a random contact without a link or a handshake; or the next one, when contacts rotate.
   mutating func freeContact() -> Endpoint? {
-    guard !contacts.isEmpty else { return nil }
-    let start = takesTurns ? Int(contactsAsked) % contacts.count : generator.below(contacts.count)
-    for step in 0..<contacts.count {
-      let contact = contacts[(start + step) % contacts.count]
+    guard !contacts.all.isEmpty else { return nil }
+    let start = contacts.next(using: &generator)
+    for step in 0..<contacts.all.count {
+      let contact = contacts.all[(start + step) % contacts.all.count]
       if slot(of: contact) == nil { return contact }
     }
     return nil
   }
 
-  /// Whether there are so many contacts that they cannot be a chosen few of which most answer. Chosen here.
-  var hasManyContacts: Bool { contacts.count > 8 }
-
-  /// Whether contacts are asked in turn. The addresses of one name may all be dead but one.
-  private var takesTurns: Bool { hasManyContacts || areContactsFollowed && contacts.count > 1 }
-
   /// Returns the pause after a contact was asked. It doubles up to `limit`; where contacts rotate, each has its turn before,
   /// for most may be dead, and the one that lives must be found all the same.
   mutating func contactPause(_ retry: inout Retry, limit: Nanoseconds) -> Nanoseconds {
     let pause = jittered(retry.wait(timeout: configuration.handshakeTimeout.asNanoseconds, limit: limit))
-    contactsAsked &+= 1
-    if !takesTurns || Int(contactsAsked) % contacts.count == 0 { retry.fail() }
+    if contacts.didAsk() { retry.fail() }
     return pause
   }
 

@@ -88,7 +88,7 @@ extension Scamp {
   private func wantsContact(_ links: borrowing Links) -> Bool {
     guard links.arcs.outgoing.isEmpty, links.pendingCount < links.count - capacity else { return false }
     return !links.up.isEmpty || links.passive.count > 0 || links.lost.count > 0
-      || links.contacts.contains { links.slot(of: $0) == nil }
+      || links.contacts.all.contains { links.slot(of: $0) == nil }
   }
 
   /// Our view is empty: subscribes at a neighbour that holds us, or greets somebody to subscribe at.

@@ -37,6 +37,8 @@ extension TupleMap {
     var history = TupleHistory(
       sharedAt: watch.rightDate(of: dates.stored.at), sharedSince: watch.rightDate(of: dates.stored.since),
       doubt: max(marks.doubt, marks.nextDoubt))
+    // The next run has to wait for its contacts too.
+    if readiness.waitsForContacts, !readiness.isReached { history = TupleHistory() }
     history.isProven = !dates.hasReleasedStore
     return history
   }

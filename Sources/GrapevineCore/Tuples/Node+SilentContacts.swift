@@ -1,0 +1,73 @@
+// New members that only meet each other. They may be the first of their cluster, or the members that have its tuples are silent.
+
+/// What a node without the history of a cluster has found out about its contacts.
+struct ContactRoll {
+  /// Whether the name of a contact has no address.
+  var hasUnknown: Bool = false
+  /// Whether a contact was silent at the last check.
+  fileprivate var isIncomplete: Bool = false
+}
+
+extension Node {
+  /// Tells the node whether the name of one of its contacts has no address.
+  package mutating func setContactsUnknown(_ hasUnknown: Bool) { roll.hasUnknown = hasUnknown }
+
+  /// Whether every contact is this node itself, so that no cluster exists.
+  var isOnlyContact: Bool {
+    let contacts = links.contacts
+    guard !contacts.areAwaited, !(configuration.waitsForContacts && roll.hasUnknown) else { return false }
+    return contacts.areRemembered ? contacts.all.isEmpty : contacts.named.isEmpty
+  }
+
+  /// Whether a contact that led to this node is its own address. Otherwise a translator may lead to another member next time.
+  func isOwn(_ contact: Endpoint, seenAs source: Endpoint) -> Bool {
+    !configuration.waitsForContacts || contact == source || contact.isLoopback
+      || contact == membership.advertised
+  }
+
+  /// Before a new member becomes ready for lack of a ready neighbour: waits for silent contacts, or reports them.
+  mutating func checkContacts(now: Instant, into effects: inout Effects) {
+    guard tuples.readiness.isNew, !tuples.hasReadyNeighbour, membership.isEnabled else { return }
+    let silent = links.contacts.named.filter { !isMember(at: $0) }
+    let (wasIncomplete, waits) = (roll.isIncomplete, configuration.waitsForContacts)
+    roll.isIncomplete = !silent.isEmpty || roll.hasUnknown
+    if roll.isIncomplete, !wasIncomplete {
+      var notice = Notice(waits ? .contactsAwaited : .contactsSilent)
+      (notice.endpoint, notice.count) = (silent.first, max(1, silent.count))
+      effects.add(notice)
+    }
+    // The last one to answer may have the tuples, and gets its time too.
+    guard waits, roll.isIncomplete || wasIncomplete else { return }
+    tuples.readiness.decideAt = now + TupleReadiness.patience / (roll.isIncomplete ? 5 : 1)
+    guard !silent.isEmpty, links.pendingCount < Configuration.handshakeSlots / 2 else { return }
+    overlay.algorithm.meet(silent[links.generator.below(silent.count)], &links, now: now)
+  }
+
+  private func isMember(at contact: Endpoint) -> Bool {
+    if membership.hasLivingMember(at: contact) { return true }
+    return links.contacts.run(at: contact).map { membership.isListed(run: $0) } ?? false
+  }
+}
+
+extension Notice {
+  /// The silent contacts, as the subject of a sentence.
+  fileprivate var silentContacts: String {
+    let others = (count ?? 1) - 1
+    return (name.map { "the contact \($0)" } ?? "a contact without an address")
+      + (others > 0 ? " and \(others) more" : "")
+  }
+}
+
+extension Notice.Kind {
+  /// This node becomes ready although it has only met new members, and `count` contacts have not answered.
+  public static let contactsSilent: Notice.Kind = Notice.Kind("contactsSilent") { notice in
+    "this member begins a new cluster without \(notice.silentContacts), which may have the tuples of an older one. To wait for "
+      + "all contacts, set waitsForContacts (--wait-for-contacts of agents)"
+  }
+
+  /// This node is not ready, because it has only met new members, and `count` contacts have not answered.
+  public static let contactsAwaited: Notice.Kind = Notice.Kind("contactsAwaited") { notice in
+    "this member is not ready without \(notice.silentContacts), which may have the cluster's tuples: start it with the same "
+      + "cluster name and keys, or remove it from the contacts"
+  }
+}

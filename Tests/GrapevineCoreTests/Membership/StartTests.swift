@@ -1,0 +1,146 @@
+// Machines that all have the same contacts.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct StartTests {
+  private let world = World()
+  private let contacts = (1...3).map(World.endpoint)
+
+  /// Starts a run on a machine, with a data directory or without one.
+  private func start(
+    _ number: Int, id: UInt64? = nil, with disk: Disk? = nil, contacts: [Endpoint]? = nil, waits: Bool = true
+  ) throws -> Member {
+    var configuration = World.tuples
+    (configuration.waitsForContacts, configuration.joinTimeout) = (waits, .seconds(Int64.max))
+    configuration.membership?.name = "m\(number)"
+    let member = try world.add(number, id: id, configuration: configuration, knowsAddress: true)
+    member.node.setTimeOfDay(milliseconds: world.timeOfDay(member), now: world.now)
+    if let disk {
+      member.node.recall(disk.members)
+      _ = member.node.recall(disk.tuples, disk.history, isWhole: true, now: world.now, into: &member.effects)
+    }
+    member.node.rejoin(contacts ?? self.contacts, now: world.now, into: &member.effects)
+    world.settle(member)
+    return member
+  }
+
+  /// Starts three members with one tuple.
+  private func cluster() throws -> [Member] {
+    let members = try (1...3).map { try start($0) }
+    try #require(world.run(30_000) { members.allSatisfy { $0.node.isReady } })
+    try world.publish("schema", [42], by: members[0])
+    world.run(30_000)
+    return members
+  }
+
+  private func kinds(_ member: Member) -> [Notice.Kind] { member.notices.map(\.kind) }
+
+  @Test(arguments: [1, 300] as [UInt64])
+  func `three that start at once become one ready cluster`(milliseconds: UInt64) throws {
+    world.latency = milliseconds * 1_000_000
+    let members = try (1...3).map { try start($0) }
+    #expect(world.run(5_000) { members.allSatisfy { $0.node.memberCounts.alive == 3 } })
+    #expect(world.run(10_000) { members.allSatisfy { $0.node.isReady && kinds($0).isEmpty } })
+  }
+
+  @Test(arguments: [false, true])
+  func `new members wait for a silent contact, also after a restart, and then have its tuples`(restarts: Bool)
+    throws
+  {
+    let old = try cluster()
+    old[1...].forEach(world.crash)
+    world.isLost = { [$0.source, $0.destination].contains(old[0].endpoint) }
+    var new = try (2...3).map { try start($0, id: UInt64(10 + $0)) }
+    world.run(60_000)
+    if restarts {
+      let disks = new.map { world.stop($0) }
+      new = try (2...3).map { try start($0, id: UInt64(20 + $0), with: disks[$0 - 2]) }
+      world.run(60_000)
+    }
+    #expect(new.allSatisfy { !$0.node.isReady && kinds($0) == [.contactsAwaited] })
+    world.isLost = { _ in false }
+    #expect(world.run(10_000) { new.contains { $0.node.isReady } })
+    #expect(new.allSatisfy { !$0.node.isReady || $0.node.tupleCount == 1 })
+    #expect(world.run(10_000) { new.allSatisfy { $0.node.isReady && $0.node.tupleCount == 1 } })
+  }
+
+  @Test func `without the option they are ready, and name the silent contact`() throws {
+    let members = try (2...3).map { try start($0, waits: false) }
+    world.run(20_000)
+    #expect(members.allSatisfy { $0.node.isReady })
+    let notice = members.flatMap(\.notices).first
+    #expect(notice?.kind == .contactsSilent && notice?.endpoint == contacts[0])
+  }
+
+  @Test func `members with stores, and a newcomer after them, do not wait for a machine that is gone`() throws
+  {
+    let disks = try cluster().map { world.stop($0, isKill: true) }
+    let members = try (2...3).map { try start($0, id: UInt64(10 + $0), with: disks[$0 - 1]) } + [start(4)]
+    #expect(world.run(20_000) { members.allSatisfy { $0.node.isReady && $0.node.tupleCount == 1 } })
+  }
+
+  @Test func `a member returns to those that it remembers while its only contact is down`() throws {
+    let members = try cluster()
+    let disk = world.stop(members[2])
+    _ = world.stop(members[0])
+    let back = try start(3, id: 13, with: disk, contacts: [contacts[0]], waits: false)
+    #expect(world.run(2_000) { back.node.isReady })
+  }
+
+  @Test(arguments: [false, true])
+  func `a contact that leads to the node itself founds a cluster only if it is the node's address`(
+    isOwn: Bool
+  ) throws {
+    let service = World.endpoint(99)
+    world.route = { packet in
+      var packet = packet
+      if packet.destination == service { packet.destination = World.endpoint(1) }
+      return packet
+    }
+    let member = try start(1, contacts: [isOwn ? contacts[0] : service])
+    world.run(20_000)
+    #expect(member.node.isReady == isOwn)
+  }
+
+  @Test(arguments: [100, 900] as [UInt64])
+  func `a member that was replaced gives way when it returns`(id: UInt64) throws {
+    let members = try (1...3).map { try start($0, id: UInt64(500 + $0)) }
+    world.run(30_000)
+    world.isLost = { [$0.source, $0.destination].contains(members[2].endpoint) }
+    world.run(60_000)
+    var configuration = World.tuples
+    configuration.membership?.name = "m3"
+    let replacement = try world.add(4, id: id, configuration: configuration)
+    world.join(replacement, contacts)
+    world.run(10_000)
+    world.isLost = { _ in false }
+    world.run(60_000)
+    #expect(members[2].node.lifecycle == .disconnected && replacement.node.isReady)
+  }
+
+  @Test(arguments: [100, 900] as [UInt64])
+  func `a paused member gives way too, although it first refutes the suspicions that waited for it`(
+    id: UInt64
+  ) throws {
+    let members = try (1...3).map { try start($0, id: UInt64(500 + $0)) }
+    world.run(30_000)
+    var waiting: [Packet] = []
+    members[2].isRunning = false
+    world.isLost = { packet in
+      if packet.destination == members[2].endpoint { waiting.append(packet) }
+      return packet.destination == members[2].endpoint
+    }
+    world.run(60_000)
+    var configuration = World.tuples
+    configuration.membership?.name = "m3"
+    let replacement = try world.add(4, id: id, configuration: configuration)
+    world.join(replacement, contacts)
+    world.run(10_000)
+    (members[2].isRunning, world.isLost) = (true, { _ in false })
+    for packet in waiting { world.inject(packet.bytes, into: members[2], from: packet.source) }
+    world.run(60_000)
+    #expect(members[2].node.lifecycle == .disconnected && replacement.node.isReady)
+  }
+}
