@@ -2,6 +2,7 @@
 
 import Grapevine
 import GrapevineCore
+import GrapevinePlatform
 
 /// A copy of all tuples of a node, in a file that a node can also start with.
 ///
@@ -56,6 +57,12 @@ public enum TupleBackup {
   /// - Throws: `TupleStoreError` when the file cannot be read, is no store, or was written by a newer version of the
   ///   program.
   public static func read(_ path: String) throws(TupleStoreError) -> LoadedTuples {
+    var status = stat()
+    guard stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
+      let kind = status.st_mode & S_IFMT == S_IFDIR ? "a directory" : "a pipe or a device"
+      throw TupleStoreError(
+        .foreign, "the backup \(path) is \(kind); name a file, such as tuples.sqlite of a data directory")
+    }
     do throws(StoreFault) {
       try StoreFiles.checkReadable(path)
       return try read(StoreTables(damaged: path))

@@ -23,6 +23,12 @@ struct TupleBackupTests {
     }
   }
 
+  @Test(arguments: [("/", "a directory"), ("/dev/null", "a pipe or a device")])
+  func `a backup that is no file is refused as what it is`(path: String, kind: String) {
+    let error = #expect(throws: TupleStoreError.self) { try TupleBackup.read(path) }
+    #expect(error?.description.hasPrefix("the backup \(path) is \(kind); name a file") == true)
+  }
+
   @Test("a backup is one file for the owner only, and a node can start with it")
   func start() throws {
     try TupleBackup.write(written, to: directory.store)

@@ -71,7 +71,7 @@ enum TupleReport {
     _ error: TupleError, _ output: inout JSONWriter, removals: TupleRemovals? = nil
   ) {
     let places = removals.map {
-      "; \($0.count) removed ones occupy slots until \(WallClock.date($0.until)) at the latest"
+      "; \($0.count) removed ones occupy slots, usually for 250 s, and until \(WallClock.date($0.until)) at the latest"
     }
     output.object { object in
       object.field("error", text(of: error) + (places ?? ""))

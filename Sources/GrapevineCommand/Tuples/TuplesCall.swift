@@ -131,6 +131,10 @@ extension TuplesCall {
   private func path(_ name: String) throws(UsageError) -> String {
     guard !name.isEmpty else { throw verb.table.failure("FILE is empty; it must be the name of a file") }
     let path = KeysCommand.absolute(name)
+    guard !["/dev/std", "/dev/fd/", "/proc/self/"].contains(where: path.hasPrefix) else {
+      throw verb.table.failure(
+        "FILE is \(quoted(name)); it must be a file on a disk, because the agent opens it itself")
+    }
     guard ControlLine.escaped(path).utf8.count <= Self.pathLimit else {
       throw verb.table.failure(
         "the path \(quoted(path)) is too long: put the file into a directory further up")

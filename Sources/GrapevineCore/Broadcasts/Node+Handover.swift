@@ -9,7 +9,7 @@ extension Node {
   func mayHaveOthers(now: Instant) -> Bool {
     guard !membership.knowsOthers else { return true }
     let isNew = membership.isEnabled && now.since(broadcasts.past.joinedAt) < Self.contactPeriod
-    return isNew && links.contacts.contains { !membership.hasMember(at: $0) }
+    return isNew && links.contacts.all.contains { !membership.hasMember(at: $0) }
   }
 
   /// A number that rises when neighbours receive more of the messages that depend on this node.

@@ -9,7 +9,7 @@
 struct TupleHandover {
   /// Whether it has written since it last agreed with a neighbour.
   private(set) var hasUnshared: Bool = false
-  /// The reading up to which a neighbour has had its writes.
+  /// The reading up to which the majority of the members has had its tuples.
   private(set) var sharedThrough: TupleClock = TupleClock(bits: 0)
   private(set) var end: Instant = .never
 
@@ -20,8 +20,11 @@ struct TupleHandover {
   mutating func begin(until time: Instant) { end = time }
 
   /// Records that a neighbour has all that this node has.
-  mutating func didShare(through reading: TupleClock) {
-    (hasUnshared, end, sharedThrough) = (false, .never, reading)
+  ///
+  /// - Parameter isInTouch: Whether the two are with the majority of the members.
+  mutating func didShare(through reading: TupleClock, isInTouch: Bool) {
+    (hasUnshared, end) = (false, .never)
+    if isInTouch { sharedThrough = reading }
   }
 
   mutating func giveUp() { end = .never }
@@ -32,7 +35,8 @@ extension TupleMap {
   mutating func beginHandover(up: SlotSet, now: Instant) {
     guard isEnabled, table.count > 0 else { return }
     // A node that is cut off can only say so.
-    let isCutOff = !writers.isAlone && handover.hasUnshared && up.isEmpty && unsharedCount > 0
+    let isCutOff =
+      !writers.isAlone && (handover.hasUnshared || !writers.isInTouch) && up.isEmpty && unsharedCount > 0
     guard isCutOff || !up.isEmpty && (handover.hasUnshared || isOnlyHolder(up)) else { return }
     handover.begin(until: now + rules.handoverTimeout.asNanoseconds)
     // This node is leaving, so it does not need the tuples of others.
@@ -43,7 +47,9 @@ extension TupleMap {
   ///
   /// The next summary follows the last tuple, and ends the handover.
   mutating func handOverAll(to slot: Int, now: Instant, counters: inout Counters) {
-    guard streams.offerAt(slot) == Instant() else { return handover.didShare(through: clock.last) }
+    guard streams.offerAt(slot) == Instant() else {
+      return handover.didShare(through: clock.last, isInTouch: writers.isInTouch)
+    }
     offerStream(to: slot, now: now, counters: &counters)
   }
 
@@ -60,7 +66,7 @@ extension TupleMap {
     guard up.isEmpty || now >= handover.end else { return false }
     handover.giveUp()
     var notice = Notice(.tuplesNotHandedOver)
-    let isCutOff = up.isEmpty && unsharedCount > 0 && handover.sharedThrough.bits != 0
+    let isCutOff = up.isEmpty && unsharedCount > 0 && sharedThrough.bits != 0
     notice.count = isCutOff ? unsharedCount : max(unsharedCount, table.count - min(table.count, most(up)))
     effects.add(notice)
     return true
@@ -69,11 +75,13 @@ extension TupleMap {
   /// Returns the highest number of versions that a neighbour has.
   private func most(_ up: SlotSet) -> Int { up.map { Int(clamping: links[$0].count) }.max() ?? 0 }
 
-  /// The number of this node's tuples that neighbours may lack.
+  private var sharedThrough: TupleClock { max(dates.agreedAt, dates.sharedAt, handover.sharedThrough) }
+
+  /// The number of tuples that the cluster may lack. Apart from it, those of an earlier run and of neighbours count too.
   private var unsharedCount: Int {
     (0..<table.placesUsed).count {
-      !table[$0].isFree && table[$0].writer == identity
-        && table[$0].clock > max(dates.agreedAt, handover.sharedThrough).bits
+      !table[$0].isFree && (table[$0].writer == identity || !writers.isInTouch)
+        && table[$0].clock > sharedThrough.bits
     }
   }
 }
@@ -82,6 +90,6 @@ extension Notice.Kind {
   /// This node left before a neighbour had `count` of its tuples.
   public static let tuplesNotHandedOver = Notice.Kind("tuplesNotHandedOver") { notice in
     "\(notice.counted("tuple")) may be lost: this node left before a neighbour had all of them. With a store, start it "
-      + "again; without one, raise tuples.handoverTimeout (--tuple-handover of agents)"
+      + "again. If it had neighbours, raise tuples.handoverTimeout (--tuple-handover of agents)"
   }
 }

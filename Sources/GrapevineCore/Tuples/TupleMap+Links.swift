@@ -300,7 +300,7 @@ extension TupleMap {
       links[slot].repeats.reset()
       links[slot].agreed = table.fingerprint
       didCompare(with: slot, now: now)
-      handover.didShare(through: clock.last)
+      handover.didShare(through: clock.last, isInTouch: writers.isInTouch)
       // Two nodes that may both have been away for long cannot judge each other.
       if !isDoubted(now) || dates.wasAway(until: theirs.sharedAt) {
         didAgree(with: theirs, now: now)

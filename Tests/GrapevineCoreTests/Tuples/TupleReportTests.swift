@@ -42,6 +42,25 @@ struct TupleReportTests {
       members[2].notices.filter { $0.kind == .tuplesNotHandedOver }.map(\.count) == (count > 0 ? [count] : [])
     )
   }
+
+  @Test(arguments: [false, true])
+  func `tuples of an earlier run, or of another member that is cut off, are counted too`(restarts: Bool)
+    throws
+  {
+    let members = try world.cluster(5, configuration: World.tuples)
+    try world.publish("shared", [1], by: members[0])
+    world.run(300_000)
+    let apart = Set(members[(restarts ? 4 : 3)...].map(\.endpoint))
+    world.isLost = { apart.contains($0.source) != apart.contains($0.destination) }
+    world.run(60_000)
+    for number in 0..<3 { try world.publish("own/\(number)", [1], by: members[4]) }
+    world.run(30_000)
+    let disk = world.stop(members[4], isKill: restarts)
+    let last = restarts ? try world.start(5, id: 15, with: disk, World.tuples) : members[3]
+    world.run(30_000)
+    _ = world.stop(last)
+    #expect(last.notices.filter { $0.kind == .tuplesNotHandedOver }.map(\.count) == [3])
+  }
 }
 
 @Suite("Reading the tuples of a prefix")

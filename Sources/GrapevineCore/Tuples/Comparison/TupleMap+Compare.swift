@@ -112,7 +112,7 @@ extension TupleMap {
   private mutating func didExchange(_ terms: TupleComparison.Terms, now: Instant) {
     // A yielding node has the neighbour's map now. Otherwise, if nothing had to be sent, all tuples from here are there.
     let lacksNothing = (0..<comparison.differences).allSatisfy { comparison.difference($0).isTheirs }
-    if lacksNothing { handover.didShare(through: clock.last) }
+    if lacksNothing { handover.didShare(through: clock.last, isInTouch: writers.isInTouch) }
     if terms.isYielding || lacksNothing, writers.isInTouch {
       dates.didShare(through: terms.startedAt, since: terms.since)
     }
