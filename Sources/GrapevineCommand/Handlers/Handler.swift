@@ -27,8 +27,7 @@ struct HandlerEvent: Sendable {
 /// Runs a command for events, in their order.
 final class Handler: Sendable {
   private struct State: ~Copyable, WaitedFor {
-    var events = FrontQueue<HandlerEvent>()
-    var bytes = 0
+    var events: HandlerQueue = HandlerQueue()
     var missed = 0
     /// Commands that run.
     var running = 0
@@ -40,15 +39,7 @@ final class Handler: Sendable {
 
     /// Queues an event. Returns those that it displaces.
     mutating func queue(_ event: HandlerEvent) -> [HandlerEvent] {
-      events.append(event)
-      bytes += event.input.count
-      var dropped: [HandlerEvent] = []
-      while events.count > lineLimit.events || bytes > lineLimit.bytes, events.count > 1,
-        let first = events.popFirst()
-      {
-        bytes -= first.input.count
-        dropped.append(first)
-      }
+      let dropped = events.append(event)
       missed += dropped.count
       return dropped
     }
@@ -57,33 +48,33 @@ final class Handler: Sendable {
     mutating func next() -> HandlerEvent?? {
       guard !isStopped else { return .some(nil) }
       guard let event = events.popFirst() else { return isFinished ? .some(nil) : nil }
-      bytes -= event.input.count
       running += 1
       return event
     }
   }
-
-  /// The queue's limits in events and bytes; a single event may be larger. The oldest events are dropped
-  /// first. Chosen here.
-  private static let lineLimit = (events: 1_024, bytes: 16 << 20)
 
   let option: HandlerOption
   private let limits: HandlerLimits
   /// Keeps queued events for the next start; nil without a data directory.
   private let spool: CommandSpool?
   private let state = Mutex(State())
+  private let log: HandlerLog
 
   init(_ option: HandlerOption, _ limits: HandlerLimits, _ spool: CommandSpool?) {
     (self.option, self.limits, self.spool) = (option, limits, spool)
+    log = HandlerLog(handler: option.name)
   }
+
+  deinit { log.finish() }
 
   /// Starts the threads that run commands.
   ///
   /// - Throws: `TransportError` when the process may have no more threads.
   func start(_ names: MemberNames, report: @escaping @Sendable (HandlerReport) async -> Void) throws {
+    Task { [log] in await log.forward(to: report) }
     for _ in 0..<limits.count {
       let loop = try EventLoop(name: "handler")
-      Task.detached(executorPreference: loop) { await self.work(names, report) }
+      Task.detached(executorPreference: loop) { await self.work(names) }
     }
   }
 
@@ -101,8 +92,8 @@ final class Handler: Sendable {
     for one in waiting { one.resume(returning: nil) }
   }
 
-  /// Whether a command runs.
-  var isRunning: Bool { state.withLock { $0.running > 0 } }
+  /// Whether a command runs, or its reports are on their way to the log.
+  var isRunning: Bool { state.withLock { $0.running > 0 } || !log.isEmpty }
 
   /// Events whose commands have not exited.
   var openCount: Int { state.withLock { $0.running + $0.events.count } }
@@ -137,15 +128,15 @@ final class Handler: Sendable {
 
   private func forget(_ event: HandlerEvent) { if let number = event.number { spool?.remove(number) } }
 
-  private func work(_ names: MemberNames, _ report: @Sendable (HandlerReport) async -> Void) async {
+  private func work(_ names: MemberNames) async {
     while var event = await state.wait(cancelled: nil, unless: { $0.next() }) {
       if let sender = event.sender, let label = await names.label(of: sender) { event.take(label) }
       let missed = takeMissed()
-      if missed > 0 { await report(HandlerReport(handler: option.name, what: .missed(missed, .queueFull))) }
+      if missed > 0 { log.add([.missed(missed, .queueFull)]) }
       var output = HandlerOutput()
       let end = run(event, &output)
-      for line in output.finish() { await report(HandlerReport(handler: option.name, what: .output(line))) }
-      await report(HandlerReport(handler: option.name, what: .end(end)))
+      log.add(output.finish().map { .output($0) } + [.end(end)])
+      state.withLock { $0.running -= 1 }
     }
   }
 
@@ -156,7 +147,6 @@ final class Handler: Sendable {
       command: option.command, environment: event.variables.all, patience: limits.time, joinsErrors: true)
     let end = run.run(event.input.withUnsafeBytes { Array($0) }) { output.take($0) }
     forget(event)
-    state.withLock { $0.running -= 1 }
     return end
   }
 }

@@ -15,6 +15,8 @@ struct HandlerReport: Sendable {
     case missed(Int, Reason)
     /// Events for which it runs after the next start.
     case kept(Int)
+    /// Runs whose reports were dropped.
+    case unlogged(Int)
   }
 
   /// Why a command was not run: a name for programs, and a text for people.
@@ -35,19 +37,21 @@ struct HandlerReport: Sendable {
     switch what {
     case .output, .kept: .info
     case .end(let end): end.fault == nil ? .info : .warning
-    case .missed: .warning
+    case .missed, .unlogged: .warning
     }
   }
 
   /// The report for people.
   var text: String {
     switch what {
-    case .output(let line): "on \(handler): \(line)"
+    case .output(let line): "on \(handler): \(Terminal.printable(line))"
     case .end(let end):
       "on \(handler): \(end.fault ?? "done") after \(Fixed.text(Double(end.time) / 1e9, decimals: 2)) s"
     case .missed(let count, let reason):
       "on \(handler): \(counted(count, "event")) \(count == 1 ? "was" : "were") left out: \(reason.rawValue)"
     case .kept(let count): "on \(handler): \(counted(count, "event")) will be handled after the next start"
+    case .unlogged(let count):
+      "on \(handler): the log lacks \(counted(count, "run")), because its reader was too slow"
     }
   }
 
@@ -65,6 +69,7 @@ struct HandlerReport: Sendable {
         object.field("missed", count)
         object.field("reason", "\(reason)")
       case .kept(let count): object.field("kept", count)
+      case .unlogged(let count): object.field("unlogged", count)
       }
       object.moment()
     }

@@ -1,0 +1,52 @@
+// The queue of a command of `--on`, and its way to the log.
+
+import Synchronization
+import Testing
+
+@testable import GrapevineCommand
+
+struct HandlerQueueTests {
+  private func change(_ key: String, _ value: Int) -> HandlerEvent {
+    var variables = EventVariables(event: "tuple")
+    variables.key = key
+    return HandlerEvent(variables: variables, input: .copied(Array("\(value)".utf8)))
+  }
+
+  private func drain(_ queue: inout HandlerQueue) -> [String] {
+    var texts: [String] = []
+    while let event = queue.popFirst() {
+      let value = event.input.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+      texts.append("\(event.variables.key ?? "")=\(value)")
+    }
+    return texts
+  }
+
+  @Test func `a storm on one key displaces its own changes only, and a queue with room keeps all`() {
+    var queue = HandlerQueue()
+    var dropped = queue.append(change("cold", 0)).count
+    for value in 1...3_000 { dropped += queue.append(change("hot", value)).count }
+    let afterStorm = drain(&queue)
+    #expect(afterStorm == ["cold=0", "hot=3000"] && dropped == 2_999)
+    for value in 1...2 { _ = queue.append(change("hot", value)) }
+    let later = drain(&queue)
+    #expect(later == ["hot=1", "hot=2"])
+  }
+
+  @Test func `more keys than fit displace the oldest`() {
+    var queue = HandlerQueue()
+    for key in 0..<1_100 { _ = queue.append(change("k\(key)", 0)) }
+    let texts = drain(&queue)
+    #expect(texts == (76..<1_100).map { "k\($0)=0" })
+  }
+
+  @Test func `reports that the log does not take are dropped and counted`() async {
+    let log = HandlerLog(handler: "message")
+    let lines = Mutex<[String]>([])
+    for number in 1...300 { log.add([.output("\u{1b}\(number)")]) }
+    log.finish()
+    await log.forward { report in lines.withLock { $0.append(report.text) } }
+    let texts = lines.withLock { $0 }
+    #expect(texts.first == "on message: the log lacks 44 runs, because its reader was too slow")
+    #expect(texts.count == 257 && texts.last == "on message: \\x1b300" && log.isEmpty)
+  }
+}
