@@ -21,6 +21,7 @@ enum AgentInput {
       case .tooLong(let bytes):
         await agent.refusedLine(bytes: bytes, limit: limit)
       case .text(let line):
+        if sequence == 0, let mark = mark(of: line) { await agent.tookMarkedLine(mark) }
         let at = MonotonicClock.now().nanoseconds
         do {
           try await node.broadcast(line, level: options.level)
@@ -33,6 +34,15 @@ enum AgentInput {
         if options.isJSON { await agent.tookLine(line, isLarge: isLarge, sequence: sequence, at: at) }
       }
     }
+  }
+
+  /// Returns what a first line has that programs of Windows add to a text, and the remedy.
+  static func mark(of line: [UInt8]) -> (found: String, remedy: String)? {
+    if line.starts(with: [0xff, 0xfe]) || line.starts(with: [0xfe, 0xff]) {
+      return ("the byte-order mark of UTF-16", "iconv -f UTF-16 -t UTF-8")
+    }
+    if line.starts(with: [0xef, 0xbb, 0xbf]) { return ("a byte-order mark", "dos2unix") }
+    return line.last == UInt8(ascii: "\r") ? ("a carriage return", "dos2unix") : nil
   }
 
   /// Waits until neighbours have received all broadcasts that a rate limit delays. The leave timeout would be

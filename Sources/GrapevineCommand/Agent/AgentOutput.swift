@@ -125,6 +125,13 @@ extension Agent {
     write { Report.broadcast(line, isLarge: isLarge, sequence: sequence, at: at, &$0) }
   }
 
+  /// Warns that the input looks like a text of Windows.
+  func tookMarkedLine(_ mark: (found: String, remedy: String)) {
+    log.complain(
+      "the first line has \(mark.found), and lines are sent as they are: pipe a text through '\(mark.remedy)'"
+    )
+  }
+
   /// Prints that a line was rejected as too long.
   func refusedLine(bytes: Int, limit: Int) {
     log.complain("a line of \(bytes) bytes was not sent: a message has at most \(limit) bytes")

@@ -19,8 +19,12 @@ enum Tags {
       guard let sign = text.firstIndex(of: "="), sign != text.startIndex else {
         throw TagError(description: "found \(quoted(text)); a tag is KEY=VALUE")
       }
-      let key = String(text[..<sign])
-      guard tags.updateValue(String(text[text.index(after: sign)...]), forKey: key) == nil else {
+      var (key, value) = (String(text[..<sign]), text[text.index(after: sign)...])
+      // As in `role = web`.
+      if key.last?.isWhitespace == true, let last = key.lastIndex(where: { !$0.isWhitespace }) {
+        (key, value) = (String(key[...last]), value.drop(while: \.isWhitespace))
+      }
+      guard tags.updateValue(String(value), forKey: key) == nil else {
         throw TagError(description: "found \(quoted(key)) twice; each key is allowed once")
       }
     }

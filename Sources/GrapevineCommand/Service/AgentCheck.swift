@@ -24,6 +24,10 @@ struct AgentCheck {
     sandbox?.imitate()
     let rules = options.node.core.membership
     add("name", rules?.name ?? "", orElse: "none: the address stands for it")
+    add("cluster", options.node.core.clusterName, orElse: "none")
+    let tags = (rules?.tags ?? [:]).sorted { $0.key < $1.key }.map { quoted("\($0.key)=\($0.value)") }
+    add("tags", tags.joined(separator: ", "), orElse: "none")
+    add("topics", options.topics.map { quoted($0) }.joined(separator: ", "), orElse: "none")
     address()
     advertise()
     if let obstacle = JoinObstacle.foreseen(options) { faults.append(obstacle) }

@@ -10,7 +10,9 @@ package enum PageToken {
 
   /// Returns the secret, which is the only line of a file that others can neither read nor replace.
   package static func read(_ path: String) throws(ControlFailure) -> String {
-    let text = String(decoding: try content(of: path), as: UTF8.self).split(whereSeparator: \.isNewline)
+    let text = String(decoding: try content(of: path), as: UTF8.self).split {
+      $0.isWhitespace || $0 == "\u{feff}"
+    }
     let shortest = CommandLineTable.shortestToken
     guard text.count == 1, let token = text.first, token.utf8.count >= shortest,
       token.utf8.allSatisfy({ isPlain($0) })

@@ -1,0 +1,21 @@
+// Tags and lines as people type and save them.
+
+import Testing
+
+@testable import GrapevineCommand
+
+struct TypedTextTests {
+  @Test(arguments: [("role = web", "role", "web"), ("role =", "role", ""), ("role= web", "role", " web")])
+  func `spaces around the sign of a tag are no part of it`(text: String, key: String, value: String) throws {
+    #expect(try Tags.parse([text]) == [key: value])
+  }
+
+  @Test(
+    arguments: [
+      ([0xff, 0xfe, 97, 0], "the byte-order mark of UTF-16"), ([0xef, 0xbb, 0xbf, 97], "a byte-order mark"),
+      ([97, 13], "a carriage return"), ([97], nil),
+    ] as [([UInt8], String?)])
+  func `a first line from Windows is recognised`(line: [UInt8], found: String?) {
+    #expect(AgentInput.mark(of: line)?.found == found)
+  }
+}
