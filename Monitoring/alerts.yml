@@ -97,3 +97,22 @@ groups:
           summary: "The agent {{ $labels.instance }} of {{ $labels.job }} cannot write to its disk."
           description: "The disk is full or broken. The agent stays a member, but forgets what it could not write when it restarts."
           action: "On that machine run 'df -h' for the directory of --data and for the log, and make room. The agent tries again by itself."
+
+      - alert: GrapevineAcceptsPlain
+        expr: grapevine_accepts_plain == 1 and on (job) max by (job) (grapevine_seals) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} accepts hosts without a key."
+          description: "The change from plain to sealed is not finished, or the agent has started with an earlier step."
+          action: "Run 'grapevine keys list --all', and move each member on with 'grapevine keys policy STEP', up to require-sealed."
+
+      - alert: GrapevineKeyWornOut
+        expr: increase(grapevine_sealing_refused_senders_total[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} refuses members that start."
+          description: "It remembers too many runs under one key, for example of a member that restarts every few seconds."
+          action: "Change the key with 'grapevine keys install', 'use' and 'retire'."

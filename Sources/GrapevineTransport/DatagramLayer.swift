@@ -16,6 +16,11 @@ public protocol DatagramLayer: Sendable {
   func wrap(_ transport: any DatagramTransport) throws -> any DatagramTransport
 }
 
+/// A layer that seals, as far as its present step asks for that.
+package protocol SealingLayer: DatagramLayer {
+  var step: (seals: Bool, acceptsPlain: Bool) { get }
+}
+
 /// Counters of a layer that seals datagrams.
 public struct LayerCounters: Equatable, Sendable {
   /// Datagrams sealed.

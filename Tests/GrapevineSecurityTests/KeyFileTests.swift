@@ -64,6 +64,13 @@ struct KeyFileTests {
     #expect(error?.description.contains("chmod 600") == true)
   }
 
+  @Test(arguments: [(0o2770, 0o660, true), (0o2770, 0o664, false), (0o770, 0o660, false)])
+  func `a file on the volume of a pod's group is read`(volume: Int, mode: Int, isRead: Bool) throws {
+    #expect(chmod(directory.file(""), mode_t(volume)) == 0)
+    try directory.write("grapevine-keyring 1\nseal \(Self.key0)\n", to: "keys", mode: mode)
+    #expect(reading("keys")?.reason == (isRead ? nil : .fileNotPrivate))
+  }
+
   @Test("a stricter file is read", arguments: [0o600, 0o400])
   func strictModes(mode: Int) throws {
     try directory.write("grapevine-keyring 1\nseal \(Self.key0)\n", to: "keys", mode: mode)

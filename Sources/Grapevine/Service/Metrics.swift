@@ -36,16 +36,24 @@ extension GossipNode {
   public var metrics: Metrics {
     let (driver, counts) = (client.driver, client.driver.node.memberCounts)
     let members: [MemberStatus: Int] = [
-      .alive: counts.alive, .suspect: counts.suspect, .failed: counts.failed, .left: counts.left,
+      .alive: counts.alive + (lonelyMember == nil ? 0 : 1), .suspect: counts.suspect, .failed: counts.failed,
+      .left: counts.left,
     ]
     let numbers = [
       "localHealth": driver.node.localHealth, "neighbours": driver.node.neighbourCount,
       "tuples": driver.node.tupleCount, "slowMembers": slowMembers.count,
+      "seals": sealing.seals ? 1 : 0, "acceptsPlain": sealing.acceptsPlain ? 1 : 0,
     ]
     var metrics = Metrics()
     metrics.writer.addState(
       isUp: lifecycle == .connected, isReady: isReady, members: { UInt64(clamping: members[$0] ?? 0) },
       number: { numbers[$0].map(UInt64.init(clamping:)) })
+    let (backlog, statistics) = (backlog, statistics)
+    let waiting = [
+      ("messagesForNeighbours", backlog.forNeighbours), ("messagesToConfirm", backlog.unconfirmed),
+      ("tuplesForDisk", Int(clamping: statistics.tupleStore?.pending ?? 0)),
+    ]
+    for (name, count) in waiting { metrics.writer.addGauge(["waiting", name], UInt64(clamping: count)) }
     statistics.add(to: &metrics.writer)
     return metrics
   }

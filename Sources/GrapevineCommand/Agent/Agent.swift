@@ -70,7 +70,7 @@ actor Agent {
     do {
       try options.prepareData()
       if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
-      keys = try options.readKeys()
+      keys = try startKeys()
       var configuration = options.node
       configuration.layer = keys
       configuration.signer = try options.readIdentity()
@@ -135,6 +135,19 @@ actor Agent {
       manager.tell(.status(reason))
       await end(exitCode(of: error))
     }
+  }
+
+  /// Reads the keys, at the step that an earlier run has reached.
+  private func startKeys() throws -> ClusterKeys? {
+    guard let keys = try options.readKeys() else { return nil }
+    keys.policy = try options.keptPolicy.read()
+    try options.keptPolicy.write(keys.policy)
+    if keys.policy.acceptsPlain {
+      log.complain(
+        "this agent accepts plain datagrams (\(keys.policy.name)), so hosts without a key can join: continue with "
+          + "'grapevine keys policy' up to require-sealed")
+    }
+    return keys
   }
 
   /// Returns the contacts without the agent itself. A silent name server does not block this: joining retries
@@ -276,13 +289,13 @@ actor Agent {
     }
   }
 
-  /// Returns a warning if tuples are lost with a node: it is the last of its cluster and has no store.
+  /// Returns a warning if tuples are lost with a node: it has no neighbour and no store.
   nonisolated private static func loss(with node: GossipNode) async -> String? {
     let count = await node.tuplesAtRisk
     guard count > 0 else { return nil }
     return
-      "\(count) tuples end with this agent, which is the last of its cluster and has no store: start it with --data to "
-      + "keep them"
+      "this agent has no neighbour and no store, so its \(counted(count, "tuple")) may end with it: start it with --data to "
+      + "keep tuples"
   }
 
   /// Leaves the cluster, prints the remaining output and ends the process; only the first call counts.

@@ -17,7 +17,8 @@ extension Agent {
       guard let socket = try openControl(node) else { return }
       control.withLock { $0 = socket }
       let requests = ControlRequest.all(
-        of: node, options.node, tuples: options.node.core.tuples, keys: keys, tags: tags,
+        of: node, options.node, tuples: options.node.core.tuples, keys: keys, policy: options.keptPolicy,
+        tags: tags,
         listeners: listeners,
         // Sends a signal, so that the agent has a single shutdown path.
         part: { await self.part(node).value }, end: { kill(getpid(), SIGTERM) })

@@ -265,6 +265,8 @@ struct AgentOptions: Sendable {
     return try ClusterKeys(file: keyFile, policy: policy)
   }
 
+  var keptPolicy: KeptPolicy { KeptPolicy(given: policy, directory: node.dataDirectory) }
+
   /// Reads the identity of `--identity`; returns nil without that option.
   func readIdentity() throws(SecurityError) -> MemberSigner? {
     guard let identityFile else { return nil }

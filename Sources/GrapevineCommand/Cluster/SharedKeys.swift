@@ -62,6 +62,8 @@ struct SharedKeys: Sendable {
       if let refusal { return refusal }
       try keys.retire(id)
       return try await outcome(of: .retire(id)) { $0.names.contains(id.description) }
+    case .keep:
+      throw ControlFailure("keep is run on each member that stays: grapevine keys keep KEY")
     case .policy:
       throw ControlFailure("the policy is set on each agent: grapevine keys policy STEP")
     }

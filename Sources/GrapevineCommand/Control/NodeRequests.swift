@@ -10,13 +10,13 @@ extension ControlRequest {
   /// All requests, in the order in which errors list them. Docs/control.md describes them.
   static func all(
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
-    keys: ClusterKeys? = nil, tags: AgentTags? = nil, listeners: Listeners,
+    keys: ClusterKeys? = nil, policy: KeptPolicy = KeptPolicy(), tags: AgentTags? = nil, listeners: Listeners,
     part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
     return [members(node), watch(node), Self.tags(node, tags), health(node)] + tuples(of: node, rules: rules)
       + talk(of: node, listeners) + [listen(listeners), events(listeners)]
-      + [Self.keys(keys), clusterKeys(keys, of: node), links(of: node)]
+      + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
       + info(of: node, configuration, listeners)
       + distances(of: node)
       + memberChanges(of: node, tags: tags, part: part, end: end)

@@ -135,6 +135,8 @@ struct AgentState: Sendable {
     object.field("bound", bound.text)
     if !configuration.core.clusterName.isEmpty { object.field("cluster", configuration.core.clusterName) }
     if let directory = configuration.dataDirectory { object.field("data", directory) }
+    object.field("seals", node.sealing.seals)
+    object.field("acceptsPlain", node.sealing.acceptsPlain)
     object.field("lifecycle", "\(lifecycle)")
     object.field("ready", isReady)
     object.field(of: progress)

@@ -16,6 +16,10 @@ enum InfoText {
     add("address", info["address"]?.text)
     if info["bound"] != info["address"] { add("bound to", info["bound"]?.text) }
     add("cluster", info["cluster"]?.text)
+    if let seals = info["seals"]?.truth, let acceptsPlain = info["acceptsPlain"]?.truth {
+      add(
+        "traffic", (seals ? "sealed" : "plain") + (acceptsPlain ? "; hosts without a key are accepted" : ""))
+    }
     if case .object(let tags)? = info["tags"] {
       add("tags", Tags.text(tags.compactMapValues(\.text), separator: " "))
     }

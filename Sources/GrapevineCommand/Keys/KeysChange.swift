@@ -9,9 +9,10 @@ enum KeysChange: Equatable, Sendable {
   case install(file: String)
   case use(KeyID)
   case retire(KeyID)
+  case keep(KeyID)
   case policy(PlaintextPolicy?)
 
-  private static let verbs = "list, install, use, retire, policy"
+  private static let verbs = "list, install, use, retire, keep, policy"
 
   /// Reads a verb and its argument from a command line.
   init(_ words: [String]) throws(UsageError) {
@@ -38,6 +39,7 @@ enum KeysChange: Equatable, Sendable {
       self = .install(file: what)
     case "use": self = .use(try Self.key(what, verb))
     case "retire": self = .retire(try Self.key(what, verb))
+    case "keep": self = .keep(try Self.key(what, verb))
     case "policy":
       guard let what else {
         self = .policy(nil)
@@ -68,6 +70,7 @@ enum KeysChange: Equatable, Sendable {
     case .install(let file): ["install", path(file)]
     case .use(let id): ["use", id.description]
     case .retire(let id): ["retire", id.description]
+    case .keep(let id): ["keep", id.description]
     case .policy(let policy): ["policy"] + (policy.map { [$0.name] } ?? [])
     }
   }
@@ -89,6 +92,7 @@ enum KeysChange: Equatable, Sendable {
     case .install(let file): try keys.install(file: file)
     case .use(let id): try keys.use(id)
     case .retire(let id): try keys.retire(id)
+    case .keep(let id): try keys.keepOnly(id)
     case .policy(let policy): if let policy { keys.policy = policy }
     }
     return KeysState(keys)

@@ -30,7 +30,8 @@ enum KeysCommand {
     ],
     operands: [
       Operand(
-        name: "VERB", help: "list, install FILE, use KEY, retire KEY, or policy STEP", isRequired: true),
+        name: "VERB", help: "list, install FILE, use KEY, retire KEY, keep KEY, or policy STEP",
+        isRequired: true),
       Operand(name: "WHAT", help: "The file, the key's name or the step"),
     ],
     notes: """
@@ -39,9 +40,10 @@ enum KeysCommand {
       use       Seal with that key from now on. Do so once every member has it.
       retire    Remove that key for good. Do so once every member seals with another one, and what was sealed with
                 it has arrived.
+      keep      Seal with that key, and retire all others. Run it on each member that stays, to exclude another one.
       policy    Ask for, or with a step change, what a running agent sends and accepts: require-plain, send-plain
                 (accepts both), send-sealed (accepts both), require-sealed. Members at neighbouring steps understand each
-                other. It is not kept in the file: pass --plaintext when the agent starts again.
+                other. With --data it outlasts a restart, unless --plaintext then differs.
 
       A running agent reads the file itself, so name one that its user can read, and saves every change in the file of its
       --keys before applying it. A cluster changes its key without losing a message in three steps, each on all members
@@ -112,6 +114,7 @@ enum KeysCommand {
   private static func changeAll(_ change: KeysChange, _ arguments: Arguments) throws(UsageError) -> Int32 {
     guard !arguments.has("--file") else { throw table.failure("found --all and --file; one is allowed") }
     if case .policy = change { throw table.failure("the policy is set on each agent: remove --all") }
+    if case .keep = change { throw table.failure("keep is run on each member that stays: remove --all") }
     let words = ["cluster-keys"] + change.words { absolute($0) } + (arguments.has("--force") ? ["force"] : [])
     var members: [JSONValue] = []
     return DirectCall("keys", arguments).run((ControlLine.line(words), []), patience: patience) {

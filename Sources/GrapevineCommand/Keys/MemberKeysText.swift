@@ -31,7 +31,7 @@ enum MemberKeysText {
     switch change {
     case .install: "these members are away: copy the new key into their files before you use it"
     case .use, .retire: "these members are away, and can rejoin only with the new key in their files"
-    case .list, .policy: nil
+    case .list, .keep, .policy: nil
     }
   }
 
@@ -42,20 +42,20 @@ enum MemberKeysText {
       "nothing was changed, since these members seal with \(id) or do not answer"
     case .retire(let id): "these members may still have \(id)"
     case .use(let id): "these members do not seal with \(id)"
-    case .list, .install, .policy: "these members lack a key or do not answer"
+    case .list, .install, .keep, .policy: "these members lack a key or do not answer"
     }
   }
 
   private static func table(_ members: [JSONValue]) -> String {
-    let columns = TextColumns(header: ["MEMBER", "SEALS", "OPENS TOO"], widths: [64, 8, 72])
+    let columns = TextColumns(header: ["MEMBER", "SEALS", "OPENS TOO", "STEP"], widths: [64, 8, 72, 14])
     return columns.text(
       members.map { member in
         let name = Terminal.printable(member["name"]?.text ?? member["address"]?.text ?? "?")
         guard let state = KeysState(member) else {
-          return [name, "?", Terminal.printable(member["fault"]?.text ?? "")]
+          return [name, "?", Terminal.printable(member["fault"]?.text ?? ""), ""]
         }
         let others = state.names.filter { $0 != state.sealing }
-        return [name, state.sealing, others.joined(separator: " ")]
+        return [name, state.sealing, others.joined(separator: " "), Terminal.printable(state.policy ?? "")]
       })
   }
 }

@@ -78,7 +78,8 @@ final class AgentTags: Sendable {
     guard new != old else { return (new.present, nil) }
     try await announce(new.present)
     state.withLock { [new] in $0 = new }
-    return (new.present, file.flatMap { Self.write(new, to: $0) })
+    guard let file else { return (new.present, nil) }
+    return (new.present, await blocking("grapevine-tags") { [new] in Self.write(new, to: file) })
   }
 
   private func beginTurn() async {

@@ -54,7 +54,7 @@ package struct OpenMetrics: Sendable {
   ///   - isUp: Whether it is a member of a cluster.
   ///   - isReady: Whether it has the tuples of its cluster; nil for a version that does not report it.
   ///   - members: Returns the number of members in a status.
-  ///   - number: Returns `localHealth`, `neighbours` and `tuples`.
+  ///   - number: Returns a gauge by its name in `grapevine info --json`.
   package mutating func addState(
     isUp: Bool, isReady: Bool?, members: (MemberStatus) -> UInt64, number: (String) -> UInt64?
   ) {
@@ -70,6 +70,8 @@ package struct OpenMetrics: Sendable {
       ("localHealth", "How much the agent doubts itself: 0, well, to 8."),
       ("neighbours", "Members that the agent has a link with."), ("tuples", "Tuples that the agent holds."),
       ("slowMembers", "Members that are too slow for the messages of the others."),
+      ("seals", "Whether the agent seals what it sends."),
+      ("acceptsPlain", "Whether the agent accepts datagrams of hosts without a key."),
     ]
     for (name, help) in others {
       if let value = number(name) { addGauge([name], value, help: help) }

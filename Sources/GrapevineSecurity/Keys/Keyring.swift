@@ -78,6 +78,18 @@ public struct Keyring: ~Copyable, Sendable {
     retired.append(id)
   }
 
+  /// Takes the place of another keyring: its retired keys stay retired, and those that this one lacks are retired too.
+  ///
+  /// - Throws: `keyRetired` when this one, which was read from a file, has a retired key.
+  mutating func succeed(_ other: borrowing Keyring, from file: String) throws(SecurityError) {
+    let (own, before) = (ids, other.retired)
+    if let id = own.first(where: before.contains) {
+      throw SecurityError(
+        .keyRetired, "\(file) has the retired key \(id): put the present keys back before the next start")
+    }
+    retired = (before + other.ids.filter { !own.contains($0) }).suffix(Self.retiredCapacity)
+  }
+
   /// Returns a keyring with the same keys in the same slots, for another owner.
   func copy() throws(SecurityError) -> Keyring {
     var copy = try Keyring()

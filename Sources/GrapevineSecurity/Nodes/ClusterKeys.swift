@@ -148,13 +148,25 @@ public final class ClusterKeys: DatagramLayer {
     try change { keyring throws(SecurityError) in try keyring.retire(id) }
   }
 
+  /// Seals with this key, and retires all others in the same step.
+  ///
+  /// - Throws: `unknownKey`, or as `KeyFile.write`; then nothing changed.
+  public func keepOnly(_ id: KeyID) throws(SecurityError) {
+    try change { keyring throws(SecurityError) in
+      try keyring.use(id)
+      for other in keyring.ids where other != id { try keyring.retire(other) }
+    }
+  }
+
   /// Reloads the keys from their file, if there is one.
   ///
-  /// - Throws: As `KeyFile.read`; then nothing changed.
+  /// - Throws: As `KeyFile.read`, or `keyRetired`; then nothing changed.
   package func reload() throws(SecurityError) {
     guard let file else { return }
     try changing.withLock { _ throws(SecurityError) in
-      var read: Keyring? = try KeyFile.read(file)
+      var keyring = try KeyFile.read(file)
+      try keyring.succeed(presentKeyring(), from: file)
+      var read: Keyring? = consume keyring
       state.withLock { state in
         if let keyring = read.take() { state.keyring = keyring }
       }
@@ -214,5 +226,11 @@ public final class ClusterKeys: DatagramLayer {
       protection.policy = state.policy
       try protection.adopt(state.keyring)
     }
+  }
+}
+
+extension ClusterKeys: SealingLayer {
+  package var step: (seals: Bool, acceptsPlain: Bool) {
+    state.withLock { ($0.policy.seals, $0.policy.acceptsPlain) }
   }
 }

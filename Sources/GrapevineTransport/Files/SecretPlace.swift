@@ -45,7 +45,8 @@ package enum SecretPlace {
     // read a file that it provides to this program, since outsiders cannot reach it. Nobody else may write it
     // there either.
     let mode = status.st_mode & 0o7777
-    guard mode & ~(isHandedOver ? 0o444 | 0o600 : 0o600) != 0 else { return nil }
+    let allowed: mode_t = isHandedOver ? 0o644 : isOnGroupVolume(status, at: path) ? 0o660 : 0o600
+    guard mode & ~allowed != 0 else { return nil }
     // A container cannot change a file that was handed over. With mode 0600 its user might not be able to read it.
     let remedy =
       isHandedOver
@@ -85,6 +86,20 @@ package enum SecretPlace {
     else { return false }
     return UInt(system.f_flag) & UInt(ST_RDONLY) != 0
       && (file.st_dev != directory.st_dev || directory.st_dev != parent.st_dev)
+  }
+
+  /// Whether the file belongs to a group of this process, in a directory that gives that group to all its files.
+  ///
+  /// The kubelet makes a volume so for a pod with `fsGroup`, and adds mode 0660 to its files at each mount (Kubernetes,
+  /// pkg/volume/volume_linux.go).
+  private static func isOnGroupVolume(_ file: stat, at path: String) -> Bool {
+    var directory = stat()
+    guard stat(Self.directory(of: path), &directory) == 0, directory.st_mode & S_ISGID != 0,
+      directory.st_gid == file.st_gid
+    else { return false }
+    var groups = [gid_t](repeating: 0, count: Int(max(0, getgroups(0, nil))))
+    let count = getgroups(Int32(groups.count), &groups)
+    return file.st_gid == getegid() || groups.prefix(Int(max(0, count))).contains(file.st_gid)
   }
 
   /// Whether the file is in the directory of a container's secrets, and only root can exchange it.

@@ -107,6 +107,36 @@ struct MonitoringTests {
     try metrics.expect([alert])
   }
 
+  @Test func `a member that accepts plain datagrams is reported where others seal`() throws {
+    let directory = try TemporaryDirectory()
+    let (control, keys) = (directory.file("a"), directory.file("keys"))
+    #expect(try RunningProgram(["keygen", keys]).finish().code == 0)
+    let agent = try WatchedAgent(["--keys", keys, "--plaintext", "send-sealed"], control: control)
+    _ = try agent.address()
+    try wait(control, "alive", 1)
+    var metrics = RecordedMetrics()
+    try metrics.record(["a": control], minutes: 10)
+    try metrics.expect(["GrapevineAcceptsPlain"])
+    #expect(try RunningProgram(["keys", "policy", "require-sealed", "--agent", control]).finish().code == 0)
+    try metrics.record(["a": control], minutes: 10)
+    try metrics.expect([])
+  }
+
+  @Test func `no tile of the dashboard is green without data`() throws {
+    let file = Repository.root.appending(path: "Monitoring/dashboard.json")
+    guard case .array(let panels)? = try JSONReader.read(Array(try Data(contentsOf: file))[...])["panels"]
+    else {
+      Issue.record("the dashboard has no panels")
+      return
+    }
+    let tiles = panels.filter { $0["type"]?.text == "stat" }.compactMap { $0["fieldConfig"]?["defaults"] }
+    #expect(tiles.count == 6)
+    for tile in tiles {
+      guard case .array(let steps)? = tile["thresholds"]?["steps"] else { continue }
+      #expect(tile["noValue"]?.text == "no data" && steps.first?["color"]?.text == "red")
+    }
+  }
+
   @Test func `each alert says what is so, the likely cause and the next step`() throws {
     try Promtool.run("check", "rules", Self.alerts)
     let text = try String(contentsOfFile: Self.alerts, encoding: .utf8)
