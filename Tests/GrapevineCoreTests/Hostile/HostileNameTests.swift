@@ -98,7 +98,8 @@ struct HostileNameTests {
     }
     #expect(member.node.lifecycle == .connected)
     #expect(conflicts(member).isEmpty)
-    #expect(member.node.ownMember?.incarnation == 4)
+    // Above the reported one, and with a lead over a holder at another address.
+    #expect(member.node.ownMember?.incarnation == (answer.endpoint == member.endpoint ? 4 : 20))
     // The reported holder was asked a few times and may have answered; the neighbour was to ask it three times.
     #expect(world.sent[mark...].filter { $0.bytes.first == Frame.member }.count <= 13)
   }
