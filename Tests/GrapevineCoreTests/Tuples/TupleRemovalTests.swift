@@ -59,6 +59,24 @@ struct TupleRemovalTests {
         == Set(keys.map { [Array($0.utf8), [1]] }))
   }
 
+  @Test func `a key that was written again survives a start at which most clocks are behind`() throws {
+    let members = try filled()
+    try removeAll(at: members[0])
+    try world.publish(keys[0], [2], by: members[0])
+    world.run(60_000)
+    let (disk, behind) = (members.map { world.stop($0, isKill: true) }[0], Int64(-36_000_000))
+    var next = [try world.start(1, id: 11, with: disk, configuration, clockError: behind)]
+    for number in 2...4 {
+      next.append(try world.add(number, id: UInt64(10 + number), configuration: configuration, knowsAddress: true))
+      next[number - 1].clockError = behind
+      world.join(next[number - 1], [next[0].endpoint])
+    }
+    world.run(120_000)
+    for member in next { member.clockError = 0 }
+    world.run(900_000)
+    #expect(next.allSatisfy { $0.tuples[keys[0]] == [2] })
+  }
+
   @Test func `a restored member is ready only without the removed tuples`() throws {
     let members = try filled()
     let backup = Disk(of: members[2])

@@ -87,6 +87,10 @@ extension TupleMap {
       let back = min(lead, room(of: date, at: place))
       let right = TupleClock(bits: (table[place].clock - back << 16) | Self.datedBack)
       let reading = right.milliseconds > latest ? clock.next(now) : right
+      // The neighbours' clocks may be the wrong ones. Once they are right, an earlier removal of the key would drop the tuple.
+      if table.isVisible(place), removals.keys.removal(of: table.record(place).key, after: reading) != nil {
+        continue
+      }
       guard move(place, to: reading, now: now, into: &changes) else { return }
       counters.tuplesRefusedClock &+= 1
     }
