@@ -79,6 +79,8 @@ public struct Node: ~Copyable {
   var strangers = KnownStrangers()
   var slowReports: SlowMembers = SlowMembers()
   var roll: ContactRoll = ContactRoll()
+  /// Whether the node has reported that its run went back in time.
+  var hasGoneBack: Bool = false
   /// The addresses that this node was told to join, until they answer.
   var meetings: Set<Endpoint> = []
   var limits: SendingLimits

@@ -123,6 +123,27 @@ struct SealedFrameTests {
     #expect(sender.refusal(first) == .reflected)
   }
 
+  @Test func `a renewed identity repeats no nonce, however often`() throws {
+    let sender = try Member(keys: keyring(0), sender: 5, counter: 0)
+    var frames: Set<[UInt8]> = []
+    for _ in 0..<100 {
+      frames.insert(try sender.seal([1]))
+      sender.protection.renewIdentity(salt: 0)
+    }
+    #expect(frames.count == 100 && bob.payload(try sender.seal([2])) == [2])
+  }
+
+  @Test func `only a wall clock that parts from the monotonic one has jumped`() {
+    var watch = ClockWatch()
+    let readings: [(UInt64, UInt64)] = [
+      (5_000, 1), (3_605_300, 3_601), (3_640_000, 3_602), (3_641_000, 3_603), (0, 3_604),
+    ]
+    let jumps = readings.map {
+      watch.hasJumped(milliseconds: $0, now: Instant(nanoseconds: $1 * 1_000_000_000))
+    }
+    #expect(jumps == [false, false, true, false, true])
+  }
+
   @Test("a run ends after its last identity")
   func ends() throws {
     let sender = try Member(keys: keyring(0), sender: 5, counter: 1 << 32)

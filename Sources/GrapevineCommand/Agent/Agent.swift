@@ -47,6 +47,8 @@ actor Agent {
   nonisolated let isLimited: Mutex<Bool>
   /// Whether the node is leaving right now.
   nonisolated let isLeaving = Mutex<Bool>(false)
+  /// Whether a signal has asked the agent to end.
+  private nonisolated let isStopWanted: Atomic<Bool> = Atomic(false)
   /// The control socket, which must be removed however the process exits.
   nonisolated let control = Mutex<ControlSocket?>(nil)
   private var readers: [Task<Void, Never>] = []
@@ -264,6 +266,7 @@ actor Agent {
 
   /// Starts leaving, even while the output is blocked.
   nonisolated func partNow() {
+    isStopWanted.store(true, ordering: .relaxed)
     if let node = reachable.withLock({ $0 }) { _ = part(node) }
   }
 
@@ -300,11 +303,13 @@ actor Agent {
 
   /// Leaves the cluster, prints the remaining output and ends the process; only the first call counts.
   ///
-  /// - Parameter lossCode: The exit code instead of `code` when messages may be lost.
-  func end(_ code: Int32, lossCode: Int32? = nil) async {
+  /// - Parameters:
+  ///   - wanted: The exit code; nil starts the program again in this process, as a new run.
+  ///   - lossCode: The exit code instead when messages may be lost.
+  func end(_ wanted: Int32?, lossCode: Int32? = nil) async {
     guard !isEnding else { return }
     isEnding = true
-    var code = code
+    var code: Int32 = wanted ?? ExitCode.failure
     if let node {
       if await part(node).value.mayHaveLostMessages { code = lossCode ?? code }
       for reader in readers { await reader.value }
@@ -320,6 +325,9 @@ actor Agent {
     }
     flush()
     removeSockets()
+    if wanted == nil, !isStopWanted.load(ordering: .relaxed) {
+      log.complain(.error, manager.restartProgram())
+    }
     _exit(Standard.exitCode(code))
   }
 

@@ -49,6 +49,7 @@ extension Agent {
       if options.isJSON, log.level >= .warning { write { notice.write(to: &$0) } }
       log.complain(Terminal.printable(notice.description))
       if notice.isRefusal { refusal = notice }
+      if notice.kind == .wentBack { Task(executorPreference: loop) { await self.end(nil) } }
     }
   }
 

@@ -32,7 +32,11 @@ struct ServiceManager: Sendable {
     case status(String)
   }
 
+  private static let names: [String] = ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]
+  private let variables: [(name: String, value: String)]
+
   init(_ variable: (String) -> String? = ControlPlace.variable) {
+    variables = Self.names.compactMap { name in variable(name).map { (name, $0) } }
     socket = variable("NOTIFY_SOCKET")
     let isForOther = variable("WATCHDOG_PID").map { $0 != "\(getpid())" } ?? false
     let limit = variable("WATCHDOG_USEC").flatMap { Int64($0) } ?? 0
@@ -44,8 +48,17 @@ struct ServiceManager: Sendable {
   ///
   /// Call it before other threads start: it changes the environment.
   static func ofThisProcess() -> ServiceManager {
-    defer { for name in ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"] { unsetenv(name) } }
+    defer { for name in names { unsetenv(name) } }
     return ServiceManager()
+  }
+
+  /// Starts this program again with its arguments. The process keeps its id (execve(2)), so the manager keeps watching it.
+  ///
+  /// - Returns: Why that failed.
+  func restartProgram() -> String {
+    for (name, value) in variables { setenv(name, value, 1) }
+    if let name = CommandLine.arguments.first { execvp(name, CommandLine.unsafeArgv) }
+    return "the agent cannot start itself again (\(String(cString: strerror(errno)))): start it"
   }
 
   /// Sends the states in one datagram. Errors are ignored: the manager may have exited.

@@ -146,6 +146,7 @@ extension Broadcasts {
     guard streams.find(entry.origin, .reliable) != nil || high > 0,
       let place = place(entry.origin, .reliable, links, now: now, counters: &counters)
     else { return }
+    if place == 0, entry.floor > streams[0].floor { isOvertaken = true }
     let hasRisen = entry.floor > streams[place, on: slot].floor
     if hasRisen {
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)

@@ -118,6 +118,8 @@ struct Broadcasts: ~Copyable {
   var windowEnd: UInt64 = 0
   var senders = SenderVolumes()
   var slowStart = SlowStart()
+  /// Whether a neighbour has messages of this run that the node has not sent.
+  var isOvertaken: Bool = false
   /// When to confirm withheld messages at the latest; `never` while none are.
   var releaseAt = Instant.never
   /// The room that was found in the log for the next messages of a stream.

@@ -198,6 +198,14 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     counter = 0
   }
 
+  /// Continues under a new identity, since a copy of this process may have used the next counters.
+  ///
+  /// - Parameter salt: Differs between copies, whose random sources may be copies too.
+  mutating func renewIdentity(salt: UInt64) {
+    identities[identities.count - 1] = MemberID(Self.drawIdentity().value ^ salt)
+    counter = 0
+  }
+
   /// Uses up the counters of the present identity, for tests.
   mutating func skipCounters() { counter = UInt64(UInt32.max) + 1 }
 

@@ -24,6 +24,7 @@ public final class SealedTransport: TrainTransport {
   @exclusivity(unchecked) private var protection: FrameProtection
   /// The generation of the keys that `protection` has.
   private var generation: UInt64
+  private var clocks: ClockWatch = ClockWatch()
 
   @exclusivity(unchecked) private var outgoing = DatagramBuffer(
     datagrams: SealedTransport.batch, datagramLimit: SealedTransport.datagramBytes)
@@ -195,6 +196,10 @@ public final class SealedTransport: TrainTransport {
   public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     followKeys()
     guard protection.policy.seals else { return inner.send(buffer, from: first) }
+    let time: UInt64 = WallClock.milliseconds()
+    if clocks.hasJumped(milliseconds: time, now: MonotonicClock.now()) {
+      protection.renewIdentity(salt: time)
+    }
     var next = first
     while next < buffer.count {
       outgoing.removeAll()
