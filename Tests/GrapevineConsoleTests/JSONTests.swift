@@ -2,6 +2,7 @@
 
 import Foundation
 import GrapevineCore
+import Synchronization
 import Testing
 
 @testable import GrapevineConsole
@@ -9,6 +10,23 @@ import Testing
 @Suite("JSON: strict to read, safe to write")
 struct JSONTests {
   func read(_ text: String) throws -> JSONValue { try JSONReader.read(Array(text.utf8)[...]) }
+
+  @Test(arguments: 0..<4, [Array("😀é\u{85}".utf8), [0x80], [0xf0, 0x9f, 0x98, 0x80, 0x80, 0xe2, 0x82]])
+  func `a long payload in pieces gives the same lines as in one`(shift: Int, pattern: [UInt8]) {
+    let payload =
+      [UInt8](repeating: 0x61, count: shift) + repeatElement(pattern, count: 70_000 / pattern.count).joined()
+    let drained = Mutex<[UInt8]>([])
+    let writers = [JSONWriter(), JSONWriter { bytes in drained.withLock { $0 += bytes } }].map { writer in
+      var writer = writer
+      payload.withUnsafeBytes { bytes in
+        writer.object { $0.field("payload", payload: bytes) }
+        writer.line("start ", payload: bytes)
+      }
+      return writer.bytes
+    }
+    let isSame = drained.withLock { $0 } + writers[1] == writers[0]
+    #expect(isSame && writers[1].count < writers[0].count / 10)
+  }
 
   @Test("values of every kind are read")
   func values() throws {

@@ -30,7 +30,7 @@ actor Agent {
   var present: AgentOptions
   /// The node, for threads that must not wait for this one: a slow reader of the output may block it.
   nonisolated let reachable = Mutex<GossipNode?>(nil)
-  var output = JSONWriter()
+  var output: JSONWriter
   var isFlushPlanned = false
   private(set) var isEnding = false
   private(set) var hasJoined = false
@@ -62,6 +62,8 @@ actor Agent {
   init(_ options: AgentOptions, _ manager: ServiceManager, on loop: EventLoop) {
     (self.options, present, self.manager) = (options, options, manager)
     log = AgentLog(options.logLevel)
+    // An output that has failed fails again at the end of the line.
+    output = JSONWriter { [log] in _ = Standard.tell($0) { log.complain($0) } }
     handlers = Handlers(data: options.node.dataDirectory) { [log] in log.complain($0) }
     isLimited = Mutex(options.node.core.sending != SendingRules())
     self.loop = loop

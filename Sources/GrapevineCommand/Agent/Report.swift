@@ -86,13 +86,13 @@ enum Report {
     if let sender {
       let topic = message.topic.map { " [\($0)]" } ?? ""
       let mark = message.mayBeRepeated ? " (may be repeated)" : ""
-      return output.line(Terminal.printable("\(sender)\(topic)\(mark): \(message.payload.text)"))
+      return message.payload.withUnsafeBytes { output.line("\(sender)\(topic)\(mark): ", payload: $0) }
     }
     guard isJSON else {
-      let topic = message.topic.map { "[\(Terminal.printable($0))]  " } ?? ""
+      let topic = message.topic.map { "[\($0)]  " } ?? ""
       let mark = message.mayBeRepeated ? "(may be repeated)  " : ""
-      return output.line(
-        "\(message.sender.description.prefix(8))  \(topic)\(mark)\(Terminal.printable(message.payload.text))")
+      let start = "\(message.sender.description.prefix(8))  \(topic)\(mark)"
+      return message.payload.withUnsafeBytes { output.line(start, payload: $0) }
     }
     output.object { object in
       object.field("event", "delivery")
@@ -111,11 +111,10 @@ enum Report {
   static func direct(
     _ message: DirectMessage, _ isJSON: Bool, sender: String? = nil, _ output: inout JSONWriter
   ) {
-    if let sender {
-      return output.line(Terminal.printable("\(sender) (to this member): \(message.text)"))
-    }
-    guard isJSON else {
-      return output.line("\(message.run.description.prefix(8))  direct  \(Terminal.printable(message.text))")
+    guard isJSON, sender == nil else {
+      let start =
+        sender.map { "\($0) (to this member): " } ?? "\(message.run.description.prefix(8))  direct  "
+      return message.payload.withUnsafeBytes { output.line(start, payload: $0) }
     }
     output.object { object in
       object.field("event", "direct")

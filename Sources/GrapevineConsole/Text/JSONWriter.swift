@@ -8,7 +8,13 @@ package struct JSONWriter {
   package private(set) var bytes: [UInt8] = []
   private var needsComma = false
 
-  package init() {}
+  /// Receives the bytes between the pieces of a long payload, so that its text is never in memory as a whole.
+  private let drain: (@Sendable ([UInt8]) -> Void)?
+
+  /// The length of those pieces. Chosen here: their text fits into the capacity that is kept.
+  private static var pieceLength: Int { 64 << 10 }
+
+  package init(drain: (@Sendable ([UInt8]) -> Void)? = nil) { self.drain = drain }
 
   /// Removes the bytes and keeps the capacity, unless a large message has grown it. Chosen here: to more than
   /// 1 MiB.
@@ -17,6 +23,13 @@ package struct JSONWriter {
   /// Appends a line that is not JSON.
   package mutating func line(_ text: String) {
     bytes += text.utf8
+    bytes.append(UInt8(ascii: "\n"))
+  }
+
+  /// Appends a line that ends with a payload, as text that is safe for a terminal.
+  package mutating func line(_ start: String, payload: UnsafeRawBufferPointer) {
+    bytes += Terminal.printable(start).utf8
+    inPieces(payload) { $0.bytes += Terminal.printable(String(decoding: $1, as: UTF8.self)).utf8 }
     bytes.append(UInt8(ascii: "\n"))
   }
 
@@ -105,24 +118,50 @@ package struct JSONWriter {
   /// Writes bytes as text. Bytes that are not UTF-8 are also written in hexadecimal, as the field `bytes`.
   package mutating func field(_ name: String, payload: UnsafeRawBufferPointer) {
     key(name)
-    if payload.allSatisfy({ $0 >= 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") })
-    {
-      bytes.append(UInt8(ascii: "\""))
-      bytes.append(contentsOf: payload)
-      bytes.append(UInt8(ascii: "\""))
-    } else if String(validating: payload, as: UTF8.self) != nil {
-      quote(payload)
-    } else {
-      var text = String(decoding: payload, as: UTF8.self)
-      text.withUTF8 { quote(UnsafeRawBufferPointer($0)) }
-      key("bytes")
-      bytes.append(UInt8(ascii: "\""))
-      for byte in payload {
-        bytes.append(Hexadecimal.digit(byte >> 4))
-        bytes.append(Hexadecimal.digit(byte))
+    var isText: Bool = true
+    bytes.append(UInt8(ascii: "\""))
+    inPieces(payload) { if !$0.append(text: $1) { isText = false } }
+    bytes.append(UInt8(ascii: "\""))
+    guard !isText else { return }
+    key("bytes")
+    bytes.append(UInt8(ascii: "\""))
+    inPieces(payload) { writer, piece in
+      for byte in piece {
+        writer.bytes.append(Hexadecimal.digit(byte >> 4))
+        writer.bytes.append(Hexadecimal.digit(byte))
       }
-      bytes.append(UInt8(ascii: "\""))
     }
+    bytes.append(UInt8(ascii: "\""))
+  }
+
+  /// Appends bytes as the inside of a string, and returns whether they are UTF-8.
+  private mutating func append(text: UnsafeRawBufferPointer) -> Bool {
+    if text.allSatisfy({ $0 >= 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }) {
+      bytes.append(contentsOf: text)
+      return true
+    }
+    var decoded: String = String(decoding: text, as: UTF8.self)
+    return decoded.withUTF8 {
+      escape(UnsafeRawBufferPointer($0))
+      return $0.elementsEqual(text)
+    }
+  }
+
+  /// Calls `body` for consecutive pieces of a payload. None ends inside a character, which has at most three bytes of the form
+  /// 10xxxxxx after its first (RFC 3629 §3).
+  private mutating func inPieces(
+    _ payload: UnsafeRawBufferPointer, _ body: (inout JSONWriter, UnsafeRawBufferPointer) -> Void
+  ) {
+    var start: Int = 0
+    while let drain, payload.count - start > Self.pieceLength {
+      let latest: Int = start + Self.pieceLength
+      let end: Int = (latest - 3...latest).last { payload[$0] & 0xc0 != 0x80 } ?? latest
+      body(&self, UnsafeRawBufferPointer(rebasing: payload[start..<end]))
+      drain(bytes)
+      removeAll()
+      start = end
+    }
+    body(&self, UnsafeRawBufferPointer(rebasing: payload[start...]))
   }
 
   private mutating func braces(_ body: (inout JSONWriter) -> Void) {
@@ -142,12 +181,13 @@ package struct JSONWriter {
 
   private mutating func quote(_ text: String) {
     var text = text
-    text.withUTF8 { quote(UnsafeRawBufferPointer($0)) }
+    bytes.append(UInt8(ascii: "\""))
+    text.withUTF8 { escape(UnsafeRawBufferPointer($0)) }
+    bytes.append(UInt8(ascii: "\""))
   }
 
-  /// Writes UTF-8 in quotes, with everything escaped that JSON or a terminal would misread.
-  private mutating func quote(_ text: UnsafeRawBufferPointer) {
-    bytes.append(UInt8(ascii: "\""))
+  /// Writes UTF-8 with everything escaped that JSON or a terminal would misread.
+  private mutating func escape(_ text: UnsafeRawBufferPointer) {
     var last: UInt8 = 0
     for byte in text {
       switch byte {
@@ -165,7 +205,6 @@ package struct JSONWriter {
       }
       last = byte
     }
-    bytes.append(UInt8(ascii: "\""))
   }
 
   private mutating func escape(_ byte: UInt8) {
