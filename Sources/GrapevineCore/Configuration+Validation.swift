@@ -31,6 +31,7 @@ extension Configuration {
     try direct?.validate()
     try order.validate()
     if let transfers { try transfers.validate() }
+    if let memoryBudget { try check("memoryBudget", memoryBudget, 1 << 20...Int.max) }
     try sending.validate()
     try coordinates?.validate()
     try check("passiveCapacity", passiveCapacity, 8...4_096)
@@ -86,6 +87,12 @@ extension Configuration {
     }
     try check("capacity", rules.capacity, 4...1 << 20)
     if rules.signs {
+      guard otherClusterName == nil else {
+        throw ConfigurationError(
+          description:
+            "members with identities sign the cluster's name, so it has no second one: change it on all at once"
+        )
+      }
       let length = SignedFact.keyLength
       try check("the length of identityKey", rules.identityKey.count, length...length)
       // So that the longest fact fits into a frame with a question.

@@ -31,6 +31,18 @@ public struct Configuration: Sendable, Equatable {
   /// Default: empty, chosen here: one cluster needs no name.
   public var clusterName = ""
 
+  /// A second name that the node accepts from other members, while the cluster's name changes. It sends only `clusterName`.
+  ///
+  /// Default: nil, chosen here: a cluster has one name.
+  public var otherClusterName: String?
+
+  /// The bytes that tuples and the large messages of others may use together, besides their own limits; at least 1 MiB.
+  ///
+  /// Further tuples are refused, and large messages wait. A store of tuples opens whole in any case.
+  ///
+  /// Default: nil for no such limit, chosen here: a library does not know the program's other needs.
+  public var memoryBudget: Int?
+
   /// The maximum size of a datagram, in bytes; 512 to 2,048, the limit of transports.
   ///
   /// Default: 1,200, chosen here: the size that QUIC requires every path to carry (RFC 9000 §14).

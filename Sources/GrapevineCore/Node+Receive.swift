@@ -136,7 +136,7 @@ extension Node {
   private mutating func receiveMemberFrame(
     _ datagram: RawSpan, from source: Endpoint, now: Instant, into effects: inout Effects
   ) {
-    guard source.isUsable, membership.isIntact(datagram) else {
+    guard source.isUsable, membership.isIntact(datagram, links) else {
       counters.droppedChecksum &+= 1
       return
     }
@@ -152,7 +152,7 @@ extension Node {
   private mutating func receiveOpenFrame(
     _ datagram: RawSpan, from source: Endpoint, now: Instant, into effects: inout Effects
   ) {
-    guard source.isUsable, Frame.isIntact(datagram, key: links.openKey) else {
+    guard source.isUsable, links.isOfCluster(datagram) else {
       if !onStranger(datagram, from: source, now: now, into: &effects) { counters.droppedChecksum &+= 1 }
       return
     }

@@ -8,6 +8,7 @@ extension Node {
   /// Does the work that is due at `now`; call `flush` afterwards.
   public mutating func advance(now: Instant, into effects: inout Effects) {
     guard lifecycle != .destroyed else { return }
+    if let budget = configuration.memoryBudget { shareMemory(budget) }
     reportOvertaking(into: &effects)
     links.advance(now: now, counters: &counters, into: &effects)
     learnCandidates(now: now)

@@ -51,7 +51,8 @@ extension GossipNode {
         reason: "members find each other over IPv4 only, and this node is bound to an IPv6 address")
     }
     return try LocalFinder(
-      clusterName: client.driver.node.configuration.clusterName, bound: localEndpoint, wake: wake)
+      clusterName: client.driver.node.configuration.clusterName,
+      otherName: client.driver.node.configuration.otherClusterName, bound: localEndpoint, wake: wake)
   }
 }
 

@@ -34,11 +34,14 @@ final class LocalFinder: EventLoopClient, @unchecked Sendable {
   /// - Parameters:
   ///   - bound: The node's address. The search stays in the network of that address; 0.0.0.0 stands for all networks.
   ///   - wake: Wakes the node when the members found have changed.
-  init(clusterName: String, bound: Endpoint, wake: @escaping @Sendable () -> Void) throws(TransportError) {
+  init(clusterName: String, otherName: String? = nil, bound: Endpoint, wake: @escaping @Sendable () -> Void)
+    throws(TransportError)
+  {
     let address = bound.ipv4.flatMap { $0 == 0 ? nil : $0 }
     var entropy = SystemRandomNumberGenerator()
     search = LocalSearch(
-      clusterName: clusterName, port: bound.port, seed: entropy.next(), now: MonotonicClock.now())
+      clusterName: clusterName, otherName: otherName, port: bound.port, seed: entropy.next(),
+      now: MonotonicClock.now())
     shared = Mutex(Shared(patientUntil: search.patientUntil))
     socket = try MulticastSocket(group: Self.group, address: address)
     loop = try EventLoop(name: "grapevine-lan")

@@ -74,13 +74,15 @@ struct LocalSearch {
   /// How many members the node knows, itself among them; 0 while it joins.
   var memberCount = 0
   private let own: LocalCall
+  private let otherCluster: UInt64?
   private var generator: Generator
   private var asked = 0
   private var askedAt: Instant?
   private var answeredAt: Instant?
   private var heardAt: Instant
 
-  init(clusterName: String, port: UInt16, seed: UInt64, now: Instant) {
+  init(clusterName: String, otherName: String? = nil, port: UInt16, seed: UInt64, now: Instant) {
+    otherCluster = otherName.map(LocalCall.checksum)
     generator = Generator(seed: seed)
     own = LocalCall(
       isAnswer: false, port: port, cluster: LocalCall.checksum(clusterName: clusterName),
@@ -114,7 +116,7 @@ struct LocalSearch {
   ///
   /// - Returns: The answer to it, if there is one.
   mutating func receive(_ call: LocalCall, from source: Endpoint, now: Instant) -> LocalCall? {
-    guard call.cluster == own.cluster, call.run != own.run else { return nil }
+    guard call.cluster == own.cluster || call.cluster == otherCluster, call.run != own.run else { return nil }
     var sender = source
     sender.port = call.port
     guard sender.isUsable else { return nil }

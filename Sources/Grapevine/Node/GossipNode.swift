@@ -164,6 +164,7 @@ public actor GossipNode {
   public nonisolated let tupleStoreFindings: TupleStoreFindings
   /// The closure that receives the node's log; nil without one. It is ``Configuration/logger``.
   public nonisolated let logger: Logger?
+  package nonisolated let memoryBudget: Int?
   private nonisolated let layer: (any SealingLayer)?
 
   /// Whether the node seals what it sends, and whether it accepts plain datagrams.
@@ -241,7 +242,7 @@ public actor GossipNode {
   ) throws {
     let core = configuration.core
     (self.seat, contacts, logger) = (seat, configuration.contacts, configuration.logger)
-    layer = configuration.layer as? any SealingLayer
+    (layer, memoryBudget) = (configuration.layer as? any SealingLayer, core.memoryBudget)
     loop = try EventLoop()
     let keeper = try SnapshotKeeper(directory: configuration.dataDirectory, for: core)
     snapshotRecovery = keeper?.recovery ?? .none

@@ -101,6 +101,8 @@ extension TransferUpdate {
     switch self {
     case .progress, .completed: nil
     case .cancelled(let id): entry(id, "was cancelled")
+    case .failed(let id, .noMemory):
+      entry(id, "failed (noMemory): raise this member's limits (--memory and --message-limit of agents)")
     case .failed(let id, let reason): entry(id, "failed (\(reason))")
     }
   }

@@ -55,6 +55,10 @@ enum AgentCommand {
         help: "The cluster's name; agents with different cluster names ignore each other", defaultText: "none"
       ),
       Option(
+        name: "--other-cluster", placeholder: "NAME", value: .text(default: ""),
+        help: "A second name to accept while the cluster's name changes; - stands for a cluster without one",
+        defaultText: "none"),
+      Option(
         name: "--name", placeholder: "NAME", value: .text(default: ""),
         help:
           "The member's name, at most \(Member.nameLimit) bytes, which no other member may have; it stays the same "
@@ -313,6 +317,15 @@ enum AgentCommand {
       """)
 
   private static let tupleOptions = [
+    Option(
+      name: "--memory", placeholder: "BYTES",
+      value: .integer(AgentMemory.reserve...1 << 50, default: 1 << 50),
+      help: "The agent's memory. Tuples and large messages that do not fit are refused",
+      defaultText: "the limit of its control group"),
+    Option(
+      name: "--message-limit", placeholder: "BYTES",
+      value: .integer(64 << 10...1 << 30, default: TransferRules().limit),
+      help: "The longest message to send or to receive"),
     Option(
       name: "--tuple-limit", placeholder: "N", value: .integer(16...1 << 24, default: TupleRules().capacity),
       help: "The most tuples to hold, including remembered removals; further ones are refused"),

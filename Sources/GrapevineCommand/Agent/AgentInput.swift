@@ -11,7 +11,7 @@ enum AgentInput {
   static func broadcastLines(
     into node: GossipNode, of agent: Agent, _ listeners: Listeners, _ options: AgentOptions
   ) async {
-    let limit = max(node.payloadLimit, node.largeLimit)
+    let limit = node.inputLimit
     var reader = LineReader(descriptor: 0, limit: limit)
     var sequence: UInt64 = 0
     while true {

@@ -43,6 +43,8 @@ struct AgentOptions: Sendable {
   /// Whether some options are from a file. Then all permanent errors exit with 64, whichever file causes
   /// them.
   var isFromFile: Bool { given["--config"]?.isEmpty == false }
+  /// The limit of the agent's memory; nil without one.
+  let memory: AgentMemory?
   /// The raw values of all options, to detect changes on reload.
   private(set) var given: [String: [String]] = [:]
 
@@ -60,6 +62,7 @@ struct AgentOptions: Sendable {
     try Self.checkDialect(arguments)
     var core = Configuration()
     core.clusterName = arguments.text("--cluster")
+    core.otherClusterName = Self.otherClusterName(arguments)
     core.joinTimeout = arguments.time("--join-timeout") ?? .seconds(Int64.max)
     core.waitsForContacts = arguments.has("--wait-for-contacts")
     Self.setOverlay(of: &core, arguments)
@@ -69,6 +72,7 @@ struct AgentOptions: Sendable {
     core.prefersNear = try Self.hasRegion(arguments)
     core.membership = try Self.membership(arguments)
     core.tuples = try Self.tuples(arguments)
+    memory = Self.limitMemory(of: &core, arguments)
     if arguments.has("--leave-slow-after") {
       core.slowMemberLimit = .seconds(arguments.seconds("--leave-slow-after"))
     }
@@ -140,6 +144,23 @@ struct AgentOptions: Sendable {
       return
     }
     throw AgentCommand.table.failure("\(option.name) means nothing without --dialect \(dialect)")
+  }
+
+  /// Returns the name of `--other-cluster`, where `-` stands for no name.
+  private static func otherClusterName(_ arguments: Arguments) -> String? {
+    guard arguments.has("--other-cluster") else { return nil }
+    return arguments.text("--other-cluster") == "-" ? "" : arguments.text("--other-cluster")
+  }
+
+  /// Sets the limits of large messages and of memory, and returns the latter.
+  private static func limitMemory(of core: inout Configuration, _ arguments: Arguments) -> AgentMemory? {
+    let length: Int = arguments.integer("--message-limit")
+    core.transfers?.limit = length
+    core.transfers?.memory = max(length, TransferRules().memory)
+    let memory: AgentMemory? =
+      arguments.has("--memory") ? AgentMemory(limit: arguments.integer("--memory")) : .ofControlGroup()
+    memory?.apply(to: &core)
+    return memory
   }
 
   /// Sets which members are neighbours, and how many.

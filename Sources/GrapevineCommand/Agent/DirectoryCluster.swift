@@ -9,11 +9,13 @@ import GrapevinePlatform
 struct DirectoryCluster {
   private let directory: String
   private let name: String
+  private let otherName: String?
 
   /// Nil for an agent without a data directory.
   init?(_ options: AgentOptions) {
     guard let directory = options.node.dataDirectory else { return nil }
     (self.directory, name) = (directory, options.node.core.clusterName)
+    otherName = options.node.core.otherClusterName
   }
 
   private var file: String { directory + "/cluster" }
@@ -26,7 +28,7 @@ struct DirectoryCluster {
 
   /// Why the agent must not use the directory; nil when it may.
   var fault: String? {
-    guard let recorded, recorded != name else { return nil }
+    guard let recorded, recorded != name, recorded != otherName else { return nil }
     let remedy = "To bring its tuples into this agent's cluster, delete the file \(file)"
     guard !recorded.isEmpty else {
       return "the data directory \(directory) has an unreadable name of its cluster. \(remedy)"
@@ -40,7 +42,8 @@ struct DirectoryCluster {
   ///
   /// - Returns: Why it is not recorded; nil when it is, or need not be.
   func record() -> String? {
-    guard !name.isEmpty, recorded == nil else { return nil }
+    guard (recorded ?? "") != name else { return nil }
+    guard !name.isEmpty else { return unlink(file) == 0 ? nil : String(cString: strerror(errno)) }
     var writer = JSONWriter()
     writer.object { $0.field("name", name) }
     return replaceFile(file, with: writer.bytes)

@@ -35,7 +35,7 @@ extension ControlRequest {
     .ofBytes(
       "broadcast", usage: DirectWords.broadcastUsage,
       valueLength: { words in
-        try DirectWords(broadcast: words).checkedLength(limit: max(node.payloadLimit, node.largeLimit))
+        try DirectWords(broadcast: words).checkedLength(limit: node.inputLimit)
       },
       isLong: true,
       answer: { call, answer in

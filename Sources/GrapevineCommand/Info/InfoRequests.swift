@@ -182,7 +182,7 @@ struct AgentState: Sendable {
       object.field("tupleBytes", rules.bytes)
       object.field("valueBytes", rules.valueLimit)
     }
-    object.field("messageBytes", max(node.payloadLimit, node.largeLimit))
+    object.field("messageBytes", node.inputLimit)
     object.field("directBytes", node.directLimit)
     object.field("questionBytes", node.questionLimit)
     if let rate = sending.rate { object.field("rate", rate) }

@@ -36,6 +36,10 @@ struct AgentCheck {
       orElse: "nobody: the agent founds a cluster, or returns to it")
     add("region", options.node.core.region ?? "", orElse: "none: messages cross between regions at random")
     add("limits", limits, orElse: "none: the agent sends as fast as others can receive")
+    let memory: String? = options.memory.map {
+      "\($0.limit) bytes, \($0.budget) for tuples and large messages"
+    }
+    if let memory { add("memory", memory, orElse: "") }
     seal()
     compress()
     data()

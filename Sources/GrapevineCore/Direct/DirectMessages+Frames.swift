@@ -179,9 +179,9 @@ extension DirectMessages {
 extension DirectMessages {
   /// Whether a datagram, which has the first byte of a direct frame, is intact and addressed to this node's
   /// run.
-  func isIntact(_ datagram: RawSpan) -> Bool {
+  func isIntact(_ datagram: RawSpan, _ links: borrowing Links) -> Bool {
     datagram.byteCount >= Frame.memberHeader
-      && Frame.isIntact(datagram, key: Frame.directKey(openKey, run: run))
+      && links.isOfCluster(datagram) { Frame.directKey($0, run: run) }
   }
 
   /// Handles an intact direct frame. It is dropped when the sender is not known as the member that it claims

@@ -308,7 +308,8 @@ extension Node {
   mutating func receiveDirectFrame(
     _ datagram: RawSpan, from source: Endpoint, now: Instant, into effects: inout Effects
   ) {
-    guard source.isUsable, lifecycle == .connected || lifecycle == .leaving, direct.isIntact(datagram) else {
+    guard source.isUsable, lifecycle == .connected || lifecycle == .leaving, direct.isIntact(datagram, links)
+    else {
       counters.droppedChecksum &+= 1
       return
     }

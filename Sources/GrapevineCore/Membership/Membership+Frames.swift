@@ -94,9 +94,9 @@ extension Membership {
 // Receiving.
 extension Membership {
   /// Whether a datagram, which has the first byte of a member frame, was meant for this node's run.
-  func isIntact(_ datagram: RawSpan) -> Bool {
+  func isIntact(_ datagram: RawSpan, _ links: borrowing Links) -> Bool {
     datagram.byteCount >= Frame.memberHeader
-      && Frame.isIntact(datagram, key: Frame.memberKey(openKey, run: run))
+      && links.isOfCluster(datagram) { Frame.memberKey($0, run: run) }
   }
 
   /// Handles a member frame with a valid checksum.

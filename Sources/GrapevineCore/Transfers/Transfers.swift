@@ -75,6 +75,8 @@ struct Transfers: ~Copyable {
   var wants: WantTable?
   /// Bytes that stores use.
   private(set) var used = 0
+  /// The memory up to which messages of others are accepted at present.
+  var room: Int = .max
   var nextCheck = Instant.never
   /// When a fragment last arrived, or a neighbour reported progress.
   var progressAt = Instant()
@@ -288,7 +290,7 @@ extension Transfers {
     guard transfer.store == nil else { return true }
     let bytes = TransferStore.bytes(transfer.head)
     guard Int(transfer.head.length) <= limit, hasShare(transfer, bytes) else { return false }
-    while used + bytes > max(memory, TransferStore.bytes(transfer.head)) {
+    while used + bytes > min(max(memory, bytes), transfer.isOwn ? .max : room) {
       guard
         let victim = oldest(where: { $0.store != nil && Self.isOnlyKept($0) })
           ?? (transfer.isOwn || transfer.announcement != nil ? quietestUnannounced : nil)

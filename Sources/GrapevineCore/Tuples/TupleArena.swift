@@ -9,6 +9,7 @@ struct TupleArena: ~Copyable {
   private let memory: FixedTable<UInt8>
   /// The first unit that was never used since the last compaction. Unit 0 is reserved.
   private var top = 1
+  private var highestTop: Int = 1
   private(set) var liveUnits = 0
 
   /// Bytes of a unit.
@@ -34,8 +35,13 @@ struct TupleArena: ~Copyable {
     (header + (isTimed ? timing : 0) + key + value + unit - 1) / unit
   }
 
-  /// Whether enough units are dead to justify a compaction.
-  var isWorthCompacting: Bool { top - 1 - liveUnits > max(liveUnits, Self.leastGarbage) }
+  /// The number of units that have ever been used.
+  var touchedUnits: Int { max(top, highestTop) }
+
+  /// Returns whether enough units are dead to justify a compaction: as many as live ones, or a quarter of the spare bytes.
+  func isWorthCompacting(spare: Int) -> Bool {
+    top - 1 - liveUnits > max(min(liveUnits, spare / 4 / Self.unit), Self.leastGarbage)
+  }
 
   /// Allocates a block for the tuple at `place`. The caller keeps the live blocks within the limit, and
   /// compacts when that is worth it.
@@ -70,7 +76,7 @@ struct TupleArena: ~Copyable {
       }
       from += units
     }
-    top = to
+    (highestTop, top) = (touchedUnits, to)
   }
 
   /// Removes all blocks.

@@ -127,7 +127,7 @@ extension Notice.Kind {
   /// This node's map is full, so it refuses tuples of other members.
   public static let tuplesRefused = Notice.Kind("tuplesRefused") { _ in
     "the map of tuples is full, so this member lacks tuples of others: give all members the same limits "
-      + "(--tuple-limit and --tuple-bytes of agents)"
+      + "(--tuple-limit, --tuple-bytes and --memory of agents)"
   }
 
   /// This node is ready without `count` tuples, because no neighbour has them any more.

@@ -11,6 +11,10 @@ struct TupleTable: ~Copyable {
   /// The head of the free list: an index plus 1.
   private var firstFree: UInt32 = 0
   private let byteLimit: Int
+  /// The memory of an entry with its share of the indexes.
+  private let entryBytes: Int
+  /// The memory that the table may use at present.
+  var room: Int = .max
 
   /// Entries from this index on were never used.
   private(set) var placesUsed = 0
@@ -27,6 +31,7 @@ struct TupleTable: ~Copyable {
     entries = FixedTable(count: capacity)
     arena = TupleArena(bytes: bytes)
     byteLimit = bytes
+    entryBytes = Self.bytes(capacity: capacity, bytes: 0) / max(1, capacity)
     byKey = GrowingIndex(capacity: capacity)
     byHash = GrowingIndex(capacity: capacity)
     byPrefix = TuplePrefixIndex(capacity: capacity, secret: secret.first)
@@ -42,8 +47,16 @@ struct TupleTable: ~Copyable {
   /// The number of tuples that are neither tombstones nor hidden.
   var visibleCount: Int { count - tombstoneCount - hiddenCount }
 
-  /// Whether half of its entries or bytes are in use.
-  var isHalfFull: Bool { 2 * count >= entries.count || 2 * arena.liveUnits * TupleArena.unit >= byteLimit }
+  /// Whether half of its entries, bytes or room are in use.
+  var isHalfFull: Bool {
+    2 * count >= entries.count || 2 * arena.liveUnits * TupleArena.unit >= byteLimit || 2 * liveBytes >= room
+  }
+
+  /// The memory that the table needs for its tuples.
+  private var liveBytes: Int { count * entryBytes + arena.liveUnits * TupleArena.unit }
+
+  /// The memory that the table has touched.
+  var residentBytes: Int { placesUsed * entryBytes + arena.touchedUnits * TupleArena.unit }
 
   subscript(place: Int) -> TupleEntry { entries[place] }
 
@@ -154,7 +167,9 @@ extension TupleTable {
     let units = units(of: record)
     let released = place.map { arena.units(of: entries[$0].block) } ?? 0
     guard place != nil || firstFree != 0 || placesUsed < entries.count else { return false }
-    return (arena.liveUnits - released + units) * TupleArena.unit <= byteLimit
+    let growth: Int = (units - released) * TupleArena.unit
+    guard growth <= 0 || liveBytes + growth <= room else { return false }
+    return arena.liveUnits * TupleArena.unit + growth <= byteLimit
   }
 
   private func units(of record: TupleRecord) -> Int {
@@ -271,7 +286,7 @@ extension TupleTable {
   func setPosition(_ position: Int, _ place: Int) { arena.setPosition(position, of: entries[place].block) }
 
   private mutating func compactIfWorthIt() {
-    guard arena.isWorthCompacting else { return }
+    guard arena.isWorthCompacting(spare: room - liveBytes) else { return }
     // A block is live when the entry that it names points back to it.
     arena.compact(isLiving: { entries[$1].block == $0 }, moved: { entries[$0].block = $1 })
   }

@@ -60,6 +60,8 @@ struct LongMessages {
   let limit: Int
   /// The bytes of all uploads at most, and those of all downloads.
   let memory: Int
+  /// The memory up to which downloads are accepted at present.
+  var room: Int = .max
   let pieceLength: Int
   /// The requested pieces of all downloads at most.
   let pieceBudget: Int
@@ -103,6 +105,9 @@ struct LongMessages {
     }
   }
 
+  /// The bytes of all downloads.
+  var used: Int { downloads.reduce(0) { $0 + $1.bytes.count } }
+
   /// Returns whether another upload fits.
   func hasRoom(toUpload length: Int) -> Bool {
     uploads.count < Self.countLimit && uploads.reduce(length) { $0 + $1.offer.length } <= memory
@@ -115,7 +120,7 @@ struct LongMessages {
     let all = downloads.reduce(length + unread) { $0 + $1.bytes.count }
     let own = downloads.lazy.filter { $0.arrival.record.run == run }
     let ownBytes = own.reduce(length) { $0 + $1.bytes.count }
-    return downloads.count < Self.countLimit && all <= memory && own.count < Self.countLimit / 2
+    return downloads.count < Self.countLimit && all <= min(memory, room) && own.count < Self.countLimit / 2
       && ownBytes <= max(length, memory / 2)
   }
 

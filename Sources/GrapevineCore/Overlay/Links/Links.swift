@@ -27,6 +27,8 @@ struct Links: ~Copyable {
   private let nonceKey: SecretKey
   private var nonceCount: UInt64 = 0
   let openKey: UInt64
+  /// That of the cluster's second name, which is accepted too.
+  let otherOpenKey: UInt64?
   /// The features that this node understands besides version 1.
   var extensions: Extensions
   /// The longest payload that this node accepts in slices; 0 when it accepts none.
@@ -82,6 +84,7 @@ struct Links: ~Copyable {
     secret = SecretKey(using: &generator)
     nonceKey = SecretKey(using: &generator)
     openKey = Self.openKey(clusterName: configuration.clusterName)
+    otherOpenKey = configuration.otherClusterName.map(Self.openKey)
     (extensions, slicedLimit) = (configuration.extensions, configuration.slicedLimit)
     keepalive = configuration.keepaliveInterval.asNanoseconds
     linkTimeout = configuration.linkTimeout.asNanoseconds
@@ -101,6 +104,13 @@ struct Links: ~Copyable {
     var hash = SipHash(key: SecretKey(first: 0x6772_6170_6576_696e, second: 1))
     for byte in clusterName.utf8 { hash.add(UInt64(byte)) }
     return hash.finish()
+  }
+
+  /// Returns whether a frame outside a link is intact, with a key that is derived from one of the cluster's names.
+  func isOfCluster(_ datagram: RawSpan, key: (UInt64) -> UInt64 = { $0 }) -> Bool {
+    if Frame.isIntact(datagram, key: key(openKey)) { return true }
+    guard let otherOpenKey else { return false }
+    return Frame.isIntact(datagram, key: key(otherOpenKey))
   }
 
   /// Returns a number that nobody can foresee, and that reveals nothing of the others.

@@ -1,0 +1,57 @@
+// The memory that an agent may use, and the limits that follow from it.
+
+import Grapevine
+import GrapevineConsole
+import GrapevineCore
+
+/// An agent's limit of memory: that of `--memory`, or else that of its control group.
+struct AgentMemory {
+  /// The bytes for the whole process.
+  let limit: Int
+
+  /// The bytes for all but tuples and large messages. Measured: a flood of lines takes 11 MiB, and a store 3 MiB.
+  static let reserve: Int = 16 << 20
+  /// The least budget, whatever the limit. Chosen here: small clusters ran with less than the reserve.
+  private static let leastBudget: Int = 4 << 20
+
+  /// The bytes that tuples and large messages share.
+  var budget: Int { max(Self.leastBudget, limit - Self.reserve) }
+
+  /// Lowers the limits of a node to what fits.
+  func apply(to core: inout Configuration) {
+    core.memoryBudget = budget
+    // A transfer's bookkeeping takes far less than a sixteenth of its length.
+    if let length = core.transfers?.limit { core.transfers?.limit = min(length, budget - budget / 16) }
+  }
+
+  /// Returns the least limit of this process's control group and of its ancestors; nil without one.
+  ///
+  /// Source: cgroups(7) for the lines `ID:CONTROLLERS:PATH`; the kernel's admin guide for `memory.max`, and for
+  /// `memory.limit_in_bytes` of version 1, where no limit is a number near 2^63. A container may see its group as the root.
+  static func ofControlGroup(root: String = "") -> AgentMemory? {
+    func text(_ path: String) -> String {
+      String(decoding: (try? readFile(root + path, limit: 64 << 10)) ?? [], as: UTF8.self)
+    }
+    var limits: [Int] = []
+    for line in text("/proc/self/cgroup").split(separator: "\n") {
+      let fields: [Substring] = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+      guard fields.count == 3, fields[1].isEmpty || fields[1].split(separator: ",").contains("memory") else {
+        continue
+      }
+      let (mount, file): (String, String) =
+        fields[1].isEmpty ? ("", "memory.max") : ("/memory", "memory.limit_in_bytes")
+      let steps: [Substring] = fields[2].split(separator: "/")
+      for depth in 0...steps.count {
+        let path: String = (["/sys/fs/cgroup" + mount] + steps.prefix(depth).map(String.init) + [file])
+          .joined(separator: "/")
+        if let limit = Int(text(path).filter { !$0.isNewline }), limit < 1 << 60 { limits.append(limit) }
+      }
+    }
+    return limits.min().map(AgentMemory.init)
+  }
+}
+
+extension GossipNode {
+  /// The longest message that an agent reads from its users. It holds such a message twice.
+  nonisolated var inputLimit: Int { max(payloadLimit, min(largeLimit, (memoryBudget ?? .max) / 2)) }
+}

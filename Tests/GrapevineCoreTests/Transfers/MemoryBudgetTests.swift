@@ -1,0 +1,54 @@
+// One budget for tuples and large messages.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct MemoryBudgetTests {
+  private let world = World()
+  private let big: Member
+  private let small: Member
+  private static let budget = 2 << 20
+
+  init() throws {
+    var configuration = Configuration()
+    big = try world.add(1, configuration: configuration)
+    configuration.memoryBudget = Self.budget
+    small = try world.add(2, configuration: configuration)
+    world.join(big, [])
+    world.join(small, [big.endpoint])
+    world.run(2_000)
+  }
+
+  private func write(_ count: Int, by member: Member) throws {
+    for number in 0..<count {
+      try world.publish("key \(number)", [UInt8](repeating: 1, count: 50_000), by: member)
+      world.run(100)
+    }
+  }
+
+  @Test func `either may use nearly all of it`() throws {
+    try world.broadcast(large: World.bytes(1_900_000), from: big)
+    world.run(5_000)
+    #expect(small.deliveries.map(\.payload.count) == [1_900_000])
+    world.run(40_000)
+    try write(38, by: big)
+    #expect(small.node.storedTuples.count == 38)
+  }
+
+  @Test func `a message that tuples leave no room for fails by name`() throws {
+    try write(30, by: big)
+    let id = try world.broadcast(large: World.bytes(1_000_000), from: big)
+    world.run(40_000)
+    #expect(small.deliveries.isEmpty && small.updates.contains(.failed(id, .noMemory)))
+  }
+
+  @Test func `tuples beyond it are refused with a notice, and the others can still change`() throws {
+    try write(60, by: big)
+    world.run(10_000)
+    #expect(small.notices.contains { $0.kind == .tuplesRefused })
+    #expect(throws: TupleError.full) { try world.publish("more", World.bytes(50_000), by: small) }
+    for _ in 0..<3 { try write(30, by: small) }
+    #expect(small.node.tuples.table.residentBytes <= Self.budget + 1 << 20 + 100_000)
+  }
+}
