@@ -131,7 +131,7 @@ extension Node {
       foundCluster(now: now, into: &effects)
     case .joining where !links.up.isEmpty && membership.isReady:
       becomeConnected(now: now, into: &effects)
-    case .joining where now >= phaseDeadline && links.contacts.areRemembered:
+    case .joining where now >= phaseDeadline && links.contacts.allowFounding:
       foundWithoutOthers(now: now, into: &effects)
     case .joining where now >= phaseDeadline:
       effects.events.append(.joinFailed)

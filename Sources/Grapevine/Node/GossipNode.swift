@@ -303,6 +303,8 @@ extension GossipNode {
   /// How many tuples have been received; nil while the node is ready or not a member.
   public var tupleProgress: TupleProgress? { client.driver.node.tupleProgress }
 
+  package var awaitsContacts: Bool { client.driver.node.awaitsContacts }
+
   /// Waits until the node is ready: it is a member and has the tuples of its cluster. Call it after `join`.
   ///
   /// ```swift

@@ -21,6 +21,8 @@ public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
   }
 
   init(unanswered contacts: [String], refusals: [Notice]) {
+    // Without contacts, remembered members have refused.
+    let contacts: [String] = contacts.isEmpty ? refusals.map(\.label) : contacts
     let causes = refusals.filter { contacts.contains($0.label) }.map(\.description)
     self = .noContactAnswered(causes.isEmpty ? contacts : JoinCauses.attach(causes, to: contacts))
   }

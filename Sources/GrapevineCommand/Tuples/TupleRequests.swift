@@ -167,6 +167,10 @@ extension ControlRequest {
       }
       try await Task.sleep(for: .milliseconds(10))
     }
+    guard await node.awaitsContacts else { return }
+    throw ControlFailure(
+      "the agent waits for its contacts, which may have tuples, so it cannot \(purpose): wait until 'grapevine health' succeeds"
+    )
   }
 
   /// The longest wait for the tuples. Chosen here: a full map of 64 MiB arrives sooner on a local network.

@@ -87,6 +87,7 @@ extension Node {
   ) -> Bool {
     if let reason = Stranger.reason(in: datagram) {
       guard let slot = links.slot(of: source), links[slot].phase == .greeting else { return false }
+      if reason != .name { links.contacts.didRefuse(at: source) }
       if reason == .name, membership.isAnnounced, !links[slot].handshake.isContact {
         links.free(slot)
         avoid(source, into: &effects)

@@ -12,6 +12,9 @@ extension Node {
   /// Tells the node whether the name of one of its contacts has no address.
   package mutating func setContactsUnknown(_ hasUnknown: Bool) { roll.hasUnknown = hasUnknown }
 
+  /// Whether the node is not ready, and a contact may have tuples of which it knows nothing.
+  package var awaitsContacts: Bool { tuples.readiness.waitsForContacts && !isReady }
+
   /// Whether every contact is this node itself, so that no cluster exists.
   var isOnlyContact: Bool {
     let contacts = links.contacts

@@ -66,6 +66,27 @@ struct StartTests {
     #expect(world.run(10_000) { new.allSatisfy { $0.node.isReady && $0.node.tupleCount == 1 } })
   }
 
+  @Test(arguments: [1, 2])
+  func `a member founds no cluster while most members that it remembers refuse its keys`(refusers: Int) throws
+  {
+    let members = try cluster()
+    let disk = world.stop(members[2])
+    members.forEach(world.crash)
+    let member = try world.start(3, id: 13, with: disk, World.tuples)
+    var refusal = [UInt8](repeating: 0, count: 64)
+    let length = refusal.withUnsafeMutableBytes { Stranger.write(.otherKeys, to: $0) }
+    refusal.removeLast(refusal.count - length)
+    world.isLost = { [world, contacts] packet in
+      guard packet.source == member.endpoint else { return false }
+      if contacts.prefix(refusers).contains(packet.destination) {
+        world.send(refusal, to: member.endpoint, from: packet.destination)
+      }
+      return true
+    }
+    world.run(60_000)
+    #expect(member.node.lifecycle == (refusers == 1 ? .connected : .disconnected))
+  }
+
   @Test func `without the option they are ready, and name the silent contact`() throws {
     let members = try (2...3).map { try start($0, waits: false) }
     world.run(20_000)

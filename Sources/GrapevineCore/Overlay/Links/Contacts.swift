@@ -14,6 +14,8 @@ struct Contacts {
   private var areFollowed: Bool = false
   /// The runs that have answered at named addresses. A member may have several addresses.
   private var answers: [Endpoint: UInt64] = [:]
+  /// The remembered ones that have refused this node's keys, or its lack of them.
+  private var refusers: Set<Endpoint> = []
   /// Contacts asked, counted so that each has its turn.
   private var asked: UInt32 = 0
 
@@ -49,6 +51,14 @@ struct Contacts {
     all.removeAll { $0 == endpoint }
     remembered.remove(endpoint)
   }
+
+  mutating func didRefuse(at endpoint: Endpoint) {
+    if remembered.contains(endpoint) { refusers.insert(endpoint) }
+  }
+
+  /// Whether the node may found a cluster when nobody lets it join. A few addresses may belong to other clusters by now; when
+  /// most refuse it, its own cluster is running.
+  var allowFounding: Bool { areRemembered && 2 * refusers.count <= all.count }
 
   mutating func didAnswer(_ run: UInt64, at endpoint: Endpoint) {
     if named.contains(endpoint) { answers[endpoint] = run }
