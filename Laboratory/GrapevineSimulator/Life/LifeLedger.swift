@@ -46,6 +46,11 @@ struct SettingsLedger {
     if value == nil { lastRemoval = second }
   }
 
+  /// The latest write of a key is dated before any removal: "Its own writes lose to earlier writes and removals of the same keys."
+  mutating func noteBackdated(at key: [UInt8]) {
+    if recent.last?.write.replaced.contains(nil) == true { ends[key]?.append(nil) }
+  }
+
   /// A member lost what it wrote lately, if nobody else had it yet.
   mutating func lose(member: Int, since second: UInt64) {
     for (key, write) in recent.reversed() where write.member == member && write.second >= second {
@@ -84,11 +89,17 @@ struct MessageLedger {
     var due: Set<Int>
     /// Members whose present run has sent or received it.
     var witnesses: Set<Int>
+    /// The processes that have received it.
+    var holders: [Int] = []
+    /// Whether the last member that had it has stopped.
+    var isOrphan: Bool = false
   }
 
   private var sent: [[UInt8]: Sent] = [:]
   /// By member, when each message came.
   private var came: [Int: [[UInt8]: UInt64]] = [:]
+  /// By process, how many messages of others it has reported as possibly lost when it left.
+  private var reported: [Int: Int] = [:]
   private var noted = 0
   private(set) var twice: [String] = []
   var count: Int { sent.count }
@@ -115,6 +126,7 @@ struct MessageLedger {
     let last = sent.filter { $0.value.process == process }.sorted { $0.value.number < $1.value.number }
       .suffix(count)
     for (text, _) in last { sent[text] = nil }
+    reported[process] = count
     return last.count { text, _ in !came.values.contains { $0[text] != nil } }
   }
 
@@ -124,6 +136,18 @@ struct MessageLedger {
     if came[member, default: [:]].updateValue(second, forKey: text) != nil {
       twice.append("member \(member) got \(String(decoding: text, as: UTF8.self)) twice")
     }
+  }
+
+  mutating func noteHeld(_ text: [UInt8], by process: Int) { sent[text]?.holders.append(process) }
+
+  /// Whether a message that no member has heard is one of those that a leaving holder has reported: "It also counts messages of
+  /// others".
+  private mutating func takeReport(of message: Sent) -> Bool {
+    guard message.witnesses.isEmpty,
+      let holder = message.holders.last(where: { reported[$0, default: 0] > 0 })
+    else { return false }
+    reported[holder, default: 0] -= 1
+    return true
   }
 
   /// A member reported a gap.
@@ -144,23 +168,38 @@ struct MessageLedger {
     came[member] = came[member]?.filter { $0.value < second }
     for (text, message) in sent where message.witnesses.contains(member) {
       sent[text]?.witnesses.remove(member)
-      if message.witnesses.count == 1 { sent[text]?.due.formIntersection(running) }
+      if message.witnesses.count == 1 {
+        sent[text]?.due.formIntersection(running)
+        sent[text]?.isOrphan = true
+      }
+    }
+    for (text, message) in sent where message.isOrphan && message.witnesses.isEmpty {
+      sent[text]?.due.remove(member)
     }
     guard !returns else { return }
     for text in sent.keys { sent[text]?.due.remove(member) }
+  }
+
+  /// Whether a present member lacks a message that another member has.
+  func isAwaited(at present: Set<Int>) -> Bool {
+    sent.values.contains { !$0.witnesses.isEmpty && !$0.due.isDisjoint(with: present) }
   }
 
   /// The messages that present members neither got nor reported as lost. Absent members are asked the next time.
   mutating func missing(at present: Set<Int>) -> [String] {
     var missing: [String] = []
     for (text, message) in sent.sorted(by: { $0.value.number < $1.value.number }) {
+      if !message.due.isEmpty, takeReport(of: message) {
+        sent[text] = nil
+        continue
+      }
       for member in message.due.intersection(present).sorted() {
         missing.append("member \(member) lacks \(String(decoding: text, as: UTF8.self))")
       }
       sent[text]?.due.subtract(present)
     }
     sent = sent.filter { !$0.value.due.isEmpty }
-    defer { twice = [] }
+    defer { (twice, reported) = ([], [:]) }
     return missing + twice
   }
 }

@@ -17,7 +17,7 @@ extension LifeRun {
     simulation.run(until: Instant(nanoseconds: UInt64(second) * Self.second))
     log?("check, \(histories)")
     let start = time
-    while !isWhole, time < start + Self.patience { run(2) }
+    while !isWhole || messages.isAwaited(at: Set(up)), time < start + Self.patience { run(2) }
     checkMembers()
     checkSettings()
     for text in messages.missing(at: Set(up)) { fail(.messages, text) }
@@ -78,7 +78,7 @@ extension LifeRun {
   /// Tables regain their space: no stream is in use, no work waits, and members that departed long ago have no entry.
   private func checkSpace() {
     let since = time - min(time, UInt64(plan.memory) + Self.memorySlack)
-    let most = members.count + replacements + jobStarts.count { $0 >= since }
+    let most = members.count + replacements + (jobStarts + restoredDepartures).count { $0 >= since }
     for index in up {
       guard let (tables, backlog) = simulation.use(of: members[index].process) else { continue }
       if tables.members > most { fail(.space, "member \(index) has \(tables.members) members, not \(most)") }

@@ -26,6 +26,7 @@ extension LifeRun {
       setClock(member, ahead: ahead)
       after(Double(seconds)) { $0.setClock(member, ahead: 0) }
     case .fullDisk(let member, let seconds):
+      if !members[member].directory.isFull { members[member].fullSince = time }
       members[member].directory.isFull = true
       after(Double(seconds)) { $0.members[member].directory.isFull = false }
     case .settings(let count): for number in 0..<count { after(Double(number)) { $0.writeSetting() } }
@@ -63,7 +64,7 @@ extension LifeRun {
     wait(0.05, limit: 200, until: { $0.simulation.lifecycle(of: process) == .connected }) { run in
       run.send("job", from: process)
       run.simulation.leave(process)
-      run.wait(0.1, limit: 100, until: { $0.simulation.lifecycle(of: process) == .disconnected }) {
+      run.wait(0.1, limit: 700, until: { $0.simulation.lifecycle(of: process) == .disconnected }) {
         $0.simulation.crash(process)
       }
     }
@@ -98,9 +99,13 @@ extension LifeRun {
       settings.note(nil, at: key, seen: seen, by: member, writers: writers, second: time)
     } else {
       let value = text("value")
-      guard (try? simulation.publish(value, at: key, from: process)) != nil else { return }
+      guard let version = try? simulation.publish(value, at: key, from: process) else { return }
       log?("member \(member) writes \(name(value)) to \(name(key)), which is \(name(seen))")
       settings.note(value, at: key, seen: seen, by: member, writers: writers, second: time)
+      let lag = simulation.rightTime - min(simulation.rightTime, version.clock.milliseconds)
+      if !members[member].hasDirectory, .milliseconds(lag) > TupleRules().clockSkew {
+        settings.noteBackdated(at: key)
+      }
     }
   }
 

@@ -53,7 +53,9 @@ extension LifeRun {
       guard !run.members[member].isUp else { return }
       run.members[member].directory.store = copy.store
       run.members[member].directory.members = copy.members ?? run.members[member].directory.members
-      // The copy may list members that have gone since.
+      // The copy may list members that have gone since: "An older copy lists them again".
+      let others = (copy.members?.members.count ?? 0) + 1 - run.members.count
+      run.restoredDepartures += repeatElement(run.time, count: max(0, others))
       run.lastDeparture = max(run.lastDeparture, run.simulation.now)
       run.start(member)
     }

@@ -15,6 +15,10 @@ struct LifeMember {
   var missedForget = false
   /// The second since which its clock is so far ahead that others refuse its writes.
   var aheadSince: UInt64?
+  /// The members that were away when this one or they got a new address.
+  var strangers: Set<Int> = []
+  /// When its disk last became full.
+  var fullSince: UInt64 = 0
   /// By key, the runs whose removals it has received since the last check.
   var removers: [[UInt8]: Set<MemberID>] = [:]
 
@@ -44,6 +48,8 @@ final class LifeRun {
   var lastDeparture = Instant()
   /// The seconds at which short-lived senders started.
   var jobStarts: [UInt64] = []
+  /// For each departed member in a restored list, when that was restored.
+  var restoredDepartures: [UInt64] = []
   var replacements = 0
   /// Messages that nobody had received when their sender left and reported them.
   var reportedLosses = 0
@@ -95,7 +101,11 @@ extension LifeRun {
     // The first start names others, but for the founder's; later ones have the directory alone.
     let isFirst = members[index].directory.members == nil && time > 0
     if members[index].hasDirectory {
-      let contacts = isFirst ? others : []
+      // "A machine with a new address and one that was away meanwhile know nothing of each other."
+      let met = members[index].strangers.intersection(up)
+      for other in met { members[other].strangers.remove(index) }
+      members[index].strangers.subtract(met)
+      let contacts = isFirst ? others : met.sorted().map { members[$0].process }
       simulation.start(
         members[index].process, with: members[index].directory, since: members[index].boot, contacts: contacts
       )
@@ -173,6 +183,10 @@ extension LifeRun {
     // Writes that others refuse for their date are only in its own store.
     let refusedSince = isKept ? time : members[index].aheadSince ?? time
     if wasKilled || !isKept { settings.lose(member: index, since: min(refusedSince, time - min(time, 10))) }
+    // "Writes that only this member has are lost if it stops before the disk has them."
+    if members[index].directory.isFull, up.isEmpty {
+      settings.lose(member: index, since: members[index].fullSince)
+    }
     if !members[index].hasDirectory {
       (members[index].directory, members[index].removers) = (ProcessDirectory(), [:])
     }
@@ -208,6 +222,7 @@ extension LifeRun {
   func observe(_ observation: Simulation.Observation, _ payload: UnsafeRawBufferPointer) {
     switch observation {
     case .delivery(let process, _, _, _, _):
+      messages.noteHeld(Array(payload), by: process)
       if let member = memberOf[process] { messages.noteDelivery(Array(payload), to: member, second: time) }
     case .event(let process, .gap(let origin, let first, let last, _)):
       log?("process \(process) gives up \(first) to \(last) of \(origin)")
@@ -246,6 +261,8 @@ extension LifeRun {
     let process = simulation.addProcess()
     members[index] = LifeMember(process: process, hasDirectory: members[index].hasDirectory)
     memberOf[process] = index
+    members[index].strangers = Set(members.indices).subtracting(up + [index])
+    for other in members[index].strangers { members[other].strangers.insert(index) }
   }
 
   /// A text that nobody else sends or writes.
