@@ -130,7 +130,8 @@ struct SealedFrameTests {
       frames.insert(try sender.seal([1]))
       sender.protection.renewIdentity(salt: 0)
     }
-    #expect(frames.count == 100 && bob.payload(try sender.seal([2])) == [2])
+    #expect(frames.count == 100)
+    #expect(bob.payload(try sender.seal([2])) == [2])
   }
 
   @Test func `only a wall clock that parts from the monotonic one has jumped`() {

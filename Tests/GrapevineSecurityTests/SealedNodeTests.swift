@@ -48,6 +48,19 @@ private final class RecordingTransport: TransportAround {
 struct SealedNodeTests {
   private func keys(_ first: UInt8) throws -> ClusterKeys { try ClusterKeys(keyring: keyring(first)) }
 
+  @Test(arguments: ["127.0.0.1", "0.0.0.0"])
+  func `a node whose only contact is itself founds the cluster`(host: String) async throws {
+    let contact = reservedAddress()
+    var configuration = GossipNode.Configuration(
+      bind: host + contact.drop { $0 != ":" }, keys: try keys(0), contacts: [contact],
+      joinTimeout: .seconds(60))
+    configuration.core.waitsForContacts = true
+    let node = try await GossipNode(configuration)
+    try await node.join()
+    #expect(await node.isReady)
+    await node.leave()
+  }
+
   private func node(
     _ layer: (any DatagramLayer)?, joinTimeout: Duration = .seconds(15),
     over transport: GossipNode.Configuration.Transport = .udp

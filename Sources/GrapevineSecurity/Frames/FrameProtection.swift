@@ -270,6 +270,18 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     }
   }
 
+  /// Decrypts a frame that this run has sealed without a context, and returns where its payload is in `output`.
+  mutating func openOwn(_ frame: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer) -> Range<
+    Int
+  >? {
+    guard let header = SealedHeader(frame), header.sender == sender, output.count >= frame.count,
+      let base = frame.baseAddress, let target = output.baseAddress
+    else { return nil }
+    prepare(header, base, context: 0)
+    let payload: Range<Int> = header.length..<(frame.count - SealedFrame.tagLength)
+    return (try? decrypt(base, payload, header, to: target)) == nil ? nil : payload
+  }
+
   private mutating func openSealed(
     _ frame: UnsafeRawBufferPointer, _ target: UnsafeMutableRawPointer, _ context: UInt64
   ) throws(FrameRefusal) -> OpenedFrame {

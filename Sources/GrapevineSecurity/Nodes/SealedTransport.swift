@@ -149,6 +149,13 @@ public final class SealedTransport: TrainTransport {
     case .plain:
       places[count] = OpenedPlace(index: index, offset: -1, count: frame.count)
       count += 1
+    case .refused(.reflected):
+      // Its own greeting tells a node that a contact is itself. From elsewhere, it could make the node found a cluster.
+      guard Stranger.isSealedQuestion(frame.bytes), let payload = protection.openOwn(frame, into: room),
+        localEndpoint.covers(inner.source(index))
+      else { return }
+      places[count] = OpenedPlace(index: index, offset: start + payload.lowerBound, count: payload.count)
+      count += 1
     case .refused(let refusal):
       answer(refusal, to: frame, from: inner.source(index))
     }
