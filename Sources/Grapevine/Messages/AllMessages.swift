@@ -40,7 +40,8 @@ extension GossipNode {
 
       /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
       public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-        await reading.mailbox.next().map(Element.init)
+        if let message = reading.queue.take() { return Element(message) }
+        return await reading.queue.next().map(Element.init)
       }
     }
   }

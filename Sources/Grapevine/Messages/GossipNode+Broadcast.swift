@@ -39,6 +39,7 @@ extension GossipNode {
     {
       return
     }
+    if try stage(short: message, topic: topic, order: order, level: level) { return }
     try await stageWaiting(message, topic: Array(topic.utf8), order: order, level: level)
   }
 
@@ -74,6 +75,23 @@ extension GossipNode {
     outbox.stagesLong(length) && !client.followsTransfers.load(ordering: .relaxed)
   }
 
+  /// Stages a message that fits into a datagram with its topic, without a copy of the topic.
+  ///
+  /// - Returns: False when it is longer, or there is no room.
+  @usableFromInline
+  nonisolated func stage(
+    short message: EncodedMessage, topic: String, order: MessageOrder, level: DeliveryLevel
+  ) throws(BroadcastError) -> Bool {
+    guard message.bytes.count + topic.utf8.count <= orderedPayloadLimit else { return false }
+    var topic: String = topic
+    let result: Result<Bool, BroadcastError> = topic.withUTF8 { topic in
+      Result { () throws(BroadcastError) in
+        try stage(message, Outbox.Handling(level: level, order: order, topic: UnsafeRawBufferPointer(topic)))
+      }
+    }
+    return try result.get()
+  }
+
   /// Stages a message for the node's thread.
   ///
   /// - Returns: False when there is no room.
@@ -81,11 +99,19 @@ extension GossipNode {
   nonisolated func stage(
     _ message: EncodedMessage, topic: [UInt8] = [], order: MessageOrder = .unordered, level: DeliveryLevel
   ) throws(BroadcastError) -> Bool {
-    let outcome = try topic.withRawBytes { topic throws(BroadcastError) in
-      try message.bytes.withRawBytes { bytes throws(BroadcastError) in
-        try outbox.push(
-          bytes, Outbox.Handling(level: level, isTagged: message.isTagged, order: order, topic: topic))
-      }
+    try topic.withRawBytes { topic throws(BroadcastError) in
+      try stage(message, Outbox.Handling(level: level, order: order, topic: topic))
+    }
+  }
+
+  @inline(__always)
+  private nonisolated func stage(_ message: EncodedMessage, _ handling: Outbox.Handling)
+    throws(BroadcastError) -> Bool
+  {
+    var handling: Outbox.Handling = handling
+    handling.isTagged = message.isTagged
+    let outcome = try message.bytes.withRawBytes { bytes throws(BroadcastError) in
+      try outbox.push(bytes, handling)
     }
     // A switch, since `==` of a type from another module costs a call.
     switch outcome {

@@ -5,27 +5,19 @@ import Synchronization
 
 /// The mailboxes of a node and the batches that circulate between its thread and its readers.
 final class Inbox: Sendable {
-  private typealias ClaimedMailbox = Mailbox<ClaimedMessage>
-
   private struct State {
     var spare: [DeliveryBatch] = []
     /// Batches that were handed over and not read to their end.
     var open: [DeliveryBatch] = []
-    var claims: [(claim: Claim, mailbox: ClaimedMailbox)] = []
+    var claims: ClaimIndex = ClaimIndex()
     /// Unread messages of readers that ended; the next reader of the same tag or topic receives them.
-    var left: [(claim: Claim, mailbox: ClaimedMailbox)] = []
-    var onRoom: (@Sendable () -> Void)?
+    var left: [ClaimQueue] = []
     var isFinished = false
   }
 
   /// The most batches that are queued for readers. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy
   /// reader.
   private static var batchLimit: Int { 8 }
-  /// The most messages that are queued for the reader of a tag or topic. Chosen here.
-  private static var claimedLimit: Int { 4_096 }
-  /// The most bytes of these; a single message may be larger. Chosen here: as much as is queued for readers
-  /// of all messages.
-  private static var claimedBytes: Int { 64 << 20 }
   /// Claims that ended and keep their unread messages. Chosen here: more kinds than a program restarts at once.
   private static var leftLimit: Int { 16 }
 
@@ -34,6 +26,8 @@ final class Inbox: Sendable {
   private let unreadMessages = Atomic<UInt64>(0)
   private let failures = Atomic<UInt64>(0)
   private let claimCount = Atomic<Int>(0)
+  private let ownCount: Atomic<Int> = Atomic(0)
+  private let totals: ClaimTotals = ClaimTotals()
 
   /// Messages dropped because the application has never read any.
   var unreadCount: UInt64 { unreadMessages.load(ordering: .relaxed) }
@@ -45,30 +39,24 @@ final class Inbox: Sendable {
   /// Sets a callback for when a full mailbox has room again.
   func setOnRoom(_ onRoom: @escaping @Sendable () -> Void) {
     mailbox.setOnRoom(onRoom)
-    state.withLock { $0.onRoom = onRoom }
+    totals.setOnRoom(onRoom)
   }
 
   /// Whether there is a reader.
   var isRead: Bool { claimCount.load(ordering: .relaxed) > 0 || mailbox.isRead }
 
   /// Whether the node must not deliver for now.
-  var isFull: Bool {
-    if mailbox.isFull { return true }
-    guard claimCount.load(ordering: .relaxed) > 0 else { return false }
-    return state.withLock { state in state.claims.contains { $0.mailbox.isFull } }
-  }
+  var isFull: Bool { totals.isAnyFull || mailbox.isFull }
 
   /// Whether readers have received all messages; they may still be handling the last one.
   var isEmpty: Bool {
-    (mailbox.isEmpty || !mailbox.wasRead && !mailbox.waiting.contains(where: isAwaited))
-      && state.withLock { state in state.claims.allSatisfy { $0.mailbox.isEmpty } }
+    (mailbox.isEmpty || !mailbox.wasRead && !mailbox.waiting.contains(where: isAwaited)) && totals.count == 0
   }
 
   /// The number of queued messages.
   var waitingCount: Int {
     state.withLock { state in
-      state.open.reduce(0) { $0 + (isAwaited($1) ? $1.unreadCount : 0) }
-        + state.claims.reduce(0) { $0 + $1.mailbox.waiting.count }
+      state.open.reduce(0) { $0 + (isAwaited($1) ? $1.unreadCount : 0) } + totals.count
     }
   }
 
@@ -76,11 +64,11 @@ final class Inbox: Sendable {
   func finish() {
     let claimed = state.withLock { state in
       state.isFinished = true
-      state.onRoom = nil
-      return state.claims + state.left
+      return state.claims.all + state.left
     }
+    totals.setOnRoom(nil)
     mailbox.finish()
-    for entry in claimed { entry.mailbox.finish() }
+    for queue in claimed { queue.finish() }
   }
 }
 
@@ -112,7 +100,10 @@ extension Inbox {
     var carried: DeliveryBatch? = consume batch
     var displaced = state.withLock { state -> DeliveryBatch? in
       guard let batch = carried.take() else { return nil }
-      if !state.claims.isEmpty { Self.give(batch, to: state.claims, missed: &missed) }
+      if state.claims.count > 0 {
+        Self.give(batch, to: state.claims, missed: &missed)
+        guard batch.claimed.count < batch.buffer.count else { return batch }
+      }
       if missed != nil, mailbox.isFull {
         batch.forEachUnread { missed?.note($0) }
         return batch
@@ -140,9 +131,8 @@ extension Inbox {
       for batch in state.open where isAwaited(batch) {
         batch.forEachUnread(atWork: atWork) { if $0.level == .reliable { names.append($0.id) } }
       }
-      for entry in state.claims + state.left {
-        names += entry.mailbox.waiting.lazy.filter { $0.level == .reliable }.map(\.id)
-      }
+      // The driver asks twice a second, and most queues are empty.
+      for queue in (totals.count > 0 ? state.claims.all : []) + state.left { names += queue.reliable }
       return names
     }
   }
@@ -159,11 +149,7 @@ extension Inbox {
       for batch in state.open where isAwaited(batch) {
         batch.withdraw { if $0.level == .reliable { names.append($0.id) } }
       }
-      for entry in state.claims + state.left {
-        while let message = entry.mailbox.take() {
-          if message.level == .reliable { names.append(message.id) }
-        }
-      }
+      for queue in state.claims.all + state.left { names += queue.withdraw() }
       return names
     }
   }
@@ -171,25 +157,34 @@ extension Inbox {
 
 // Readers of a tag or a topic.
 extension Inbox {
-  /// Copies messages to the readers that claim them.
+  /// Copies messages to the readers that claim them. Those in a row with the same topic and tag are looked up once.
   private static func give(
-    _ batch: DeliveryBatch, to claims: [(claim: Claim, mailbox: ClaimedMailbox)],
-    missed: inout MissedMessages?
+    _ batch: DeliveryBatch, to claims: borrowing ClaimIndex, missed: inout MissedMessages?
   ) {
-    let wantsPlain = claims.contains { $0.claim.tag == nil }
-    batch.isCopied = claims.contains { $0.claim.isForAll }
-    for index in 0..<batch.buffer.count {
-      let record = batch.buffer.record(index)
-      guard batch.isCopied || record.isTagged || wantsPlain && record.topicLength > 0,
-        let message = ClaimedMessage(
-          index, of: batch, if: { one in claims.contains { $0.claim.covers(one) } })
-      else { continue }
-      for entry in claims where entry.claim.covers(message) {
-        if !entry.claim.isForAll, batch.claimed.last != index { batch.claimed.append(index) }
-        if missed != nil, entry.mailbox.isFull {
-          missed?.note(record)
-        } else {
-          _ = entry.mailbox.push(message)
+    batch.isCopied = claims.hasClaimForAll
+    var first: Int = 0
+    while first < batch.buffer.count {
+      let label: MessageLabel = MessageLabel(first, of: batch.buffer)
+      var (end, isClaimed): (Int, Bool) = (first + 1, false)
+      while end < batch.buffer.count, MessageLabel(end, of: batch.buffer).isSame(as: label) { end += 1 }
+      claims.forEach(covering: label) { queue in
+        queue.append(first..<end, of: batch.buffer, missed: &missed)
+        if !queue.claim.isForAll { isClaimed = true }
+      }
+      if isClaimed { batch.claimed += first..<end }
+      first = end
+    }
+  }
+
+  /// Whether a reader asks for this node's own messages.
+  var wantsOwn: Bool { ownCount.load(ordering: .relaxed) > 0 }
+
+  /// Copies this node's own messages to the readers that ask for them.
+  func deliver(own messages: borrowing DeliveryBuffer, missed: inout MissedMessages?) {
+    state.withLock { state in
+      for index in 0..<messages.count {
+        state.claims.forEach(covering: MessageLabel(index, of: messages)) { queue in
+          if queue.claim.includesOwn { queue.append(index..<index + 1, of: messages, missed: &missed) }
         }
       }
     }
@@ -197,79 +192,73 @@ extension Inbox {
 
   /// Begins a claim. Its reader first receives what the previous reader of the same claim left unread, then
   /// the matching messages that are queued while nobody reads `messages`.
-  func subscribe(_ claim: Claim) -> Mailbox<ClaimedMessage> {
-    let (mailbox, onRoom) = state.withLock { state in
-      let left = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
-      let mailbox =
-        left.map { state.left.remove(at: $0).mailbox }
-        ?? ClaimedMailbox(limit: Self.claimedLimit, weightLimit: Self.claimedBytes) { $0.bytes.count }
-      self.mailbox.withUnreadElements { $0.move(to: mailbox, claim) }
-      state.claims.append((claim, mailbox))
-      if state.isFinished { mailbox.finish() }
-      return (mailbox, state.onRoom)
+  func subscribe(_ claim: Claim) -> ClaimQueue {
+    defer { totals.wakeNode() }
+    return state.withLock { state in
+      let left: Int? = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
+      let queue: ClaimQueue = left.map { state.left.remove(at: $0) } ?? ClaimQueue(claim, totals: totals)
+      mailbox.withUnreadElements { $0.move(to: queue) }
+      state.claims.insert(queue)
+      publishCounts(of: state.claims)
+      queue.setRead(true)
+      if state.isFinished { queue.finish() }
+      return queue
     }
-    mailbox.addReader()
-    if let onRoom { mailbox.setOnRoom(onRoom) }
-    claimCount.wrappingAdd(1, ordering: .relaxed)
-    onRoom?()
-    return mailbox
   }
 
-  /// Ends a claim. Its unread messages wait for the next reader of the same tag or topic.
-  func unsubscribe(_ mailbox: Mailbox<ClaimedMessage>) {
-    mailbox.removeReader()
-    let onRoom = state.withLock { state in
-      if let index = state.claims.firstIndex(where: { $0.mailbox === mailbox }) {
-        let entry = state.claims.remove(at: index)
-        // Copies are unhandled only where nobody reads the originals.
-        if !mailbox.isEmpty, !entry.claim.isForAll || !self.mailbox.wasRead { state.left.append(entry) }
-      }
-      if state.left.count > Self.leftLimit {
-        let forgotten = state.left.removeFirst().mailbox.waiting.count
-        unreadMessages.wrappingAdd(UInt64(forgotten), ordering: .relaxed)
-      }
-      return state.onRoom
+  /// Ends a claim. Its unread messages wait for the next reader of the same tag or topic, unless it is scoped.
+  func unsubscribe(_ queue: ClaimQueue) {
+    defer { totals.wakeNode() }
+    state.withLock { state in
+      state.claims.remove(queue)
+      publishCounts(of: state.claims)
+      queue.setRead(false)
+      // Copies are unhandled only where nobody reads the originals.
+      guard queue.count > 0, !queue.claim.isScoped, !queue.claim.isForAll || !mailbox.wasRead else { return }
+      state.left.append(queue)
+      guard state.left.count > Self.leftLimit else { return }
+      unreadMessages.wrappingAdd(UInt64(state.left.removeFirst().count), ordering: .relaxed)
     }
-    claimCount.wrappingSubtract(1, ordering: .relaxed)
-    onRoom?()
+  }
+
+  private func publishCounts(of claims: borrowing ClaimIndex) {
+    claimCount.store(claims.count, ordering: .relaxed)
+    ownCount.store(claims.ownCount, ordering: .relaxed)
   }
 }
 
 extension DeliveryBatch {
-  /// Copies the unread messages that a claim covers to its mailbox.
-  fileprivate func move(to mailbox: Mailbox<ClaimedMessage>, _ claim: Claim) {
-    guard !claim.isForAll else { return copy(to: mailbox) }
-    let taken = Set(claimed)
-    let first = buffer.count - unreadCount
-    for index in first..<buffer.count where !taken.contains(index) {
-      guard let message = ClaimedMessage(index, of: self, if: claim.covers) else { continue }
-      _ = mailbox.push(message)
+  /// Copies the unread messages that a claim covers to its queue. Those of `allMessages` go to its first reader only.
+  fileprivate func move(to queue: ClaimQueue) {
+    var missed: MissedMessages?
+    let unread: Range<Int> = (buffer.count - unreadCount)..<buffer.count
+    guard !queue.claim.isForAll else {
+      if !isCopied { queue.append(unread, of: buffer, missed: &missed) }
+      isCopied = true
+      return
+    }
+    // The subscription of a scoped claim is new.
+    guard !queue.claim.isScoped else { return }
+    let taken: Set<Int> = Set(claimed)
+    for index in unread where !taken.contains(index) && queue.claim.covers(MessageLabel(index, of: buffer)) {
+      queue.append(index..<index + 1, of: buffer, missed: &missed)
       claimed.append(index)
     }
     claimed.sort()
-  }
-
-  /// Copies the unread messages to a mailbox of `allMessages`, unless another one has received them.
-  private func copy(to mailbox: Mailbox<ClaimedMessage>) {
-    guard !isCopied else { return }
-    isCopied = true
-    for index in (buffer.count - unreadCount)..<buffer.count {
-      if let message = ClaimedMessage(index, of: self, if: { _ in true }) { _ = mailbox.push(message) }
-    }
   }
 }
 
 /// A reader's claim on the messages of a tag or a topic, for as long as it lives.
 final class ClaimedReading: Sendable {
-  let mailbox: Mailbox<ClaimedMessage>
+  let queue: ClaimQueue
   private let inbox: Inbox
 
   init(_ inbox: Inbox, _ claim: Claim) {
     self.inbox = inbox
-    mailbox = inbox.subscribe(claim)
+    queue = inbox.subscribe(claim)
   }
 
   deinit {
-    inbox.unsubscribe(mailbox)
+    inbox.unsubscribe(queue)
   }
 }

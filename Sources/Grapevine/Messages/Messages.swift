@@ -86,7 +86,7 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
 
     init(_ inbox: Inbox, _ topic: String?) {
       self.inbox = inbox
-      reading = ClaimedReading(inbox, Claim(tag: Value.tag, topic: topic.map { Array($0.utf8) }))
+      reading = ClaimedReading(inbox, Claim(tag: Array(Value.tag.utf8), topic: topic.map { Array($0.utf8) }))
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
@@ -96,16 +96,21 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      while let raw = await reading.mailbox.next() {
-        guard let value = try? MessageEnvelope.decode(Value.self, from: raw.bytes) else {
+      while true {
+        var raw: ClaimedMessage? = reading.queue.take()
+        if raw == nil { raw = await reading.queue.next() }
+        guard let raw else { return nil }
+        // The claim has compared the tag.
+        guard
+          let value = try? BinaryCoding.decode(Value.self, from: raw.bytes.dropFirst(1 + Int(raw.bytes[0])))
+        else {
           inbox.countUndecodable()
           continue
         }
         return Element(
-          sender: raw.sender, sequence: raw.sequence, value: value, sentTime: raw.arrival.sentAt,
-          traits: raw.arrival.traits.union(.tagged))
+          sender: raw.record.origin, sequence: raw.record.sequence, value: value, sentTime: raw.record.sentAt,
+          traits: raw.record.arrival.traits.union(.tagged))
       }
-      return nil
     }
   }
 }

@@ -76,7 +76,7 @@ public struct Topic: Sendable {
 extension Topic: AsyncSequence {
   /// Creates an iterator over ``messages`` that subscribes to the topic with its first call.
   ///
-  /// The subscription outlasts the loop. When it fails, the loop ends and the node reports a notice; call
+  /// The subscription outlasts the loop, unlike that of ``GossipNode/subscription(_:includesOwn:)``. When it fails, the loop ends and the node reports a notice; call
   /// ``subscribe()`` first to get the error.
   public func makeAsyncIterator() -> Iterator {
     Iterator(unsubscribed: self, messages: messages.makeAsyncIterator())
@@ -92,9 +92,12 @@ extension Topic: AsyncSequence {
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     public mutating func next(isolation: isolated (any Actor)?) async -> TopicMessages.Element? {
-      guard await unsubscribed?.trySubscribing() != false else { return nil }
-      unsubscribed = nil
-      return await messages.next(isolation: isolation)
+      if let topic = unsubscribed {
+        guard await topic.trySubscribing() else { return nil }
+        unsubscribed = nil
+      }
+      if let message = messages.reading.queue.take() { return TopicMessages.Element(message) }
+      return await messages.reading.queue.next().map(TopicMessages.Element.init)
     }
   }
 
@@ -140,10 +143,9 @@ public struct TopicMessages: AsyncSequence, Sendable {
     public let topic: String?
 
     init(_ message: ClaimedMessage) {
-      (sender, sequence, level) = (message.sender, message.sequence, message.level)
-      (isTagged, payload) = (message.isTagged, message.bytes)
-      (sentTime, traits) = (message.arrival.sentAt, message.arrival.traits)
-      topic = message.topic.isEmpty ? nil : String(decoding: message.topic, as: UTF8.self)
+      (sender, sequence, level) = (message.record.origin, message.record.sequence, message.record.level)
+      (isTagged, payload, topic) = (message.record.isTagged, message.bytes, message.topic)
+      (sentTime, traits) = (message.record.sentAt, message.record.arrival.traits)
     }
 
     /// Returns the value of a typed message of this type; nil for any other message.
@@ -162,10 +164,10 @@ public struct TopicMessages: AsyncSequence, Sendable {
 
   /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
-    private let reading: ClaimedReading
+    let reading: ClaimedReading
 
     init(_ inbox: Inbox, _ topic: String) {
-      reading = ClaimedReading(inbox, Claim(tag: nil, topic: Array(topic.utf8)))
+      reading = ClaimedReading(inbox, Claim(topic: Array(topic.utf8)))
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
@@ -175,7 +177,8 @@ public struct TopicMessages: AsyncSequence, Sendable {
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      await reading.mailbox.next().map(Element.init)
+      if let message = reading.queue.take() { return Element(message) }
+      return await reading.queue.next().map(Element.init)
     }
   }
 }

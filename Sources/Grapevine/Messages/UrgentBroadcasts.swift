@@ -34,8 +34,10 @@ extension NodeClient {
     do throws(BroadcastError) {
       try topic.withRawBytes { topic throws(BroadcastError) in
         try message.bytes.withRawBytes { bytes throws(BroadcastError) in
-          _ = try driver.node.broadcast(
+          let sequence: UInt64 = try driver.node.broadcast(
             urgent: bytes, topic: topic, isTagged: message.isTagged, now: MonotonicClock.now())
+          guard inbox.wantsOwn else { return }
+          deliverOwn(bytes, Outbox.Handling(isTagged: message.isTagged, topic: topic), sequence: sequence)
         }
       }
     } catch .wouldBlock {

@@ -47,6 +47,8 @@ import GrapevineTransport
 /// ### Topics
 ///
 /// - ``topic(_:order:)``
+/// - ``subscription(_:includesOwn:)``
+/// - ``subscription(prefix:includesOwn:)``
 /// - ``subscribe(_:)``
 /// - ``unsubscribe(_:)``
 /// - ``messages(topic:)``

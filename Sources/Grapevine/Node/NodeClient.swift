@@ -174,6 +174,23 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     return hasYielded
   }
 
+  /// Whether this node's messages are to wait, as those of its neighbours do, because readers are behind.
+  var waitsForOwnReaders: Bool { inbox.isFull && !patience.isOver }
+
+  /// Delivers a message that this node has broadcast in a topic to the readers that ask for those.
+  func deliverOwn(_ payload: UnsafeRawBufferPointer, _ handling: Outbox.Handling, sequence: UInt64) {
+    guard !handling.topic.isEmpty else { return }
+    var batch: DeliveryBatch? = inbox.emptyBatch()
+    defer { inbox.recycle(&batch) }
+    guard let batch else { return }
+    batch.buffer.append(
+      own: MessageID(origin: driver.node.identity, sequence: sequence), level: handling.level,
+      isTagged: handling.isTagged,
+      now: MonotonicClock.now(), topic: handling.topic, payload: payload)
+    if patience.isOver, missed == nil { missed = MissedMessages() }
+    inbox.deliver(own: batch.buffer, missed: &missed)
+  }
+
   /// Whether datagrams are to wait in the system's buffer because readers are behind.
   private func holdsBack() -> Bool {
     let isFull = inbox.isFull
@@ -206,12 +223,15 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     guard !isBlocked else { return false }
     while true {
       if staged.isRead, !outbox.stage.exchange(&staged) { return true }
+      let wantsOwn: Bool = inbox.wantsOwn
+      if wantsOwn, waitsForOwnReaders { return false }
       let now = MonotonicClock.now()
       while !staged.isRead {
         let position = staged.position
         let message = staged.readMessage()
         do throws(BroadcastError) {
-          _ = try driver.broadcast(message.payload, message.handling, now: now)
+          let sequence: UInt64 = try driver.broadcast(message.payload, message.handling, now: now)
+          if wantsOwn { deliverOwn(message.payload, message.handling, sequence: sequence) }
         } catch .wouldBlock {
           staged.position = position
           return false

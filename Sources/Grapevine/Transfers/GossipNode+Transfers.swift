@@ -117,7 +117,14 @@ extension NodeClient {
   > {
     do throws(BroadcastError) {
       guard handling.order == .unordered || takeStaged() else { return .mustWait(since: room.epoch) }
-      return .done(try driver.broadcast(large: content, handling))
+      guard !inbox.wantsOwn || !waitsForOwnReaders else { return .mustWait(since: room.epoch) }
+      let id: TransferID = try driver.broadcast(large: content, handling)
+      guard inbox.wantsOwn else { return .done(id) }
+      handling.topic.withRawBytes { topic in
+        deliverOwn(
+          content.bytes, Outbox.Handling(isTagged: handling.isTagged, topic: topic), sequence: id.sequence)
+      }
+      return .done(id)
     } catch .wouldBlock {
       return .mustWait(since: room.epoch)
     }

@@ -183,6 +183,16 @@ public struct DeliveryBuffer: ~Copyable {
     count &+= 1
   }
 
+  /// Appends a message that this node has just broadcast; call only when the buffer is empty.
+  package mutating func append(
+    own id: MessageID, level: DeliveryLevel, isTagged: Bool, now: Instant, topic: UnsafeRawBufferPointer,
+    payload: UnsafeRawBufferPointer
+  ) {
+    append(
+      origin: id.origin.value, sequence: id.sequence, level: level, isTagged: isTagged, hops: 0,
+      Arrival(sentAt: CoarseTime(now), traits: []), topic: topic, payload: payload)
+  }
+
   /// Appends a message with a topic; call only when the buffer `accepts` both together.
   mutating func append(
     origin: UInt64, sequence: UInt64, level: DeliveryLevel, isTagged: Bool, hops: UInt8,

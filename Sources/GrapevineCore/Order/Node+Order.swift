@@ -17,6 +17,16 @@ extension Node {
     order.topics.remove(topic)
   }
 
+  /// Adds a subscription to a topic, or to all topics with a prefix. It is independent of others, and of `subscribe`.
+  package mutating func retainTopic(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) throws(TopicError) {
+    try order.topics.retain(topic, isPrefix: isPrefix)
+  }
+
+  /// Ends a subscription of `retainTopic`.
+  package mutating func releaseTopic(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) {
+    order.topics.release(topic, isPrefix: isPrefix)
+  }
+
   /// The number of topics that this node is subscribed to.
   public var topicCount: Int { order.topics.count }
 

@@ -12,6 +12,7 @@ public enum TopicError: Error, Equatable, Sendable {
 struct TopicSet: ~Copyable {
   private var names: [[UInt8]] = []
   private let index: PlaceIndex
+  private var scoped: ScopedTopics = ScopedTopics()
   private let key: SecretKey
   let limit: Int
 
@@ -39,7 +40,22 @@ struct TopicSet: ~Copyable {
     index.find(hash(topic)) { place in names[place].withUnsafeBytes { $0.hasBytes(of: topic) } }
   }
 
-  func contains(_ topic: UnsafeRawBufferPointer) -> Bool { !names.isEmpty && place(topic) != nil }
+  func contains(_ topic: UnsafeRawBufferPointer) -> Bool {
+    if !names.isEmpty, place(topic) != nil { return true }
+    guard scoped.count > 0 else { return false }
+    return scoped.contains(topic) { hash($0) }
+  }
+
+  /// Adds a subscription that `release` ends.
+  mutating func retain(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) throws(TopicError) {
+    guard 1...OrderedMessage.topicLimit ~= topic.count else { throw .invalidLength }
+    guard scoped.count < ScopedTopics.limit else { throw .tooMany(limit: ScopedTopics.limit) }
+    scoped.count(hash(topic), prefixLength: isPrefix ? topic.count : nil, change: 1)
+  }
+
+  mutating func release(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) {
+    scoped.count(hash(topic), prefixLength: isPrefix ? topic.count : nil, change: -1)
+  }
 
   /// Adds a topic, which may be there already.
   mutating func insert(_ topic: UnsafeRawBufferPointer) throws(TopicError) {

@@ -1,0 +1,151 @@
+// From the node's thread to the reader of a type or a topic.
+
+import GrapevineCore
+import GrapevineTransport
+import Synchronization
+
+/// The sums over all queues that have a reader, so that the node's thread visits none to learn them.
+final class ClaimTotals: Sendable {
+  fileprivate let full: Atomic<Int> = Atomic(0)
+  fileprivate let queued: Atomic<Int> = Atomic(0)
+  private let onRoom: Mutex<Callback?> = Mutex(nil)
+
+  /// A bare closure in a `Mutex` would be wrapped in another thunk at each access, until the stack overflows (Swift 6.3).
+  private struct Callback {
+    let run: @Sendable () -> Void
+  }
+
+  var isAnyFull: Bool { full.load(ordering: .acquiring) > 0 }
+  var count: Int { queued.load(ordering: .relaxed) }
+
+  func setOnRoom(_ body: (@Sendable () -> Void)?) { onRoom.withLock { $0 = body.map(Callback.init) } }
+
+  /// Lets the node look at the queues again.
+  func wakeNode() { onRoom.withLock { $0 }?.run() }
+}
+
+/// The messages of one claim. While it is full and has a reader, the node delivers no more.
+final class ClaimQueue: Sendable {
+  /// The lock guards it, and it keeps nothing of the buffers that it copies from.
+  private struct State: ~Copyable, WaitedFor, @unchecked Sendable {
+    var messages: PackedMessages
+    /// They receive whether to look again.
+    var waiters: Waiters<Bool> = Waiters()
+    var isRead: Bool = false
+    var isFinished: Bool = false
+    /// Its share of the totals.
+    var counted: (messages: Int, isFull: Bool) = (0, false)
+
+    var isFull: Bool { messages.count >= ClaimQueue.limit || messages.weight >= ClaimQueue.byteLimit }
+  }
+
+  /// The most messages that are queued. Chosen here.
+  private static var limit: Int { 4_096 }
+  /// The most bytes of these; a single message may be larger. Chosen here: as much as is queued for readers of all messages.
+  private static var byteLimit: Int { 64 << 20 }
+
+  let claim: Claim
+  private let totals: ClaimTotals
+  private let state: Mutex<State>
+
+  init(_ claim: Claim, totals: ClaimTotals) {
+    (self.claim, self.totals) = (claim, totals)
+    let topic: [UInt8]? = claim.isPrefix || claim.topic?.isEmpty == true ? nil : claim.topic
+    state = Mutex(
+      State(messages: PackedMessages(sharedTopic: topic.map { String(decoding: $0, as: UTF8.self) })))
+  }
+
+  var count: Int { state.withLock { $0.messages.count } }
+
+  /// The ids of the reliable messages.
+  var reliable: [MessageID] { state.withLock { $0.messages.reliable } }
+
+  /// Updates the totals after a change, and returns whether that made room.
+  @inline(__always)
+  private func recount(_ state: inout State) -> Bool {
+    let (before, now) = (state.counted, state.isRead ? (state.messages.count, state.isFull) : (0, false))
+    state.counted = now
+    totals.queued.wrappingAdd(now.0 - before.messages, ordering: .relaxed)
+    guard now.1 != before.isFull else { return false }
+    totals.full.wrappingAdd(now.1 ? 1 : -1, ordering: .releasing)
+    return before.isFull
+  }
+
+  /// Says whether the queue has a reader. Only then does the node wait for it.
+  func setRead(_ isRead: Bool) {
+    state.withLock { state in
+      state.isRead = isRead
+      _ = recount(&state)
+    }
+  }
+
+  /// Appends the messages at some indices of a buffer.
+  ///
+  /// - Parameter missed: Records the messages for which there is no room. With nil, the queue grows beyond its limits.
+  func append(_ indices: Range<Int>, of buffer: borrowing DeliveryBuffer, missed: inout MissedMessages?) {
+    let waiter: UnsafeContinuation<Bool, Never>? = state.withLock { state in
+      guard !state.isFinished else { return nil }
+      if missed == nil {
+        state.messages.append(indices, of: buffer)
+      } else {
+        for index in indices {
+          if state.isFull {
+            missed?.note(buffer.record(index))
+          } else {
+            state.messages.append(index..<index + 1, of: buffer)
+          }
+        }
+      }
+      _ = recount(&state)
+      return state.waiters.takeFirst()
+    }
+    waiter?.resume(returning: true)
+  }
+
+  /// Removes and returns the oldest message without waiting. A cancelled task receives nil.
+  func take() -> ClaimedMessage? {
+    guard !Task.isCancelled else { return nil }
+    var (hasRoom, waiter): (Bool, UnsafeContinuation<Bool, Never>?) = (false, nil)
+    let message: ClaimedMessage? = state.withLock { state in
+      let message: ClaimedMessage? = state.messages.popFirst()
+      hasRoom = recount(&state)
+      // Several loops may share the queue.
+      if !state.waiters.isEmpty, state.messages.count > 0 { waiter = state.waiters.takeFirst() }
+      return message
+    }
+    waiter?.resume(returning: true)
+    if hasRoom { totals.wakeNode() }
+    return message
+  }
+
+  /// Waits for the oldest message, and removes it. Returns nil at the end. A cancelled task receives nil and removes nothing.
+  nonisolated(nonsending) func next() async -> ClaimedMessage? {
+    while await state.wait(
+      cancelled: false, unless: { $0.messages.count > 0 ? true : $0.isFinished ? false : nil })
+    {
+      if let message = take() { return message }
+    }
+    // This task may have been cancelled after it was woken.
+    state.withLock { $0.messages.count > 0 ? $0.waiters.takeFirst() : nil }?.resume(returning: true)
+    return nil
+  }
+
+  /// Removes all messages, and returns the ids of the reliable ones.
+  func withdraw() -> [MessageID] {
+    state.withLock { state in
+      let names: [MessageID] = state.messages.reliable
+      state.messages.removeAll()
+      _ = recount(&state)
+      return names
+    }
+  }
+
+  /// Ends the queue. Readers still receive the messages that are in it, then nil.
+  func finish() {
+    let waiters: [UnsafeContinuation<Bool, Never>] = state.withLock { state in
+      state.isFinished = true
+      return state.waiters.takeAll()
+    }
+    for waiter in waiters { waiter.resume(returning: true) }
+  }
+}

@@ -1,0 +1,85 @@
+// Subscriptions that end with their loops.
+
+import GrapevineCore
+
+extension GossipNode {
+  /// Subscribes to a topic for as long as the returned sequence or a loop over it exists.
+  ///
+  /// ```swift
+  /// for await message in try await node.subscription("room/7") { print(message.text) }
+  /// ```
+  ///
+  /// Each subscription receives every message of its topic, instead of ``messages``. Idle ones cost no processor time.
+  ///
+  /// - Parameters:
+  ///   - topic: 1 to 255 bytes of UTF-8.
+  ///   - includesOwn: Whether it also receives what this node broadcasts.
+  /// - Throws: `TopicError`; nothing changed.
+  public func subscription(_ topic: String, includesOwn: Bool = false) throws(TopicError) -> TopicSubscription
+  {
+    try subscription(Claim(topic: Array(topic.utf8), includesOwn: includesOwn, isScoped: true))
+  }
+
+  /// Subscribes to all topics that begin with a prefix; otherwise as ``subscription(_:includesOwn:)``.
+  ///
+  /// - Throws: `TopicError`; nothing changed.
+  public func subscription(prefix: String, includesOwn: Bool = false) throws(TopicError) -> TopicSubscription
+  {
+    try subscription(
+      Claim(topic: Array(prefix.utf8), isPrefix: true, includesOwn: includesOwn, isScoped: true))
+  }
+
+  private func subscription(_ claim: Claim) throws(TopicError) -> TopicSubscription {
+    try (claim.topic ?? []).withRawBytes { topic throws(TopicError) in
+      try client.driver.node.retainTopic(topic, isPrefix: claim.isPrefix)
+    }
+    return TopicSubscription(scope: SubscriptionScope(ClaimedReading(client.inbox, claim), of: self))
+  }
+
+  /// Ends a subscription. Its claim lasts until then, so that no message of its topic reaches `messages`.
+  fileprivate func end(_ reading: ClaimedReading) {
+    let claim: Claim = reading.queue.claim
+    claim.topic?.withRawBytes { client.driver.node.releaseTopic($0, isPrefix: claim.isPrefix) }
+  }
+}
+
+/// The messages of a topic, or of the topics with a prefix. The subscription ends when this value and its iterators are released.
+public struct TopicSubscription: AsyncSequence, Sendable {
+  /// A message with its own bytes.
+  public typealias Element = TopicMessages.Element
+
+  fileprivate let scope: SubscriptionScope
+
+  /// Creates an iterator. Two iterators of one subscription share its messages.
+  public func makeAsyncIterator() -> Iterator { Iterator(scope: scope) }
+
+  /// Waits for messages.
+  public struct Iterator: AsyncIteratorProtocol {
+    fileprivate let scope: SubscriptionScope
+
+    /// Returns the next message; nil when the node has left or the task is cancelled.
+    public mutating func next() async -> Element? { await next(isolation: #isolation) }
+
+    /// Returns the next message; nil when the node has left or the task is cancelled.
+    public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
+      if let message = scope.reading.queue.take() { return Element(message) }
+      return await scope.reading.queue.next().map(Element.init)
+    }
+  }
+}
+
+/// Ends a subscription when it is released. It does not keep the node alive.
+private final class SubscriptionScope: Sendable {
+  let reading: ClaimedReading
+  private let node: WeakNode
+
+  init(_ reading: ClaimedReading, of node: GossipNode) {
+    (self.reading, self.node) = (reading, WeakNode(node: node))
+  }
+
+  deinit {
+    reading.queue.setRead(false)
+    guard let node = node.node else { return }
+    Task(executorPreference: node.executor) { [reading] in await node.end(reading) }
+  }
+}
