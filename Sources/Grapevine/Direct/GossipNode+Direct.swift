@@ -118,7 +118,8 @@ extension GossipNode {
 
 // Questions.
 extension GossipNode {
-  /// The questions that other members ask this one. Ends when the node leaves.
+  /// The questions that other members ask this one. Ends when the node leaves. Servers use
+  /// ``answerQuestions(atOnce:_:)``.
   public nonisolated var questions: DirectSequence<MemberQuestion> {
     DirectSequence(mailbox: client.directInbox.questions.general)
   }

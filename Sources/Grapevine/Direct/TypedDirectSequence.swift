@@ -18,7 +18,7 @@ extension GossipNode {
   /// struct Square: GossipMessage { var number: Int }
   ///
   /// for await question in node.questions(of: Square.self) {
-  ///   try await question.answer("\(question.value.number * question.value.number)")
+  ///   try? await question.answer("\(question.value.number * question.value.number)")
   /// }
   /// ```
   public nonisolated func questions<Value: GossipMessage>(

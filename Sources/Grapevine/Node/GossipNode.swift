@@ -62,6 +62,8 @@ import GrapevineTransport
 /// - ``directMessages``
 /// - ``directMessages(of:)``
 /// - ``ask(_:of:within:)``
+/// - ``answerQuestions(atOnce:_:)``
+/// - ``answerQuestions(of:atOnce:_:)``
 /// - ``questions``
 /// - ``questions(of:)``
 ///

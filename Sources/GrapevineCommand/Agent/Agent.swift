@@ -343,7 +343,7 @@ actor Agent {
   private func startAnswering(_ node: GossipNode) throws {
     guard let command = options.answerCommand else { return }
     let answering = try EventLoop(name: "answers")
-    var program = AnswerProgram(command: command, limit: node.directLimit)
+    var program = AnswerProgram(command: command, limit: node.inputLimit)
     program.warn = { [log] in log.complain($0) }
     program.find = { [weak node] in await node?.members.member($0) }
     Task(executorPreference: answering) { await program.answer(node.questions, on: answering) }

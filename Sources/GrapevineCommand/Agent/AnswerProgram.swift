@@ -26,7 +26,7 @@ struct AnswerProgram: Sendable {
   /// Called when the command fails or its output is truncated.
   var warn: @Sendable (String) -> Void = { Standard.error("grapevine agent: \($0)\n") }
 
-  /// Bytes of output after which a command is killed. Chosen here: far more than an answer can hold.
+  /// Bytes of output after which a command is killed. Chosen here: longer things are files.
   private static let outputLimit = 1 << 20
 
   /// Answers questions until the node leaves.

@@ -30,8 +30,8 @@ enum AskCommand {
     ],
     notes: """
       Only agents started with --answer COMMAND answer. The command receives the question on its standard input, and
-      its output is the answer. An agent truncates an answer that exceeds a datagram, and warns on its standard
-      error. Each line of text has the name or address of a member, a tab and its answer, with
+      its output is the answer. A command that prints more than 1 MiB is ended, and gives no answer.
+      Each line of text has the name or address of a member, a tab and its answer, with
       control characters shown as \\xNN.
       """,
     exitCodes: [

@@ -45,8 +45,8 @@ enum SendCommand {
         takesBytes: true)
     ],
     notes: """
-      Agents print a message to all as any other, and one to themselves with "direct" before it. A message to all may be
-      as long as the agent allows, 64 MiB, whatever its topic and order; one to a member fits into a datagram.
+      Agents print a message to all as any other, and one to themselves with "direct" before it. A message may be
+      as long as the agent allows, 64 MiB by default, whatever its topic and order.
       """,
     exitCodes: [
       (
