@@ -54,8 +54,9 @@ extension LifeRun {
       run.members[member].directory.store = copy.store
       run.members[member].directory.members = copy.members ?? run.members[member].directory.members
       // The copy may list members that have gone since: "An older copy lists them again".
-      let others = (copy.members?.members.count ?? 0) + 1 - run.members.count
-      run.restoredDepartures += repeatElement(run.time, count: max(0, others))
+      let present: [StableID] = run.members.map { Simulation.stableID(of: $0.process) }
+      let others: Int = copy.members?.members.count { !present.contains($0.id) } ?? 0
+      run.restoredDepartures += repeatElement(run.time, count: others)
       run.lastDeparture = max(run.lastDeparture, run.simulation.now)
       run.start(member)
     }

@@ -253,6 +253,8 @@ extension LifeRun {
   /// Gives a member another process, as another machine takes its place.
   func replace(_ index: Int) {
     replacements += 1
+    // A deploy may have started the old machine again.
+    end(index, since: time, wasKilled: true)
     // Its store is gone, and with it the writes that others refused for their date.
     if let since = members[index].aheadSince { settings.lose(member: index, since: since) }
     for other in members.indices where members[other].directory.isFull { members[other].missedForget = true }
