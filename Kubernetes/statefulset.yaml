@@ -38,6 +38,7 @@ spec:
             - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
           ports:
             - { name: gossip, protocol: UDP, containerPort: 7946 }
+          resources: { limits: { memory: 128Mi } }
           readinessProbe:
             exec: { command: [/usr/bin/grapevine, health] }
             periodSeconds: 2

@@ -43,6 +43,9 @@ public struct Configuration: Sendable, Equatable {
   /// Default: nil for no such limit, chosen here: a library does not know the program's other needs.
   public var memoryBudget: Int?
 
+  /// Whether the driver has a store of tuples, with which they count twice towards `memoryBudget`.
+  package var hasStore: Bool = false
+
   /// The maximum size of a datagram, in bytes; 512 to 2,048, the limit of transports.
   ///
   /// Default: 1,200, chosen here: the size that QUIC requires every path to carry (RFC 9000 §14).

@@ -90,7 +90,8 @@ struct DirectWordTests {
     #expect {
       try words.checkedLength(limit: 99)
     } throws: {
-      "\($0)" == "it has more than 134217728 bytes; at most 99 are allowed: send it in parts"
+      "\($0)"
+        == "it has more than 134217728 bytes; at most 99 are allowed: send it in parts, or raise --message-limit or --memory"
     }
     #expect(throws: ControlFailure.self) { try DirectWords(send: bytes("send a")) }
     #expect(throws: ControlFailure.self) { try DirectWords(send: bytes("send a 1 2")) }
@@ -287,7 +288,7 @@ struct DirectEndToEndTests {
     let missing = try grapevine("send", "--file", directory.file("none"))
     #expect(missing.code == 1 && missing.error.contains("does not exist"), "\(missing)")
     let toOne = try grapevine("send", "--to", "b", "--file", file)
-    #expect(toOne.code == 1 && toOne.error.contains("at most"), "\(toOne)")
+    #expect(toOne.code == 0, "\(toOne)")
     for one in running { one.process.terminate() }
     for one in running { #expect(one.finish().code == 0) }
   }

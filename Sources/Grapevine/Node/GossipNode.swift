@@ -2,6 +2,7 @@
 
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// A member of a gossip cluster.
 ///
@@ -169,6 +170,8 @@ public actor GossipNode {
   /// The closure that receives the node's log; nil without one. It is ``Configuration/logger``.
   public nonisolated let logger: Logger?
   package nonisolated let memoryBudget: Int?
+  /// The bytes of the memory budget that nothing uses at present.
+  package nonisolated var freeMemory: Int { client.freeMemory.load(ordering: .relaxed) }
   private nonisolated let layer: (any SealingLayer)?
 
   /// Whether the node seals what it sends, and whether it accepts plain datagrams.

@@ -42,6 +42,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let transfers = Feed<TransferUpdate>()
   /// Whether the program has asked for the updates of all messages that exceed a datagram.
   let followsTransfers = Atomic<Bool>(false)
+  /// The free bytes of the memory budget after the last step.
+  let freeMemory: Atomic<Int> = Atomic(.max)
   /// The readers of notices.
   let notices: Feed<Notice>
   /// The queue of the application's logger; nil without one.
@@ -146,6 +148,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     // The descriptor does not signal datagrams that were already received.
     if driver.hasArrived, !mustHold { wait.deadline = MonotonicClock.now() }
     lastDeadline = wait.deadline
+    if let free = driver.node.freeMemory { freeMemory.store(free, ordering: .relaxed) }
     return wait
   }
 

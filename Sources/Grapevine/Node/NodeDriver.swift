@@ -47,6 +47,7 @@ final class NodeDriver {
     try configuration.validate()
     var configuration = configuration
     configuration.membership?.identityKey = signer?.publicKey ?? []
+    configuration.hasStore = tupleKeeper != nil
     configuration.leaveRoom(transport.overhead)
     var entropy = SystemRandomNumberGenerator()
     node = try Node(

@@ -47,7 +47,7 @@ actor Agent {
   nonisolated let isLimited: Mutex<Bool>
   /// Whether the node is leaving right now.
   nonisolated let isLeaving = Mutex<Bool>(false)
-  /// Whether a signal has asked the agent to end.
+  /// Whether a signal or a command has asked the agent to end.
   private nonisolated let isStopWanted: Atomic<Bool> = Atomic(false)
   /// The control socket, which must be removed however the process exits.
   nonisolated let control = Mutex<ControlSocket?>(nil)

@@ -265,7 +265,7 @@ enum AgentCommand {
       sent, in milliseconds since 1970. It has "history": true when that was before this member first joined, and
       "repeated": true when a run that was killed may have printed it already.
 
-      A line that is longer than a datagram, up to 64 MiB, travels in several, always at the reliable level; its event
+      A line that is longer than a datagram, up to --message-limit, travels in several, always at the reliable level; its event
       broadcast has its "length" and not its "text".
 
       The control socket is $XDG_RUNTIME_DIR/grapevine/PORT.sock, or /tmp/grapevine-UID/PORT.sock without that variable,
@@ -276,7 +276,8 @@ enum AgentCommand {
       --on EVENT=COMMAND runs a shell command for each message, message:TOPIC (which it subscribes to, and does not print), tuple:PREFIX
       (a change of a tuple), question, and for each member that joined, failed, left, updated, merged, suspected or
       recovered. It gets the message, the tuple's value, the question or the member in JSON on its standard input. What it
-      prints and how it ended goes to the log. While it runs, up to 1,024 events are queued; then the oldest are dropped. An
+      prints and how it ended goes to the log. While it runs, up to 1,024 events are queued; then earlier changes of
+      the same tuple are dropped, and then the oldest events. An
       event is handled when its command has exited. With --data, the others are handled after the next start.
 
       \(EventVariables.help(EventVariables.ofMessages + EventVariables.ofOthers))
@@ -286,7 +287,7 @@ enum AgentCommand {
       the files of --keys and --config: tags, topics, handlers, rate limits and the log level change at once. SIGUSR1 writes the
       counters to the log.
 
-      The agent notifies systemd when it has joined (Type=notify), and sends heartbeats (WatchdogSec=). For a service with
+      The agent notifies systemd when it is ready (Type=notify), and sends heartbeats (WatchdogSec=). For a service with
       LoadCredential=, --keys, --identity and --http-token may be $CREDENTIALS_DIRECTORY/NAME in a file of --config.
       """,
     exitCodes: [
@@ -320,7 +321,7 @@ enum AgentCommand {
     Option(
       name: "--memory", placeholder: "BYTES",
       value: .integer(AgentMemory.reserve...1 << 50, default: 1 << 50),
-      help: "The agent's memory. Tuples and large messages that do not fit are refused",
+      help: "The agent's memory, such as 32MiB. Tuples and large messages that do not fit are refused",
       defaultText: "the limit of its control group"),
     Option(
       name: "--message-limit", placeholder: "BYTES",
@@ -328,7 +329,7 @@ enum AgentCommand {
       help: "The longest message to send or to receive"),
     Option(
       name: "--tuple-limit", placeholder: "N", value: .integer(16...1 << 24, default: TupleRules().capacity),
-      help: "The most tuples to hold, including remembered removals; further ones are refused"),
+      help: "The most tuples to hold, including the tombstones of removed ones; further ones are refused"),
     Option(
       name: "--tuple-bytes", placeholder: "BYTES",
       value: .integer(64 << 10...4 << 30, default: TupleRules().bytes),

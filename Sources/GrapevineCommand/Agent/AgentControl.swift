@@ -21,7 +21,10 @@ extension Agent {
         tags: tags,
         listeners: listeners,
         // Sends a signal, so that the agent has a single shutdown path.
-        part: { await self.part(node).value }, end: { kill(getpid(), SIGTERM) })
+        part: {
+          self.partNow()
+          return await self.part(node).value
+        }, end: { kill(getpid(), SIGTERM) })
       try await ControlServer(socket, requests: requests) { [weak self] in self?.renewControl(node) }.start()
     } catch {
       removeControl()

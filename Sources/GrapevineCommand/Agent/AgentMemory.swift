@@ -11,6 +11,8 @@ struct AgentMemory {
 
   /// The bytes for all but tuples and large messages. Measured: a flood of lines takes 11 MiB, and a store 3 MiB.
   static let reserve: Int = 16 << 20
+  /// The longest message that the reserve covers: that of the log (Docs/limits.md).
+  fileprivate static let shortMessage: Int = 256 << 10
   /// The least budget, whatever the limit. Chosen here: small clusters ran with less than the reserve.
   private static let leastBudget: Int = 4 << 20
 
@@ -54,4 +56,15 @@ struct AgentMemory {
 extension GossipNode {
   /// The longest message that an agent reads from its users. It holds such a message twice.
   nonisolated var inputLimit: Int { max(payloadLimit, min(largeLimit, (memoryBudget ?? .max) / 2)) }
+
+  /// Returns the length of a request's message.
+  ///
+  /// - Throws: When the message is too long, or the agent has no memory for it at present.
+  nonisolated func checkedLength(_ words: DirectWords) throws(ControlFailure) -> Int {
+    let length: Int = try words.checkedLength(limit: inputLimit)
+    guard length > AgentMemory.shortMessage, length > freeMemory / 2 else { return length }
+    throw ControlFailure(
+      "it has \(length) bytes, and the agent has memory for \(max(AgentMemory.shortMessage, freeMemory / 2)) at present: send it "
+        + "later or in parts, or give the agent more (--memory)")
+  }
 }

@@ -28,7 +28,7 @@ struct DirectoryCluster {
 
   /// Why the agent must not use the directory; nil when it may.
   var fault: String? {
-    guard let recorded, recorded != name, recorded != otherName else { return nil }
+    guard let recorded, recorded.isEmpty || recorded != name && recorded != otherName else { return nil }
     let remedy = "To bring its tuples into this agent's cluster, delete the file \(file)"
     guard !recorded.isEmpty else {
       return "the data directory \(directory) has an unreadable name of its cluster. \(remedy)"

@@ -14,7 +14,7 @@ extension ControlRequest {
   private static func send(_ node: GossipNode) -> ControlRequest {
     .ofBytes(
       "send", usage: DirectWords.sendUsage,
-      valueLength: { words in try DirectWords(send: words).checkedLength(limit: node.directLimit) },
+      valueLength: { words in try node.checkedLength(DirectWords(send: words)) },
       isLong: true,
       answer: { call, answer in
         let words = try DirectWords(send: call.words)
@@ -35,7 +35,7 @@ extension ControlRequest {
     .ofBytes(
       "broadcast", usage: DirectWords.broadcastUsage,
       valueLength: { words in
-        try DirectWords(broadcast: words).checkedLength(limit: node.inputLimit)
+        try node.checkedLength(DirectWords(broadcast: words))
       },
       isLong: true,
       answer: { call, answer in
@@ -123,10 +123,7 @@ extension ControlRequest {
   private static func ask(_ node: GossipNode) -> ControlRequest {
     .ofBytes(
       "ask", usage: DirectWords.askUsage,
-      valueLength: { words in
-        let words = try DirectWords(ask: words)
-        return try words.checkedLength(limit: words.members.isEmpty ? node.questionLimit : node.directLimit)
-      },
+      valueLength: { words in try node.checkedLength(DirectWords(ask: words)) },
       isLong: true,
       answer: { call, answer in
         let words = try DirectWords(ask: call.words)

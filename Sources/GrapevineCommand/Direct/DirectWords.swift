@@ -102,7 +102,9 @@ struct DirectWords: Equatable {
     guard length <= limit else {
       // The client does not know the length of longer input.
       let found = length > DirectCall.readLimit ? "more than \(DirectCall.readLimit)" : "\(length)"
-      throw ControlFailure("it has \(found) bytes; at most \(limit) are allowed: send it in parts")
+      throw ControlFailure(
+        "it has \(found) bytes; at most \(limit) are allowed: send it in parts, or raise --message-limit or --memory"
+      )
     }
     return length
   }

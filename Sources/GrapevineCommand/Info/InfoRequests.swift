@@ -134,6 +134,9 @@ struct AgentState: Sendable {
     object.field("address", own?.endpoint.text ?? node.localEndpoint.text)
     object.field("bound", bound.text)
     if !configuration.core.clusterName.isEmpty { object.field("cluster", configuration.core.clusterName) }
+    if let other = configuration.core.otherClusterName {
+      object.field("otherCluster", other.isEmpty ? "-" : other)
+    }
     if let directory = configuration.dataDirectory { object.field("data", directory) }
     object.field("seals", node.sealing.seals)
     object.field("acceptsPlain", node.sealing.acceptsPlain)

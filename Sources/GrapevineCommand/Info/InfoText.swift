@@ -16,6 +16,7 @@ enum InfoText {
     add("address", info["address"]?.text)
     if info["bound"] != info["address"] { add("bound to", info["bound"]?.text) }
     add("cluster", info["cluster"]?.text)
+    add("other cluster", info["otherCluster"]?.text)
     if let seals = info["seals"]?.truth, let acceptsPlain = info["acceptsPlain"]?.truth {
       add(
         "traffic", (seals ? "sealed" : "plain") + (acceptsPlain ? "; hosts without a key are accepted" : ""))
@@ -54,7 +55,7 @@ enum InfoText {
     guard let present = info["tupleProgress"]?["present"]?.count,
       let expected = info["tupleProgress"]?["expected"]?.count
     else { return nil }
-    guard present < expected else { return "it compares its tuples with others" }
+    guard present < expected else { return "it compares its tuples with others, or waits for a contact" }
     return "it has \(present) of \(expected) tuples"
   }
 

@@ -25,6 +25,12 @@ struct AgentCheck {
     let rules = options.node.core.membership
     add("name", rules?.name ?? "", orElse: "none: the address stands for it")
     add("cluster", options.node.core.clusterName, orElse: "none")
+    if let other = options.node.core.otherClusterName {
+      add("other cluster", other, orElse: "one without a name")
+      if options.given["--identity"]?.isEmpty == false {
+        faults.append("--other-cluster cannot be used with --identity")
+      }
+    }
     let tags = (rules?.tags ?? [:]).sorted { $0.key < $1.key }.map { quoted("\($0.key)=\($0.value)") }
     add("tags", tags.joined(separator: ", "), orElse: "none")
     add("topics", options.topics.map { quoted($0) }.joined(separator: ", "), orElse: "none")

@@ -99,7 +99,7 @@ enum TupleReport {
     case .valueTooLong(let limit):
       "the value is too long: it has at most \(limit) bytes (--value-limit of all agents)"
     case .full:
-      "the map of tuples is full: remove some, or raise --tuple-limit and --tuple-bytes of all agents"
+      "the map of tuples is full: remove some, or raise --tuple-limit, --tuple-bytes or --memory of all agents"
     case .membershipNeeded: "an ephemeral tuple needs the list of members, which this agent does not keep"
     case .disabled: "this agent keeps no tuples"
     case .ended: "the agent has left"

@@ -26,7 +26,7 @@ package struct Arguments {
     guard case .integer(_, let standard) = option(name).value else {
       preconditionFailure("\(name) is no integer")
     }
-    return values[name]?.last.flatMap { Int($0) } ?? standard
+    return values[name]?.last.flatMap(option(name).integer) ?? standard
   }
 
   /// Returns the last value of a real-number option.

@@ -61,6 +61,11 @@ package struct Option: Sendable {
     }
   }
 
+  /// Parses a whole number. One of bytes may have a unit, such as 32MiB.
+  func integer(_ text: String) -> Int? {
+    Int(text) ?? (placeholder == "BYTES" && text.hasSuffix("B") ? ByteText.bytes(text) : nil)
+  }
+
   /// The allowed values, for a message about a bad one; nil when all are allowed.
   package var allowed: String? {
     switch value {
@@ -82,7 +87,7 @@ package struct Option: Sendable {
   package func accepts(_ text: String) -> Bool {
     switch value {
     case .flag: false
-    case .integer(let range, _): Int(text).map(range.contains) ?? false
+    case .integer(let range, _): integer(text).map(range.contains) ?? false
     case .real(let range, _): Double(text).map(range.contains) ?? false
     case .time(let range, _, let isEndless):
       text == Self.forever ? isEndless : TimeText.seconds(text).map(range.contains) ?? false

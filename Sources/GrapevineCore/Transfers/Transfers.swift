@@ -303,6 +303,19 @@ extension Transfers {
     return true
   }
 
+  /// Removes messages that are only kept while there is too little room, and returns the memory of those that must stay.
+  mutating func keepToRoom() -> Int {
+    while used > max(0, room), let victim = oldest(where: { $0.store != nil && Self.isOnlyKept($0) }) {
+      remove(victim)
+    }
+    guard used > 0 else { return 0 }
+    var needed: Int = 0
+    for case let transfer? in places where transfer.store != nil && !Self.isOnlyKept(transfer) {
+      needed += TransferStore.bytes(transfer.head)
+    }
+    return needed
+  }
+
   /// Whether there is memory for it: one origin, and all unannounced messages together, can use only a part of it.
   private func hasShare(_ transfer: Transfer, _ bytes: Int) -> Bool {
     if transfer.isOwn { return true }

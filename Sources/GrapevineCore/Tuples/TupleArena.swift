@@ -6,7 +6,7 @@
 /// the live blocks by these. A tuple that expires continues with its expiry and its position in the heap of
 /// timers. The key and the value follow.
 struct TupleArena: ~Copyable {
-  private let memory: FixedTable<UInt8>
+  private var memory: FixedTable<UInt8>
   /// The first unit that was never used since the last compaction. Unit 0 is reserved.
   private var top = 1
   private var highestTop: Int = 1
@@ -77,6 +77,15 @@ struct TupleArena: ~Copyable {
       from += units
     }
     (highestTop, top) = (touchedUnits, to)
+  }
+
+  /// Moves the blocks to untouched memory if they take a quarter of the touched at most, so that the system gets that back.
+  mutating func shrink() {
+    guard 4 * top <= highestTop else { return }
+    let fresh: FixedTable<UInt8> = FixedTable(count: memory.count)
+    fresh.pointer(at: 0).update(from: memory.pointer(at: 0), count: top * Self.unit)
+    memory = fresh
+    highestTop = top
   }
 
   /// Removes all blocks.

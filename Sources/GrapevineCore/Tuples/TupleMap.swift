@@ -216,6 +216,7 @@ extension TupleMap {
     let exceedsShare = isForeignRemoval && table.tombstoneCount >= rules.capacity / 2
     guard table.hasRoom(for: record, at: place), !exceedsShare else {
       counters.tuplesRefusedFull &+= 1
+      notices.didLackRoom(for: record)
       return .refused
     }
     if !isOwn, let place, isPremature(record, at: place, now: now) {

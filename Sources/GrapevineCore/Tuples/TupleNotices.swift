@@ -7,6 +7,8 @@ struct TupleNotices {
   private var named: InlineArray<16, UInt64> = .init(repeating: 0)
   private var namedCount: Int = 0
   private var namings: LeakyBucket = LeakyBucket()
+  /// The key and the size of the first tuple for which the map had no room.
+  private(set) var firstWithoutRoom: String?
   private var dropped: Int = 0
   /// When the dropped tuples are reported.
   private(set) var deadline: Instant = .never
@@ -26,6 +28,13 @@ struct TupleNotices {
     refusal?.count = length
     refusal?.subject =
       "\(String(decoding: key, as: UTF8.self).debugDescription) has \(length) bytes, more than \(limit)"
+  }
+
+  /// Records that the map has no room for a tuple.
+  mutating func didLackRoom(for record: TupleRecord) {
+    guard firstWithoutRoom == nil else { return }
+    firstWithoutRoom =
+      "\(String(decoding: record.key, as: UTF8.self).debugDescription) of \(record.value.count) bytes"
   }
 
   /// Records that a tuple was dropped. Those of one comparison share a notice.

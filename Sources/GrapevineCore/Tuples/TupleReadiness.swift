@@ -105,7 +105,9 @@ extension TupleMap {
   mutating func reportGaps(counters: borrowing Counters, into effects: inout Effects) {
     if counters.tuplesRefusedFull > 0, !readiness.isFullReported {
       readiness.isFullReported = true
-      effects.add(Notice(.tuplesRefused))
+      var notice: Notice = Notice(.tuplesRefused)
+      notice.subject = notices.firstWithoutRoom
+      effects.add(notice)
     }
     guard readiness.missing > 0 else { return }
     var notice = Notice(.tuplesMissing)
@@ -125,8 +127,8 @@ extension TupleMap {
 
 extension Notice.Kind {
   /// This node's map is full, so it refuses tuples of other members.
-  public static let tuplesRefused = Notice.Kind("tuplesRefused") { _ in
-    "the map of tuples is full, so this member lacks tuples of others: give all members the same limits "
+  public static let tuplesRefused = Notice.Kind("tuplesRefused") { notice in
+    "the map of tuples is full, so this member lacks tuples of others\(notice.subject.map { ", first " + $0 } ?? ""): give all members the same limits "
       + "(--tuple-limit, --tuple-bytes and --memory of agents)"
   }
 

@@ -53,7 +53,7 @@ struct TupleTable: ~Copyable {
   }
 
   /// The memory that the table needs for its tuples.
-  private var liveBytes: Int { count * entryBytes + arena.liveUnits * TupleArena.unit }
+  var liveBytes: Int { count * entryBytes + arena.liveUnits * TupleArena.unit }
 
   /// The memory that the table has touched.
   var residentBytes: Int { placesUsed * entryBytes + arena.touchedUnits * TupleArena.unit }
@@ -289,5 +289,6 @@ extension TupleTable {
     guard arena.isWorthCompacting(spare: room - liveBytes) else { return }
     // A block is live when the entry that it names points back to it.
     arena.compact(isLiving: { entries[$1].block == $0 }, moved: { entries[$0].block = $1 })
+    if room != .max { arena.shrink() }
   }
 }

@@ -31,9 +31,14 @@ struct MemoryBudgetTests {
     try world.broadcast(large: World.bytes(1_900_000), from: big)
     world.run(5_000)
     #expect(small.deliveries.map(\.payload.count) == [1_900_000])
-    world.run(40_000)
+    // The message is still kept for late neighbours, and gives way.
     try write(38, by: big)
     #expect(small.node.storedTuples.count == 38)
+    for number in 0..<38 { try world.remove("key \(number)", by: big) }
+    world.run(1_000)
+    try world.broadcast(large: World.bytes(1_000_000), from: big)
+    world.run(5_000)
+    #expect(small.deliveries.count == 2)
   }
 
   @Test func `a message that tuples leave no room for fails by name`() throws {
@@ -46,9 +51,9 @@ struct MemoryBudgetTests {
   @Test func `tuples beyond it are refused with a notice, and the others can still change`() throws {
     try write(60, by: big)
     world.run(10_000)
-    #expect(small.notices.contains { $0.kind == .tuplesRefused })
+    #expect(small.notices.contains { $0.description.contains("first \"key 41\" of 50000 bytes") })
     #expect(throws: TupleError.full) { try world.publish("more", World.bytes(50_000), by: small) }
     for _ in 0..<3 { try write(30, by: small) }
-    #expect(small.node.tuples.table.residentBytes <= Self.budget + 1 << 20 + 100_000)
+    #expect(small.node.tuples.table.residentBytes <= Self.budget + (1 << 20) + 100_000)
   }
 }
