@@ -34,11 +34,17 @@ struct MemoryBudgetTests {
     // The message is still kept for late neighbours, and gives way.
     try write(38, by: big)
     #expect(small.node.storedTuples.count == 38)
-    for number in 0..<38 { try world.remove("key \(number)", by: big) }
-    world.run(1_000)
-    try world.broadcast(large: World.bytes(1_000_000), from: big)
-    world.run(5_000)
-    #expect(small.deliveries.count == 2)
+  }
+
+  @Test func `the memory of removed tuples returns, but for a few MiB`() throws {
+    var configuration = Configuration()
+    configuration.memoryBudget = 16 << 20
+    let member = try world.add(3, configuration: configuration)
+    world.join(member, [])
+    try write(280, by: member)
+    #expect(member.node.freeMemory ?? .max < 3 << 20)
+    for number in 0..<280 { try world.remove("key \(number)", by: member) }
+    #expect(member.node.freeMemory ?? 0 > 12 << 20)
   }
 
   @Test func `a message that tuples leave no room for fails by name`() throws {
