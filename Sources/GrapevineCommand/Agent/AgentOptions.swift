@@ -61,10 +61,7 @@ struct AgentOptions: Sendable {
   init(_ arguments: Arguments) throws(UsageError) {
     try Self.checkDialect(arguments)
     var core = Configuration()
-    core.clusterName = arguments.text("--cluster")
-    core.otherClusterName = Self.otherClusterName(arguments)
-    core.joinTimeout = arguments.time("--join-timeout") ?? .seconds(Int64.max)
-    core.waitsForContacts = arguments.has("--wait-for-contacts")
+    Self.setJoining(of: &core, arguments)
     Self.setOverlay(of: &core, arguments)
     core.broadcast = Self.broadcast(arguments)
     core.deliversHistory = arguments.text("--history") != "skip"
@@ -146,10 +143,13 @@ struct AgentOptions: Sendable {
     throw AgentCommand.table.failure("\(option.name) means nothing without --dialect \(dialect)")
   }
 
-  /// Returns the name of `--other-cluster`, where `-` stands for no name.
-  private static func otherClusterName(_ arguments: Arguments) -> String? {
-    guard arguments.has("--other-cluster") else { return nil }
-    return arguments.text("--other-cluster") == "-" ? "" : arguments.text("--other-cluster")
+  /// Sets which cluster the agent joins, and how long it waits. For `--other-cluster`, `-` stands for no name.
+  private static func setJoining(of core: inout Configuration, _ arguments: Arguments) {
+    core.clusterName = arguments.text("--cluster")
+    let other: String = arguments.text("--other-cluster")
+    if arguments.has("--other-cluster") { core.otherClusterName = other == "-" ? "" : other }
+    core.joinTimeout = arguments.time("--join-timeout") ?? .seconds(Int64.max)
+    core.waitsForContacts = arguments.has("--wait-for-contacts")
   }
 
   /// Sets the limits of large messages and of memory, and returns the latter.
