@@ -40,16 +40,28 @@ struct TuplePrefixIndex: ~Copyable {
 
   /// Calls `body` with the entries whose keys begin with a prefix, in the order of their keys.
   func forEach(prefix: [UInt8], keys: Keys, _ body: (Int) -> Void) {
-    visit(nodes[0].left, prefix, keys, body)
+    prefix.withUnsafeBytes { visit(nodes[0].left, $0, keys, body) }
   }
 
-  private func visit(_ node: UInt32, _ prefix: [UInt8], _ keys: Keys, _ body: (Int) -> Void) {
-    guard node != 0 else { return }
-    let key = keys(Int(node) - 1)
-    let (isMatch, isBefore) = (key.starts(with: prefix), key.lexicographicallyPrecedes(prefix))
-    if !isBefore { visit(nodes[Int(node)].left, prefix, keys, body) }
-    if isMatch { body(Int(node) - 1) }
-    if isMatch || isBefore { visit(nodes[Int(node)].right, prefix, keys, body) }
+  private func visit(_ top: UInt32, _ prefix: UnsafeRawBufferPointer, _ keys: Keys, _ body: (Int) -> Void) {
+    var node: Int = Int(top)
+    while node != 0 {
+      let order: Int = Self.order(of: keys(node - 1), to: prefix)
+      if order == 0 {
+        visit(nodes[node].left, prefix, keys, body)
+        body(node - 1)
+      }
+      node = Int(order > 0 ? nodes[node].left : nodes[node].right)
+    }
+  }
+
+  /// Returns 0 for a key that begins with a prefix; otherwise -1 or 1 for one before or after all those.
+  @inline(__always)
+  private static func order(of key: UnsafeRawBufferPointer, to prefix: UnsafeRawBufferPointer) -> Int {
+    for offset in 0..<min(key.count, prefix.count) where key[offset] != prefix[offset] {
+      return key[offset] < prefix[offset] ? -1 : 1
+    }
+    return key.count < prefix.count ? -1 : 0
   }
 
   /// These three return the new root of a subtree.
@@ -100,7 +112,7 @@ struct TuplePrefixIndex: ~Copyable {
   }
 
   private func precedes(_ left: UInt32, _ right: UInt32, _ keys: Keys) -> Bool {
-    keys(Int(left) - 1).lexicographicallyPrecedes(keys(Int(right) - 1))
+    Self.order(of: keys(Int(left) - 1), to: keys(Int(right) - 1)) < 0
   }
 
   private func priority(_ node: UInt32) -> UInt64 {

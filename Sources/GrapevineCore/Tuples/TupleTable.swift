@@ -187,6 +187,8 @@ extension TupleTable {
       let place = takePlace()
       fill(place, arena.allocate(units, for: place, traits: record.traits), with: record, hash: hash)
       byKey.enter(place, keyHash)
+      // A node that reads prefixes keeps its index complete, so that no read pays for a burst of writes.
+      if place == byPrefix.covered, place > 0 { byPrefix.covered += 1 }
       if place < byPrefix.covered { byPrefix.insert(place) { key($0) } }
       count += 1
       return place
