@@ -67,7 +67,8 @@ struct TupleRemovalTests {
     let (disk, behind) = (members.map { world.stop($0, isKill: true) }[0], Int64(-36_000_000))
     var next = [try world.start(1, id: 11, with: disk, configuration, clockError: behind)]
     for number in 2...4 {
-      next.append(try world.add(number, id: UInt64(10 + number), configuration: configuration, knowsAddress: true))
+      next.append(
+        try world.add(number, id: UInt64(10 + number), configuration: configuration, knowsAddress: true))
       next[number - 1].clockError = behind
       world.join(next[number - 1], [next[0].endpoint])
     }
