@@ -4,7 +4,15 @@
 // that does not fit is a failure and never cut. Source: RFC 8949 §3.1, §3.3, §3.4.3 and appendix D.
 
 extension CBORDecoder {
+  @inline(__always)
   func integer<I: FixedWidthInteger>(_ type: I.Type) throws -> I {
+    if let head = input.view.head(at: Int(offset)), head.major == .unsigned, let value = I(exactly: head.argument) {
+      return value
+    }
+    return try anyInteger(type)
+  }
+
+  private func anyInteger<I: FixedWidthInteger>(_ type: I.Type) throws -> I {
     let view = input.view
     guard var head = view.head(at: Int(offset)) else { throw mismatch(type, expected: "integer") }
     while head.major == .tag {

@@ -47,14 +47,16 @@ struct CBORDecoder: Decoder, SingleValueDecodingContainer {
     guard let head = input.view.content(at: Int(offset)), head.major == .map else {
       throw mismatch([String: Any].self, expected: "map")
     }
-    return try CBORScope(map: head, of: self)
+    let map: CBORScope = CBORScope(head, of: self)
+    try map.index(head, of: self)
+    return map
   }
 
   func openArray() throws -> CBORUnkeyedReader {
     guard let head = input.view.content(at: Int(offset)), head.major == .array else {
       throw mismatch([Any].self, expected: "array")
     }
-    return CBORUnkeyedReader(scope: CBORScope(array: head, of: self), offset: UInt32(head.next))
+    return CBORUnkeyedReader(scope: CBORScope(head, of: self), offset: UInt32(head.next))
   }
 }
 

@@ -35,22 +35,22 @@ struct CBOREncoder: Encoder, SingleValueEncodingContainer {
 }
 
 extension CBOREncoder {
-  func encodeNil() throws { try output.item(frame) { output.appendNil() } }
-  func encode(_ value: Bool) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: String) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Double) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Float) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Int) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Int8) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Int16) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Int32) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Int64) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: Int128) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: UInt) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: UInt8) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: UInt16) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: UInt32) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: UInt64) throws { try output.item(frame) { output.append(value) } }
-  func encode(_ value: UInt128) throws { try output.item(frame) { output.append(value) } }
-  func encode<T: Encodable>(_ value: T) throws { try output.item(frame) { try output.write(value) } }
+  func encodeNil() throws { try output.item(frame).appendNil() }
+  func encode(_ value: Bool) throws { try output.item(frame).append(value) }
+  func encode(_ value: String) throws { try output.item(frame).append(value) }
+  func encode(_ value: Double) throws { try output.item(frame).append(value) }
+  func encode(_ value: Float) throws { try output.item(frame).append(value) }
+  func encode(_ value: Int) throws { try output.item(frame).append(value) }
+  func encode(_ value: Int8) throws { try output.item(frame).append(value) }
+  func encode(_ value: Int16) throws { try output.item(frame).append(value) }
+  func encode(_ value: Int32) throws { try output.item(frame).append(value) }
+  func encode(_ value: Int64) throws { try output.item(frame).append(value) }
+  func encode(_ value: Int128) throws { try output.item(frame).append(value) }
+  func encode(_ value: UInt) throws { try output.item(frame).append(value) }
+  func encode(_ value: UInt8) throws { try output.item(frame).append(value) }
+  func encode(_ value: UInt16) throws { try output.item(frame).append(value) }
+  func encode(_ value: UInt32) throws { try output.item(frame).append(value) }
+  func encode(_ value: UInt64) throws { try output.item(frame).append(value) }
+  func encode(_ value: UInt128) throws { try output.item(frame).append(value) }
+  func encode<T: Encodable>(_ value: T) throws { try output.write(value, in: frame) }
 }

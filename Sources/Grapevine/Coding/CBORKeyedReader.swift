@@ -6,19 +6,15 @@ struct CBORKeyedReader<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
   var codingPath: [any CodingKey] { scope.codingPath }
 
-  var allKeys: [Key] { scope.pairs.indices.compactMap { Key(stringValue: scope.name(at: $0)) } }
+  var allKeys: [Key] { (0..<scope.count).compactMap { Key(stringValue: scope.name(at: $0)) } }
 
-  func contains(_ key: Key) -> Bool { scope.find(key) != nil }
+  func contains(_ key: Key) -> Bool { scope.find(key.stringValue) != nil }
 
   /// The place of the value under `key`.
+  @inline(__always)
   private func place(_ key: some CodingKey) throws -> CBORDecoder {
-    if let place = scope.find(key) { return place }
-    let path = scope.codingPath
-    let failure = CodingFailure(.keyAbsent(key.stringValue), path: path.map(\.stringValue))
-    throw DecodingError.keyNotFound(
-      key,
-      DecodingError.Context(codingPath: path, debugDescription: failure.description, underlyingError: failure)
-    )
+    guard let (ordinal, offset) = scope.find(key.stringValue) else { throw scope.absence(of: key) }
+    return CBORDecoder(input: scope.input, scope: scope, offset: offset, ordinal: ordinal)
   }
 
   func decodeNil(forKey key: Key) throws -> Bool { try place(key).decodeNil() }
@@ -50,4 +46,16 @@ struct CBORKeyedReader<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
   func superDecoder() throws -> any Decoder { try place(PathKey.ofSuper) }
   func superDecoder(forKey key: Key) throws -> any Decoder { try place(key) }
+}
+
+extension CBORScope {
+  @inline(never)
+  fileprivate func absence(of key: any CodingKey) -> DecodingError {
+    let path = codingPath
+    let failure = CodingFailure(.keyAbsent(key.stringValue), path: path.map(\.stringValue))
+    return DecodingError.keyNotFound(
+      key,
+      DecodingError.Context(codingPath: path, debugDescription: failure.description, underlyingError: failure)
+    )
+  }
 }

@@ -4,50 +4,50 @@
 // is known before the last item, so both are put right here, by moving bytes once.
 
 extension CBOROutput {
-  /// Writes the next pair of the map `token`: `key`, then the value that `write` appends.
-  ///
-  /// When `write` throws, the pair is removed, so that a type may catch the error and continue.
-  func pair(_ token: Token, _ key: some CodingKey, _ write: () throws -> Void) throws {
-    try item(token) {
-      let start = bytes.count
-      append(key.stringValue)
-      let level = frames.count - 1
-      if pairs.count > frames[level].firstPair, let last = pairs.last, frames[level].isSorted {
-        frames[level].isSorted = bytes.withUnsafeBytes { Self.order($0, last, start) < 0 }
-      }
-      pairs.append(start)
-      try write()
-    }
+  /// Counts the next item of the container `token`, or its single value; the caller appends it.
+  @inline(__always)
+  func item(_ token: Token) throws -> CBOROutput {
+    guard isTop(token), top.kind != .single || top.count == 0 else { throw refusal(token) }
+    top.count &+= 1
+    return self
   }
 
-  /// Writes the next item of the container `token`, or its single value, and counts it.
-  func item(_ token: Token, _ write: () throws -> Void) throws {
-    try check(token)
-    let level = frames.count - 1
-    let (start, pairCount, detachedCount) = (bytes.count, pairs.count, detached.count)
-    let isSorted = frames[level].isSorted
-    frames[level].count += 1
+  /// Begins the next pair of the map `token`; the caller appends its value.
+  func pair(_ token: Token, _ key: consuming String) throws -> CBOROutput {
+    let start: Int = bytes.count
+    try item(token).append(key)
+    if top.lastKey > 0, top.isSorted {
+      top.isSorted = bytes.withUnsafeBytes { CBORView.order(Self.key($0, top.lastKey), Self.key($0, start)) < 0 }
+    }
+    top.lastKey = start
+    return self
+  }
+
+  /// Writes any value as the next item of the container `token`, under a key if that is a map.
+  ///
+  /// When the value throws, the item is removed, so that a type may catch the error and continue.
+  func write<T: Encodable>(_ value: T, key: (any CodingKey)? = nil, in token: Token) throws {
+    let (before, start, level, detachedCount) = (top, bytes.count, outer.count, detached.count)
+    _ = try key.map { try pair(token, $0.stringValue) } ?? item(token)
+    guard !write(special: value) else { return }
     do {
-      try write()
+      try write(nested: value, key: key)
     } catch {
       bytes.removeSubrange(start...)
-      pairs.removeSubrange(pairCount...)
       detached.removeSubrange(detachedCount...)
-      frames.removeSubrange((level + 1)...)
-      frames[level].count -= 1
-      frames[level].isSorted = isSorted
+      outer.removeSubrange(level...)
+      top = before
       throw error
     }
   }
 
-  private func check(_ token: Token) throws {
-    if let failure { throw failure }
+  @inline(never)
+  private func refusal(_ token: Token) -> CodingFailure {
+    if let failure { return failure }
     guard isTop(token) else {
-      throw CodingFailure(.misuse("a container was written to after its value was complete, or out of turn"))
+      return CodingFailure(.misuse("a container was written to after its value was complete, or out of turn"))
     }
-    if let frame = frames.last, frame.kind == .single, frame.count > 0 {
-      throw CodingFailure(.misuse("a single value was encoded twice"), path: topPath)
-    }
+    return CodingFailure(.misuse("a single value was encoded twice"), path: topPath)
   }
 
   /// An output for a container nested in the container `token`, under `key` if that is a map.
@@ -60,10 +60,10 @@ extension CBOROutput {
       return CBOROutput(path: [], depth: 0)
     }
     var path = path(to: level)
-    path.append(key ?? PathKey(intValue: frames[level].count))
-    let output = CBOROutput(path: path, depth: frames[level].depth + 1, context: context)
+    path.append(key ?? PathKey(intValue: top.count))
+    let output = CBOROutput(path: path, depth: top.depth + 1, context: context)
     detached.append(Detached(key: key?.stringValue, place: bytes.count, output: output))
-    frames[level].count += 1
+    top.count += 1
     return output
   }
 
@@ -81,9 +81,8 @@ extension CBOROutput {
       setHead(frame, .array)
     case .map:
       try attachPairs(frame)
-      try sortPairs(frame)
+      if !top.isSorted { try sortPairs(frame) }
       setHead(frame, .map)
-      pairs.removeSubrange(frame.firstPair...)
     }
   }
 
@@ -122,12 +121,10 @@ extension CBOROutput {
   private func attachPairs(_ frame: Frame) throws {
     guard detached.count > frame.firstDetached else { return }
     for pair in detached[frame.firstDetached...] {
-      let start = bytes.count
       append(pair.key ?? "")
       bytes.append(contentsOf: try pair.output.finish())
-      if pairs.count > frame.firstPair { frames[frames.count - 1].isSorted = false }
-      pairs.append(start)
     }
+    top.isSorted = false
     detached.removeSubrange(frame.firstDetached...)
   }
 
@@ -139,37 +136,46 @@ extension CBOROutput {
 
   // MARK: - Order
 
-  /// Puts the pairs of the top frame, a map, in the order of their keys; throws when two are equal.
-  private func sortPairs(_ frame: Frame) throws {
-    guard let isSorted = frames.last?.isSorted, !isSorted else { return }
-    pairs.append(bytes.count)
-    var ranges = (frame.firstPair..<pairs.count - 1).map { pairs[$0]..<pairs[$0 + 1] }
-    let duplicate: Range<Int>? = bytes.withUnsafeMutableBytes { all in
-      let view = UnsafeRawBufferPointer(all)
-      ranges.sort { Self.order(view, $0.lowerBound, $1.lowerBound) < 0 }
-      for (range, next) in zip(ranges, ranges.dropFirst())
-      where Self.order(view, range.lowerBound, next.lowerBound) == 0 { return next }
-      let content = UnsafeMutableRawBufferPointer(rebasing: all[(frame.start + 1)...])
-      withUnsafeTemporaryAllocation(byteCount: content.count, alignment: 1) { scratch in
-        var filled = 0
-        for range in ranges {
-          UnsafeMutableRawBufferPointer(rebasing: scratch[filled...]).copyMemory(
-            from: UnsafeRawBufferPointer(rebasing: view[range]))
-          filled += range.count
-        }
-        content.copyMemory(from: UnsafeRawBufferPointer(scratch))
-      }
-      return nil
-    }
-    if let duplicate {
-      let name = bytes.withUnsafeBytes { String(decoding: Self.key($0, duplicate.lowerBound), as: UTF8.self) }
-      throw CodingFailure(.duplicateKey(name), path: topPath)
-    }
+  /// The bytes of a pair, and the text of its key.
+  private struct WrittenPair {
+    let bytes: UnsafeRawBufferPointer
+    let key: UnsafeRawBufferPointer
   }
 
-  /// How the keys that are encoded at two offsets sort.
-  private static func order(_ bytes: UnsafeRawBufferPointer, _ first: Int, _ second: Int) -> Int {
-    CBORView.order(key(bytes, first), key(bytes, second))
+  /// Puts the pairs of the top frame, a map, in the order of their keys; throws when two are equal.
+  private func sortPairs(_ frame: Frame) throws {
+    let duplicate: String? = bytes.withUnsafeMutableBytes { all in
+      let content = UnsafeMutableRawBufferPointer(rebasing: all[(frame.start + 1)...])
+      return withUnsafeTemporaryAllocation(byteCount: content.count, alignment: 1) { copy in
+        copy.copyMemory(from: UnsafeRawBufferPointer(content))
+        return withUnsafeTemporaryAllocation(of: WrittenPair.self, capacity: frame.count) { pairs in
+          Self.sort(CBORView(bytes: UnsafeRawBufferPointer(copy)), pairs, into: content)
+        }
+      }
+    }
+    if let duplicate { throw CodingFailure(.duplicateKey(duplicate), path: topPath) }
+  }
+
+  /// Copies the pairs of a view in the order of their keys, and returns a key that occurs twice.
+  private static func sort(
+    _ view: CBORView, _ pairs: UnsafeMutableBufferPointer<WrittenPair>, into content: UnsafeMutableRawBufferPointer
+  ) -> String? {
+    var (pairs, offset): (UnsafeMutableBufferPointer<WrittenPair>, Int) = (pairs, 0)
+    for index in pairs.indices {
+      let end: Int = view.end(of: view.end(of: offset))
+      pairs[index] = WrittenPair(bytes: view.slice(at: offset, count: end - offset), key: key(view.bytes, offset))
+      offset = end
+    }
+    pairs.sort { CBORView.order($0.key, $1.key) < 0 }
+    offset = 0
+    for (index, pair) in pairs.enumerated() {
+      guard index == 0 || CBORView.order(pairs[index - 1].key, pair.key) != 0 else {
+        return String(decoding: pair.key, as: UTF8.self)
+      }
+      UnsafeMutableRawBufferPointer(rebasing: content[offset...]).copyMemory(from: pair.bytes)
+      offset += pair.bytes.count
+    }
+    return nil
   }
 
   private static func key(_ bytes: UnsafeRawBufferPointer, _ offset: Int) -> UnsafeRawBufferPointer {

@@ -16,7 +16,7 @@ extension CBOROutput {
 
   private func append<I: FixedWidthInteger>(initial: UInt8, bigEndian value: I) {
     bytes.append(initial)
-    withUnsafeBytes(of: value.bigEndian) { bytes.append(contentsOf: $0) }
+    withUnsafeBytes(of: value.bigEndian) { bytes.append(contentsOf: $0.assumingMemoryBound(to: UInt8.self)) }
   }
 
   func appendNil() { bytes.append(0xf6) }

@@ -22,14 +22,13 @@ final class CBOROutput {
     let serial: UInt32
     /// Containers around the value.
     let depth: Int
-    /// Where the value's bytes start, and its pairs and detached containers in their stacks.
+    /// Where the value's bytes start, and its detached containers in their stack.
     let start: Int
-    let firstPair: Int
     let firstDetached: Int
     /// Items written so far.
     var count = 0
-    /// The field of the container around it that the value is; nil in arrays and single values.
-    let key: (any CodingKey)?
+    /// Where the last key starts.
+    var lastKey: Int = 0
   }
 
   /// A container with an output of its own: the key it is written under, or the place in its array.
@@ -42,32 +41,32 @@ final class CBOROutput {
   // Exclusive access is not checked at run time, which took 40% of the time to encode: no access below spans
   // a call into the types being encoded.
   @exclusivity(unchecked) var bytes: [UInt8] = []
-  @exclusivity(unchecked) var frames: [Frame] = []
-  /// Where the pairs of the open maps start.
-  @exclusivity(unchecked) var pairs: [Int] = []
+  /// The innermost value.
+  @exclusivity(unchecked) var top: Frame
+  /// The values around it, outermost first, each with the key of the next one if it is a map.
+  @exclusivity(unchecked) var outer: [(frame: Frame, key: (any CodingKey)?)] = []
   @exclusivity(unchecked) var detached: [Detached] = []
   /// The first thing that went wrong where nothing could be thrown.
-  @exclusivity(unchecked) var failure: CodingFailure?
+  @exclusivity(unchecked) private(set) var failure: CodingFailure?
+  @exclusivity(unchecked) private var hasFailed: Bool = false
   let context: CodingContext?
   /// The path to the value that this output is for.
   private let prefix: [any CodingKey]
-  @exclusivity(unchecked) private var serial: UInt32 = 0
+  @exclusivity(unchecked) private var serial: UInt32 = 1
 
   /// An output that continues after `bytes`, which it takes from the caller until `give(back:)`.
   init(taking bytes: inout [UInt8], context: CodingContext?) {
     self.context = context
     prefix = []
+    top = Frame(serial: 1, depth: 0, start: bytes.count, firstDetached: 0)
     swap(&self.bytes, &bytes)
-    frames.reserveCapacity(4)
-    pairs.reserveCapacity(8)
-    push(key: nil, depth: 0)
   }
 
   /// An output for a detached container at `path`.
   init(path: [any CodingKey], depth: Int, context: CodingContext? = nil) {
     self.context = context
     prefix = path
-    push(key: nil, depth: depth)
+    top = Frame(serial: 1, depth: depth, start: 0, firstDetached: 0)
   }
 
   /// Returns the bytes to the caller.
@@ -86,7 +85,7 @@ final class CBOROutput {
       }
     } catch {
       bytes.removeSubrange(start...)
-      frames.removeAll()
+      top = .complete
       throw CodingFailure(thrown: error)
     }
   }
@@ -102,74 +101,63 @@ extension CBOROutput {
   }
 
   /// The name of the top frame.
-  var token: Token { Token(level: Int32(frames.count - 1), serial: frames.last?.serial ?? 0) }
+  var token: Token { Token(level: Int32(truncatingIfNeeded: outer.count), serial: top.serial) }
 
   /// Whether the frame is the top one. Only its container may write.
-  func isTop(_ token: Token) -> Bool {
-    Int(token.level) == frames.count - 1 && frames.last?.serial == token.serial && failure == nil
-  }
-
-  /// Starts a value inside the top frame.
-  func push(key: (any CodingKey)?, depth: Int) {
-    serial &+= 1
-    frames.append(
-      Frame(
-        serial: serial, depth: depth, start: bytes.count, firstPair: pairs.count,
-        firstDetached: detached.count, key: key))
-  }
+  @inline(__always)
+  func isTop(_ token: Token) -> Bool { top.serial == token.serial && !hasFailed }
 
   /// Makes the frame's value a container, or a single value; records a failure when it cannot be.
   func open(_ token: Token, as kind: Frame.Kind) {
-    let level = Int(token.level)
-    guard isTop(token), frames[level].kind == .nothing || frames[level].kind == kind else {
+    guard isTop(token), top.kind == .nothing || top.kind == kind else {
       // The same keyed container may be asked for again: a subclass and its superclass share it.
       return fail(.misuse("a second container of another kind was asked for, or one out of turn"))
     }
-    guard frames[level].kind == .nothing else { return }
-    frames[level].kind = kind
+    guard top.kind == .nothing else { return }
+    top.kind = kind
     guard kind != .single else { return }
-    guard frames[level].depth < BinaryCoding.depthMax else {
+    guard top.depth < BinaryCoding.depthMax else {
       return fail(.tooDeep(limit: BinaryCoding.depthMax))
     }
     bytes.append(0)
   }
 
   func fail(_ reason: CodingFailure.Reason) {
-    guard failure == nil else { return }
-    failure = CodingFailure(reason, path: topPath)
+    guard !hasFailed else { return }
+    (failure, hasFailed) = (CodingFailure(reason, path: topPath), true)
   }
 
   /// Completes the top frame's value.
   func pop() throws {
-    if let failure { throw failure }
-    guard let frame = frames.last else { return }
-    try close(frame)
-    frames.removeLast()
+    if hasFailed, let failure { throw failure }
+    try close(top)
+    top = outer.popLast()?.frame ?? .complete
   }
 
   /// Encodes `value` in a frame of its own, as the next item of the top frame.
-  func write<T: Encodable>(_ value: T, key: (any CodingKey)? = nil) throws {
-    if write(special: value) { return }
-    guard let outer = frames.last else { throw CodingFailure(.misuse("the document is complete")) }
-    let isContained = outer.kind == .array || outer.kind == .map
-    push(key: key, depth: outer.depth + (isContained ? 1 : 0))
+  func write<T: Encodable>(nested value: T, key: (any CodingKey)? = nil) throws {
+    let isContained = top.kind == .array || top.kind == .map
+    outer.append((top, key))
+    serial = max(1, serial &+ 1)
+    top = Frame(
+      serial: serial, depth: top.depth + (isContained ? 1 : 0), start: bytes.count, firstDetached: detached.count)
     try value.encode(to: CBOREncoder(output: self, frame: token))
     try pop()
   }
 
   /// The path to the value that is being encoded, for failures.
-  var topPath: [String] { path(to: frames.count).map(\.stringValue) }
+  var topPath: [String] { path(to: outer.count).map(\.stringValue) }
 
   /// The path to the value of the frame at `level`.
   func path(to level: Int) -> [any CodingKey] {
-    var path = prefix
-    for (frame, next) in zip(frames.prefix(level), frames.prefix(level + 1).dropFirst()) {
-      if let key = next.key {
-        path.append(key)
-      } else if frame.kind == .array {
-        path.append(PathKey(intValue: max(0, frame.count - 1)))
+    prefix
+      + outer.prefix(level).compactMap { frame, key in
+        key ?? (frame.kind == .array ? PathKey(intValue: max(0, frame.count - 1)) : nil)
       }
-    }
-    return path
   }
+}
+
+extension CBOROutput.Frame {
+  /// The top frame after the end of the document. No token names it.
+  static var complete: Self { Self(kind: .single, serial: 0, depth: 0, start: 0, firstDetached: 0, count: 1) }
 }

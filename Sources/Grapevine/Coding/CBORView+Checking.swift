@@ -10,7 +10,11 @@ extension CBORView {
     guard bytes.count <= BinaryCoding.documentBytesMax else {
       return CodingFailure(.tooLarge(bytes: bytes.count, limit: BinaryCoding.documentBytesMax))
     }
-    var missing = InlineArray<64, Int>(repeating: 0)
+    return withUnsafeTemporaryAllocation(of: Int.self, capacity: BinaryCoding.depthMax, findFault)
+  }
+
+  /// - Parameter missing: Room for the number of items that each open container lacks.
+  private func findFault(missing: UnsafeMutableBufferPointer<Int>) -> CodingFailure? {
     var depth = 0
     var offset = 0
     while true {
@@ -78,8 +82,6 @@ extension CBORView {
 
   private func isText(at offset: Int, count: Int) -> Bool {
     let content = slice(at: offset, count: count)
-    return content.withMemoryRebound(to: UInt8.self) { buffer in
-      (try? UTF8Span(validating: buffer.span)) != nil
-    }
+    return content.reduce(0, |) < 0x80 || String(validating: content, as: UTF8.self) != nil
   }
 }

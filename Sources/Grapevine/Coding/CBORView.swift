@@ -54,21 +54,22 @@ struct CBORView {
   let bytes: UnsafeRawBufferPointer
 
   /// The head of the item at `offset`; nil when it is malformed or claims more than can follow.
+  @inline(__always)
   func head(at offset: Int) -> CBORHead? {
     guard offset >= 0, offset < bytes.count else { return nil }
     let initial = bytes[offset]
-    guard let major = CBORMajor(rawValue: initial >> 5) else { return nil }
+    let major: CBORMajor = CBORMajor(rawValue: initial >> 5) ?? .simple
     let info = initial & 31
-    var next = offset + 1
+    var next = offset &+ 1
     var argument = UInt64(info)
     if info >= 24 {
       guard info < 28 else { return nil }
-      let width = 1 << Int(info - 24)
-      guard bytes.count - next >= width else { return nil }
+      let width = 1 &<< Int(info &- 24)
+      guard bytes.count &- next >= width else { return nil }
       argument = bigEndian(at: next, width: width)
-      next += width
+      next &+= width
     }
-    let room = UInt64(bytes.count - next)
+    let room = UInt64(truncatingIfNeeded: bytes.count &- next)
     switch major {
     case .unsigned, .negative: break
     case .bytes, .text, .array: guard argument <= room else { return nil }
@@ -81,9 +82,12 @@ struct CBORView {
 
   /// The head of the item at `offset`, without the tags around it.
   func content(at offset: Int) -> CBORHead? {
-    var head = head(at: offset)
-    while let tag = head, tag.major == .tag { head = self.head(at: tag.next) }
-    return head
+    var offset: Int = offset
+    while let head = head(at: offset) {
+      guard head.major == .tag else { return head }
+      offset = head.next
+    }
+    return nil
   }
 
   /// The offset after the item at `offset`; the end of the bytes when there is no item.
@@ -106,11 +110,12 @@ struct CBORView {
   }
 
   /// The content of a string; empty when it is not within the bytes.
+  @inline(__always)
   func slice(at offset: Int, count: Int) -> UnsafeRawBufferPointer {
     guard offset >= 0, count >= 0, offset <= bytes.count, count <= bytes.count - offset else {
       return UnsafeRawBufferPointer(start: nil, count: 0)
     }
-    return UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + count])
+    return UnsafeRawBufferPointer(start: bytes.baseAddress?.advanced(by: offset), count: count)
   }
 
   /// The text of which `offset` and `count` are the content.
@@ -131,6 +136,7 @@ struct CBORView {
   /// How two keys sort, by RFC 8949 §4.2.1: negative when `first` comes before `second`, zero when equal.
   ///
   /// That rule compares encoded keys bytewise. The head of a text holds its length, so the shorter is first.
+  @inline(__always)
   static func order(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Int {
     guard first.count == second.count else { return first.count - second.count }
     for index in 0..<first.count where first[index] != second[index] {

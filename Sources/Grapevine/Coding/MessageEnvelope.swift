@@ -56,12 +56,12 @@ public enum MessageEnvelope {
   public static func encode<Message: GossipMessage>(_ message: Message) throws(CodingFailure) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(128)
-    let tag = Message.tag.utf8
-    guard let length = UInt8(exactly: tag.count), length > 0 else {
-      throw CodingFailure(.tagLength(found: tag.count))
+    var tag: String = Message.tag
+    guard let length = UInt8(exactly: tag.utf8.count), length > 0 else {
+      throw CodingFailure(.tagLength(found: tag.utf8.count))
     }
     bytes.append(length)
-    bytes.append(contentsOf: tag)
+    tag.withUTF8 { bytes.append(contentsOf: $0) }
     try BinaryCoding.encode(message, appendingTo: &bytes)
     return bytes
   }
