@@ -15,6 +15,10 @@ package protocol ActorHost: AnyObject, Sendable {
   func step(_ node: inout Node, now: Instant)
   /// When `step` is due at the latest.
   var nextDeadline: Instant { get }
+  /// Its counters, for `GossipNode.metrics`.
+  var metrics: [(path: [String], value: UInt64, isCounter: Bool)] { get }
+  /// Refuses new calls, and returns when the running ones are answered or after a timeout. Any thread calls it.
+  func drain() async
   /// Ends all calls: the node has left.
   func finish()
 }
@@ -34,6 +38,12 @@ extension GossipNode {
     client.directInbox.host = make(client.driver.node.configuration) { [loop] in loop.wake() }
     return client.directInbox.host
   }
+
+  /// The context in which the node's messages and tuples are decoded.
+  package nonisolated var coding: CodingContext { client.inbox.coding }
+
+  /// Sends a notice to the node's readers and its log.
+  package nonisolated func report(_ notice: Notice) { client.notices.send(notice) }
 
   /// Returns the expected round trips to those of some runs that have one; that to this node is zero.
   package func roundTrips(to runs: Set<MemberID>) -> [MemberID: Nanoseconds] {

@@ -4,13 +4,14 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// The application's side of direct messages, questions and receipts. One thread uses it.
+/// The application's side of direct messages, questions and receipts. One thread uses it, and nothing reenters it.
 final class DirectInbox {
   private struct Ask {
     var until: Instant
     var missing: Int
     /// Whether the asker runs on the node's thread.
     var isOnLoop: Bool
+    /// The members that have answered, while others are missing.
     var answered: Set<MemberID> = []
     var continuation: AsyncStream<MemberAnswer>.Continuation
   }
@@ -33,17 +34,21 @@ final class DirectInbox {
   /// Questions of agents to this one, if it is one.
   let inquiries = DirectMailboxes<MemberQuestion>()
   /// The node's actor system, if it has one.
-  var host: (any ActorHost)?
+  @exclusivity(unchecked) var host: (any ActorHost)?
+  /// Answers questions on the node's thread, and the questions that it has not seen yet.
+  @exclusivity(unchecked) var responder: Responder?
+  @exclusivity(unchecked) var forResponder: [MemberQuestion] = []
   var node = WeakNode(node: nil)
   /// Called for all messages and questions; see `GossipNode.overhear`.
-  var overhear: (@Sendable (Overheard) -> Void)?
-  private var asks: [UInt64: Ask] = [:]
-  private var counts: [UInt64: (until: Instant, continuation: AsyncStream<Int>.Continuation)] = [:]
-  private var sent: [UInt64: Sent] = [:]
-  private var progress: [UInt64: Progress] = [:]
+  @exclusivity(unchecked) var overhear: (@Sendable (Overheard) -> Void)?
+  @exclusivity(unchecked) private var asks: [UInt64: Ask] = [:]
+  @exclusivity(unchecked) private var counts:
+    [UInt64: (until: Instant, continuation: AsyncStream<Int>.Continuation)] = [:]
+  @exclusivity(unchecked) private var sent: [UInt64: Sent] = [:]
+  @exclusivity(unchecked) private var progress: [UInt64: Progress] = [:]
   private var isFinished = false
   /// Questions that are answered or expired, and still open in the core.
-  var endedAsks: [UInt64] = []
+  @exclusivity(unchecked) var endedAsks: [UInt64] = []
   /// Messages and questions dropped because the application has never read any.
   var unread: UInt64 { messages.unreadCount &+ questions.unreadCount &+ inquiries.unreadCount }
   /// Messages and questions that a typed sequence could not decode.
@@ -91,8 +96,10 @@ final class DirectInbox {
   }
 
   /// Delivers received messages to readers, as far as they have room.
-  func handOut(_ effects: inout Effects, now: Instant) {
-    if effects.direct.count > 0 || !effects.outcomes.isEmpty || isCalling { settle(&effects, now: now) }
+  func handOut(_ effects: inout Effects) {
+    if effects.direct.count > 0 || !effects.outcomes.isEmpty || isCalling {
+      settle(&effects, now: MonotonicClock.now())
+    }
   }
 
   private func settle(_ effects: inout Effects, now: Instant) {
@@ -102,6 +109,7 @@ final class DirectInbox {
     effects.removeDirect(except: kept)
     for outcome in effects.outcomes { report(outcome) }
     effects.removeOutcomes()
+    guard isCalling else { return }
     for (call, ask) in asks where ask.until <= now { end(call) }
     for (call, count) in counts where count.until <= now {
       counts[call] = nil
@@ -116,8 +124,11 @@ final class DirectInbox {
       host?.receive(buffer.head(index), body: buffer.body(index), from: record.run)
       return true
     }
-    guard hasRoom(for: record, buffer.payload(index)) else { return false }
-    put(record, buffer.body(index) ?? Array(buffer.payload(index)))
+    let isInline: Bool =
+      responder != nil && record.kind == .question && !record.isInquiry
+      && !questions.isClaimed(buffer.payload(index), isTagged: record.isTagged)
+    guard isInline || hasRoom(for: record, buffer.payload(index)) else { return false }
+    put(record, buffer.body(index) ?? Array(buffer.payload(index)), isInline: isInline)
     return true
   }
 
@@ -130,7 +141,7 @@ final class DirectInbox {
     }
   }
 
-  private func put(_ record: DirectBuffer.Record, _ payload: [UInt8]) {
+  private func put(_ record: DirectBuffer.Record, _ payload: [UInt8], isInline: Bool) {
     switch record.kind {
     case .message:
       let message = DirectMessage(
@@ -142,6 +153,7 @@ final class DirectInbox {
         sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged,
         call: record.call, node: node)
       if !record.isInquiry { overhear?(.question(question)) }
+      guard !isInline else { return forResponder.append(question) }
       (record.isInquiry ? inquiries : questions).push(question)
     case .answer:
       let answer = MemberAnswer(
@@ -152,9 +164,12 @@ final class DirectInbox {
 
   /// Accepts one answer from each member.
   private func take(_ answer: MemberAnswer, to call: UInt64) {
-    guard asks[call]?.answered.insert(answer.run).inserted == true, let ask = asks[call] else { return }
-    ask.continuation.yield(answer)
-    if ask.answered.count >= ask.missing { end(call) }
+    guard let index = asks.index(forKey: call), !asks.values[index].answered.contains(answer.run) else {
+      return
+    }
+    asks.values[index].continuation.yield(answer)
+    asks.values[index].missing -= 1
+    if asks.values[index].missing > 0 { asks.values[index].answered.insert(answer.run) } else { end(call) }
   }
 
   private func end(_ call: UInt64) {
@@ -245,6 +260,7 @@ final class DirectInbox {
   func finish() {
     isFinished = true
     host.take()?.finish()
+    responder.take()?.end.finish()
     messages.finish()
     questions.finish()
     inquiries.finish()

@@ -44,6 +44,11 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     state.withLock { !mailbox(for: payload, isTagged: isTagged, in: $0).isFull }
   }
 
+  /// Returns whether a reader of a type asks for a payload.
+  func isClaimed(_ payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
+    isTagged && state.withLock { mailbox(for: payload, isTagged: true, in: $0) !== general }
+  }
+
   func push(_ element: Element) { state.withLock { push(element, in: $0) } }
 
   private func push(_ element: Element, in state: State) {

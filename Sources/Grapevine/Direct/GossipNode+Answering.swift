@@ -1,6 +1,8 @@
 // Serves questions with a handler, so that no asker affects another.
 
 import GrapevineCore
+import GrapevineTransport
+import Synchronization
 
 extension GossipNode {
   /// Answers questions with the results of a handler, until the node leaves or the task is cancelled.
@@ -9,7 +11,7 @@ extension GossipNode {
   /// await node.answerQuestions { question in "you asked \(question.text)" }
   /// ```
   ///
-  /// Each question runs in a child task. An asker that fails or has timed out delays no other. When the handler throws, the
+  /// Handlers run in child tasks. An asker that fails or has timed out delays no other. When the handler throws, the
   /// question gets no answer, and the node gives the notice `answerFailed`.
   ///
   /// - Parameters:
@@ -29,43 +31,114 @@ extension GossipNode {
     await answer(questions(of: type), atOnce: limit, question: { $0.question }, handler)
   }
 
+  /// Answers questions on the node's thread, until the node leaves or the task is cancelled; otherwise as
+  /// ``answerQuestions(atOnce:_:)``.
+  ///
+  /// The handler must return within microseconds: the node does nothing else meanwhile. It receives the questions instead of
+  /// ``questions``, but not those of a type that has a reader. A later call ends this one.
+  public func answerQuestionsInline<Answer: MessageContent>(
+    _ handler: @escaping @Sendable (MemberQuestion) throws -> Answer
+  ) async {
+    guard !client.hasLeft else { return }
+    let (ended, end) = AsyncStream<Never>.makeStream()
+    let responder: Responder = Responder(end: end) { try handler($0).encodedMessage() }
+    exchange(&client.directInbox.responder, with: responder)?.end.finish()
+    let waiting: Mailbox<MemberQuestion> = client.directInbox.questions.general
+    while let question = waiting.take() { client.directInbox.forResponder.append(question) }
+    for await _ in ended {}
+    if client.directInbox.responder === responder {
+      client.respond()
+      client.directInbox.responder = nil
+    }
+  }
+
+  /// Runs workers that answer one question after the other. A worker is added when all are busy, so that a question usually
+  /// wakes one task and creates none.
   private nonisolated(nonsending) func answer<Element: Sendable, Answer: MessageContent>(
-    _ questions: some AsyncSequence<Element, Never>, atOnce limit: Int, question: (Element) -> MemberQuestion,
+    _ questions: some AsyncSequence<Element, Never> & Sendable, atOnce limit: Int,
+    question: @escaping @Sendable (Element) -> MemberQuestion,
     _ handler: @escaping @Sendable (Element) async throws -> Answer
   ) async {
-    let (ends, didEnd) = AsyncStream<Void>.makeStream()
-    let notices: Feed<Notice> = client.notices
+    let (demands, demand) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    let idle: IdleWorkers = IdleWorkers()
+    demand.yield()
     await withDiscardingTaskGroup { group in
-      var (free, ended) = (min(max(1, limit), 1 << 16), ends.makeAsyncIterator())
-      for await element in questions {
-        let question: MemberQuestion = question(element)
-        group.addTask {
-          do {
-            let answer: Answer
+      for await _ in demands.prefix(min(max(1, limit), 1 << 16)) {
+        idle.count.add(1, ordering: .relaxed)
+        group.addTask { [client] in
+          for await element in questions {
+            if idle.count.subtract(1, ordering: .relaxed).newValue == 0 { demand.yield() }
             do {
-              // The next handler does not wait for the asker's confirmation.
-              defer { didEnd.yield() }
-              answer = try await handler(element)
+              question(element).answerSoon(try await handler(element).encodedMessage())
+            } catch {
+              if !Task.isCancelled { client.didFailToAnswer(error) }
             }
-            try await question.answerIfAwaited(answer)
-          } catch {
-            if !Task.isCancelled { notices.send(Notice(.answerFailed, name: String("\(error)".prefix(200)))) }
+            idle.count.add(1, ordering: .relaxed)
           }
+          demand.finish()
         }
-        free -= 1
-        if free == 0, await ended.next(isolation: #isolation) != nil { free = 1 }
       }
     }
   }
 }
 
+private final class IdleWorkers: Sendable {
+  let count: Atomic<Int> = Atomic(0)
+}
+
+/// The handler of `answerQuestionsInline`.
+final class Responder {
+  /// Makes that function return.
+  let end: AsyncStream<Never>.Continuation
+  fileprivate let answer: (MemberQuestion) throws -> EncodedMessage
+
+  fileprivate init(
+    end: AsyncStream<Never>.Continuation, answer: @escaping (MemberQuestion) throws -> EncodedMessage
+  ) {
+    (self.end, self.answer) = (end, answer)
+  }
+}
+
+extension NodeClient {
+  /// Answers the questions that wait for the responder.
+  func respond() {
+    for question in exchange(&directInbox.forResponder, with: []) {
+      do {
+        guard let answer = try directInbox.responder?.answer(question) else { continue }
+        if case .mustWait = queue(answer, to: question.call) { question.answerSoon(answer) }
+      } catch {
+        didFailToAnswer(error)
+      }
+    }
+  }
+
+  /// Queues an answer whose confirmation nobody waits for.
+  fileprivate func queue(_ answer: EncodedMessage, to call: UInt64) -> Attempt<Void> {
+    do throws(DirectError) {
+      return try attempt { node, now throws(DirectError) in
+        _ = try answer.bytes.withRawBytes { bytes throws(DirectError) in
+          try node.answer(call, with: bytes, isTagged: answer.isTagged, now: now)
+        }
+      }
+    } catch {
+      // The asker's timeout reports the other errors.
+      if case .tooLarge = error { didFailToAnswer(error) }
+      return .done(())
+    }
+  }
+
+  /// From any thread.
+  fileprivate func didFailToAnswer(_ error: any Error) {
+    notices.send(Notice(.answerFailed, name: String("\(error)".prefix(200))))
+  }
+}
+
 extension MemberQuestion {
-  /// Answers, and throws only what is wrong with the answer.
-  fileprivate nonisolated(nonsending) func answerIfAwaited(_ content: some MessageContent) async throws {
-    do {
-      try await answer(content)
-    } catch DirectError.notOpen, DirectError.notConnected, DirectError.unknownMember, is DirectFailure {
-      // The asker's timeout reports it.
+  /// Hands an answer to the node's thread, which sends it when there is room. The core limits the open questions.
+  fileprivate func answerSoon(_ answer: EncodedMessage) {
+    guard let node = node.node else { return }
+    Task.detached(executorPreference: node.executor) { [call] in
+      try? await node.retry { $0.queue(answer, to: call) }
     }
   }
 }

@@ -117,7 +117,8 @@ extension NodeClient {
 
   /// Passes arrived messages and outcomes to their readers, and ends the questions that are answered or expired.
   func deliverDirect() {
-    directInbox.handOut(&driver.effects, now: MonotonicClock.now())
+    directInbox.handOut(&driver.effects)
+    if !directInbox.forResponder.isEmpty { respond() }
     while let call = directInbox.endedAsks.popLast() { driver.node.endAsk(call) }
   }
 

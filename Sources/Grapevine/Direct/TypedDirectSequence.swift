@@ -7,7 +7,7 @@ extension GossipNode {
   public nonisolated func directMessages<Value: GossipMessage>(
     of _: Value.Type
   ) -> TypedDirectSequence<TypedDirectMessage<Value>> {
-    TypedDirectSequence(client.directInbox.messages, Value.self) { message, value in
+    TypedDirectSequence(client.directInbox.messages, Value.self, coding) { message, value in
       TypedDirectMessage(sender: message.sender, run: message.run, value: value)
     }
   }
@@ -24,7 +24,9 @@ extension GossipNode {
   public nonisolated func questions<Value: GossipMessage>(
     of _: Value.Type
   ) -> TypedDirectSequence<TypedQuestion<Value>> {
-    TypedDirectSequence(client.directInbox.questions, Value.self) { TypedQuestion(question: $0, value: $1) }
+    TypedDirectSequence(client.directInbox.questions, Value.self, coding) {
+      TypedQuestion(question: $0, value: $1)
+    }
   }
 }
 
@@ -65,9 +67,10 @@ public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   private let makeReader: @Sendable () -> any TypedReading<Element>
 
   fileprivate init<Raw: DirectContent & Sendable, Value: GossipMessage>(
-    _ mailboxes: DirectMailboxes<Raw>, _: Value.Type, wrap: @escaping @Sendable (Raw, Value) -> Element
+    _ mailboxes: DirectMailboxes<Raw>, _: Value.Type, _ coding: CodingContext,
+    wrap: @escaping @Sendable (Raw, Value) -> Element
   ) {
-    makeReader = { TypedReader(mailboxes, wrap: wrap) }
+    makeReader = { TypedReader(mailboxes, coding, wrap: wrap) }
   }
 
   /// Creates an iterator, which from now on has a claim on the elements of the type.
@@ -96,10 +99,14 @@ private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMess
 {
   private let mailboxes: DirectMailboxes<Raw>
   private let mailbox: Mailbox<Raw>
+  private let coding: CodingContext
   private let wrap: @Sendable (Raw, Value) -> Element
 
-  init(_ mailboxes: DirectMailboxes<Raw>, wrap: @escaping @Sendable (Raw, Value) -> Element) {
-    (self.mailboxes, self.wrap) = (mailboxes, wrap)
+  init(
+    _ mailboxes: DirectMailboxes<Raw>, _ coding: CodingContext,
+    wrap: @escaping @Sendable (Raw, Value) -> Element
+  ) {
+    (self.mailboxes, self.coding, self.wrap) = (mailboxes, coding, wrap)
     mailbox = mailboxes.claim(Value.tag)
   }
 
@@ -107,7 +114,11 @@ private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMess
 
   nonisolated(nonsending) func next() async -> Element? {
     while let raw = await mailbox.next() {
-      if let value = try? raw.decode(Value.self) { return wrap(raw, value) }
+      if let body = MessageEnvelope.body(of: raw.payload, tagged: Value.tag),
+        let value = try? BinaryCoding.decode(Value.self, from: body, context: coding)
+      {
+        return wrap(raw, value)
+      }
       mailboxes.countUndecodable()
     }
     return nil

@@ -22,6 +22,8 @@ final class Inbox: Sendable {
   private static var leftLimit: Int { 16 }
 
   let mailbox = Mailbox<DeliveryBatch>(limit: Inbox.batchLimit)
+  /// The context in which the node's messages and tuples are decoded.
+  let coding: CodingContext = CodingContext()
   private let state = Mutex(State())
   private let unreadMessages = Atomic<UInt64>(0)
   private let failures = Atomic<UInt64>(0)
@@ -98,10 +100,11 @@ extension Inbox {
   ///   beyond their limits.
   func deliver(_ batch: consuming DeliveryBatch, missed: inout MissedMessages?) {
     var carried: DeliveryBatch? = consume batch
+    var calls: [HandlerCall] = []
     var displaced = state.withLock { state -> DeliveryBatch? in
       guard let batch = carried.take() else { return nil }
       if state.claims.count > 0 {
-        Self.give(batch, to: state.claims, missed: &missed)
+        Self.give(batch, to: state.claims, missed: &missed, calls: &calls)
         guard batch.claimed.count < batch.buffer.count else { return batch }
       }
       if missed != nil, mailbox.isFull {
@@ -116,6 +119,8 @@ extension Inbox {
       }
       return displaced
     }
+    // Outside of the lock: a handler may begin or end a claim.
+    for call in consume calls { call.run() }
     recycle(&displaced)
   }
 
@@ -131,8 +136,7 @@ extension Inbox {
       for batch in state.open where isAwaited(batch) {
         batch.forEachUnread(atWork: atWork) { if $0.level == .reliable { names.append($0.id) } }
       }
-      // The driver asks twice a second, and most queues are empty.
-      for queue in (totals.count > 0 ? state.claims.all : []) + state.left { names += queue.reliable }
+      for queue in totals.queues + state.left { names += queue.reliable }
       return names
     }
   }
@@ -159,7 +163,8 @@ extension Inbox {
 extension Inbox {
   /// Copies messages to the readers that claim them. Those in a row with the same topic and tag are looked up once.
   private static func give(
-    _ batch: DeliveryBatch, to claims: borrowing ClaimIndex, missed: inout MissedMessages?
+    _ batch: DeliveryBatch, to claims: borrowing ClaimIndex, missed: inout MissedMessages?,
+    calls: inout [HandlerCall]
   ) {
     batch.isCopied = claims.hasClaimForAll
     var first: Int = 0
@@ -168,7 +173,11 @@ extension Inbox {
       var (end, isClaimed): (Int, Bool) = (first + 1, false)
       while end < batch.buffer.count, MessageLabel(end, of: batch.buffer).isSame(as: label) { end += 1 }
       claims.forEach(covering: label) { queue in
-        queue.append(first..<end, of: batch.buffer, missed: &missed)
+        if let handler = queue.handler {
+          calls.append(HandlerCall(handler: handler, batch: batch, indices: first..<end))
+        } else {
+          queue.append(first..<end, of: batch.buffer, missed: &missed)
+        }
         if !queue.claim.isForAll { isClaimed = true }
       }
       if isClaimed { batch.claimed += first..<end }
@@ -192,11 +201,12 @@ extension Inbox {
 
   /// Begins a claim. Its reader first receives what the previous reader of the same claim left unread, then
   /// the matching messages that are queued while nobody reads `messages`.
-  func subscribe(_ claim: Claim) -> ClaimQueue {
+  func subscribe(_ claim: Claim, handler: (@Sendable (Message) -> Void)? = nil) -> ClaimQueue {
     defer { totals.wakeNode() }
     return state.withLock { state in
       let left: Int? = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
-      let queue: ClaimQueue = left.map { state.left.remove(at: $0) } ?? ClaimQueue(claim, totals: totals)
+      let queue: ClaimQueue =
+        left.map { state.left.remove(at: $0) } ?? ClaimQueue(claim, totals: totals, handler: handler)
       mailbox.withUnreadElements { $0.move(to: queue) }
       state.claims.insert(queue)
       publishCounts(of: state.claims)
@@ -249,13 +259,14 @@ extension DeliveryBatch {
 }
 
 /// A reader's claim on the messages of a tag or a topic, for as long as it lives.
+@usableFromInline
 final class ClaimedReading: Sendable {
   let queue: ClaimQueue
-  private let inbox: Inbox
+  let inbox: Inbox
 
-  init(_ inbox: Inbox, _ claim: Claim) {
+  init(_ inbox: Inbox, _ claim: Claim, handler: (@Sendable (Message) -> Void)? = nil) {
     self.inbox = inbox
-    queue = inbox.subscribe(claim)
+    queue = inbox.subscribe(claim, handler: handler)
   }
 
   deinit {

@@ -20,7 +20,7 @@ import GrapevineCore
 ///
 /// The next message is read when the previous one's handler has returned.
 public struct MessageRouter: Sendable {
-  private typealias Handler = @Sendable ([UInt8], Message) async throws -> Void
+  private typealias Handler = @Sendable ([UInt8], Message, CodingContext?) async throws -> Void
 
   private var handlers: [String: Handler] = [:]
   private var fallback: @Sendable (Message) async throws -> Void = { _ in }
@@ -40,9 +40,9 @@ public struct MessageRouter: Sendable {
     _ handler: @escaping @Sendable (Value, Message) async throws -> Void
   ) {
     let tag = tag ?? type.tag
-    handlers[tag] = { bytes, message in
+    handlers[tag] = { bytes, message, coding in
       guard let body = MessageEnvelope.body(of: bytes, tagged: tag) else { return }
-      try await handler(try BinaryCoding.decode(type, from: body), message)
+      try await handler(try BinaryCoding.decode(type, from: body, context: coding), message)
     }
   }
 
@@ -54,13 +54,15 @@ public struct MessageRouter: Sendable {
   /// Calls the handler of one message.
   ///
   /// - Throws: The handler's error; `CodingFailure` when the tag is known and the body is no value of its kind.
-  public func route(_ message: Message) async throws {
+  public func route(_ message: Message) async throws { try await route(message, coding: nil) }
+
+  private func route(_ message: Message, coding: CodingContext?) async throws {
     guard message.isTagged else { return try await fallback(message) }
     let bytes = Array(message.payload)
     guard let tag = MessageEnvelope.split(bytes)?.tag, let handler = handlers[tag] else {
       return try await fallback(message)
     }
-    try await handler(bytes, message)
+    try await handler(bytes, message, coding)
   }
 
   /// Calls the handlers of messages until there are no more, or one throws.
@@ -69,7 +71,7 @@ public struct MessageRouter: Sendable {
   public func run(_ messages: Messages) async throws {
     for await message in messages {
       do {
-        try await route(message)
+        try await route(message, coding: messages.inbox.coding)
       } catch is CodingFailure {
         messages.inbox.countUndecodable()
       }

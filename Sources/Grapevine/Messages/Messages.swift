@@ -70,6 +70,14 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
     public let sentTime: CoarseTime
     /// Whether it is history, or may be a repetition.
     public let traits: DeliveryTraits
+
+    @inlinable
+    init(_ value: Value, of raw: TopicMessages.Element) {
+      (sender, sequence, sentTime, traits) = (
+        raw.sender, raw.sequence, raw.sentTime, raw.traits.union(.tagged)
+      )
+      self.value = value
+    }
   }
 
   let inbox: Inbox
@@ -81,36 +89,61 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
 
   /// Waits for messages and decodes them on the caller's side.
   public struct Iterator: AsyncIteratorProtocol {
-    private let inbox: Inbox
-    private let reading: ClaimedReading
+    @usableFromInline let reading: ClaimedReading
 
     init(_ inbox: Inbox, _ topic: String?) {
-      self.inbox = inbox
       reading = ClaimedReading(inbox, Claim(tag: Array(Value.tag.utf8), topic: topic.map { Array($0.utf8) }))
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    @inlinable
     public mutating func next() async -> Element? {
       await next(isolation: #isolation)
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      while true {
-        var raw: ClaimedMessage? = reading.queue.take()
-        if raw == nil { raw = await reading.queue.next() }
-        guard let raw else { return nil }
-        // The claim has compared the tag.
-        guard
-          let value = try? BinaryCoding.decode(Value.self, from: raw.bytes.dropFirst(1 + Int(raw.bytes[0])))
-        else {
-          inbox.countUndecodable()
-          continue
-        }
-        return Element(
-          sender: raw.record.origin, sequence: raw.record.sequence, value: value, sentTime: raw.record.sentAt,
-          traits: raw.record.arrival.traits.union(.tagged))
+      if let message = takeMessage() { return message }
+      return await nextMessage()
+    }
+
+    /// Returns the oldest message without waiting.
+    @inlinable
+    func takeMessage() -> Element? {
+      while let raw = reading.takeMessage() {
+        if let message = decode(raw) { return message }
       }
+      return nil
+    }
+
+    @usableFromInline
+    nonisolated(nonsending) func nextMessage() async -> Element? {
+      while let raw = await reading.nextMessage() {
+        if let message = decode(raw) { return message }
+      }
+      return nil
+    }
+
+    @inlinable
+    func decode(_ raw: TopicMessages.Element) -> Element? {
+      (try? reading.value(Value.self, tagged: raw.payload)).map { Element($0, of: raw) }
+    }
+  }
+}
+
+extension ClaimedReading {
+  /// Decodes a message whose tag the claim has compared, and counts a failure.
+  @usableFromInline
+  func value<Value: Decodable>(_: Value.Type, tagged bytes: [UInt8]) throws -> Value {
+    do {
+      return try bytes.withUnsafeBytes {
+        try BinaryCoding.decode(
+          Value.self, from: UnsafeRawBufferPointer(rebasing: $0[(1 + Int($0[0]))...]), context: inbox.coding)
+      }
+    } catch {
+      inbox.countUndecodable()
+      throw error
     }
   }
 }

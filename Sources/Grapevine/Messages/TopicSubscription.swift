@@ -51,19 +51,22 @@ public struct TopicSubscription: AsyncSequence, Sendable {
   fileprivate let scope: SubscriptionScope
 
   /// Creates an iterator. Two iterators of one subscription share its messages.
-  public func makeAsyncIterator() -> Iterator { Iterator(scope: scope) }
+  public func makeAsyncIterator() -> Iterator { Iterator(scope: scope, reading: scope.reading) }
 
   /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
     fileprivate let scope: SubscriptionScope
+    @usableFromInline let reading: ClaimedReading
 
     /// Returns the next message; nil when the node has left or the task is cancelled.
+    @inlinable
     public mutating func next() async -> Element? { await next(isolation: #isolation) }
 
     /// Returns the next message; nil when the node has left or the task is cancelled.
+    @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      if let message = scope.reading.queue.take() { return Element(message) }
-      return await scope.reading.queue.next().map(Element.init)
+      if let message = reading.takeMessage() { return message }
+      return await reading.nextMessage()
     }
   }
 }

@@ -85,19 +85,26 @@ extension Topic: AsyncSequence {
   /// Subscribes, and then waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
     fileprivate var unsubscribed: Topic?
-    fileprivate var messages: TopicMessages.Iterator
+    @usableFromInline var messages: TopicMessages.Iterator
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    @inlinable
     public mutating func next() async -> TopicMessages.Element? { await next(isolation: #isolation) }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> TopicMessages.Element? {
-      if let topic = unsubscribed {
-        guard await topic.trySubscribing() else { return nil }
-        unsubscribed = nil
-      }
-      if let message = messages.reading.queue.take() { return TopicMessages.Element(message) }
-      return await messages.reading.queue.next().map(TopicMessages.Element.init)
+      if !isSubscribed, await !subscribe() { return nil }
+      if let message = messages.reading.takeMessage() { return message }
+      return await messages.reading.nextMessage()
+    }
+
+    @usableFromInline var isSubscribed: Bool { unsubscribed == nil }
+
+    @usableFromInline
+    nonisolated(nonsending) mutating func subscribe() async -> Bool {
+      if await unsubscribed?.trySubscribing() == true { unsubscribed = nil }
+      return isSubscribed
     }
   }
 
@@ -164,22 +171,35 @@ public struct TopicMessages: AsyncSequence, Sendable {
 
   /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
-    let reading: ClaimedReading
+    @usableFromInline let reading: ClaimedReading
 
     init(_ inbox: Inbox, _ topic: String) {
       reading = ClaimedReading(inbox, Claim(topic: Array(topic.utf8)))
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    @inlinable
     public mutating func next() async -> Element? {
       await next(isolation: #isolation)
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
+    @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      if let message = reading.queue.take() { return Element(message) }
-      return await reading.queue.next().map(Element.init)
+      if let message = reading.takeMessage() { return message }
+      return await reading.nextMessage()
     }
+  }
+}
+
+extension ClaimedReading {
+  /// Returns the oldest message without waiting.
+  @usableFromInline
+  func takeMessage() -> TopicMessages.Element? { queue.take().map(TopicMessages.Element.init) }
+
+  @usableFromInline
+  nonisolated(nonsending) func nextMessage() async -> TopicMessages.Element? {
+    await queue.next().map(TopicMessages.Element.init)
   }
 }
 

@@ -68,7 +68,9 @@ struct AnswerProgram: Sendable {
     if let fault = run.run(question, take: { output += $0 }).fault { throw AnswerFailure(description: fault) }
     while output.last == UInt8(ascii: "\n") { output.removeLast() }
     if output.count > limit {
-      warn("the command of --answer printed \(output.count) bytes; what is beyond \(limit) is cut off")
+      warn(
+        "the command of --answer printed \(output.count) bytes; what is beyond \(limit) is cut off: raise --answer-limit"
+      )
     }
     return Array(output.prefix(limit))
   }

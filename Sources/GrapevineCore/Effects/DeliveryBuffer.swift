@@ -203,9 +203,8 @@ public struct DeliveryBuffer: ~Copyable {
         origin: origin, sequence: sequence, level: level, isTagged: isTagged, hops: hops, arrival,
         topic: topic, payload: payload)
     }
-    if let source = topic.baseAddress {
-      UnsafeMutableRawPointer(storage.pointer(at: bytesUsed)).copyMemory(from: source, byteCount: topic.count)
-    }
+    // Topics are short: a call of `memmove` would cost more.
+    for index in 0..<topic.count { storage[bytesUsed &+ index] = topic[index] }
     bytesUsed &+= topic.count
     append(
       origin: origin, sequence: sequence, level: level, isTagged: isTagged, hops: hops, arrival,

@@ -105,23 +105,31 @@ extension Node {
       counters.droppedInvalid &+= 1
       return true
     }
-    var announcement: Announcement?
-    if message.isLarge {
-      announcement = Announcement(message.body, run)
-      guard announcement?.isWithdrawal == false else {
-        counters.droppedInvalid &+= 1
-        return true
-      }
-      guard canAcceptAnnouncement(run) else { return false }
-      announcement?.topic = Array(message.topic)
-      announcement?.order = message.order
-      announcement?.isPassedOver = order.isPassedOver(message, source)
+    guard !message.isLarge else {
+      return onOrdered(large: message, payload, source, run, now: now, into: &effects)
     }
+    return order.take(
+      message, payload, source, broadcasts.streams, now: now, counters: &counters, into: &effects)
+  }
+
+  @inline(never)
+  private mutating func onOrdered(
+    large message: OrderedMessage, _ payload: UnsafeRawBufferPointer, _ source: MessageSource,
+    _ run: borrowing GossipRun,
+    now: Instant, into effects: inout Effects
+  ) -> Bool {
+    guard var announcement = Announcement(message.body, run), !announcement.isWithdrawal else {
+      counters.droppedInvalid &+= 1
+      return true
+    }
+    guard canAcceptAnnouncement(run) else { return false }
+    (announcement.topic, announcement.order) = (Array(message.topic), message.order)
+    announcement.isPassedOver = order.isPassedOver(message, source)
     guard
       order.take(
         message, payload, source, broadcasts.streams, now: now, counters: &counters, into: &effects)
     else { return false }
-    if let announcement { takeAnnouncement(announcement, now: now, into: &effects) }
+    takeAnnouncement(announcement, now: now, into: &effects)
     return true
   }
 }

@@ -10,6 +10,7 @@ struct MessageSource {
 
 extension OrderKeeper {
   /// Decodes a received message with a topic or an order; returns nil when it is invalid.
+  @inline(always)
   func read(_ payload: UnsafeRawBufferPointer, _ source: MessageSource) -> OrderedMessage? {
     guard let message = try? OrderedMessage(payload, sequence: source.name.sequence) else { return nil }
     return source.level == .reliable || message.order == .unordered && !message.isLarge ? message : nil
@@ -19,6 +20,7 @@ extension OrderKeeper {
   /// topic has no subscription. A large one is not delivered before its content is received.
   ///
   /// - Returns: Whether there was room for it; if not, it must be received again.
+  @inline(always)
   mutating func take(
     _ message: OrderedMessage, _ payload: UnsafeRawBufferPointer, _ source: MessageSource,
     _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
@@ -62,6 +64,7 @@ extension OrderKeeper {
   }
 
   /// Whether a message is for the application.
+  @inline(always)
   func isWanted(_ message: OrderedMessage) -> Bool {
     !message.isBarrier && (message.topic.isEmpty || topics.contains(message.topic))
   }
@@ -76,6 +79,7 @@ extension OrderKeeper {
   /// Delivers a message, or drops it when it is not wanted.
   ///
   /// - Returns: Whether there was room for it.
+  @inline(always)
   mutating func deliver(
     _ message: OrderedMessage, _ source: MessageSource, _ isWanted: Bool, _ streams: borrowing StreamTable,
     counters: inout Counters, into effects: inout Effects
@@ -96,6 +100,7 @@ extension OrderKeeper {
   }
 
   /// Whether a message fits into the delivery buffer, or is unwanted.
+  @inline(always)
   func hasRoom(for message: OrderedMessage, _ isWanted: Bool, in effects: borrowing Effects) -> Bool {
     !isWanted || effects.deliveries.accepts(message.body.count + message.topic.count)
   }

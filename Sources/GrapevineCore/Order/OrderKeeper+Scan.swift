@@ -2,6 +2,7 @@
 
 extension OrderKeeper {
   /// Resumes the scan of a message and returns its first unsatisfied dependency; nil when there is none.
+  @inline(always)
   mutating func obstacle(
     of name: MessageName, _ payload: UnsafeRawBufferPointer, _ scan: inout OrderScan,
     _ streams: borrowing StreamTable
@@ -37,6 +38,7 @@ extension OrderKeeper {
   /// Returns the message that a dependency on `name` waits for: `name` itself, while it is missing or held
   /// back. If it may have been abandoned, its own dependencies are unknown, so this returns an earlier held
   /// message of its origin.
+  @inline(always)
   mutating func pending(_ name: MessageName, _ streams: borrowing StreamTable) -> MessageName? {
     looks &+= 1
     // Our own messages are always in order. A forged dependency on one of ours would never arrive.
@@ -56,6 +58,7 @@ extension OrderKeeper {
 
   /// Returns the message of the same origin that a message with this predecessor waits for; nil when there is
   /// none.
+  @inline(always)
   mutating func predecessor(
     _ predecessor: UInt64, of name: MessageName, _ streams: borrowing StreamTable
   ) -> MessageName? {

@@ -126,7 +126,7 @@ struct OrderKeeper: ~Copyable {
   }
 
   /// Whether a message is held back.
-  func holds(_ name: MessageName) -> Bool { held.contains(name.origin, name.sequence) }
+  func holds(_ name: MessageName) -> Bool { held.count > 0 && held.contains(name.origin, name.sequence) }
 
   /// Messages that were received and wait for others.
   var undelivered: [MessageID] {

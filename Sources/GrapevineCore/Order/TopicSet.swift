@@ -14,6 +14,7 @@ struct TopicSet: ~Copyable {
   private let index: PlaceIndex
   private var scoped: ScopedTopics = ScopedTopics()
   private let key: SecretKey
+  private let recent: RecentTopic = RecentTopic()
   let limit: Int
 
   init(limit: Int, key: SecretKey) {
@@ -30,35 +31,48 @@ struct TopicSet: ~Copyable {
   var count: Int { names.count }
 
   /// Returns a keyed hash, which others cannot predict.
-  func hash(_ topic: UnsafeRawBufferPointer) -> UInt64 {
+  func hash(_ topic: UnsafeRawBufferPointer) -> UInt64 { recent.hash(of: topic) ?? newHash(topic) }
+
+  @inline(never)
+  private func newHash(_ topic: UnsafeRawBufferPointer) -> UInt64 {
     var hash = SipHash(key: key)
     hash.add(topic)
-    return hash.finish()
+    let value: UInt64 = hash.finish()
+    recent.set(topic, hash: value)
+    return value
   }
 
   private func place(_ topic: UnsafeRawBufferPointer) -> Int? {
     index.find(hash(topic)) { place in names[place].withUnsafeBytes { $0.hasBytes(of: topic) } }
   }
 
-  func contains(_ topic: UnsafeRawBufferPointer) -> Bool {
-    if !names.isEmpty, place(topic) != nil { return true }
-    guard scoped.count > 0 else { return false }
-    return scoped.contains(topic) { hash($0) }
+  @inline(__always)
+  func contains(_ topic: UnsafeRawBufferPointer) -> Bool { recent.isWanted(topic) ?? lookUp(topic) }
+
+  @inline(never)
+  private func lookUp(_ topic: UnsafeRawBufferPointer) -> Bool {
+    let isWanted: Bool =
+      !names.isEmpty && place(topic) != nil || scoped.count > 0 && scoped.contains(topic) { hash($0) }
+    recent.set(topic, hash: hash(topic), isWanted: isWanted)
+    return isWanted
   }
 
   /// Adds a subscription that `release` ends.
   mutating func retain(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) throws(TopicError) {
+    defer { recent.forgetVerdict() }
     guard 1...OrderedMessage.topicLimit ~= topic.count else { throw .invalidLength }
     guard scoped.count < ScopedTopics.limit else { throw .tooMany(limit: ScopedTopics.limit) }
     scoped.count(hash(topic), prefixLength: isPrefix ? topic.count : nil, change: 1)
   }
 
   mutating func release(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) {
+    defer { recent.forgetVerdict() }
     scoped.count(hash(topic), prefixLength: isPrefix ? topic.count : nil, change: -1)
   }
 
   /// Adds a topic, which may be there already.
   mutating func insert(_ topic: UnsafeRawBufferPointer) throws(TopicError) {
+    defer { recent.forgetVerdict() }
     guard 1...OrderedMessage.topicLimit ~= topic.count else { throw .invalidLength }
     guard place(topic) == nil else { return }
     guard names.count < limit else { throw .tooMany(limit: limit) }
@@ -68,6 +82,7 @@ struct TopicSet: ~Copyable {
 
   /// Removes a topic, if it is there.
   mutating func remove(_ topic: UnsafeRawBufferPointer) {
+    defer { recent.forgetVerdict() }
     guard let place = place(topic) else { return }
     leave(place)
     let last = names.count - 1

@@ -14,7 +14,8 @@ public struct Instant: Comparable, Hashable, Sendable, BitwiseCopyable {
   }
 
   /// Later than every instant that a driver can reach: the deadline of something that is not scheduled.
-  public static let never = Instant(nanoseconds: .max)
+  @inlinable
+  public static var never: Instant { Instant(nanoseconds: .max) }
 
   /// Whether `left` precedes `right`.
   public static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }

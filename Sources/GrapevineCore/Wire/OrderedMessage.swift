@@ -53,11 +53,14 @@ struct OrderedMessage {
   init() {}
 
   /// Whether it stands for a large message: its body is the announcement, which begins with an empty tag.
-  var isLarge: Bool { isTagged && body.first == 0 }
+  var isLarge: Bool {
+    @inline(__always) get { isTagged && !body.isEmpty && body[0] == 0 }
+  }
 
   /// Reads the payload of a broadcast of kind `SystemMessage.ordered`, without copying it.
   ///
   /// - Parameter sequence: Its number among the origin's messages.
+  @inline(__always)
   init(_ payload: UnsafeRawBufferPointer, sequence: UInt64) throws(DecodeError) {
     var cursor = Cursor(RawSpan(_unsafeBytes: payload))
     _ = try cursor.read(UInt8.self)

@@ -19,8 +19,18 @@ struct MessageLabel {
 
   @inline(__always)
   init(_ index: Int, of buffer: borrowing DeliveryBuffer) {
+    let (records, payloads) = buffer.contents
+    let record: DeliveryBuffer.Record = records[index]
+    guard !record.isLarge else {
+      self.init(topic: buffer.topic(index), payload: buffer.payload(index), isTagged: record.isTagged)
+      return
+    }
+    let (start, length): (UnsafePointer<UInt8>, Int) = (
+      payloads + Int(record.offset), Int(record.topicLength)
+    )
     self.init(
-      topic: buffer.topic(index), payload: buffer.payload(index), isTagged: buffer.record(index).isTagged)
+      topic: UnsafeRawBufferPointer(start: start - length, count: length),
+      payload: UnsafeRawBufferPointer(start: start, count: Int(record.length)), isTagged: record.isTagged)
   }
 
   @inline(__always)

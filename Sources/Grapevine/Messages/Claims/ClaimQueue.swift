@@ -4,10 +4,10 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// The sums over all queues that have a reader, so that the node's thread visits none to learn them.
+/// The queues that have a reader and messages, so that the node's thread visits no idle one.
 final class ClaimTotals: Sendable {
   fileprivate let full: Atomic<Int> = Atomic(0)
-  fileprivate let queued: Atomic<Int> = Atomic(0)
+  fileprivate let busy: Mutex<[ObjectIdentifier: ClaimQueue]> = Mutex([:])
   private let onRoom: Mutex<Callback?> = Mutex(nil)
 
   /// A bare closure in a `Mutex` would be wrapped in another thunk at each access, until the stack overflows (Swift 6.3).
@@ -16,7 +16,8 @@ final class ClaimTotals: Sendable {
   }
 
   var isAnyFull: Bool { full.load(ordering: .acquiring) > 0 }
-  var count: Int { queued.load(ordering: .relaxed) }
+  var queues: [ClaimQueue] { busy.withLock { Array($0.values) } }
+  var count: Int { queues.reduce(0) { $0 + $1.count } }
 
   func setOnRoom(_ body: (@Sendable () -> Void)?) { onRoom.withLock { $0 = body.map(Callback.init) } }
 
@@ -34,7 +35,7 @@ final class ClaimQueue: Sendable {
     var isRead: Bool = false
     var isFinished: Bool = false
     /// Its share of the totals.
-    var counted: (messages: Int, isFull: Bool) = (0, false)
+    var counted: (isBusy: Bool, isFull: Bool) = (false, false)
 
     var isFull: Bool { messages.count >= ClaimQueue.limit || messages.weight >= ClaimQueue.byteLimit }
   }
@@ -45,11 +46,13 @@ final class ClaimQueue: Sendable {
   private static var byteLimit: Int { 64 << 20 }
 
   let claim: Claim
+  /// Receives the messages on the node's thread, in place of the queue.
+  let handler: (@Sendable (Message) -> Void)?
   private let totals: ClaimTotals
   private let state: Mutex<State>
 
-  init(_ claim: Claim, totals: ClaimTotals) {
-    (self.claim, self.totals) = (claim, totals)
+  init(_ claim: Claim, totals: ClaimTotals, handler: (@Sendable (Message) -> Void)? = nil) {
+    (self.claim, self.totals, self.handler) = (claim, totals, handler)
     let topic: [UInt8]? = claim.isPrefix || claim.topic?.isEmpty == true ? nil : claim.topic
     state = Mutex(
       State(messages: PackedMessages(sharedTopic: topic.map { String(decoding: $0, as: UTF8.self) })))
@@ -63,9 +66,11 @@ final class ClaimQueue: Sendable {
   /// Updates the totals after a change, and returns whether that made room.
   @inline(__always)
   private func recount(_ state: inout State) -> Bool {
-    let (before, now) = (state.counted, state.isRead ? (state.messages.count, state.isFull) : (0, false))
+    let (before, now) = (
+      state.counted, state.isRead ? (state.messages.count > 0, state.isFull) : (false, false)
+    )
     state.counted = now
-    totals.queued.wrappingAdd(now.0 - before.messages, ordering: .relaxed)
+    if now.0 != before.isBusy { totals.busy.withLock { $0[ObjectIdentifier(self)] = now.0 ? self : nil } }
     guard now.1 != before.isFull else { return false }
     totals.full.wrappingAdd(now.1 ? 1 : -1, ordering: .releasing)
     return before.isFull

@@ -10,15 +10,18 @@ struct ClaimedMessage: Sendable {
   var bytes: [UInt8]
 }
 
-/// A queue of messages. Each is its record, its topic and its payload.
+/// A queue of messages. The block holds the topic and the payload of each, as a `DeliveryBuffer` does.
 struct PackedMessages {
+  private var records: [DeliveryBuffer.Record] = []
   private var block: [UInt8] = []
-  private var head: Int = 0
+  /// Where the oldest message is in these two.
+  private var head: (record: Int, byte: Int) = (0, 0)
   /// Long payloads, which are copied only once.
   private var longs: FrontQueue<[UInt8]> = FrontQueue()
-  /// The topic of all messages, if they have the same; it is not stored with them.
+  /// The last payload. Its memory holds the next one, unless the reader has kept it.
+  private var spare: [UInt8] = []
+  /// The topic of all messages, if they have the same.
   private let sharedTopic: String?
-  private(set) var count: Int = 0
   /// The bytes of all payloads.
   private(set) var weight: Int = 0
 
@@ -26,81 +29,75 @@ struct PackedMessages {
   private static var longest: Int { 4 << 10 }
   /// The capacity that an empty queue keeps. Chosen here: a few datagrams, since a server may have very many queues.
   private static var keptCapacity: Int { 16 << 10 }
-  private static var recordLength: Int { MemoryLayout<DeliveryBuffer.Record>.size }
 
   init(sharedTopic: String?) { self.sharedTopic = sharedTopic }
 
-  /// Appends the messages at some indices of a buffer.
+  var count: Int { records.count &- head.record }
+
+  @inline(__always)
+  private static func isApart(_ record: DeliveryBuffer.Record) -> Bool {
+    record.length > longest || record.isLarge
+  }
+
+  /// Appends the messages at some indices of a buffer. Those in a row are copied together.
   mutating func append(_ indices: Range<Int>, of buffer: borrowing DeliveryBuffer) {
-    if head > block.count / 2 {
-      block.removeFirst(head)
-      head = 0
+    if head.record > records.count / 2 {
+      records.removeFirst(head.record)
+      block.removeFirst(head.byte)
+      head = (0, 0)
     }
+    let (all, payloads) = buffer.contents
+    records.append(contentsOf: UnsafeBufferPointer(start: all + indices.lowerBound, count: indices.count))
+    var row: (start: Int, count: Int) = (0, 0)
     for index in indices {
-      append(buffer.record(index), topic: buffer.topic(index), payload: buffer.payload(index))
+      let record: DeliveryBuffer.Record = all[index]
+      weight += Int(record.length)
+      if Self.isApart(record) {
+        block.append(contentsOf: UnsafeBufferPointer(start: payloads + row.start, count: row.count))
+        block.append(contentsOf: buffer.topic(index))
+        longs.append(Array(buffer.payload(index)))
+        row = (0, 0)
+      } else {
+        if row.count == 0 { row.start = Int(record.offset) - Int(record.topicLength) }
+        row.count += Int(record.topicLength) + Int(record.length)
+      }
     }
+    block.append(contentsOf: UnsafeBufferPointer(start: payloads + row.start, count: row.count))
   }
 
   @inline(__always)
-  private mutating func append(
-    _ record: DeliveryBuffer.Record, topic: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer
-  ) {
-    withUnsafeBytes(of: record) { block.append(contentsOf: $0.assumingMemoryBound(to: UInt8.self)) }
-    if sharedTopic == nil { block.append(contentsOf: topic.assumingMemoryBound(to: UInt8.self)) }
-    if payload.count > Self.longest {
-      longs.append(Array(payload))
-    } else {
-      block.append(contentsOf: payload.assumingMemoryBound(to: UInt8.self))
-    }
-    count += 1
-    weight += payload.count
-  }
-
-  /// Returns the record at an offset, and the ranges of its topic and payload.
-  @inline(__always)
-  private func entry(at offset: Int) -> (
-    record: DeliveryBuffer.Record, topic: Range<Int>, payload: Range<Int>
-  ) {
-    let record: DeliveryBuffer.Record = block.withUnsafeBytes {
-      $0.loadUnaligned(fromByteOffset: offset, as: DeliveryBuffer.Record.self)
-    }
-    let topic: Int = offset + Self.recordLength
-    let payload: Int = topic + (sharedTopic == nil ? Int(record.topicLength) : 0)
-    return (
-      record, topic..<payload,
-      payload..<payload + (Int(record.length) > Self.longest ? 0 : Int(record.length))
-    )
-  }
-
   mutating func popFirst() -> ClaimedMessage? {
     guard count > 0 else { return nil }
-    let (record, topic, payload) = entry(at: head)
-    let long: [UInt8]? = Int(record.length) > Self.longest ? longs.popFirst() : nil
-    let message: ClaimedMessage = block.withUnsafeBufferPointer { bytes in
-      ClaimedMessage(
-        record: record,
-        topic: topic.isEmpty
-          ? sharedTopic : String(decoding: UnsafeBufferPointer(rebasing: bytes[topic]), as: UTF8.self),
-        bytes: long ?? Array(UnsafeBufferPointer(rebasing: bytes[payload])))
+    let record: DeliveryBuffer.Record = records[head.record]
+    let start: Int = head.byte &+ Int(record.topicLength)
+    let topic: String? = sharedTopic != nil || start == head.byte ? sharedTopic : text(at: head.byte..<start)
+    let end: Int = Self.isApart(record) ? start : start &+ Int(record.length)
+    let bytes: [UInt8] = Self.isApart(record) ? longs.popFirst() ?? [] : copy(start..<end)
+    (head, weight) = ((head.record &+ 1, end), weight &- bytes.count)
+    if count == 0 { shrink() }
+    return ClaimedMessage(record: record, topic: topic, bytes: bytes)
+  }
+
+  private func text(at range: Range<Int>) -> String { String(decoding: block[range], as: UTF8.self) }
+
+  @inline(__always)
+  private mutating func copy(_ range: Range<Int>) -> [UInt8] {
+    if spare.count != range.count { spare = [UInt8](repeating: 0, count: range.count) }
+    spare.withUnsafeMutableBytes { spare in
+      block.withUnsafeBytes { spare.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[range])) }
     }
-    (head, count, weight) = (payload.upperBound, count - 1, weight - message.bytes.count)
-    if count == 0 {
-      block.removeAll(keepingCapacity: block.capacity <= Self.keptCapacity)
-      head = 0
-    }
-    return message
+    return spare
+  }
+
+  private mutating func shrink() {
+    let capacity: Int = block.capacity + records.capacity * MemoryLayout<DeliveryBuffer.Record>.stride
+    records.removeAll(keepingCapacity: capacity <= Self.keptCapacity)
+    block.removeAll(keepingCapacity: capacity <= Self.keptCapacity)
+    (head, spare) = ((0, 0), [])
   }
 
   /// The ids of the reliable messages.
-  var reliable: [MessageID] {
-    var (names, offset): ([MessageID], Int) = ([], head)
-    for _ in 0..<count {
-      let (record, _, payload) = entry(at: offset)
-      if record.level == .reliable { names.append(record.id) }
-      offset = payload.upperBound
-    }
-    return names
-  }
+  var reliable: [MessageID] { records[head.record...].filter { $0.level == .reliable }.map { $0.id } }
 
   mutating func removeAll() { self = PackedMessages(sharedTopic: sharedTopic) }
 }

@@ -1,0 +1,47 @@
+// Handlers of messages that run on the node's thread, so that a message wakes no other.
+
+import GrapevineCore
+
+extension GossipNode {
+  /// Calls a handler on the node's thread for each later message of a topic, until the node leaves or the task is cancelled.
+  ///
+  /// ```swift
+  /// try await node.handleMessagesInline(topic: "prices") { message in print(message.text) }
+  /// ```
+  ///
+  /// The handler receives the messages instead of ``messages``. It must return within microseconds: the node does nothing else
+  /// meanwhile.
+  ///
+  /// - Parameters:
+  ///   - topic: Up to 255 bytes of UTF-8; none for the messages that are sent to all members.
+  ///   - handler: Receives each message, in the order of delivery.
+  /// - Throws: `TopicError`.
+  public func handleMessagesInline(topic: String = "", _ handler: @escaping @Sendable (Message) -> Void)
+    async throws(TopicError)
+  {
+    let bytes: [UInt8] = Array(topic.utf8)
+    if !topic.isEmpty {
+      try bytes.withRawBytes { topic throws(TopicError) in
+        try client.driver.node.retainTopic(topic, isPrefix: false)
+      }
+    }
+    let reading: ClaimedReading = ClaimedReading(
+      client.inbox, Claim(topic: bytes, isScoped: true), handler: handler)
+    // The queue stays empty, and ends with the node.
+    _ = await reading.queue.next()
+    if !topic.isEmpty { bytes.withRawBytes { client.driver.node.releaseTopic($0, isPrefix: false) } }
+    withExtendedLifetime(reading) {}
+  }
+}
+
+/// Messages of a batch for one handler.
+struct HandlerCall {
+  let handler: @Sendable (Message) -> Void
+  let batch: DeliveryBatch
+  let indices: Range<Int>
+
+  func run() {
+    let (records, payloads) = batch.buffer.contents
+    for index in indices { handler(Message(records[index], payloads: payloads, in: batch)) }
+  }
+}
