@@ -1,6 +1,8 @@
 // Messages to many processes: Grapevine with default settings beside ZeroMQ, NATS and Redis, in turn.
 
 enum FanOutBenchmark {
+  private static let systems: [FanOutSystem] = [.grapevine, .zeromq, .nats, .redis]
+
   /// One part for each shape, such as `fanout.to8.bytes64.one`.
   static var parts: [(name: String, run: @Sendable (inout Report) throws -> Void)] {
     shapes.map { shape in (name(of: shape), { try measure(shape, into: &$0) }) }
@@ -32,9 +34,9 @@ enum FanOutBenchmark {
       "\(shape.senders) x \(shape.count) messages of \(shape.size) bytes to \(shape.receivers) processes")
     var runs: [FanOutSystem: [FanOutSystem.Outcome]] = [:]
     for _ in 0..<(shape.isHeadline ? 10 : 3) {
-      for system in FanOutSystem.allCases { runs[system, default: []].append(try system.run(shape)) }
+      for system in systems { runs[system, default: []].append(try system.run(shape)) }
     }
-    for system in FanOutSystem.allCases {
+    for system in systems {
       add(runs[system] ?? [], "\(name(of: shape)).\(system)", size: shape.size, to: &report)
     }
     compare(runs, shape, into: &report)
@@ -53,7 +55,7 @@ enum FanOutBenchmark {
   ) {
     func rates(_ system: FanOutSystem) -> [Double] { runs[system, default: []].map(\.deliveriesPerSecond) }
     func times(_ system: FanOutSystem) -> [Double] { runs[system, default: []].map(\.cpuSeconds) }
-    let peers = FanOutSystem.allCases.dropFirst()
+    let peers = systems.dropFirst()
     let best = peers.max { Row("", rates($0), "").value < Row("", rates($1), "").value } ?? .zeromq
     let name = name(of: shape)
     report.add(

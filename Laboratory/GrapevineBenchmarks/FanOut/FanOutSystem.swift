@@ -4,8 +4,11 @@ import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 
-enum FanOutSystem: String, CaseIterable {
-  case grapevine, zeromq, nats, redis
+enum FanOutSystem: String {
+  case grapevine, zeromq, nats, redis, cyclone, zenoh
+
+  /// Whether its program was built; only Zenoh's may be missing.
+  var isInstalled: Bool { self != .zenoh || (try? System.path(of: "out/floor/fanout-zenoh")) != nil }
 
   /// The cost of one run.
   struct Outcome {
@@ -14,6 +17,8 @@ enum FanOutSystem: String, CaseIterable {
     var cpuSeconds: Double
     /// The share of the machine's processors that was unused.
     var idleShare: Double
+    /// The median of the receivers' median delays, or the asker's; 0 in a flood.
+    var delayMicroseconds: Double
   }
 
   /// Runs a fan-out from the first send to the last delivery.
@@ -22,28 +27,33 @@ enum FanOutSystem: String, CaseIterable {
   func run(_ shape: FanOut) throws -> Outcome {
     let port = try StreamTransport(bind: "127.0.0.1:0").localEndpoint.port
     let broker = try startBroker(port: port)
-    let processes = try (0...shape.receivers).map { try start(shape.words(for: $0), port: port) }
+    let processes = try (0...shape.receivers).map { try start(shape.words(for: $0), shape.style, port: port) }
     try connect(processes, senders: shape.senders)
     let all = processes + [broker].compactMap(\.self)
     let (before, begin) = (cpuSeconds(of: all), MonotonicClock.now().nanoseconds)
     for process in processes { try process.say("go") }
-    let seconds = (try processes.map(end).max() ?? .nan) / 1e9 - Double(begin) / 1e9
+    let ends: [(time: Double, delay: Double)] = try processes.map(end)
+    let delays: [Double] = (shape.pace == .ask ? ends.prefix(1) : ends.dropFirst()).map(\.delay)
+    let seconds = (ends.map(\.time).max() ?? .nan) / 1e9 - Double(begin) / 1e9
     let cpu = cpuSeconds(of: all) - before
     if self == .grapevine, getenv("GRAPEVINE_COUNTERS") != nil { try processes.forEach(printCounters) }
     return Outcome(
       deliveriesPerSecond: Double(shape.deliveries) / seconds, cpuSeconds: cpu,
-      idleShare: max(0, 1 - cpu / seconds / Double(sysconf(Int32(_SC_NPROCESSORS_ONLN)))))
+      idleShare: max(0, 1 - cpu / seconds / Double(sysconf(Int32(_SC_NPROCESSORS_ONLN)))),
+      delayMicroseconds: Row("", delays, "").value / 1e3)
   }
 
-  private func start(_ words: [String], port: UInt16) throws -> Child {
-    guard self != .grapevine else { return try Child(System.executable, ["role-fanout"] + words) }
-    return try Child(System.path(of: "out/floor/fanout"), [rawValue] + words + ["\(port)"])
+  private func start(_ words: [String], _ style: FanOut.Style, port: UInt16) throws -> Child {
+    guard self != .grapevine else {
+      return try Child(System.executable, ["role-fanout"] + words + [style.rawValue])
+    }
+    return try Child(System.path(of: "out/floor/fanout-\(rawValue)"), words + ["\(port)"])
   }
 
   /// Starts the broker on loopback, without a log and without a limit at which it drops subscribers; nil for none.
   private func startBroker(port: UInt16) throws -> Child? {
     switch self {
-    case .grapevine, .zeromq: return nil
+    case .grapevine, .zeromq, .cyclone, .zenoh: return nil
     case .nats:
       let path = try System.path(of: ".build/brokers/usr/sbin/nats-server")
       return try Child(path, ["-a", "127.0.0.1", "-p", "\(port)", "-l", "/dev/null"])
@@ -64,13 +74,13 @@ enum FanOutSystem: String, CaseIterable {
     System.sleep(nanoseconds: 1_000_000_000)
   }
 
-  /// The time at which a process had all messages.
-  private func end(_ process: Child) throws -> Double {
+  /// The time at which a process had all messages, and their median delay.
+  private func end(_ process: Child) throws -> (time: Double, delay: Double) {
     let line = "done " + (try process.answer("done ", seconds: 120))
     guard Fields.number("intact", in: line) == 1 else {
       throw BenchmarkError("\(self) delivered other messages")
     }
-    return try Fields.needed("done", in: line)
+    return (try Fields.needed("done", in: line), try Fields.needed("median", in: line))
   }
 
   private func printCounters(_ process: Child) throws {
