@@ -75,6 +75,32 @@ struct OperateEndToEndTests {
     end(first, second, again)
   }
 
+  @Test("one of the agents that offer a role owns a key, and another when it has left")
+  func owner() throws {
+    let place = try Place()
+    let (watcher, address) = try place.agent("a")
+    let none = try place.run("owner", "--role", "cron", "backup", at: "a")
+    #expect(none.code == 1 && none.error.contains("--offer"), "\(none)")
+    var agents = try Dictionary(
+      uniqueKeysWithValues: ["b", "c"].map {
+        ($0, try place.agent($0, join: address, ["--offer", "cron"]).0)
+      })
+    while !agents.isEmpty {
+      var results: [String: Result] = [:]
+      #expect(
+        try blockUntil {
+          for name in agents.keys { results[name] = try place.run("owner", "backup", at: name) }
+          return results.values.map(\.code).sorted() == Array([0, 3].prefix(agents.count))
+            && Set(results.values.map(\.output)).count == 1
+        })
+      let owner = try #require(results.first { $0.value.code == 0 })
+      #expect(owner.value.output == owner.key + "\n")
+      let leaver = agents.removeValue(forKey: owner.key)
+      end(try #require(leaver))
+    }
+    end(watcher)
+  }
+
   @Test("the first member lists itself, wherever it is bound")
   func founder() throws {
     let place = try Place()

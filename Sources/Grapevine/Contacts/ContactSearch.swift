@@ -89,7 +89,7 @@ final class ContactSearch: @unchecked Sendable {
   }
 
   /// When to call `advance` at the latest.
-  var deadline: Instant { min(names.map(due).min() ?? .never, foundsAt ?? .never) }
+  var deadline: Instant { names.reduce(foundsAt ?? .never) { min($0, due($1)) } }
 
   /// When to found a cluster if no member is found before; nil when the node was given other contacts.
   var foundsAt: Instant? {
@@ -97,7 +97,7 @@ final class ContactSearch: @unchecked Sendable {
   }
 
   /// Says how many members the node knows, itself among them; 0 while it joins.
-  func setMemberCount(_ count: Int) { local?.setMemberCount(count) }
+  func setMemberCount(_ count: @autoclosure () -> Int) { local?.setMemberCount(count()) }
 
   /// Why there is no contact at all; nil when there is one.
   var failure: AddressError? {
@@ -110,7 +110,7 @@ final class ContactSearch: @unchecked Sendable {
   }
 
   /// Whether a name has no address.
-  var hasUnknown: Bool { names.contains(where: \.endpoints.isEmpty) }
+  var hasUnknown: Bool { names.contains { $0.endpoints.isEmpty } }
 
   /// The contacts for people: their endpoints, and the names that have none.
   var labels: [String] { contacts.map(\.text) + names.filter(\.endpoints.isEmpty).map(\.text) }

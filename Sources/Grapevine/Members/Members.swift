@@ -5,6 +5,10 @@ import GrapevineCore
 extension GossipNode {
   /// The members of the cluster, as far as this node knows them.
   public nonisolated var members: Members { Members(node: self) }
+
+  /// The id to which others address this member, and which it keeps across restarts; `identity` names one run. Nil until the
+  /// node has founded or joined a cluster.
+  public var id: StableID? { ownMember?.id }
 }
 
 extension Actor where Self == GossipNode {
@@ -45,6 +49,11 @@ public struct Members: Sendable {
   /// have failed or left.
   public var all: [Member] {
     get async { Member.sorted(await node.knownMembers) }
+  }
+
+  /// The members that are alive or only suspected, this node included. They are sorted by name or address text.
+  public var living: [Member] {
+    get async { Member.sorted(await node.knownMembers.filter(\.isLiving)) }
   }
 
   /// Returns the living members that have the tag `tag`, with the value `value` unless that is nil. This node

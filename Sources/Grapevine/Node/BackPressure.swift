@@ -19,6 +19,9 @@ final class BackPressure: Sendable {
   /// How often the node has made progress.
   var epoch: UInt64 { state.withLock { $0.epoch } }
 
+  /// Whether the node has ended.
+  var isFinished: Bool { state.withLock { $0.isFinished } }
+
   /// Waits for the end of an epoch or of the node, or until the task is cancelled.
   nonisolated(nonsending) func wait(_ epoch: UInt64) async {
     await state.wait(cancelled: ()) { $0.epoch == epoch && !$0.isFinished ? nil : () }

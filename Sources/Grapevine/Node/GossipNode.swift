@@ -78,6 +78,8 @@ import Synchronization
 ///
 /// - ``members``
 /// - ``tuples``
+/// - ``role(_:)``
+/// - ``runAsOwner(of:rules:_:)``
 /// - ``neighbours``
 /// - ``Neighbour``
 ///
@@ -108,6 +110,8 @@ import Synchronization
 ///
 /// ### The node's thread
 ///
+/// - ``handleMessagesInline(topic:_:)``
+/// - ``answerQuestionsInline(_:)``
 /// - ``executor``
 /// - ``unownedExecutor``
 public actor GossipNode {
@@ -215,6 +219,9 @@ public actor GossipNode {
       configuration, transport: carrier, advertised: advertised,
       tupleKeeper: try await .open(configuration.tupleStorage), seat: (transport as? StreamTransport)?.seat)
     client.socket = transport as? UDPTransport
+    client.socket?.onReopen = { [weak loop, descriptor = transport.fileDescriptor] in
+      try? loop?.watch(descriptor)
+    }
     client.usesStreamsAlone = transport is StreamTransport
     watchFiles(of: transport)
   }
@@ -407,9 +414,12 @@ extension GossipNode {
   /// `leaveTimeout`, or longer while neighbours keep receiving. Tuples that no neighbour has are handed over within
   /// `TupleRules.handoverTimeout`.
   ///
+  /// Before that, it hands over the keys of its roles, and lets running calls of its actors finish.
+  ///
   /// Ends all sequences of the node. When it returns, the port, the data directory and the store of tuples are free for
   /// another node. It also works in a task that is cancelled.
   public func leave() async {
+    await drain()
     client.warnOfLastTuples()
     await withCheckedContinuation { client.leave($0) }
     if let keeper = client.driver.keeper {

@@ -63,6 +63,9 @@ private enum JoinCauses {
   }
 
   static func find(for contacts: [String]) -> [String] {
-    latest.withLock { $0.last { $0.contacts.span.isIdentical(to: contacts.span) }?.causes ?? [] }
+    func storage(of list: [String]) -> Int {
+      list.withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) }
+    }
+    return latest.withLock { $0.last { storage(of: $0.contacts) == storage(of: contacts) }?.causes ?? [] }
   }
 }

@@ -11,7 +11,7 @@ extension NodeClient {
   func writeTuple<Result: Sendable>(
     _ write: (NodeDriver) throws(TupleError) -> Result
   ) throws(TupleError) -> Attempt<WrittenTuples<Result>> {
-    driver.wantChanges(tuples.isRead)
+    driver.wantChanges(tuples.isRead || !roles.isEmpty)
     guard writesSinceStep < Self.writesPerStep else { return .mustWait(since: room.epoch) }
     do throws(TupleError) {
       let result = try write(driver)
@@ -44,6 +44,7 @@ extension NodeClient {
     guard driver.effects.changes.count > 0 else { return }
     let queues = tuples.queues
     driver.takeChanges { key, make in
+      if !roles.isEmpty { roles.didChange(key) }
       for queue in queues where queue.scope.contains(key) { queue.put(make())?() }
     }
   }

@@ -6,28 +6,28 @@ import Synchronization
 
 /// Drives a core from the event loop: mailboxes on one side, the transport on the other.
 ///
-/// Every member is used on the loop's thread only, except `inbox` and `outbox`, which are made for two.
+/// Every member is used on the loop's thread only, except `inbox` and `outbox`, which are made for two. Those that
+/// each step uses have no runtime exclusivity checks: nothing reenters a step.
 final class NodeClient: EventLoopClient, @unchecked Sendable {
   let inbox = Inbox()
   let outbox: Outbox
   let driver: NodeDriver
-  /// Messages that were removed from the outbox. Exclusivity is unchecked, since one function reads them and
-  /// is not reentered.
+  /// Messages that were removed from the outbox.
   @exclusivity(unchecked) private var staged: StageBuffer
-  private var isBlocked = false
-  private var turns: WriterTurns = WriterTurns()
+  @exclusivity(unchecked) private var isBlocked = false
+  @exclusivity(unchecked) private var turns: WriterTurns = WriterTurns()
   /// The deadline that the last step returned.
-  private var lastDeadline = Instant.never
+  @exclusivity(unchecked) private var lastDeadline = Instant.never
   /// Whether the last step ended before sending; see `yieldsToAskers`.
-  private var hasYielded = false
-  private var wasFull = false
-  private var patience: ReaderPatience
+  @exclusivity(unchecked) private var hasYielded = false
+  @exclusivity(unchecked) private var wasFull = false
+  @exclusivity(unchecked) private var patience: ReaderPatience
   /// Missed messages that are not yet reported to readers, and the number of those that were.
-  private var missed: MissedMessages?
+  @exclusivity(unchecked) private var missed: MissedMessages?
   private var missedBefore: UInt64 = 0
-  private var isLeaveWanted = false
+  @exclusivity(unchecked) private var isLeaveWanted = false
   /// Whether the application has called `leave`.
-  private(set) var hasLeft = false
+  @exclusivity(unchecked) private(set) var hasLeft = false
   /// The deadline for sending staged messages before leaving.
   private var leaveLatest = Instant.never
   /// The readers of events.
@@ -38,6 +38,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let tuples = TupleFeed()
   /// Direct messages and their readers.
   let directInbox = DirectInbox()
+  /// The roles that the program holds or offers.
+  let roles: NodeRoles = NodeRoles()
+  let pauses: PauseWatch
   /// The readers of updates about large messages.
   let transfers = Feed<TransferUpdate>()
   /// Whether the program has asked for the updates of all messages that exceed a datagram.
@@ -53,26 +56,26 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Writers of tuples, senders of large messages and senders of direct messages that wait for room.
   let room = BackPressure()
   /// Tuples written since the last step.
-  var writesSinceStep = 0
+  @exclusivity(unchecked) var writesSinceStep = 0
   /// Whether the client steps right now, so that nothing else may touch the driver.
-  private(set) var isStepping = false
+  @exclusivity(unchecked) private(set) var isStepping = false
   private var joinWaiters: [CheckedContinuation<JoinOutcome, Never>] = []
   /// The deadline of the wait for the member list after joining; `never` when nobody waits.
-  private var joinLatest = Instant.never
-  private var readinessWaiters: [CheckedContinuation<Void, Never>] = []
+  @exclusivity(unchecked) private var joinLatest = Instant.never
+  @exclusivity(unchecked) private var readinessWaiters: [CheckedContinuation<Void, Never>] = []
   private var leaveWaiters: [CheckedContinuation<Void, Never>] = []
   /// The socket, when the node has one alone; it can move to another address.
   var socket: UDPTransport?
   /// Whether the node sends no datagrams, but streams alone.
   var usesStreamsAlone = false
   /// The search that resolves contacts periodically; nil when all are addresses.
-  var search: ContactSearch?
+  @exclusivity(unchecked) var search: ContactSearch?
   /// The member that was found to have this node's name since the last call of `join`.
   private(set) var nameHolder: Endpoint?
   /// Whether the driver's buffer for deliveries holds fewer messages than usual, because readers are slow.
-  private var hasSmallBuffer = false
+  @exclusivity(unchecked) private var hasSmallBuffer = false
   /// Called for every delivery; see `GossipNode.overhear`.
-  var overhear: (@Sendable (Overheard) -> Void)?
+  @exclusivity(unchecked) var overhear: (@Sendable (Overheard) -> Void)?
 
   /// The most batches of datagrams received before responses are sent. Chosen here: keeps a busy loop
   /// responsive.
@@ -93,7 +96,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let core = driver.node.configuration
     outbox = Outbox(core)
     staged = outbox.stage.emptyBuffer()
-    patience = ReaderPatience(core)
+    (patience, pauses) = (ReaderPatience(core), PauseWatch(core.membership))
     driver.unreadHandedOver = { [inbox] in inbox.unread(atWork: true) }
     driver.withdrawHandedOver = { [inbox] in inbox.withdraw() }
     if let name = keeper?.taken.setAside { notices.send(Notice(.messagesDamaged, name: name)) }
@@ -112,17 +115,20 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     isStepping = true
     defer { isStepping = false }
     var wait = EventLoopWait()
-    let mustHold = holdsBack()
-    let isDue = lastDeadline <= MonotonicClock.now()
+    let start: Instant = MonotonicClock.now()
+    let (mustHold, isDue) = (holdsBack(now: start), lastDeadline <= start)
     // Whether writers that found no room may find some now. A step that only follows their own attempts makes none.
     var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue || hasYielded
-    driver.wantChanges(tuples.isRead)
+    driver.wantChanges(tuples.isRead || !roles.isEmpty)
     driver.effects.reportsLongMessages = followsTransfers.load(ordering: .relaxed)
     // Other steps find nothing to receive. Deadlines count because streams close old connections while they receive.
     if !mustHold, readable || isDue || driver.hasArrived, receiveBatches() { hasProgress = true }
+    checkStanding(now: start)
     if yieldsToAskers() {
       return EventLoopWait(deadline: Instant(), wantsWritable: isBlocked, wantsReadable: !mustHold)
     }
+    // Before sending, so that this step sends the answers.
+    if directInbox.responder != nil { deliverDirect() }
     followContacts()
     driver.node.startBurstsSlowly()
     // After receiving: acknowledgements may have made room for staged messages.
@@ -144,10 +150,16 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     wait.deadline = min(wait.deadline, joinLatest)
     if let search { wait.deadline = min(wait.deadline, search.deadline) }
     wait.wantsReadable = !mustHold
-    wait.deadline = min(wait.deadline, patience.deadline(now: MonotonicClock.now()))
+    wait.deadline = min(wait.deadline, patience.deadline(now: start))
     // The descriptor does not signal datagrams that were already received.
-    if driver.hasArrived, !mustHold { wait.deadline = MonotonicClock.now() }
+    if driver.hasArrived, !mustHold { wait.deadline = start }
+    if !roles.isEmpty {
+      // The pause may have begun in this step.
+      checkStanding(now: MonotonicClock.now())
+      wait.deadline = min(wait.deadline, roles.step(driver: driver, now: start))
+    }
     lastDeadline = wait.deadline
+    pauses.expect(max(start, wait.deadline))
     if let free = driver.node.freeMemory { freeMemory.store(free, ordering: .relaxed) }
     return wait
   }
@@ -195,11 +207,11 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   /// Whether datagrams are to wait in the system's buffer because readers are behind.
-  private func holdsBack() -> Bool {
+  private func holdsBack(now: Instant) -> Bool {
     let isFull = inbox.isFull
     let wasOver = patience.isOver
     let holds = patience.holdsBack(
-      isFull: isFull, isEmpty: inbox.isEmpty, unread: inbox.waitingCount, now: MonotonicClock.now())
+      isFull: isFull, isEmpty: inbox.isEmpty, unread: inbox.waitingCount, now: now)
     if wasFull && !isFull || patience.isOver && !wasOver { driver.resumeDelivery() }
     if patience.isOver, !wasOver { notices.send(Notice(.notReading)) }
     wasFull = isFull
@@ -249,7 +261,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Hands delivered messages to the readers.
   private func deliver() {
     let isFull = inbox.isFull
-    if !isFull { reportMissed() }
+    if !isFull, missed != nil { reportMissed() }
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
     // Without a reader, messages stay where they are: a batch for each would only cost memory.
@@ -276,11 +288,11 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
   /// Sends updates, notices and events to their readers.
   func report() {
-    reportTransfers()
-    reportNotices()
-    reportEvents()
+    if !driver.effects.transfers.isEmpty { reportTransfers() }
+    if !driver.effects.notices.isEmpty { reportNotices() }
+    if !driver.effects.events.isEmpty { reportEvents() }
     settleJoin()
-    if driver.node.isReady || hasLeft { wakeReadinessWaiters() }
+    if !readinessWaiters.isEmpty, driver.node.isReady || hasLeft { wakeReadinessWaiters() }
     if hasLeft, driver.node.lifecycle == .disconnected || driver.node.lifecycle == .initialized {
       // Its sequences have ended, so it will not join again.
       reportChanges()
@@ -317,6 +329,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     members.finish()
     tuples.finish()
     room.finish()
+    roles.finish()
     directInbox.finish()
     transfers.finish()
     notices.finish()

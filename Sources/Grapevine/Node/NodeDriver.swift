@@ -16,9 +16,9 @@ final class NodeDriver {
   @exclusivity(unchecked) var node: Node
   @exclusivity(unchecked) var effects: Effects
   /// Datagrams at the head of `effects` that were already sent.
-  private var sentCount = 0
+  @exclusivity(unchecked) private var sentCount = 0
   /// The number of datagrams in the transport's last batch, and how many of them the core has received.
-  private var arrived = (count: 0, taken: 0)
+  @exclusivity(unchecked) private var arrived = (count: 0, taken: 0)
   /// Where others reach the node, when that is known.
   private(set) var advertised: Endpoint?
   /// Keeps the members over a restart; nil without a data directory.

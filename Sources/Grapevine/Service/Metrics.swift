@@ -55,6 +55,9 @@ extension GossipNode {
     ]
     for (name, count) in waiting { metrics.writer.addGauge(["waiting", name], UInt64(clamping: count)) }
     statistics.add(to: &metrics.writer)
+    for (path, value, isCounter) in client.directInbox.host?.metrics ?? [] {
+      if isCounter { metrics.writer.addCounter(path, value) } else { metrics.writer.addGauge(path, value) }
+    }
     return metrics
   }
 }

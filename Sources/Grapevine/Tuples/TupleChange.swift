@@ -6,6 +6,9 @@ extension Tuple {
   /// The key as one that can be shown, compared and used in a set.
   public var name: TupleKey { TupleKey(key) }
 
+  /// The key as text; nil when it is not UTF-8.
+  public var keyText: String? { String(validating: key, as: UTF8.self) }
+
   /// The value as text; nil when it is not UTF-8.
   public var text: String? { String(validating: value, as: UTF8.self) }
 

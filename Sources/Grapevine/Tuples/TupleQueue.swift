@@ -67,6 +67,9 @@ final class TupleQueue: Sendable {
     for waiter in waiting { waiter.resume(returning: nil) }
   }
 
+  /// Removes and returns the first entry without waiting.
+  func take() -> TupleNews? { state.withLock { $0.popFirst() } }
+
   /// Removes and returns the first entry, waiting for one if necessary. Returns nil at the end. A cancelled
   /// task receives nil and removes nothing.
   nonisolated(nonsending) func next() async -> TupleNews? {

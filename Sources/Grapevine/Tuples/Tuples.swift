@@ -68,7 +68,7 @@ public struct Tuples: Sendable {
     _ key: TupleKey, as type: Value.Type
   ) async throws(CodingFailure) -> Value? {
     guard let tuple = await tuple(key) else { return nil }
-    return try tuple.decoded(as: type)
+    return try BinaryCoding.decode(type, from: tuple.value[...], context: node.coding)
   }
 
   /// Returns the tuples with keys that begin with `prefix`, in order of their keys; all of them by default.
@@ -134,6 +134,9 @@ public struct TupleWatch: AsyncSequence, Sendable {
     public mutating func next(isolation: isolated (any Actor)?) async -> TupleNews? {
       await subscription.queue.next()
     }
+
+    /// Returns the next element if one is queued.
+    package func takeQueued() -> TupleNews? { subscription.queue.take() }
   }
 }
 

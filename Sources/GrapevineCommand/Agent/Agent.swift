@@ -244,6 +244,11 @@ actor Agent {
   /// Notifies the service manager once the node is ready. Until then, `showLife` extends the start timeout.
   private func tellReadiness(of node: GossipNode) async {
     guard await node.waitUntilReady() else { return }
+    for name in options.roles {
+      do { try await node.role(name).offer() } catch {
+        log.complain(.error, "the role \(quoted(name)) is not offered: \(error)")
+      }
+    }
     isReady = true
     manager.tell(.ready, .status(await presence(of: node)))
   }
@@ -343,7 +348,8 @@ actor Agent {
   private func startAnswering(_ node: GossipNode) throws {
     guard let command = options.answerCommand else { return }
     let answering = try EventLoop(name: "answers")
-    var program = AnswerProgram(command: command, limit: node.inputLimit)
+    var program = AnswerProgram(
+      command: command, limit: min(options.answerLimit ?? node.directLimit, node.inputLimit))
     program.warn = { [log] in log.complain($0) }
     program.find = { [weak node] in await node?.members.member($0) }
     Task(executorPreference: answering) { await program.answer(node.questions, on: answering) }

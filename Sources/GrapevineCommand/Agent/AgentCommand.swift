@@ -100,7 +100,7 @@ enum AgentCommand {
         name: "--answer", placeholder: "COMMAND", value: .text(default: ""),
         help:
           "Answer questions of other members with what this shell command prints; it gets the question on standard input. "
-          + "An answer must fit into a datagram: longer output is truncated, with a warning on standard error",
+          + "Output beyond --answer-limit is truncated, with a warning on standard error",
         defaultText: "answer nothing"),
       Option(
         name: "--probe-interval", placeholder: "TIME", value: .time(0.1...60, default: 1),
@@ -323,6 +323,15 @@ enum AgentCommand {
       value: .integer(AgentMemory.reserve...1 << 50, default: 1 << 50),
       help: "The agent's memory, such as 32MiB. Tuples and large messages that do not fit are refused",
       defaultText: "the limit of its control group"),
+    Option(
+      name: "--offer", placeholder: "ROLE", value: .list,
+      help: "Own a share of the keys of this role, see 'grapevine owner'; may be given several times",
+      defaultText: "none"),
+    Option(
+      name: "--answer-limit", placeholder: "BYTES", value: .integer(1...1 << 20, default: 1),
+      help:
+        "The length at which --answer cuts its output; agents before 0.3.0 ignore answers above a datagram",
+      defaultText: "one datagram"),
     Option(
       name: "--message-limit", placeholder: "BYTES",
       value: .integer(64 << 10...1 << 30, default: TransferRules().limit),

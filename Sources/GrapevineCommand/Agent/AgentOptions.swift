@@ -27,6 +27,10 @@ struct AgentOptions: Sendable {
   var interface: String?
   /// The command that answers questions; nil when none does.
   var answerCommand: String?
+  /// The longest answer of that command; nil for a datagram, which askers of all releases accept.
+  var answerLimit: Int?
+  /// The roles that the agent offers once it is ready.
+  var roles: [String] = []
   /// The file of the keys that seal; nil when nothing is sealed.
   var keyFile: String?
   /// The file of the identity that signs the agent's statements about itself; nil without signatures.
@@ -108,6 +112,8 @@ struct AgentOptions: Sendable {
     compresses = arguments.has("--compress")
     printsMembers = !arguments.has("--no-member-events")
     answerCommand = arguments.has("--answer") ? arguments.text("--answer") : nil
+    answerLimit = arguments.has("--answer-limit") ? arguments.integer("--answer-limit") : nil
+    roles = arguments.list("--offer")
     switch arguments.text("--control") {
     case "": control = .standard
     case "none": control = .none

@@ -18,7 +18,7 @@ extension ControlRequest {
       + talk(of: node, listeners) + [listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
       + info(of: node, configuration, listeners)
-      + distances(of: node)
+      + distances(of: node) + [owner(node)]
       + memberChanges(of: node, tags: tags, part: part, end: end)
       + (configuration.cut.map { [deaf($0)] } ?? [])
   }

@@ -49,6 +49,7 @@ struct Command: Sendable {
     Command(
       "forget", "Remove members that are gone for good from all member lists", [ForgetCommand.table],
       ForgetCommand.main),
+    Command("owner", "Ask an agent which member owns a key", [OwnerCommand.table], OwnerCommand.main),
     Command("tags", "Show and change an agent's tags", [TagsCommand.table], TagsCommand.main),
     Command(
       "health", "Report with the exit code whether an agent is ready", [HealthCommand.table],

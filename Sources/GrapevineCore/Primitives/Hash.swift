@@ -81,7 +81,7 @@ package struct SipHash {
 
 extension UnsafeRawBufferPointer {
   /// Whether these bytes are the same as others.
-  @inline(__always)
+  @inlinable @inline(__always)
   package func hasBytes(of other: UnsafeRawBufferPointer) -> Bool {
     guard count == other.count else { return false }
     var offset = 0

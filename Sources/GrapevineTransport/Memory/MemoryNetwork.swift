@@ -13,6 +13,8 @@ public final class MemoryNetwork: Sendable {
   private struct Ports {
     var mailboxes: [UInt16: Mailbox] = [:]
     var next: UInt16 = 1
+    /// The side of each port that is cut off; the others are on side 0.
+    var sides: [UInt16: Int] = [:]
   }
 
   private let ports = Mutex(Ports())
@@ -56,6 +58,19 @@ public final class MemoryNetwork: Sendable {
     return MemoryTransport(network: self, mailbox: mailbox, endpoint: Self.endpoint(port: try result.get()))
   }
 
+  /// Cuts some endpoints off: they still reach each other, and datagrams between them and all others are lost.
+  ///
+  /// Each call adds a side. Nodes need their usual time to notice.
+  public func partition(_ endpoints: [Endpoint]) {
+    ports.withLock { ports in
+      let side: Int = (ports.sides.values.max() ?? 0) + 1
+      for endpoint in endpoints { ports.sides[endpoint.port] = side }
+    }
+  }
+
+  /// Ends all partitions.
+  public func heal() { ports.withLock { $0.sides = [:] } }
+
   /// Frees a port.
   func release(port: UInt16) {
     // The mailbox leaves the lock before it is released, which closes its descriptor.
@@ -63,9 +78,11 @@ public final class MemoryNetwork: Sendable {
     _ = consume mailbox
   }
 
-  /// Returns the queue of an endpoint; nil when it is unused or not of this network.
-  func mailbox(at endpoint: Endpoint) -> Mailbox? {
+  /// Returns the queue of an endpoint; nil when it is unused, not of this network, or cut off from the source.
+  func mailbox(at endpoint: Endpoint, from source: Endpoint) -> Mailbox? {
     guard endpoint == Self.endpoint(port: endpoint.port) else { return nil }
-    return ports.withLock { $0.mailboxes[endpoint.port] }
+    return ports.withLock {
+      $0.sides[endpoint.port] == $0.sides[source.port] ? $0.mailboxes[endpoint.port] : nil
+    }
   }
 }

@@ -72,7 +72,7 @@ public final class MemoryTransport: DatagramTransport {
       let record = buffer.record(index)
       if record.destination != last {
         last = record.destination
-        target = network.mailbox(at: last)
+        target = network.mailbox(at: last, from: localEndpoint)
       }
       guard last.port != 0, last == MemoryNetwork.endpoint(port: last.port) else {
         counted.sendFailures += 1

@@ -1,0 +1,155 @@
+// A role as programs use it.
+
+import GrapevineCore
+import GrapevineTransport
+import Synchronization
+
+extension GossipNode {
+  /// Returns a role: the members that offer it, and which of them owns each key.
+  ///
+  /// ```swift
+  /// let caches = try await node.role("cache")
+  /// try await caches.offer()
+  /// if let owner = caches.owner(of: "user/7") { print(await node.members.label(of: owner.id)) }
+  /// ```
+  ///
+  /// - Parameter name: 1 to 200 bytes of UTF-8.
+  /// - Throws: `ConfigurationError` for another length.
+  public func role(_ name: String) throws(ConfigurationError) -> GossipRole {
+    guard 1...200 ~= name.utf8.count else {
+      throw ConfigurationError(
+        description: "the name of a role has \(name.utf8.count) bytes; 1 to 200 are allowed")
+    }
+    return client.roles.role(name, driver: client.driver) { GossipRole(name, of: self) }
+  }
+
+  /// The names of the roles that this node offers.
+  package var offeredRoles: [String] { client.roles.offered.map(\.name) }
+}
+
+/// The members that offer a role, as this node knows them. It does not keep the node alive.
+///
+/// This is no consensus: two nodes may disagree while news travels, and in a partition each side owns every key.
+public final class GossipRole: Sendable {
+  /// Its name.
+  public let name: String
+  let ownership: Mutex<Ownership>
+  /// Whether the node's thread has to look at the role.
+  let isDue: Atomic<Bool> = Atomic(true)
+  /// The tasks that wait for a change.
+  let changes: BackPressure = BackPressure()
+  private let pauses: PauseWatch
+  private let node: WeakNode
+
+  fileprivate init(_ name: String, of node: GossipNode) {
+    (self.name, self.node, pauses) = (name, WeakNode(node: node), node.client.pauses)
+    ownership = Mutex(Ownership(role: name))
+  }
+
+  /// The members that offer the role now. Suspected members are among them.
+  public var placement: KeyPlacement { ownership.withLock { $0.placement } }
+
+  /// The present placement, and then each new one. A slow reader receives the latest. Ends when the node leaves.
+  public var placements: some AsyncSequence<KeyPlacement, Never> & Sendable { Placements(role: self) }
+
+  /// Returns the owner of a key; nil when no member offers the role.
+  public func owner(of key: String) -> KeyOwner? { placement.owner(of: key) }
+
+  /// Returns up to `count` members for a key: its owner, and then those that would follow it.
+  public func owners(of key: String, count: Int) -> [KeyOwner] { placement.owners(of: key, count: count) }
+
+  /// Makes this node one of the members, until `withdraw` or until it leaves. Waits until the node is ready.
+  ///
+  /// - Throws: `TupleError` when the offer cannot be published; `CancellationError`.
+  public func offer() async throws { _ = try await offer(RoleRules()) }
+
+  /// Ends this node's offer. It returns when its instances have ended, or after `handoverTimeout`.
+  public func withdraw() async {
+    ownership.withLock { $0.withdraw(now: MonotonicClock.now()) }
+    wakeNode()
+    // In a task of its own, which is not cancelled.
+    await Task {
+      while case let epoch = changes.epoch, case .leaving = ownership.withLock({ $0.stance }),
+        !changes.isFinished
+      {
+        await changes.wait(epoch)
+      }
+    }.value
+  }
+
+  /// Offers the role, and returns false when this node does that already.
+  package func offer(_ rules: RoleRules) async throws -> Bool {
+    guard rules.leastMembers >= 1, rules.handoverTimeout > .zero else {
+      throw ConfigurationError(
+        description: "leastMembers must be at least 1, and handoverTimeout greater than 0")
+    }
+    guard let node = node.node, await node.waitUntilReady() else {
+      try Task.checkCancellation()
+      throw TupleError.ended
+    }
+    return try await node.withClient { try $0.roles.offer(self, rules, driver: $0.driver) }
+  }
+
+  private func wakeNode() {
+    if !isDue.exchange(true, ordering: .acquiringAndReleasing) { node.node?.loop.wake() }
+  }
+}
+
+// For the holders of instances.
+extension GossipRole {
+  /// Whether the node has left.
+  package var hasEnded: Bool { changes.isFinished }
+  /// A number that grows with each change that may let an instance start.
+  package var epoch: UInt64 { changes.epoch }
+  /// Whether the node was paused, and has not ended its instances yet.
+  package var isPaused: Bool { pauses.pause(now: MonotonicClock.now()) != nil }
+
+  /// Waits for the end of an epoch, or until the task is cancelled.
+  package nonisolated(nonsending) func waitForChange(after epoch: UInt64) async { await changes.wait(epoch) }
+
+  /// See `Ownership.isOwner(of:)`.
+  package func isOwner(of key: String) -> Bool { ownership.withLock { $0.isOwner(of: key) } }
+
+  /// See `Ownership.acquire(_:end:)`. The node's thread calls `end`.
+  package func acquire(_ key: String, end: @escaping @Sendable () -> Void) -> OwnerTerm? {
+    guard !isPaused else { return nil }
+    let (term, isNews): (OwnerTerm?, Bool) = ownership.withLock { ownership in
+      let ceiling: Int64? = ownership.record?.ceiling
+      return (ownership.acquire(key, end: end), ownership.record?.ceiling != ceiling)
+    }
+    if isNews { wakeNode() }
+    return term
+  }
+
+  /// Makes later terms exceed the time of day, and all that this member has heard of.
+  package func raiseTerms() {
+    ownership.withLock { $0.raiseTerms(milliseconds: WallClock.milliseconds()) }
+    wakeNode()
+  }
+
+  /// Records the end of an instance.
+  package func release(_ key: String) {
+    if ownership.withLock({ $0.release(key) }) { wakeNode() }
+    changes.open()
+  }
+}
+
+private struct Placements: AsyncSequence, Sendable {
+  let role: GossipRole
+
+  func makeAsyncIterator() -> Iterator { Iterator(role: role) }
+
+  struct Iterator: AsyncIteratorProtocol {
+    let role: GossipRole
+    var last: KeyPlacement?
+
+    mutating func next() async -> KeyPlacement? {
+      while case let epoch = role.epoch, !role.hasEnded, !Task.isCancelled {
+        let placement: KeyPlacement = role.placement
+        if exchange(&last, with: placement) != placement { return placement }
+        await role.waitForChange(after: epoch)
+      }
+      return nil
+    }
+  }
+}

@@ -1,0 +1,60 @@
+// Which member owns a key: rendezvous hashing (Thaler, Ravishankar, IEEE/ACM ToN 6(1), 1998).
+
+import GrapevineCore
+
+/// A member that offers a role.
+public struct KeyOwner: Sendable, Hashable {
+  /// The member; `GossipNode.send` and `Members.member(_:)` accept it.
+  public let id: StableID
+  /// Its present run.
+  public let run: MemberID
+
+  package init(id: StableID, run: MemberID) { (self.id, self.run) = (id, run) }
+}
+
+/// The members that offer a role at one moment, and the keys of each.
+///
+/// Nodes that know the same members agree on every key. A member that comes or goes moves only its own share, and a member that
+/// restarts with its name has the same share again.
+public struct KeyPlacement: Sendable, Equatable {
+  /// The members, in an order without meaning that is the same everywhere.
+  public let members: [KeyOwner]
+
+  package init(_ members: [KeyOwner]) { self.members = members.sorted { $0.id < $1.id } }
+
+  /// Returns the owner of a key; nil when no member offers the role.
+  public func owner(of key: String) -> KeyOwner? { owner(ofHash: Self.hash(key)) }
+
+  /// Returns up to `count` members for a key: its owner, and then those that would follow it.
+  public func owners(of key: String, count: Int) -> [KeyOwner] {
+    let hash: UInt64 = Self.hash(key)
+    return Array(members.sorted { Self.weight(hash, $0) > Self.weight(hash, $1) }.prefix(max(0, count)))
+  }
+
+  func owner(ofHash hash: UInt64) -> KeyOwner? {
+    var best: (weight: UInt64, index: Int) = (0, 0)
+    for index in members.indices {
+      let weight: UInt64 = Self.weight(hash, members[index])
+      if weight > best.weight { best = (weight, index) }
+    }
+    return members.isEmpty ? nil : members[best.index]
+  }
+
+  /// Hashes a key in the same way on all members; Docs/wire.md has the formula.
+  static func hash(_ key: String) -> UInt64 {
+    var (key, hash): (String, SipHash) = (
+      key, SipHash(key: SecretKey(first: 0x6f_776e_6572, second: 0x6b_6579))
+    )
+    key.withUTF8 { hash.add(UnsafeRawBufferPointer($0)) }
+    return hash.finish()
+  }
+
+  /// The finalizer of SplitMix64 (Steele, Lea, Flood, OOPSLA 2014). It is a bijection, so two members never tie.
+  @inline(__always)
+  private static func weight(_ hash: UInt64, _ member: KeyOwner) -> UInt64 {
+    var mixed: UInt64 = hash ^ member.id.value
+    mixed = (mixed ^ mixed >> 30) &* 0xbf58_476d_1ce4_e5b9
+    mixed = (mixed ^ mixed >> 27) &* 0x94d0_49bb_1331_11eb
+    return mixed ^ mixed >> 31
+  }
+}

@@ -1,0 +1,160 @@
+// The roles of a node, on its thread: it steps their rules, and writes their records.
+
+import GrapevineCore
+import GrapevineTransport
+import Synchronization
+
+/// The roles that a program holds or offers.
+final class NodeRoles {
+  private struct Entry {
+    weak let role: GossipRole?
+    /// Keeps a role that is offered.
+    var offered: GossipRole?
+    var written: RoleRecord?
+    var deadline: Instant = .never
+    /// When a record may be written that differs only in its ending keys, or that was refused.
+    var writesAt: Instant = Instant()
+  }
+
+  @exclusivity(unchecked) private var entries: [String: Entry] = [:]
+  private var hasEnded: Bool = false
+
+  /// The least time between two writes that only shorten the list of ending keys. Chosen here.
+  private static var writePause: Nanoseconds { 20_000_000 }
+  /// The time in which members that offer a new role together learn of each other, besides four round trips. Chosen here.
+  private static var introductionTime: Nanoseconds { 200_000_000 }
+
+  var isEmpty: Bool { entries.isEmpty }
+  var offered: [GossipRole] { entries.values.compactMap(\.offered) }
+
+  /// Returns the role of a name, which `make` creates when the program holds none.
+  func role(_ name: String, driver: NodeDriver, make: () -> GossipRole) -> GossipRole {
+    if let role = entries[name]?.role { return role }
+    let role: GossipRole = make()
+    guard !hasEnded else {
+      role.changes.finish()
+      return role
+    }
+    entries[name] = Entry(role: role)
+    driver.wantChanges(true)
+    _ = step(role, driver: driver)
+    return role
+  }
+
+  /// Offers a role, and returns false when it is offered already.
+  func offer(_ role: GossipRole, _ rules: RoleRules, driver: NodeDriver) throws(TupleError) -> Bool {
+    guard !hasEnded, driver.node.lifecycle == .connected else { throw .ended }
+    guard let own = driver.ownMember else { throw .membershipNeeded }
+    guard !role.ownership.withLock({ $0.isOffering }) else { return false }
+    let introducedAt: Instant =
+      MonotonicClock.now() + (Self.introductionTime + 4 * (driver.node.roundTrips.values.max() ?? 0))
+    role.ownership.withLock {
+      $0.offer(as: KeyOwner(id: own.id, run: own.run), rules, introducedAt: introducedAt)
+    }
+    guard let failure = step(role, driver: driver), failure != .wouldBlock else { return true }
+    role.ownership.withLock { $0.withdraw(now: MonotonicClock.now()) }
+    _ = step(role, driver: driver)
+    throw failure
+  }
+
+  /// Notes a change of a tuple.
+  func didChange(_ key: UnsafeRawBufferPointer) {
+    guard key.starts(with: RoleRecord.root), key.count > RoleRecord.root.count + 17 else { return }
+    let name: String = String(decoding: key.dropFirst(RoleRecord.root.count).dropLast(17), as: UTF8.self)
+    entries[name]?.role?.isDue.store(true, ordering: .relaxed)
+  }
+
+  /// Ends all instances, since other members may have taken over their keys.
+  func lapse(driver: NodeDriver) {
+    for role in offered {
+      role.ownership.withLock { $0.lapse() }
+      _ = step(role, driver: driver)
+    }
+  }
+
+  /// Steps the roles that are due, and returns when to step again: at once when a record is to be sent.
+  func step(driver: NodeDriver, now: Instant) -> Instant {
+    var deadline: Instant = .never
+    for (name, entry) in entries {
+      guard let role = entry.role else {
+        entries[name] = nil
+        continue
+      }
+      if role.isDue.load(ordering: .acquiring) || now >= entry.deadline {
+        _ = step(role, driver: driver)
+        if entries[name]?.written != entry.written { deadline = now }
+      }
+      deadline = min(deadline, entries[name]?.deadline ?? .never)
+    }
+    return deadline
+  }
+
+  /// Steps one role, and returns why its record was not written.
+  private func step(_ role: GossipRole, driver: NodeDriver) -> TupleError? {
+    guard var entry = entries[role.name] else { return nil }
+    let now: Instant = MonotonicClock.now()
+    _ = role.isDue.exchange(false, ordering: .acquiringAndReleasing)
+    let (record, key, ends) = role.ownership.withLock { ownership in
+      ownership.step(driver.node, now: now, milliseconds: WallClock.milliseconds())
+      entry.deadline = ownership.deadline(now: now)
+      return (ownership.record, ownership.key, ownership.takeEnds())
+    }
+    for end in ends { end() }
+    var failure: TupleError?
+    if let key, record != entry.written {
+      if now >= entry.writesAt || record?.view != entry.written?.view
+        || record?.agreed != entry.written?.agreed
+      {
+        failure = write(record, at: key, driver: driver)
+        entry.writesAt = now + Self.writePause
+        if failure == nil { entry.written = record }
+      }
+      if record != entry.written { entry.deadline = min(entry.deadline, entry.writesAt) }
+    }
+    entry.offered = record == nil && entry.written == nil ? nil : role
+    entries[role.name] = entry
+    role.changes.open()
+    return failure
+  }
+
+  private func write(_ record: RoleRecord?, at key: TupleKey, driver: NodeDriver) -> TupleError? {
+    do throws(TupleError) {
+      if let value = record.flatMap({ try? BinaryCoding.encode($0) }) {
+        _ = try driver.publish(value, at: key, lifetime: .ephemeral, if: nil)
+      } else {
+        _ = try driver.removeTuple(key, if: nil)
+      }
+      return nil
+    } catch {
+      return error
+    }
+  }
+
+  /// Ends all instances and all waits, since the node has left.
+  func finish() {
+    hasEnded = true
+    for role in exchange(&entries, with: [:]).values.compactMap(\.role) {
+      let ends: [@Sendable () -> Void] = role.ownership.withLock { ownership in
+        ownership.withdraw(now: Instant())
+        return ownership.takeEnds()
+      }
+      for end in ends { end() }
+      role.changes.finish()
+    }
+  }
+}
+
+extension NodeClient {
+  /// Ends the instances of keys if the node was paused or declared failed. Call it before calls are delivered.
+  func checkStanding(now: Instant) {
+    if let pause = pauses.pause(now: now) {
+      roles.lapse(driver: driver)
+      pauses.expect(now)
+      // With a short probe interval, a busy machine causes such pauses all the time. Chosen here: the default's limit.
+      guard pause >= 3_000_000_000 || !roles.offered.isEmpty else { return }
+      notices.send(Notice(.wasPaused, amount: .nanoseconds(Int64(clamping: pause))))
+    } else if !roles.isEmpty, driver.effects.notices.contains(where: { $0.kind == .declaredFailed }) {
+      roles.lapse(driver: driver)
+    }
+  }
+}

@@ -1,0 +1,84 @@
+// `grapevine owner`, and the request that it sends: which member owns a key.
+
+import Grapevine
+import GrapevineConsole
+
+/// Asks an agent for the owner of a key.
+enum OwnerCommand {
+  static let table: CommandLineTable = CommandLineTable(
+    name: "owner",
+    summary: "Prints the member that owns a key, and succeeds only on that member.",
+    options: [
+      Option(
+        name: "--role", placeholder: "ROLE", value: .text(default: ""),
+        help: "The role whose members share the keys", defaultText: "the one that the agent offers"),
+      Option(
+        name: "--count", placeholder: "N", value: .integer(1...1_024, default: 1),
+        help: "Print so many members: the owner, and those that would follow it. It succeeds on each of them"),
+      .agent, .agentJSON,
+    ],
+    operands: [Operand(name: "KEY", help: "Any text, such as the name of a job")],
+    notes: """
+      Agents that were started with --offer ROLE share all keys evenly. A key moves only when its owner comes or goes. This is
+      no lock: two agents may both own a key while the news of a change travels, and in a partition each side has an owner.
+      A key whose owner was killed has none until that is detected.
+      """,
+    exitCodes: [
+      (ExitCode.success, "the agent is the owner"),
+      (ExitCode.failure, "no agent answers, it is not ready, or no member offers the role"),
+      (ExitCode.nothing, "another member is the owner"),
+      (ExitCode.usage, "the command line cannot be understood"),
+    ],
+    example: """
+      grapevine owner backup && ./backup.sh
+      grapevine owner --role cache --count 2 user/7
+      """)
+
+  /// Milliseconds for the agent to answer. Chosen here: a running agent needs far less.
+  private static let patience: Int32 = 10_000
+
+  static func main(_ list: [String]) throws(UsageError) -> Int32 {
+    guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
+    guard let key = arguments.operands.first else { throw table.failure("KEY is missing") }
+    let role: [String] = arguments.has("--role") ? [arguments.text("--role")] : []
+    let request: String = ControlLine.line(["owner", key, "\(arguments.integer("--count"))"] + role)
+    return DirectCall("owner", arguments).run((request, []), patience: patience) { line, _ in
+      guard case .array(let names)? = line["owners"] else { return (nil, ExitCode.failure) }
+      let text: String = names.compactMap(\.text).map { Terminal.printable($0) + "\n" }.joined()
+      return (text, line["own"] == .bool(true) ? ExitCode.success : ExitCode.nothing)
+    }
+  }
+}
+
+extension ControlRequest {
+  static func owner(_ node: GossipNode) -> ControlRequest {
+    let usage: String = "owner KEY COUNT [ROLE]"
+    return ControlRequest(name: "owner", usage: usage) { words, answer in
+      guard (2...3).contains(words.count), let count = Int(words[1]), count > 0 else {
+        throw ControlFailure("usage: \(usage)")
+      }
+      guard await node.isReady else {
+        throw ControlFailure("the agent is not ready: it may not know all members yet")
+      }
+      let offered: [String] = await node.offeredRoles
+      guard let name = words.count == 3 ? words[2] : offered.count == 1 ? offered.first : nil else {
+        throw ControlFailure(
+          "the agent offers \(counted(offered.count, "role")): name one with --role, or start it with --offer ROLE"
+        )
+      }
+      let owners: [KeyOwner] = try await node.role(name).owners(of: words[0], count: count)
+      guard !owners.isEmpty else {
+        throw ControlFailure("no member offers the role \(quoted(name)): start agents with --offer")
+      }
+      var labels: [String] = []
+      for owner in owners { labels.append(await node.members.label(of: owner.id)) }
+      try await answer.post { [labels] writer in
+        writer.object { object in
+          object.field("end", true)
+          object.field("owners", list: labels)
+          object.field("own", owners.contains { $0.run == node.identity })
+        }
+      }
+    }
+  }
+}

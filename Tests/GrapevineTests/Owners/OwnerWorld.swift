@@ -1,0 +1,198 @@
+// Real cores that offer a role, on a network in virtual time.
+
+import Grapevine
+import Synchronization
+
+/// Members that start every key that they may, and a record of all instances.
+final class OwnerWorld {
+  final class Instance: Sendable {
+    let isAskedToEnd = Atomic(false)
+  }
+
+  final class Member {
+    var node: Node
+    var effects = Effects(for: Configuration())
+    var ownership = Ownership(role: "rooms")
+    let endpoint: Endpoint
+    /// The error of the clock from which its terms begin, in milliseconds.
+    let skew: UInt64
+    var instances: [String: (instance: Instance, term: OwnerTerm, endsAt: Instant)] = [:]
+    var written: RoleRecord?
+    var isDue = true
+    var hasOffered = false
+    var pausedUntil = Instant()
+    var side = 0
+
+    init(_ number: UInt32, name: String, seed: UInt64) throws {
+      var configuration = Configuration()
+      configuration.membership?.name = name
+      (endpoint, skew) = (Endpoint(ipv4: 0x0a00_0000 + number, port: 7946), seed % 3_600_000)
+      node = try Node(
+        configuration: configuration, identity: MemberID(seed), seed: seed, receiveWindow: 512,
+        advertised: endpoint)
+      effects.wantChanges(true)
+    }
+  }
+
+  static let keys = (0..<12).map { "room/\($0)" }
+  static let millisecond: UInt64 = 1_000_000
+  /// The longest time that an instance needs to end.
+  static let endTime = 200 * millisecond
+
+  private(set) var now = Instant(nanoseconds: 1_000 * millisecond)
+  private(set) var members: [Member] = []
+  var generator: Generator
+  private let rules: RoleRules
+  private let latency: Nanoseconds
+  private var packets: [(at: Instant, from: Member, to: Endpoint, bytes: [UInt8])] = []
+  private var started: UInt32 = 0
+  /// For each key, its greatest term, and when it last had an instance that took calls.
+  private(set) var greatest: [String: OwnerTerm] = [:]
+  private var servedAt: [String: Instant] = [:]
+  var findings = Findings()
+
+  /// What has happened since it was reset.
+  struct Findings {
+    /// When two instances of a key last existed, and when two last took calls.
+    var overlapAt: Instant?
+    var servedTwiceAt: Instant?
+    var longestGap: Nanoseconds = 0
+    var lesserTerms = 0
+    var starts = 0
+  }
+
+  init(seed: UInt64, latency: Nanoseconds, rules: RoleRules = RoleRules()) {
+    (generator, self.latency, self.rules) = (Generator(seed: seed), latency, rules)
+  }
+
+  func start(_ name: String? = nil) throws {
+    started += 1
+    let member = try Member(started, name: name ?? "m\(started)", seed: generator.next())
+    member.node.join(members.prefix(1).map(\.endpoint), now: now, into: &member.effects)
+    members.append(member)
+  }
+
+  func kill(_ member: Member) { members.removeAll { $0 === member } }
+
+  /// Ends a member as `GossipNode.leave` does.
+  func leave(_ member: Member) {
+    member.ownership.withdraw(now: now)
+    member.isDue = true
+    run(60_000) { member.written == nil }
+    member.node.leave(now: now, into: &member.effects)
+    run(60_000) { member.node.lifecycle == .disconnected }
+    kill(member)
+  }
+
+  /// Whether each key has one instance, with its greatest term.
+  var isSettled: Bool {
+    Self.keys.allSatisfy { key in
+      let all = members.compactMap { $0.instances[key] }
+      return all.count == 1 && all[0].term == greatest[key] && all[0].endsAt == .never
+    }
+  }
+
+  func run(_ milliseconds: UInt64, until isDone: () -> Bool = { false }) {
+    let end = now + milliseconds * Self.millisecond
+    while now < end, !isDone() {
+      now = now + 10 * Self.millisecond
+      for member in members where now >= member.pausedUntil { step(member) }
+      packets.removeAll { $0.at + 20_000 * Self.millisecond < now }
+      for key in Self.keys { judge(key) }
+    }
+  }
+
+  private func step(_ member: Member) {
+    let wasPaused =
+      now.since(member.node.nextDeadline) >= 3_000 * Self.millisecond && member.pausedUntil != Instant()
+    member.pausedUntil = Instant()
+    let arrived = packets.filter { $0.to == member.endpoint && $0.at <= now }
+    packets.removeAll { $0.to == member.endpoint && $0.at <= now }
+    member.node.setTimeOfDay(milliseconds: 86_400_000 + now.nanoseconds / Self.millisecond, now: now)
+    for packet in arrived where packet.from.side == member.side {
+      packet.bytes.withUnsafeBytes {
+        member.node.receive($0.bytes, from: packet.from.endpoint, now: now, into: &member.effects)
+      }
+    }
+    member.node.advance(now: now, into: &member.effects)
+    if wasPaused || member.effects.notices.contains(where: { $0.kind == .declaredFailed }) {
+      member.ownership.lapse()
+      member.isDue = true
+    }
+    follow(member)
+    member.effects.removeNotices()
+    member.effects.removeEvents()
+    var hasMore = true
+    while hasMore {
+      hasMore = member.node.flush(now: now, into: &member.effects)
+      for index in 0..<member.effects.datagrams.count {
+        let destination = member.effects.datagrams.record(index).destination
+        packets.append((now + latency, member, destination, Array(member.effects.datagrams.bytes(index))))
+      }
+      member.effects.removeDatagrams()
+    }
+  }
+
+  /// Does the work of `NodeRoles` and of a host of entities.
+  private func follow(_ member: Member) {
+    if !member.hasOffered, member.node.isReady, let own = member.node.ownMember {
+      member.ownership.offer(
+        as: KeyOwner(id: own.id, run: own.run), rules,
+        introducedAt: now + (200 * Self.millisecond + 8 * latency))
+      (member.hasOffered, member.isDue) = (true, true)
+    }
+    for (key, entry) in member.instances where entry.endsAt <= now {
+      member.ownership.release(key)
+      (member.instances[key], member.isDue) = (nil, true)
+    }
+    guard member.isDue || member.effects.changes.count > 0 || now >= member.ownership.deadline(now: Instant())
+    else { return }
+    member.effects.removeChanges()
+    member.ownership.step(
+      member.node, now: now, milliseconds: member.skew + now.nanoseconds / Self.millisecond)
+    for end in member.ownership.takeEnds() { end() }
+    for (key, entry) in member.instances
+    where entry.endsAt == .never && entry.instance.isAskedToEnd.load(ordering: .relaxed) {
+      member.instances[key]?.endsAt = now + generator.next() % Self.endTime
+    }
+    for key in Self.keys { start(key, on: member) }
+    member.isDue = !write(member)
+  }
+
+  private func start(_ key: String, on member: Member) {
+    let instance = Instance()
+    guard
+      let term = member.ownership.acquire(key, end: { instance.isAskedToEnd.store(true, ordering: .relaxed) })
+    else { return }
+    member.instances[key] = (instance, term, .never)
+    findings.starts += 1
+    if term < greatest[key] ?? term { findings.lesserTerms += 1 } else { greatest[key] = term }
+  }
+
+  private func write(_ member: Member) -> Bool {
+    guard case let record = member.ownership.record, record != member.written, let key = member.ownership.key
+    else { return true }
+    let version = try? key.bytes.withUnsafeBytes { key in
+      guard let record else { return try member.node.removeTuple(at: key, now: now, into: &member.effects) }
+      return try BinaryCoding.encode(record).withUnsafeBytes {
+        try member.node.publish($0, at: key, lifetime: .ephemeral, now: now, into: &member.effects)
+      }
+    }
+    if version != nil { member.written = record }
+    return version != nil
+  }
+
+  private func judge(_ key: String) {
+    var (existing, serving) = (0, 0)
+    for member in members {
+      guard let entry = member.instances[key] else { continue }
+      existing += 1
+      if entry.endsAt == .never, member.pausedUntil == Instant() { serving += 1 }
+    }
+    if existing > 1 { findings.overlapAt = now }
+    if serving > 1 { findings.servedTwiceAt = now }
+    guard serving > 0 else { return }
+    findings.longestGap = max(findings.longestGap, now.since(servedAt[key] ?? now))
+    servedAt[key] = now
+  }
+}
