@@ -32,12 +32,17 @@ enum Main {
     let name = CommandLine.arguments.dropFirst().first
     switch name {
     case "node": kind = NodeTarget.self
+    case "members": kind = MembersTarget.self
+    case "cbor": kind = CBORTarget.self
+    case "actors": kind = ActorsTarget.self
     case "dialects": kind = DialectsTarget.self
     case "pittacus": kind = PittacusTarget.self
     case "zgossip": kind = ZGossipTarget.self
     case "sealed": kind = SealedTarget.self
     default:
-      fatalError("found the target \(name ?? "-"); allowed are node, dialects, pittacus, zgossip and sealed")
+      fatalError(
+        "found the target \(name ?? "-"); allowed are node, members, cbor, actors, dialects, pittacus, zgossip and sealed"
+      )
     }
     var count = CommandLine.argc - 1
     var arguments = CommandLine.unsafeArgv + 1

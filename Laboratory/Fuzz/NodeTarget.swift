@@ -26,6 +26,7 @@ final class NodeTarget: FuzzTarget {
 
   private var node: Node
   private var effects: Effects
+  private let authority: (any FactAuthority)?
   private var now = Instant(nanoseconds: 1_000_000_000)
   private var inputs = 0
   private var number: UInt16 = 0
@@ -35,8 +36,12 @@ final class NodeTarget: FuzzTarget {
   private let frame = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
 
   /// - Parameter number: How many were made before: each has another way of broadcasting.
-  init(number: Int) {
+  convenience init(number: Int) { self.init(number: number, authority: nil) }
+
+  init(number: Int, authority: (any FactAuthority)?) {
     var configuration = Configuration()
+    configuration.membership?.identityKey = authority?.publicKey ?? []
+    self.authority = authority
     let exchanges = RumourRules.Exchange.allCases
     if number % 2 == 1 {
       configuration.broadcast = .rumour(
@@ -121,6 +126,24 @@ final class NodeTarget: FuzzTarget {
     writer.write(body)
     Frame.finish(&writer, key: node.links[slot].receiveKey)
     receive(writer.written(from: 0), from: source)
+  }
+
+  /// Takes the body of a member frame of the first neighbour or of a stranger, or of a link frame.
+  func takeMemberFrame(_ input: UnsafeRawBufferPointer) {
+    inputs += 1
+    guard let choice = input.first, input.count <= frame.count - Frame.memberHeader else { return }
+    let body: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: input.dropFirst())
+    guard choice & 2 == 0 else { return receiveLink(input.dropFirst(), step: choice) }
+    let source: Endpoint = choice & 1 == 0 ? neighbour : stranger
+    var writer: Writer = Writer(frame)
+    Frame.begin(Frame.member, in: &writer)
+    writer.write(StableID(address: source).value)
+    writer.write(UInt64(choice & 1 == 0 ? 2 : 9))
+    writer.write(body)
+    Frame.finish(&writer, key: Frame.memberKey(node.links.openKey, run: 1))
+    receive(writer.written(from: 0), from: source)
+    now = now + UInt64(choice >> 3) * 10_000_000
+    settle()
   }
 
   /// A direct frame of the first neighbour.
@@ -218,6 +241,7 @@ final class NodeTarget: FuzzTarget {
   private func settle() {
     node.setTimeOfDay(milliseconds: 86_400_000 + now.nanoseconds / 1_000_000, now: now)
     node.advance(now: now, into: &effects)
+    if let authority { node.settleFacts(with: authority, now: now, into: &effects) }
     var flushes = 0
     while node.flush(now: now, into: &effects) {
       flushes += 1

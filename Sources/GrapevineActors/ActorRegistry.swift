@@ -89,6 +89,9 @@ extension ActorRegistry {
     }
   }
 
+  /// The keys of all publications.
+  var publishedKeys: [TupleKey] { state.withLock { $0.entries.values.flatMap(\.publications.keys) } }
+
   /// Removes all publications, and releases the actors that they kept alive.
   func withdrawAll() {
     let former = state.withLock { state in

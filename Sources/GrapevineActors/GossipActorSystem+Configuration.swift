@@ -11,12 +11,28 @@ extension GossipActorSystem {
     /// such.
     public var callTimeout = Duration.seconds(30)
 
-    /// The most calls and watches in progress, in each direction. Further calls throw `overloaded`.
+    /// The most calls in progress, in each direction. Further calls throw `overloaded`, unless their member has less than an
+    /// equal share: a slow member cannot take the room of others.
     ///
-    /// Default: 10,000, chosen here: room for a watch of each actor in a large pool, beside the calls.
+    /// Default: 10,000, chosen here: a second's calls of a busy server.
     public var callLimit = 10_000
 
-    /// The most bytes of calls in progress and of unsent replies, in each direction. Further calls throw `overloaded`.
+    /// The most watches of remote actors, in each direction. Further watches wait.
+    ///
+    /// Default: 50,000, chosen here: their replies fit into the queue of one member.
+    public var watchLimit: Int = 50_000
+
+    /// The most entities that run on this member. Calls that would start another throw `overloaded`.
+    ///
+    /// Default: 1,000,000, chosen here: under a gigabyte.
+    public var entityLimit: Int = 1_000_000
+
+    /// How long `GossipNode.leave` waits for running calls; zero for not at all.
+    ///
+    /// Default: 10 s, chosen here: a third of the time until Kubernetes kills a pod (`terminationGracePeriodSeconds`).
+    public var drainTimeout: Duration = .seconds(10)
+
+    /// The most bytes of calls in progress and of unsent replies, in each direction. It is shared as `callLimit` is.
     ///
     /// Default: 256 MiB, chosen here: four of the longest messages.
     public var byteLimit = 256 << 20
@@ -40,6 +56,7 @@ extension GossipActorSystem {
     func validate() throws(ConfigurationError) {
       let limits = [
         ("callLimit", callLimit), ("byteLimit", byteLimit), ("publicationLimit", publicationLimit),
+        ("watchLimit", watchLimit), ("entityLimit", entityLimit),
       ]
       for (name, value) in limits where value < 1 {
         throw ConfigurationError(description: "\(name) is \(value); it must be at least 1")

@@ -33,5 +33,26 @@ extension GossipActorSystem {
     public var actors = 0
     /// The names that they are published under.
     public var publications = 0
+    /// The entities among the actors.
+    public var entities: Int = 0
+  }
+}
+
+extension GossipActorSystem.Statistics {
+  /// The counters under their names in `GossipNode.metrics`.
+  var metrics: [(path: [String], value: UInt64, isCounter: Bool)] {
+    var counters: [([String], UInt64)] = [
+      (["bytesSent"], bytesSent), (["bytesReceived"], bytesReceived), (["messagesDropped"], messagesDropped),
+    ]
+    var gauges: [([String], Int)] = [
+      (["local"], actors), (["publications"], publications), (["entities"], entities),
+    ]
+    for (way, calls) in [("outgoing", outgoing), ("incoming", incoming)] {
+      counters += [([way, "started"], calls.started), ([way, "refused"], calls.refused)]
+      counters += [([way, "cancelled"], calls.cancelled), ([way, "failed"], calls.failed)]
+      gauges += [([way, "pending"], calls.pending), ([way, "pendingBytes"], calls.pendingBytes)]
+    }
+    return counters.map { (["actors"] + $0, $1, true) }
+      + gauges.map { (["actors"] + $0, UInt64(clamping: $1), false) }
   }
 }

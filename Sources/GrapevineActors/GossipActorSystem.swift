@@ -29,10 +29,17 @@ public final class GossipActorSystem: Sendable {
   let registry = ActorRegistry()
   let types = TypeNames()
   let targets = TargetCheck()
+  let entityKinds: EntityKinds = EntityKinds()
+  let mismatches: TypeMismatches = TypeMismatches()
   let router: CallRouter
 
   /// The timeout that `withCallTimeout` has set for the current task.
   @TaskLocal private static var taskTimeout: Duration?
+
+  /// Text that travels with each remote call of the current task, such as the `traceparent` of W3C Trace Context.
+  ///
+  /// The callee's function finds it here, and so passes it on to its own calls. Keys and values may have 8 KiB together.
+  @TaskLocal public static var callContext: [String: String] = [:]
 
   /// Creates the actor system of a node. Calls to other members need the node to have joined.
   ///
@@ -44,6 +51,7 @@ public final class GossipActorSystem: Sendable {
     guard let router = host as? CallRouter else { throw DirectError.notConnected }
     (self.node, self.configuration, self.router) = (node, configuration, router)
     try router.attach(self)
+    node.coding.set(self, at: .actorSystemKey)
   }
 
   /// Creates a system on a cluster of one node in memory, for tests with all actors in one process.
@@ -64,11 +72,15 @@ public final class GossipActorSystem: Sendable {
 
   /// The counters of this system.
   public var statistics: Statistics {
-    get async {
-      var statistics = await router.statistics()
-      (statistics.actors, statistics.publications) = registry.counts
-      return statistics
-    }
+    get async { complete(await router.statistics()) }
+  }
+
+  /// Adds the counts of actors to those of calls.
+  func complete(_ counters: Statistics) -> Statistics {
+    var statistics: Statistics = counters
+    (statistics.actors, statistics.publications) = registry.counts
+    statistics.entities = entityKinds.entityCount
+    return statistics
   }
 
   /// Returns a coder whose values may contain distributed actors.
@@ -85,7 +97,7 @@ extension GossipActorSystem: DistributedActorSystem {
   /// Returns the actor if it lives in this system and has the type; nil makes Swift create a remote reference.
   public func resolve<Act: DistributedActor>(id: ActorID, as actorType: Act.Type) throws -> Act?
   where Act.ID == ActorID {
-    id.run == node.identity ? registry.actor(id.number) as? Act : nil
+    id.run == node.identity && id.entity == nil ? registry.actor(id.number) as? Act : nil
   }
 
   /// Returns the address for a new actor. Swift calls it.
@@ -121,7 +133,7 @@ extension GossipActorSystem {
     do {
       return try invocation.coder.read(Res.self, from: &result)
     } catch {
-      throw RemoteCallError(.badResult, "\(error)")
+      throw RemoteCallError(.badResult, "\(error)").about(actor.id, target)
     }
   }
 
@@ -136,9 +148,15 @@ extension GossipActorSystem {
   private nonisolated(nonsending) func call(
     _ actor: ActorID, target: RemoteCallTarget, invocation: InvocationEncoder
   ) async throws -> MessageReader {
-    let message = invocation.message(to: actor, target: target)
-    return try await exchange(
-      message, with: actor.run, timeout: Self.taskTimeout ?? configuration.callTimeout)
+    let timeout: Duration = Self.taskTimeout ?? configuration.callTimeout
+    do {
+      var message: MessageWriter = invocation.message(to: actor, target: target)
+      try message.write(context: Self.callContext)
+      if let entity = actor.entity { return try await exchange(message, with: entity, timeout: timeout) }
+      return try await exchange(message, with: actor.run, timeout: timeout)
+    } catch let error as RemoteCallError {
+      throw error.about(actor, target)
+    }
   }
 
   /// Sends a call or a watch, and returns the reply at its result.

@@ -19,9 +19,13 @@ extension GossipActorSystem {
 
   /// Waits until an actor has terminated, and returns the reason. It does not keep the actor alive.
   ///
-  /// - Throws: `RemoteCallError` with `notConnected` when this node is no member; `CancellationError`.
+  /// - Throws: `RemoteCallError` with `notConnected` when this node is no member, and with `unknownActor` for the key of an entity; `CancellationError`.
   @discardableResult
   public func waitForTermination(of id: ActorID) async throws -> ActorTermination {
+    guard id.entity == nil else {
+      throw RemoteCallError(
+        .unknownActor, "a key has no end: watch a reference that the entity returns for itself")
+    }
     if id.run == node.identity {
       try await registry.waitForRelease(of: id.number)
       return .released

@@ -24,7 +24,7 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
     case thrown = 8
     /// No reply arrived within the timeout, or the member did not confirm the call.
     case timedOut = 9
-    /// The actor's member has failed, left or restarted.
+    /// The actor's member has failed, left or restarted, or is leaving.
     case memberGone = 10
     /// This node has not joined, or has left.
     case notConnected = 11
@@ -34,8 +34,33 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
   public let reason: Reason
   /// The subject of the cause, such as the name of a function; it may be empty.
   public let detail: String
-  /// Whether the function may have run. If not, the call can be repeated safely.
+  /// Whether the function of the failed call may have run. Use ``didNotRun(on:)`` to decide on a retry.
   public let mayHaveRun: Bool
+  /// The actor of the failed call; nil when it failed before that was known.
+  public private(set) var actor: GossipActorID?
+  private var target: String?
+
+  /// The function of the failed call, such as `App.Till.charge(_:)`.
+  public var function: String? { target.map { RemoteCallTarget($0).description } }
+
+  /// Returns whether a call to an actor can be repeated: this error is about that actor, and its function has not run.
+  ///
+  /// A local actor passes on the errors of the calls that it makes, after it has run.
+  public func didNotRun<Act: DistributedActor>(on actor: Act) -> Bool where Act.ID == GossipActorID {
+    !mayHaveRun && self.actor == actor.id
+  }
+
+  /// Creates an error, for tests of code that handles them.
+  public init(reason: Reason, detail: String = "", mayHaveRun: Bool, actor: GossipActorID? = nil) {
+    (self.reason, self.detail, self.mayHaveRun, self.actor) = (reason, detail, mayHaveRun, actor)
+  }
+
+  /// Returns the error with the call that it is about.
+  func about(_ actor: GossipActorID, _ target: RemoteCallTarget) -> RemoteCallError {
+    var error: RemoteCallError = self
+    (error.actor, error.target) = (actor, target.identifier)
+    return error
+  }
 
   init(_ reason: Reason, _ detail: String = "", wasSent: Bool = false) {
     (self.reason, self.detail) = (reason, detail)
@@ -43,7 +68,9 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
   }
 
   /// The cause, and the remedy.
-  public var description: String { detail.isEmpty ? advice : "\(advice) (\(detail))" }
+  public var description: String {
+    (function.map { "\($0): " } ?? "") + (detail.isEmpty ? advice : "\(advice) (\(detail))")
+  }
 
   private var advice: String {
     switch reason {

@@ -104,6 +104,22 @@ import Testing
       #expect(client.program.finish().code == 0)
     }
 
+    @Test("rooms keep their numbers, and the job finds a new member, when a member leaves")
+    func rooms() throws {
+      let ann = try Example("Rooms", "ann")
+      let address = try ann.address()
+      ann.shows("the nightly job runs here")
+      ann.type("lobby hello")
+      ann.shows("lobby #1 ann: hello")
+      let bob = try Example("Rooms", "bob", address)
+      ann.shows("online/bob came")
+      ann.end()
+      bob.shows("the nightly job runs here")
+      bob.type("lobby anybody?")
+      bob.shows("lobby #2 bob: anybody?")
+      bob.end()
+    }
+
     @Test("settings that one member changes count everywhere, and newcomers have them")
     func settings() throws {
       let first = try Example("Settings")

@@ -177,7 +177,7 @@ struct CallTests {
     func keys() throws -> ClusterKeys? {
       var keyring = try Keyring()
       let bytes = pattern(ClusterKey.length)
-      try keyring.install(ClusterKey(bytes: bytes.span.bytes))
+      try keyring.install(ClusterKey(bytes: bytes.rawSpan))
       return hasKeys ? try ClusterKeys(keyring: keyring) : nil
     }
     let (tap, other) = (Tap(below: try keys()), try keys())

@@ -53,6 +53,11 @@ distributed actor Service {
   distributed func unencodable() -> Unencodable { Unencodable() }
   distributed func fail(isCodable: Bool) throws { throw isCodable ? Shortage(missing: 3) : Plain() }
   distributed func forward(_ number: Int, to other: Service) async throws { try await other.add(number) }
+  distributed func context() -> [String: String] { GossipActorSystem.callContext }
+  distributed func work(until entry: String) async -> Bool {
+    log.add("started")
+    return await log.gets(entry) && !Task.isCancelled
+  }
   distributed func child() -> Service { Service(actorSystem) }
   func hidden() { log.add("hidden") }
 
@@ -107,6 +112,7 @@ struct Pair {
   static var patient: GossipActorSystem.Configuration {
     var configuration = GossipActorSystem.Configuration()
     configuration.callTimeout = .seconds(240)
+    configuration.drainTimeout = .milliseconds(100)
     return configuration
   }
 

@@ -14,6 +14,11 @@
 //   Float; Double                     single (4 bytes); double (8 bytes)
 //   enum with associated values       {"case": {"label": value, …}}, as Swift synthesises it
 //   a value that encodes nothing      empty map
+//   Date                              double: seconds since 2001; the reader also takes tag 1, seconds since 1970
+//   Data                              array of integers; the reader also takes a byte string
+//   UUID                              text string
+//   URL, Decimal                      maps of Foundation's own fields
+//   Duration                          array of the high and the low 64 bits of its attoseconds
 //
 // A field that is nil is left out. A reader skips unknown keys and takes an absent optional as nil, in any
 // order of keys; so fields may be added, removed and reordered while old and new programs talk. Changing a
@@ -109,7 +114,16 @@ public enum BinaryCoding {
   ///
   /// - Throws: `CodingFailure` with the item found, the items allowed, and the place.
   public static func decode<T: Decodable>(_ type: T.Type, from bytes: [UInt8]) throws(CodingFailure) -> T {
-    try decode(type, from: bytes.span)
+    try decode(type, from: bytes[...], context: nil)
+  }
+
+  /// Decodes the one CBOR document that `bytes` is, with a context.
+  static func decode<T: Decodable>(_ type: T.Type, from bytes: ArraySlice<UInt8>, context: CodingContext?)
+    throws(CodingFailure) -> T
+  {
+    try bytes.withUnsafeBufferPointer { buffer throws(CodingFailure) in
+      try decode(type, from: UnsafeRawBufferPointer(buffer), context: context)
+    }
   }
 
   /// Decodes the one CBOR document that `bytes` is.
@@ -118,6 +132,6 @@ public enum BinaryCoding {
   public static func decode<T: Decodable>(
     _ type: T.Type, from bytes: ArraySlice<UInt8>
   ) throws(CodingFailure) -> T {
-    try decode(type, from: bytes.span)
+    try decode(type, from: bytes, context: nil)
   }
 }

@@ -83,14 +83,27 @@ extension CBORDecoder {
   func value<T: Decodable>(_ type: T.Type) throws -> T {
     // The casts are between a type and itself, which only the compiler does not know.
     if T.self == String.self { return unsafeBitCast(try text(), to: T.self) }
-    if T.self == [UInt8].self, let content = byteString() {
-      return unsafeBitCast([UInt8](content), to: T.self)
+    if let content = byteString() {
+      if T.self == [UInt8].self { return unsafeBitCast([UInt8](content), to: T.self) }
+      if T.self == ContiguousArray<UInt8>.self {
+        return unsafeBitCast(ContiguousArray<UInt8>(content), to: T.self)
+      }
+      if let data = FoundationTypes.data(type, from: content) { return data }
+    } else if isTimestamp, FoundationTypes.isDate(type) {
+      return try BinaryCoding.decode(
+        type, from: BinaryCoding.encode(float(Double.self) - FoundationTypes.referenceDate))
     }
-    if T.self == ContiguousArray<UInt8>.self, let content = byteString() {
-      return unsafeBitCast(ContiguousArray<UInt8>(content), to: T.self)
-    }
-    if let data = input.context?.data(type, from: byteString()) { return data }
     return try T(from: self)
+  }
+
+  /// Whether the item has tag 1: seconds since 1970 (RFC 8949 §3.4.2).
+  private var isTimestamp: Bool {
+    var offset: Int = Int(offset)
+    while let head = input.view.head(at: offset), head.major == .tag {
+      if head.argument == 1 { return true }
+      offset = head.next
+    }
+    return false
   }
 
   private func byteString() -> UnsafeRawBufferPointer? {

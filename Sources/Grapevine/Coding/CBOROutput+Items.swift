@@ -61,7 +61,7 @@ extension CBOROutput {
       unsafeBitCast(value, to: [UInt8].self).withUnsafeBufferPointer { append(byteString: $0) }
     } else if T.self == ContiguousArray<UInt8>.self {
       unsafeBitCast(value, to: ContiguousArray<UInt8>.self).withUnsafeBufferPointer { append(byteString: $0) }
-    } else if let data = context?.bytes(of: value) {
+    } else if context != nil, let data = FoundationTypes.bytes(of: value) {
       data.withUnsafeBufferPointer { append(byteString: $0) }
     } else {
       return false

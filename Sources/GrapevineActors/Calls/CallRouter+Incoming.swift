@@ -11,26 +11,30 @@ struct IncomingKey: Hashable {
 /// A call whose task runs.
 struct IncomingCall {
   let task: Task<Void, Never>
-  let byteCount: Int
+  let size: CallSize
   /// Whether the caller has stopped waiting. The call counts towards the limits until its task ends.
   var isCancelled = false
 }
 
 extension CallRouter {
   /// Starts the task of a call, or refuses the call.
-  func run(_ message: MessageReader, as key: IncomingKey, byteCount: Int) {
+  func run(_ message: MessageReader, as key: IncomingKey, size: CallSize) {
     guard incoming[key] == nil else {
-      counters.messagesDropped &+= 1
+      totals.messagesDropped &+= 1
       return
     }
     guard let system else { return refuse(key, RemoteCallError(.unknownActor)) }
-    guard counters.incoming.admit(byteCount: byteCount, system.configuration) else {
+    guard draining == nil || size.isWatch else {
+      draining?.didRefuse(now: MonotonicClock.now())
+      return refuse(key, RemoteCallError(.memberGone, "it is leaving"))
+    }
+    guard budgets.incoming.admit(size, of: key.run, system.configuration) else {
       return refuse(key, RemoteCallError(.overloaded, "at the callee"))
     }
     let task = Task.detached(executorPreference: system.configuration.executor) {
       self.reply(await system.reply(to: message), to: key)
     }
-    incoming[key] = IncomingCall(task: task, byteCount: byteCount)
+    incoming[key] = IncomingCall(task: task, size: size)
     // Known from now on, so that the call is cancelled when its caller's member is gone.
     _ = peer(key.run)
   }
@@ -38,8 +42,8 @@ extension CallRouter {
   /// Queues the reply of a task that has ended.
   func complete(_ key: IncomingKey, with reply: Packet) {
     guard let call = incoming.removeValue(forKey: key) else { return }
-    counters.incoming.end(byteCount: call.byteCount)
-    if reply.head.first == ActorMessageKind.failed.rawValue { counters.incoming.failed &+= 1 }
+    budgets.incoming.end(call.size, of: key.run)
+    if reply.head.first == ActorMessageKind.failed.rawValue { budgets.incoming.counters.failed &+= 1 }
     if !call.isCancelled { queueReply(reply, to: key) }
   }
 
@@ -47,7 +51,7 @@ extension CallRouter {
   func cancel(_ key: IncomingKey) {
     guard let call = incoming[key], !call.isCancelled else { return }
     incoming[key]?.isCancelled = true
-    counters.incoming.cancelled &+= 1
+    budgets.incoming.counters.cancelled &+= 1
     call.task.cancel()
   }
 
@@ -58,10 +62,10 @@ extension CallRouter {
   /// Queues a reply. A caller that confirms nothing cannot make its queue grow without a bound.
   private func queueReply(_ reply: Packet, to key: IncomingKey) {
     guard peer(key.run).queuedCount < Peer.queueLimit else {
-      counters.messagesDropped &+= 1
+      totals.messagesDropped &+= 1
       return
     }
-    counters.incoming.pendingBytes += reply.byteCount
+    budgets.incoming.addReply(bytes: reply.byteCount, for: key.run)
     queue(.reply(key.call, reply), isLong: reply.body != nil, for: key.run)
   }
 }

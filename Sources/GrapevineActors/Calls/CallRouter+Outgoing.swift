@@ -19,7 +19,12 @@ extension CallRouter {
 
   /// Queues a call, or refuses it beyond the limits.
   func accept(_ call: OutgoingCall, as number: UInt64) {
-    guard counters.outgoing.admit(byteCount: call.packet.byteCount, configuration) else {
+    let size: CallSize = CallSize(call.packet)
+    // Sent, it might arrive after the member has left, and its outcome would be unknown.
+    guard size.isWatch || !peer(call.run).isLeaving else {
+      return call.caller.resume(throwing: RemoteCallError(.memberGone, "it is leaving"))
+    }
+    guard budgets.outgoing.admit(size, of: call.run, configuration) else {
       return call.caller.resume(throwing: RemoteCallError(.overloaded, "at the caller"))
     }
     outgoing[number] = call
@@ -30,14 +35,15 @@ extension CallRouter {
   /// Resumes the caller with a reply. Replies to calls that have ended are ignored.
   func deliver(_ reply: MessageReader, from sender: MemberID) {
     guard outgoing[reply.call]?.run == sender else { return }
-    if reply.kind == .failed { counters.outgoing.failed &+= 1 }
+    if reply.kind == .failed { budgets.outgoing.counters.failed &+= 1 }
+    if reply.failure == .memberGone { peer(sender).isLeaving = true }
     remove(reply.call)?.caller.resume(returning: reply)
   }
 
   /// Ends a call with an error.
   func fail(_ number: UInt64, _ reason: RemoteCallError.Reason, _ detail: String = "") {
     guard let call = remove(number) else { return }
-    counters.outgoing.failed &+= 1
+    budgets.outgoing.counters.failed &+= 1
     call.caller.resume(throwing: RemoteCallError(reason, detail, wasSent: call.isSent))
   }
 
@@ -52,7 +58,7 @@ extension CallRouter {
   func cancel(_ number: UInt64, _ node: inout Node) {
     stopCallee(of: number, &node)
     guard let call = remove(number) else { return }
-    counters.outgoing.cancelled &+= 1
+    budgets.outgoing.counters.cancelled &+= 1
     call.caller.resume(throwing: CancellationError())
   }
 
@@ -78,7 +84,7 @@ extension CallRouter {
 
   private func remove(_ number: UInt64) -> OutgoingCall? {
     guard let call = outgoing.removeValue(forKey: number) else { return nil }
-    counters.outgoing.end(byteCount: call.packet.byteCount)
+    budgets.outgoing.end(CallSize(call.packet), of: call.run)
     return call
   }
 }

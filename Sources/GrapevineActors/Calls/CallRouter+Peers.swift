@@ -56,13 +56,13 @@ extension CallRouter {
     guard let packet = packet(of: message) else { return true }
     do throws(DirectError) {
       let token = try transmit(packet, to: peer, &node, now: now)
-      counters.bytesSent &+= UInt64(packet.byteCount)
+      totals.bytesSent &+= UInt64(packet.byteCount)
       if case .call(let number) = message { outgoing[number]?.markSent(token) }
     } catch {
       guard error != .wouldBlock else { return false }
       discard(message, for: peer, because: error)
     }
-    if case .reply = message { counters.incoming.pendingBytes -= packet.byteCount }
+    if case .reply = message { budgets.incoming.addReply(bytes: -packet.byteCount, for: peer.run) }
     return true
   }
 
@@ -96,7 +96,7 @@ extension CallRouter {
     case (.call(let number), _): fail(number, error == .unknownMember ? .memberGone : .notConnected)
     case (.reply(let call, _), .tooLarge(let limit)):
       refuse(IncomingKey(run: peer.run, call: call), RemoteCallError(.badResult, "more than \(limit) bytes"))
-    case (.reply, _): counters.messagesDropped &+= 1
+    case (.reply, _): totals.messagesDropped &+= 1
     case (.cancel, _): break
     }
   }

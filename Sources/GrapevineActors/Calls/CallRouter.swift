@@ -13,6 +13,7 @@ final class CallRouter: ActorHost, @unchecked Sendable {
     case cancel(UInt64)
     case reply(IncomingKey, Packet)
     case statistics(CheckedContinuation<GossipActorSystem.Statistics, Never>)
+    case drain(CheckedContinuation<Void, Never>)
   }
 
   private struct Shared {
@@ -29,20 +30,25 @@ final class CallRouter: ActorHost, @unchecked Sendable {
   private let shared = Mutex(Shared())
   private let lastCall = Atomic<UInt64>(0)
 
-  // The node's thread alone uses these.
-  private var commands: [Command] = []
-  var configuration = GossipActorSystem.Configuration()
-  var counters = GossipActorSystem.Statistics()
-  var outgoing: [UInt64: OutgoingCall] = [:]
-  var incoming: [IncomingKey: IncomingCall] = [:]
-  var peers: [MemberID: Peer] = [:]
+  // The node's thread alone uses these, and nothing reenters it.
+  @exclusivity(unchecked) private var commands: [Command] = []
+  @exclusivity(unchecked) var configuration = GossipActorSystem.Configuration()
+  @exclusivity(unchecked) var totals = GossipActorSystem.Statistics()
+  @exclusivity(unchecked) var budgets: (outgoing: CallBudget, incoming: CallBudget) = (
+    CallBudget(), CallBudget()
+  )
+  /// Set once the node begins to leave.
+  @exclusivity(unchecked) var draining: Drain?
+  @exclusivity(unchecked) var outgoing: [UInt64: OutgoingCall] = [:]
+  @exclusivity(unchecked) var incoming: [IncomingKey: IncomingCall] = [:]
+  @exclusivity(unchecked) var peers: [MemberID: Peer] = [:]
   /// The peers that have something to send.
-  var busyPeers: [Peer] = []
+  @exclusivity(unchecked) var busyPeers: [Peer] = []
   /// When the next call may time out, and when members are checked next.
-  var timeoutAt = Instant.never
-  var memberCheckAt = Instant.never
+  @exclusivity(unchecked) var timeoutAt = Instant.never
+  @exclusivity(unchecked) var memberCheckAt = Instant.never
   /// Whether something was queued since the last attempt to send.
-  var hasNewMessages = false
+  @exclusivity(unchecked) var hasNewMessages = false
 
   init(run: MemberID, core: GrapevineCore.Configuration, wake: @escaping @Sendable () -> Void) {
     (self.run, self.wake) = (run, wake)
@@ -104,6 +110,12 @@ extension CallRouter {
     }
   }
 
+  func drain() async {
+    async let withdrawn: Void? = system?.removePublishedTuples()
+    await withCheckedContinuation { if !submit(.drain($0)) { $0.resume() } }
+    await withdrawn
+  }
+
   /// Queues a command for the node's thread, and returns false when the node has left.
   @discardableResult
   private func submit(_ command: Command) -> Bool {
@@ -118,7 +130,19 @@ extension CallRouter {
 
 // On the node's thread.
 extension CallRouter {
-  var nextDeadline: Instant { hasNewMessages ? Instant() : min(timeoutAt, memberCheckAt) }
+  var nextDeadline: Instant {
+    hasNewMessages ? Instant() : min(timeoutAt, memberCheckAt, draining?.checkAt ?? .never)
+  }
+
+  private var counters: GossipActorSystem.Statistics {
+    var counters: GossipActorSystem.Statistics = totals
+    (counters.outgoing, counters.incoming) = (budgets.outgoing.counters, budgets.incoming.counters)
+    return counters
+  }
+
+  var metrics: [(path: [String], value: UInt64, isCounter: Bool)] {
+    (system?.complete(counters) ?? counters).metrics
+  }
 
   func step(_ node: inout Node, now: Instant) {
     shared.withLock { shared in
@@ -130,6 +154,7 @@ extension CallRouter {
     if now >= memberCheckAt { checkMembers(&node, now: now) }
     if now >= timeoutAt { timeOutCalls(&node, now: now) }
     send(&node, now: now)
+    if now >= draining?.checkAt ?? .never { checkDrain(node, now: now) }
   }
 
   private func execute(_ command: Command, _ node: inout Node) {
@@ -138,6 +163,7 @@ extension CallRouter {
     case .cancel(let number): cancel(number, &node)
     case .reply(let key, let packet): complete(key, with: packet)
     case .statistics(let continuation): continuation.resume(returning: counters)
+    case .drain(let waiter): beginDrain(waiter, node)
     }
   }
 
@@ -146,14 +172,14 @@ extension CallRouter {
   }
 
   func receive(_ packet: Packet, from sender: MemberID) {
-    counters.bytesReceived &+= UInt64(packet.byteCount)
+    totals.bytesReceived &+= UInt64(packet.byteCount)
     guard let message = try? MessageReader(packet) else {
-      counters.messagesDropped &+= 1
+      totals.messagesDropped &+= 1
       return
     }
     let key = IncomingKey(run: sender, call: message.call)
     switch message.kind {
-    case .call, .watch: run(message, as: key, byteCount: packet.byteCount)
+    case .call, .callByKey, .watch: run(message, as: key, size: CallSize(packet))
     case .cancel: cancel(key)
     case .returned, .thrown, .failed: deliver(message, from: sender)
     }
@@ -170,29 +196,18 @@ extension CallRouter {
       return exchange(&shared.commands, with: [])
     }
     rest.forEach(reject)
-    system?.registry.withdrawAll()
+    draining?.finish()
+    guard let system else { return }
+    system.registry.withdrawAll()
+    system.entityKinds.finish()
   }
 
   private func reject(_ command: Command) {
     switch command {
     case .call(_, let call): call.caller.resume(throwing: RemoteCallError(.notConnected))
     case .statistics(let continuation): continuation.resume(returning: counters)
+    case .drain(let waiter): waiter.resume()
     case .cancel, .reply: break
     }
   }
-}
-
-extension GossipActorSystem.CallCounters {
-  /// Counts a new call, and returns whether it is within the limits.
-  mutating func admit(byteCount: Int, _ limits: GossipActorSystem.Configuration) -> Bool {
-    guard pending < limits.callLimit, pendingBytes + byteCount <= limits.byteLimit else {
-      refused &+= 1
-      return false
-    }
-    (started, pending, pendingBytes) = (started &+ 1, pending + 1, pendingBytes + byteCount)
-    return true
-  }
-
-  /// Counts the end of a call.
-  mutating func end(byteCount: Int) { (pending, pendingBytes) = (pending - 1, pendingBytes - byteCount) }
 }

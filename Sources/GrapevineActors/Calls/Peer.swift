@@ -48,6 +48,8 @@ final class Peer {
   var long = MessageQueue()
   /// Whether the peer is in the router's list of those with messages.
   var isBusy = false
+  /// Whether it has refused a call because it is leaving.
+  var isLeaving: Bool = false
 
   init(run: MemberID, now: Instant) { (self.run, unknownUntil) = (run, now + Self.introductionTime) }
 

@@ -11,7 +11,10 @@ extension GossipActorSystem {
   where Act.ActorSystem == GossipActorSystem {
     guard await node.lifecycle != .destroyed else { return [] }
     let query = ActorQuery<Act>(system: self, name: name)
-    return await query.nearestFirst(await node.tuples.all(prefix: query.prefix).compactMap(query.id))
+    let tuples: [Tuple] = await node.tuples.all(prefix: query.prefix)
+    let ids: [GossipActorID] = tuples.compactMap(query.id)
+    if ids.isEmpty { tuples.forEach(query.reportOtherType) }
+    return await query.nearestFirst(ids)
   }
 
   /// Returns the live actors of a name and a type, nearest first, and then each one that is published.
@@ -46,6 +49,16 @@ struct ActorQuery<Act: DistributedActor>: Sendable where Act.ActorSystem == Goss
     return tuple.name == Publication.key(of: publication.id, name: name) ? publication.id : nil
   }
 
+  /// Gives a notice if a tuple publishes an actor of this name and another type.
+  func reportOtherType(_ tuple: Tuple) {
+    guard let typeName, let publication = try? tuple.decoded(as: Publication.self),
+      publication.type != typeName,
+      tuple.name == Publication.key(of: publication.id, name: name)
+    else { return }
+    system.mismatches.report(
+      "\"\(name)\" is \(publication.type.prefix(200).debugDescription), and not \(typeName)", to: system.node)
+  }
+
   func resolve(_ id: GossipActorID) -> Act? { try? Act.resolve(id: id, using: system) }
 
   func nearestFirst(_ ids: [GossipActorID]) async -> [Act] {
@@ -72,9 +85,10 @@ where Act.ActorSystem == GossipActorSystem {
   public struct Iterator: AsyncIteratorProtocol {
     let query: ActorQuery<Act>
     var news: TupleWatch.Iterator?
-    var present: [GossipActorID] = []
+    var present: [Tuple] = []
     /// The actors to return, last first.
     var ready: [Act] = []
+    var hasFound: Bool = false
 
     /// Returns the next actor; nil when the node has left or the task is cancelled.
     public mutating func next() async -> Act? {
@@ -85,11 +99,16 @@ where Act.ActorSystem == GossipActorSystem {
 
     private mutating func handle(_ news: TupleNews) async {
       switch news {
-      case .present(let tuple): if let id = query.id(of: tuple) { present.append(id) }
-      case .upToDate: ready = await query.nearestFirst(exchange(&present, with: [])).reversed()
+      case .present(let tuple): present.append(tuple)
+      case .upToDate:
+        ready = await query.nearestFirst(present.compactMap(query.id)).reversed()
+        if ready.isEmpty { present.forEach(query.reportOtherType) }
+        present = []
       case .changed(let change):
         if let actor = query.id(of: change.tuple).flatMap(query.resolve) { ready = [actor] }
+        if ready.isEmpty, !hasFound { query.reportOtherType(change.tuple) }
       }
+      hasFound = hasFound || !ready.isEmpty
     }
   }
 }
@@ -109,17 +128,15 @@ where Act.ActorSystem == GossipActorSystem {
   public struct Iterator: AsyncIteratorProtocol {
     let query: ActorQuery<Act>
     var news: TupleWatch.Iterator?
-    /// The actors of the last listing; nil before the first.
-    var listed: Set<GossipActorID>?
+    var listing: Listing<Act> = Listing()
 
     /// Returns the next listing; nil when the node has left or the task is cancelled.
     public mutating func next() async -> [Act]? {
       if news == nil { news = await query.watch() }
-      while let news = await news?.next() {
-        if case .present = news { continue }
-        let actors = await query.system.lookUp(Act.self, as: query.name)
-        let ids = Set(actors.map(\.id))
-        if exchange(&listed, with: ids) != ids { return actors }
+      while let first = await news?.next() {
+        listing.apply(first, query)
+        while let queued = news?.takeQueued() { listing.apply(queued, query) }
+        if let actors = await listing.takeChanged(query) { return actors }
       }
       return nil
     }

@@ -112,21 +112,36 @@ extension GossipActorSystem {
     _ message: MessageReader, coder: ValueCoder, handler: ResultHandler
   ) async throws {
     var message = message
+    guard message.kind != .callByKey else {
+      let address: EntityAddress = try EntityAddress(kind: message.readText(), key: message.readText())
+      guard let host = entityKinds.host(of: address.kind) else { throw Refusal(.unknownActor) }
+      let actor: any DistributedActor = try await host.beginCall(to: address.key)
+      defer { host.endCall(to: address.key) }
+      return try await invoke(message, on: actor, coder: coder, handler: handler)
+    }
     let number = try message.read(UInt64.self)
     guard message.kind == .call else { return try await registry.waitForRelease(of: number) }
     guard let actor = registry.actor(number) else { throw Refusal(.unknownActor) }
-    let target = try message.readText()
-    var decoder = InvocationDecoder(coder: coder, types: try readTypes(from: &message), message: message)
-    try targets.check(target, types: decoder.types, on: actor)
-    try await executeDistributedTarget(
-      on: actor, target: RemoteCallTarget(target), invocationDecoder: &decoder, handler: handler)
+    try await invoke(message, on: actor, coder: coder, handler: handler)
   }
 
-  private func readTypes(from message: inout MessageReader) throws -> [any Any.Type] {
-    try (0..<message.read(UInt8.self)).map { _ in
-      let name = try message.readText()
-      guard let type = types.type(named: name) else { throw Refusal(.unknownType, String(name.prefix(256))) }
-      return type
+  /// Runs the function that the rest of a call names.
+  private func invoke(
+    _ message: MessageReader, on actor: any DistributedActor, coder: ValueCoder, handler: ResultHandler
+  ) async throws {
+    var message: MessageReader = message
+    let target: CheckedTarget = try targets.check(try message.readText(), on: actor)
+    let names: [String] = try (0..<message.read(UInt8.self)).map { _ in try message.readText() }
+    var decoder: InvocationDecoder = InvocationDecoder(
+      coder: coder, types: try target.genericArguments(named: names, on: actor, types), message: message)
+    let context: [String: String] = try message.context()
+    guard !context.isEmpty else {
+      return try await executeDistributedTarget(
+        on: actor, target: target.target, invocationDecoder: &decoder, handler: handler)
+    }
+    try await Self.$callContext.withValue(context) {
+      try await executeDistributedTarget(
+        on: actor, target: target.target, invocationDecoder: &decoder, handler: handler)
     }
   }
 }

@@ -43,8 +43,15 @@ extension GossipActorSystem {
 
     /// Returns the CALL, without its number.
     func message(to actor: GossipActorID, target: RemoteCallTarget) -> MessageWriter {
-      var message = MessageWriter(.call, capacity: 32 + target.identifier.utf8.count + values.bytes.count)
-      message.write(actor.number)
+      var message = MessageWriter(
+        actor.entity == nil ? .call : .callByKey,
+        capacity: 96 + target.identifier.utf8.count + values.bytes.count)
+      if let entity = actor.entity {
+        message.write(entity.kind)
+        message.write(entity.key)
+      } else {
+        message.write(actor.number)
+      }
       message.write(target.identifier)
       message.write(UInt8(typeNames.count))
       for name in typeNames { message.write(name) }

@@ -52,10 +52,23 @@ struct QualifiedName {
     }
   }
 
-  /// The protocol `App.Greeter`, if this is the name of its stub `App.$Greeter`, which `@Resolvable` declares.
-  var stubbedProtocol: (any Any.Type)? {
-    guard path.count == 2, path[1].hasPrefix("$") else { return nil }
-    let names = [path[0][...], path[1].dropFirst()]
+  /// The protocol `App.Greeter`, if this is its name or that of its stub `App.$Greeter`, which `@Resolvable` declares.
+  var protocolType: (any Any.Type)? {
+    guard path.count == 2 else { return nil }
+    let names = [path[0][...], path[1].drop { $0 == "$" }]
     return _typeByName(names.map { "\($0.utf8.count)\($0)" }.joined() + "_p")
+  }
+
+  /// Returns whether a function has generic parameters of its own, as `App.Cache.get<A where A1: Swift.Encodable>(A1)` has.
+  static func isGeneric(_ function: String) -> Bool {
+    guard var name = parts(of: function[...]).last else { return false }
+    if name.first == "(" { name = name.drop { $0 != ")" } }
+    let rest: Substring = name.drop { $0 != "<" && $0 != "(" }
+    return rest.first == "<" && rest.dropFirst().first != " "
+  }
+
+  /// Returns whether a protocol's function has an associated type in its signature, such as `A.App.Store.Item`.
+  static func hasAssociatedType(_ function: String) -> Bool {
+    (parts(of: function[...]).last ?? "").split { " (<[".contains($0) }.contains { $0.hasPrefix("A.") }
   }
 }

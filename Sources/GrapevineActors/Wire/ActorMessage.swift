@@ -1,12 +1,14 @@
 // The bytes of the messages between actor systems.
 //
-//   01 CALL      call(8)  actor(8)  target(text)  count(1)  count*[type(text)]  values
+//   01 CALL      call(8)  actor(8)  target(text)  count(1)  count*[type(text)]  values  [context]
 //   02 WATCH     call(8)  actor(8)
 //   03 CANCEL    call(8)
 //   04 RETURNED  call(8)  [value]
 //   05 THROWN    call(8)  description(text)  type(text)  [value]
 //   06 FAILED    call(8)  reason(1)  detail(text)
+//   07 BY-KEY    call(8)  kind(text)  key(text)  the rest of a CALL from its target
 //
+//   context fffffffe  count(4)  count*[key(text)  value(text)]
 //   text    length(4)  UTF-8
 //   value   length(4)  CBOR; the length ffffffff stands for the attachment
 //
@@ -18,7 +20,7 @@ import Grapevine
 /// The kinds of messages, by their first byte.
 enum ActorMessageKind: UInt8 {
   case call = 1
-  case watch, cancel, returned, thrown, failed
+  case watch, cancel, returned, thrown, failed, callByKey
 }
 
 /// A message as the node sends it.
@@ -41,6 +43,9 @@ struct MessageWriter {
   var attachment: [UInt8]?
 
   static let attachmentMark = UInt32.max
+  static let contextMark: UInt32 = .max - 1
+  /// The most bytes of a context. Chosen here: as W3C Baggage allows (§3.3.2).
+  static let contextLimit: Int = 8_192
 
   /// Creates a writer without a header. Chosen here: 128 bytes hold the values of most calls.
   init(capacity: Int = 128) { bytes.reserveCapacity(capacity) }
@@ -67,6 +72,20 @@ struct MessageWriter {
     var text = text
     write(UInt32(truncatingIfNeeded: text.utf8.count))
     text.withUTF8 { bytes.append(contentsOf: $0) }
+  }
+
+  /// Appends the context of a call, after its values. Earlier releases ignore it.
+  mutating func write(context: [String: String]) throws(RemoteCallError) {
+    guard !context.isEmpty else { return }
+    guard context.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= Self.contextLimit else {
+      throw RemoteCallError(.badArguments, "callContext has more than \(Self.contextLimit) bytes")
+    }
+    write(Self.contextMark)
+    write(UInt32(context.count))
+    for (key, value) in context {
+      write(key)
+      write(value)
+    }
   }
 
   mutating func overwrite<Value: FixedWidthInteger & BitwiseCopyable>(at offset: Int, with value: Value) {
@@ -127,6 +146,27 @@ struct MessageReader {
     guard count <= rest.count else { throw MalformedMessage() }
     defer { rest = rest[(rest.startIndex + count)...] }
     return rest[..<(rest.startIndex + count)]
+  }
+
+  /// The reason of FAILED; nil for other messages.
+  var failure: RemoteCallError.Reason? {
+    kind == .failed ? rest.first.flatMap(RemoteCallError.Reason.init) : nil
+  }
+
+  /// Skips the values of a call, and reads its context.
+  consuming func context() throws(MalformedMessage) -> [String: String] {
+    while !rest.isEmpty, case let length = try read(UInt32.self), length != MessageWriter.contextMark {
+      if length != MessageWriter.attachmentMark { _ = try read(count: Int(length)) }
+    }
+    guard !rest.isEmpty else { return [:] }
+    // Each pair has 8 bytes for its lengths, and one key may be empty.
+    guard rest.count <= 12 + 9 * MessageWriter.contextLimit else { throw MalformedMessage() }
+    var context: [String: String] = [:]
+    for _ in 0..<(try read(UInt32.self)) {
+      let key: String = try readText()
+      context[key] = try readText()
+    }
+    return context
   }
 
   mutating func readText() throws(MalformedMessage) -> String {

@@ -6,19 +6,14 @@ import Grapevine
 /// Writes and reads `Codable` values, which may contain distributed actors of one system.
 struct ValueCoder {
   let system: GossipActorSystem
-  private let context: CodingContext
+  private var context: CodingContext { system.node.coding }
 
   /// The longest text of an error, in characters. Chosen here.
   private static var textLimit: Int { 4_096 }
 
-  init(system: GossipActorSystem) {
-    self.system = system
-    context = CodingContext(key: .actorSystemKey, value: system)
-  }
-
   /// Appends a value. The first `[UInt8]` or `Data` that is longer than a datagram becomes the attachment.
   func write<Value: Encodable>(_ value: Value, to message: inout MessageWriter) throws(CodingFailure) {
-    if message.attachment == nil, let bytes = context.bytes(of: value),
+    if message.attachment == nil, let bytes = FoundationTypes.bytes(of: value),
       bytes.count > system.router.limits.alone
     {
       message.attachment = bytes
@@ -42,7 +37,9 @@ struct ValueCoder {
   private func value<Value>(_ type: Value.Type, attached bytes: [UInt8]?) throws -> Value {
     guard let bytes else { throw MalformedMessage() }
     if Value.self == [UInt8].self { return unsafeBitCast(bytes, to: Value.self) }
-    guard let data = bytes.withUnsafeBytes({ context.data(type, from: $0) }) else { throw MalformedMessage() }
+    guard let data = bytes.withUnsafeBytes({ FoundationTypes.data(type, from: $0) }) else {
+      throw MalformedMessage()
+    }
     return data
   }
 }
@@ -51,15 +48,18 @@ struct ValueCoder {
 extension ValueCoder {
   /// Returns THROWN for a function's error: its text, and its type and value if it can be encoded.
   func message(throwing error: any Error, call: UInt64) -> MessageWriter {
-    var plain = MessageWriter(.thrown, call: call)
-    plain.write(String("\(error)".prefix(Self.textLimit)))
-    var typed = plain
-    plain.write("")
-    guard let value = error as? any Encodable, let name = _mangledTypeName(type(of: error)) else {
-      return plain
+    var (value, name): (MessageWriter, String) = (MessageWriter(), _mangledTypeName(type(of: error)) ?? "")
+    if name.isEmpty || (try? (error as? any Encodable).map { try write($0, to: &value) }) == nil {
+      (value, name) = (MessageWriter(), "")
     }
-    typed.write(name)
-    return (try? write(value, to: &typed)) == nil ? plain : typed
+    // Printing a long value takes much longer than encoding it.
+    let isLong: Bool = value.bytes.count > 4 * Self.textLimit || value.attachment != nil
+    var message: MessageWriter = MessageWriter(.thrown, call: call)
+    message.write(isLong ? "a long \(type(of: error))" : String("\(error)".prefix(Self.textLimit)))
+    message.write(name)
+    message.bytes += value.bytes
+    message.attachment = value.attachment
+    return message
   }
 
   /// Returns the error of THROWN or FAILED.

@@ -31,6 +31,13 @@ extension Node {
   /// Stops sending a message to one member. It has no outcome, and may have arrived.
   package mutating func withdrawDirect(_ token: UInt64) { direct.withdraw(token) }
 
+  /// Returns whether a run has not confirmed all direct messages to it.
+  package func hasUnconfirmedDirect(to run: MemberID) -> Bool {
+    guard let place = direct.conversations.find(run.value) else { return false }
+    return direct.conversations[place].waiting > 0
+      || direct.long.uploads.contains { $0.conversation == place }
+  }
+
   /// Returns the member whose latest known run is `run`, living or not. It searches all members.
   package func stableID(ofRun run: MemberID) -> StableID? {
     membership.table.place(ofAnyRun: run.value)

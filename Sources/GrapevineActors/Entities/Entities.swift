@@ -1,0 +1,129 @@
+// Actors that are addressed by key, and start on the member that owns it.
+
+public import Distributed
+public import Grapevine
+
+/// The entities of one kind. Their references never become stale: each call finds the key's owner, and starts the actor there.
+public struct Entities<Act: DistributedActor>: Sendable where Act.ActorSystem == GossipActorSystem {
+  fileprivate let system: GossipActorSystem
+  fileprivate let kind: String
+  /// The members that host these entities, and the owner of each key.
+  public let role: GossipRole
+
+  /// Returns a reference to the entity of a key, of up to 1,024 bytes of UTF-8.
+  public subscript(key: String) -> Act {
+    get throws { try Act.resolve(id: GossipActorID(EntityAddress(kind: kind, key: key)), using: system) }
+  }
+}
+
+/// An entity that has work to do before it ends, such as saving its state.
+public protocol StoppingEntity: DistributedActor where ActorSystem == GossipActorSystem {
+  /// Called after its last call has returned. The next instance waits for it, up to `RoleRules.handoverTimeout`.
+  func entityWillStop() async
+}
+
+extension GossipActorSystem {
+  /// Makes this member a host of entities, and returns them. Waits until the node is ready.
+  ///
+  /// ```swift
+  /// import GrapevineActors
+  ///
+  /// distributed actor Room {
+  ///   typealias ActorSystem = GossipActorSystem
+  ///   distributed func post(_ text: String) { print(text) }
+  /// }
+  ///
+  /// let system = try await GossipActorSystem(node)
+  /// let rooms = try await system.entities(Room.self) { key, term in Room(actorSystem: system) }
+  /// try await rooms["lobby"].post("hello")
+  /// ```
+  ///
+  /// - Parameters:
+  ///   - type: The actor.
+  ///   - name: The name of the kind, by default that of the type. The hosts offer the role `entities/NAME`.
+  ///   - idleAfter: An entity ends when it has had no call for this time, at most a quarter later; nil for never.
+  ///   - rules: The least number of hosts, and the timeout of a handover.
+  ///   - make: Creates the actor of a key, with a term for fencing. Its error goes to the calls that wait for it.
+  /// - Throws: `ConfigurationError` when this system hosts the kind already; the errors of `GossipRole.offer()`.
+  public func entities<Act: DistributedActor>(
+    _ type: Act.Type, as name: String? = nil, idleAfter: Duration? = nil, rules: RoleRules = RoleRules(),
+    make: @escaping @Sendable (_ key: String, _ term: OwnerTerm) async throws -> Act
+  ) async throws -> Entities<Act> where Act.ActorSystem == GossipActorSystem {
+    guard idleAfter ?? .seconds(1) > .zero else {
+      throw ConfigurationError(description: "idleAfter must be greater than 0")
+    }
+    let entities: Entities<Act> = try await entities(type, as: name)
+    let host: EntityHost = EntityHost(entities.role, of: self, make: make)
+    try entityKinds.add(host, as: entities.kind)
+    do { _ = try await entities.role.offer(rules) } catch {
+      entityKinds.removeHost(of: entities.kind)
+      throw error
+    }
+    if let idleAfter { host.stopEntities(idleFor: idleAfter) }
+    return entities
+  }
+
+  /// Returns the entities that other members host.
+  ///
+  /// - Throws: `ConfigurationError` when the name has more than 191 bytes.
+  public func entities<Act: DistributedActor>(_ type: Act.Type, as name: String? = nil) async throws
+    -> Entities<Act>
+  where Act.ActorSystem == GossipActorSystem {
+    let kind: String = name ?? "\(type)"
+    return Entities(system: self, kind: kind, role: try await role(ofKind: kind))
+  }
+
+  /// Ends a local entity once its running calls have returned. The next call starts it with a new term.
+  ///
+  /// An entity calls it when its store has refused its term.
+  public func stopEntity<Act: DistributedActor>(_ actor: Act) where Act.ActorSystem == GossipActorSystem {
+    for host in entityKinds.hosts { host.stop(actor.id) }
+  }
+}
+
+// Calling.
+extension GossipActorSystem {
+  /// The longest key, in bytes. Chosen here.
+  static var keyLimit: Int { 1_024 }
+  /// The first and the longest pause before a call looks for the owner again. Chosen here.
+  private static var pauses: (first: Duration, longest: Duration) { (.milliseconds(2), .milliseconds(50)) }
+
+  private nonisolated(nonsending) func role(ofKind kind: String) async throws(ConfigurationError)
+    -> GossipRole
+  {
+    if let role = entityKinds.role(of: kind) { return role }
+    let role: GossipRole = try await node.role("entities/\(kind)")
+    entityKinds.add(role, as: kind)
+    return role
+  }
+
+  /// Sends a call to the owner of a key. It repeats the call as long as that has certainly not run.
+  nonisolated(nonsending) func exchange(
+    _ message: MessageWriter, with entity: EntityAddress, timeout: Duration
+  ) async throws
+    -> MessageReader
+  {
+    guard entity.key.utf8.count <= Self.keyLimit, let role = try? await role(ofKind: entity.kind) else {
+      throw RemoteCallError(.badArguments, "a key has at most \(Self.keyLimit) bytes, and a kind 191")
+    }
+    let deadline: Instant = MonotonicClock.now() + timeout.asNanoseconds
+    var (left, pause): (Duration, Duration) = (timeout, Self.pauses.first)
+    while left > .zero {
+      do {
+        if let owner = role.owner(of: entity.key) {
+          return try await exchange(message, with: owner.run, timeout: left)
+        }
+      } catch let error as RemoteCallError
+        where !error.mayHaveRun && [.unknownActor, .memberGone].contains(error.reason)
+      {}
+      guard !role.hasEnded else { throw RemoteCallError(.notConnected) }
+      try await Task.sleep(for: pause)
+      (left, pause) = (
+        .nanoseconds(Int64(clamping: deadline.since(MonotonicClock.now()))),
+        min(pause * 2, Self.pauses.longest)
+      )
+    }
+    throw RemoteCallError(
+      .timedOut, "no member has taken the key; \(role.placement.members.count) host \(entity.kind)")
+  }
+}
