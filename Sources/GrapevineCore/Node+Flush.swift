@@ -12,7 +12,7 @@ extension Node {
     guard !flushLinks(from: first, now: now, into: &effects) else { return true }
     membership.didFlush(links.up, now: now)
     guard direct.hasFrames(now: now) else { return false }
-    return direct.flush(ownID: membership.ownID, now: now, counters: &counters, into: &effects)
+    return direct.flush(ownID: membership.own.id, now: now, counters: &counters, into: &effects)
   }
 
   /// Each link has its turn to be first: those from `first` on, then those below it.

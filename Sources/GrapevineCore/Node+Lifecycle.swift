@@ -147,7 +147,7 @@ extension Node {
     phaseDeadline = .never
     if broadcasts.past.joinedAt == .never { broadcasts.past.joinedAt = now }
     if broadcasts.hasHadNeighbours, now >= newcomerUntil { broadcasts.past.isReturning = true }
-    if membership.isEnabled, !membership.isNewcomer { tuples.found(now: now) }
+    if membership.isEnabled, !membership.sync.isNewcomer { tuples.found(now: now) }
     if links.up.isEmpty { tuples.becomeReady(now: now) }
     newcomerUntil = now + Self.newcomerPeriod
     order.history.begin(until: newcomerUntil)

@@ -146,7 +146,7 @@ extension Node {
     } catch {
       counters.droppedInvalid &+= 1
     }
-    if let answer = membership.takeAnswer() { measured(answer.roundTrip, toRun: answer.run, now: now) }
+    if let answer = membership.prober.takeAnswer() { measured(answer.roundTrip, toRun: answer.run, now: now) }
   }
 
   private mutating func receiveOpenFrame(

@@ -27,6 +27,16 @@ struct RuleTests {
     #expect(functionLength(core(body(functionLinesMax - 1))).map(\.line) == [2])
   }
 
+  @Test("a type with too many stored fields is found; computed, static and nested ones do not count")
+  func manyFields() {
+    let others =
+      "  var computed: Int { 1 }\n  static let shared = 1\n  func f() {\n    let local = 1\n  }\n}\n"
+    let type = { (count: Int) in "struct Big {\n" + self.repeated("  private(set) var a = 1", count) + others
+    }
+    #expect(storedFields(core(type(storedFieldsMax))).isEmpty)
+    #expect(storedFields(core(type(storedFieldsMax + 1))).map(\.line) == [1])
+  }
+
   @Test("calls of initialisers and requirements of protocols are not functions with bodies")
   func notFunctions() {
     let code = """

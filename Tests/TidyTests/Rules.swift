@@ -47,7 +47,7 @@ struct File: Sendable {
 let houses: Set<String> = ["Sources", "Dialects", "Laboratory"]
 
 /// Folders in these that are no modules.
-private let toolFolders: Set<String> = ["Benchmarks", "Embedded", "Fuzz"]
+private let toolFolders: Set<String> = ["Benchmarks", "Embedded", "Fuzz", "Platforms"]
 
 /// A rule that is checked on every Swift file.
 struct SwiftRule: Sendable, CustomStringConvertible {
@@ -58,6 +58,7 @@ struct SwiftRule: Sendable, CustomStringConvertible {
 let swiftRules = [
   SwiftRule(description: "files are short", check: fileLength),
   SwiftRule(description: "functions are short", check: functionLength),
+  SwiftRule(description: "types of the core have few fields", check: storedFields),
   SwiftRule(description: "files say what they are", check: headerComment),
   SwiftRule(description: "the core is pure", check: pureCore),
   SwiftRule(description: "the sources do without Foundation", check: noFoundation),

@@ -270,7 +270,7 @@ extension Node {
     }
     // Chosen here: 20,000 answers in a second are less than a member can handle.
     let spread = min(asking.milliseconds / 4, UInt64(expected) / 20, Self.longestSpread)
-    try broadcastSystem(now: asking.now) { [id = membership.ownID] writer in
+    try broadcastSystem(now: asking.now) { [id = membership.own.id] writer in
       writer.write(kind)
       writer.writeVariable(asking.call)
       writer.write(id)
@@ -350,7 +350,7 @@ extension Node {
       return
     }
     if !key.isEmpty {
-      let isMeant = membership.tags.withUnsafeBytes { MemberData.has($0, key: key, value: value) }
+      let isMeant = membership.own.tags.withUnsafeBytes { MemberData.has($0, key: key, value: value) }
       guard isMeant else { return }
     }
     let question = Question(
@@ -385,7 +385,7 @@ extension Node {
   private mutating func sendLetter(now: Instant) -> Bool {
     withUnsafeTemporaryAllocation(byteCount: configuration.payloadLimit, alignment: 8) { bytes in
       var writer = Writer(bytes)
-      guard direct.writeLetter(ownID: membership.ownID, to: &writer, now: now) else { return false }
+      guard direct.writeLetter(ownID: membership.own.id, to: &writer, now: now) else { return false }
       counters.directLetters &+= 1
       return (try? broadcast(system: writer.written(from: 0), now: now)) != nil
     }

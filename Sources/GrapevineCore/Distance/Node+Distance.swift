@@ -4,7 +4,7 @@ extension Node {
   /// Returns the estimated round trip to a member, and its relative error; nil while this node or the member
   /// has no coordinate. Nothing is sent.
   public func roundTrip(to member: StableID) -> (estimate: Nanoseconds, error: Double)? {
-    roundTrip(from: StableID(membership.ownID), to: member)
+    roundTrip(from: StableID(membership.own.id), to: member)
   }
 
   /// Returns the estimated round trip between two members; nil while one of them has no coordinate.

@@ -116,7 +116,7 @@ extension Node {
       if limits.budget.hasRoom(depth: SendingLimits.slack / 2, now: now) { frames += 1 }
     }
     let isMore = direct.flush(
-      frames: frames, ownID: membership.ownID, now: now, counters: &counters, into: &effects)
+      frames: frames, ownID: membership.own.id, now: now, counters: &counters, into: &effects)
     limits.holdsDirect = direct.sendsAt <= now
     _ = limits.settle(counters, now: now)
     return isMore

@@ -96,8 +96,8 @@ struct CallTable: ~Copyable {
 }
 
 /// A small buffer of members to pass to the overlay.
-struct Introductions {
-  private var records = InlineArray<8, PeerRecord>(repeating: PeerRecord(id: 0, endpoint: .zero))
+struct Introductions: ~Copyable {
+  private let records: FixedTable<PeerRecord> = FixedTable(count: 8)
   private var count = 0
 
   init() {}

@@ -298,7 +298,7 @@ struct MemberTable: ~Copyable {
 
 /// A small set of member indexes.
 struct PlaceSet {
-  private var places = InlineArray<9, UInt32>(repeating: .max)
+  private var places: SIMD16<UInt32> = SIMD16(repeating: .max)
   private var count = 0
 
   init() {}

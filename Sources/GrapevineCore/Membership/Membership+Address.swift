@@ -54,7 +54,7 @@ extension Membership {
   /// Schedules a request for the address at which a neighbour sees this node, unless one was configured.
   mutating func wonder(_ slot: Int, now: Instant) {
     addresses.seen[slot] = .zero
-    guard advertised == nil else { return }
+    guard own.advertised == nil else { return }
     addresses.silent.insert(slot)
     // A newcomer claims its name at once, and the reply includes the address.
     (addresses.askAt, addresses.attempts) = (now + Self.firstQuestion, Retry())
@@ -84,7 +84,7 @@ extension Membership {
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
   ) {
-    let id = ownID
+    let id = own.id
     links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.claim)
       writer.write(id)
@@ -109,7 +109,9 @@ extension Membership {
 
   /// Announces another address when the announced one is no longer the best.
   mutating func settleAddress(now: Instant) {
-    guard advertised == nil, isAnnounced, !hasLeft, let address, let best = bestAddress(than: address) else {
+    guard own.advertised == nil, isAnnounced, !hasLeft, let address = own.address,
+      let best = bestAddress(than: address)
+    else {
       return
     }
     moveOwn(to: best, now: now)
@@ -139,7 +141,7 @@ extension Membership {
   func fromHere(_ news: AliveNews, told slot: Int?) -> AliveNews {
     guard news.endpoint.isLoopback, let teller = slot.map({ table.ways.endpoint($0) }), teller.isUsable,
       !teller.isLoopback,
-      address.map({ $0.high == teller.high && $0.low == teller.low }) != true
+      own.address.map({ $0.high == teller.high && $0.low == teller.low }) != true
     else { return news }
     var news = news
     news.endpoint = news.endpoint.moved(toHostOf: teller)
@@ -148,14 +150,14 @@ extension Membership {
 
   /// Sets the address that the driver provides, and announces it.
   mutating func advertise(_ endpoint: Endpoint, now: Instant) {
-    (advertised, address) = (endpoint, endpoint)
+    own.advertise(endpoint)
     if isAnnounced, !hasLeft { moveOwn(to: endpoint, now: now) }
   }
 
   /// Updates this node's address, and announces it.
   private mutating func moveOwn(to endpoint: Endpoint, now: Instant) {
     let former = table[MemberTable.own]
-    address = endpoint
+    own.address = endpoint
     guard rules.name.isEmpty else {
       table.note(MemberTable.own) { $0.endpoint = endpoint }
       return raise(above: former.incarnation, now: now)

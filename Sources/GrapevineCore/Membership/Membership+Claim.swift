@@ -49,13 +49,13 @@ extension Membership {
     guard isOpen else { return }
     table.ways.open(slot, run: peer, endpoint: endpoint, now: now)
     wonder(slot, now: now)
-    doubt.silence = listeningTime
+    doubt.silence = prober.listeningTime(links: linkCount)
     // Those that knew of a new member may have left before they forwarded the update. And a member of another
     // cluster that merges with this one knows nothing of it.
     let isUnknownThere = newPause(now: now) < Self.syncDelay || table.place(ofRun: peer) == nil
-    let isNew = isAnnounced && !isAwaitingSignature && isUnknownThere
+    let isNew = isAnnounced && !signing.isPending && isUnknownThere
     linkNews.open(slot, introduces: isNew, now: now)
-    allowance.clear(slot: slot)
+    signing.allowance.clear(slot: slot)
     if !isAnnounced, claim.phase != .checking {
       claim.phase = .asking
       claim.deadline = now
@@ -68,10 +68,10 @@ extension Membership {
   mutating func linkDown(_ slot: Int, isSilent: Bool, now: Instant, up: SlotSet) {
     guard isEnabled else { return }
     let run = table.ways.close(slot)
-    doubt.silence = listeningTime
-    if let place = table.place(ofRun: run) { order.hasten(place) }
-    if isSilent { silentRun = run }
-    stir(now: now)
+    doubt.silence = prober.listeningTime(links: linkCount)
+    if let place = table.place(ofRun: run) { prober.order.hasten(place) }
+    if isSilent { prober.didFallSilent(run: run) }
+    prober.stir(now: now)
     forgetAddress(slot)
     settleAddress(now: now)
     if sync.deadline != .never, sync.slot == slot { sync.stop() }
@@ -111,7 +111,7 @@ extension Membership {
   ) {
     for slot in links.up {
       request(
-        number: claim.number, id: ownID, to: links[slot].endpoint, run: links[slot].peer,
+        number: claim.number, id: own.id, to: links[slot].endpoint, run: links[slot].peer,
         withNews: false, counters: &counters, into: &effects)
     }
   }
@@ -161,17 +161,18 @@ extension Membership {
       counters.droppedUnproven &+= 1
       return
     }
-    let seen = address ?? answer.observed
-    guard answer.id == ownID || ownID == 0 && answer.id == StableID(address: seen).value else {
+    let seen = own.address ?? answer.observed
+    guard answer.id == own.id || own.id == 0 && answer.id == StableID(address: seen).value else {
       counters.droppedUnproven &+= 1
       return
     }
-    address = seen
+    own.address = seen
     addresses.seen[slot] = answer.observed
     addresses.silent.remove(slot)
-    let own = table[MemberTable.own].incarnation
-    let isLater = own == 0 || answer.status != nil && table[MemberTable.own].isOlder(than: answer.incarnation)
-    claim.incarnation = isLater ? answer.incarnation : own
+    let present = table[MemberTable.own].incarnation
+    let isLater =
+      present == 0 || answer.status != nil && table[MemberTable.own].isOlder(than: answer.incarnation)
+    claim.incarnation = isLater ? answer.incarnation : present
     let mayReturn: Bool = answer.status != nil && answer.status != .left && answer.endpoint != seen
     if mayReturn { claim.incarnation &+= Self.successorLead }
     // Nobody else can have a name that is an address.
@@ -195,8 +196,8 @@ extension Membership {
   /// - Returns: Whether it acknowledged the claim's probe.
   mutating func onClaimAnswer(_ number: UInt32, from sender: Sender) -> Bool {
     guard claim.phase == .checking, number == claim.number else { return false }
-    guard sender.run == claim.holderRun && sender.id == ownID || isLinked(sender) else { return false }
-    conflict = claim.holder
+    guard sender.run == claim.holderRun && sender.id == own.id || isLinked(sender) else { return false }
+    leads.conflict = claim.holder
     claim = Claim()
     return true
   }

@@ -77,7 +77,7 @@ extension Membership {
   fileprivate mutating func hide(_ place: Int, into effects: inout Effects) {
     let hadFailed = table[place].hasFailed && !table[place].isForgotten
     table.update(place) { $0.isForgotten = true }
-    unhint(place)
+    reconnects.unhint(place, in: table)
     if hadFailed { report(.left, place, into: &effects) }
   }
 }

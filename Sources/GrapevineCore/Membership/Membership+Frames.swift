@@ -5,7 +5,7 @@ extension Membership {
   func beginFrame(_ effects: inout Effects) -> Writer {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.member, in: &writer)
-    writer.write(ownID)
+    writer.write(own.id)
     writer.write(run)
     return writer
   }
@@ -125,7 +125,7 @@ extension Membership {
     defer {
       // The member had failed, and has just announced that it is alive.
       if let place = returning, table[place].isAlive {
-        introductions.add(PeerRecord(id: table[place].run, endpoint: table[place].endpoint))
+        leads.introductions.add(PeerRecord(id: table[place].run, endpoint: table[place].endpoint))
       }
     }
     while cursor.remaining > 0 {
@@ -137,7 +137,7 @@ extension Membership {
         send(
           MessageKind.pingAnswer, number: number, to: source, run: sender.run, withNews: sender.isKnown,
           isAccused: sender.accusesUs && (sender.isKnown || isBrief), counters: &counters, into: &effects)
-        if sender.accusesUs, sender.isKnown { promise(sender) }
+        if sender.accusesUs, sender.isKnown { signing.promise(sender) }
       case MessageKind.pingRequest:
         let number = try cursor.read(UInt32.self)
         let id = try cursor.read(UInt64.self)
@@ -148,7 +148,9 @@ extension Membership {
         onAnswer(number, from: sender, now: now, counters: &counters, into: &effects)
       case MessageKind.nack:
         let number = try cursor.read(UInt32.self)
-        if probe.isActive, probe.number == number { probe.nacks = min(probe.nacks + 1, probe.nacksExpected) }
+        if prober.probe.isActive, prober.probe.number == number {
+          prober.probe.nacks = min(prober.probe.nacks + 1, prober.probe.nacksExpected)
+        }
       default:
         // A failed member may be receiving nothing, and consider all others failed.
         let isLost = returning.map { table[$0].hasFailed } ?? false
@@ -163,7 +165,7 @@ extension Membership {
   /// Whether a reply with this node's ALIVE is at most three times as long as the shortest frame that accuses
   /// and probes it, of 36 bytes. This limits amplification for unknown senders. Without name and tags the
   /// reply has 62 bytes. A signature exceeds the limit.
-  private var isBrief: Bool { !rules.signs && rules.name.utf8.count + tags.count <= 46 }
+  private var isBrief: Bool { !rules.signs && rules.name.utf8.count + own.tags.count <= 46 }
 
   /// Whether a frame's sender is the peer of a link. It may not be a member yet.
   func isLinked(_ sender: Sender) -> Bool { table.ways.way(to: sender.run)?.endpoint == sender.endpoint }

@@ -6,7 +6,7 @@ extension Membership {
   mutating func didHear(_ slot: Int, now: Instant) {
     doubt.didHear(now: now)
     if isEnabled { table.ways.didHear(slot, now: now) }
-    isReadingContents = false
+    sync.isReadingContents = false
   }
 
   /// Handles a membership message received on a link.
@@ -23,12 +23,12 @@ extension Membership {
     case MessageKind.compare:
       try onCompare(&cursor, from: slot, &links, now: now, counters: &counters, into: &effects)
     case MessageKind.contents:
-      isReadingContents = true
+      sync.isReadingContents = true
     case MessageKind.compared:
       try onCompared(&cursor, from: slot, now: now, counters: &counters)
     default:
       _ = try onNews(
-        kind, from: slot, isContents: isReadingContents, &cursor, now: now, counters: &counters,
+        kind, from: slot, isContents: sync.isReadingContents, &cursor, now: now, counters: &counters,
         into: &effects)
     }
   }

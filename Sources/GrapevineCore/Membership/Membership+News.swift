@@ -47,6 +47,11 @@ extension Membership {
     guard isOpen, isAnnounced, let place = table.find(verdict.id) else { return false }
     let entry = table[place]
     if place == MemberTable.own {
+      if verdict.status == .failed, !hasLeft, !sync.isNewcomer,
+        doubt.learnOfFailure(of: verdict.incarnation, present: entry.incarnation)
+      {
+        effects.add(Notice(.declaredFailed))
+      }
       guard !rules.signs else { return onClaim(ofOwn: verdict.incarnation, now: now, counters: &counters) }
       guard !hasLeft else { return false }
       if !entry.isOlder(than: verdict.incarnation), entry.incarnation != verdict.incarnation { return true }
@@ -68,7 +73,7 @@ extension Membership {
     }
     if isContents, entry.isAlive || sender != nil && entry.isSuspect {
       // Do not trust the verdict, but probe the member next.
-      order.hasten(place)
+      prober.order.hasten(place)
       return false
     }
     on(verdict, at: place, from: slot, now: now, into: &effects)
@@ -80,8 +85,7 @@ extension Membership {
     _ kind: Notice.Kind, from slot: Int?, sender: Sender?, into effects: inout Effects
   ) {
     let neighbour = slot.flatMap { table.ways.way(to: table.ways.run($0)) }
-    guard !hasToldIdentity, let endpoint = neighbour?.endpoint ?? sender?.endpoint else { return }
-    hasToldIdentity = true
+    guard let endpoint = neighbour?.endpoint ?? sender?.endpoint, signing.didSeeMismatch() else { return }
     effects.add(Notice(kind, endpoint: endpoint))
   }
 
@@ -141,7 +145,7 @@ extension Membership {
       return true
     }
     counters.newsIncredible &+= 1
-    seek(place, now: now)
+    reconnects.hint(place, in: table, now: now)
     return false
   }
 
@@ -168,7 +172,7 @@ extension Membership {
   ) -> Bool {
     guard alive.endpoint.isUsable else { return false }
     let id = alive.id
-    guard id != ownID else {
+    guard id != own.id else {
       onOwn(alive, now: now, counters: &counters, into: &effects)
       return false
     }
@@ -204,12 +208,12 @@ extension Membership {
       $0.isRecalled = false
       $0.isForgotten = false
     }
-    unhint(place)
+    reconnects.unhint(place, in: table)
     table.setData(place, name: alive.name, tags: alive.tags)
     enterOrder(place)
     // A neighbour on this machine may know by now at which address others reach it.
-    if address?.isLoopback == true { settleAddress(now: now) }
-    if !(isContents && isNewcomer) { push(place, from: slot, now: now) }
+    if own.address?.isLoopback == true { settleAddress(now: now) }
+    if !(isContents && sync.isNewcomer) { push(place, from: slot, now: now) }
     if let change { report(change, place, into: &effects) }
     return true
   }
@@ -232,15 +236,11 @@ extension Membership {
     }
   }
 
-  /// The minimum time between two challenges. Chosen here: forged updates direct little traffic at a third party.
-  private static var challengePause: Nanoseconds { 50_000_000 }
-
   /// Sends a new run of a failed or left member its last known incarnation, so that it announces a higher one.
   private mutating func challenge(
     _ alive: AliveNews, _ place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard now >= challengeAt, effects.datagrams.hasRoom else { return }
-    challengeAt = now + Self.challengePause
+    guard effects.datagrams.hasRoom, reconnects.takeChallenge(now: now) else { return }
     var writer = beginFrame(&effects)
     _ = writeNews(place, to: &writer, counters: &counters)
     finishFrame(
@@ -265,12 +265,12 @@ extension Membership {
     }
     if let forgotten {
       counters.membersForgotten &+= 1
-      if forgotten.isHinted { hintCount -= 1 }
+      reconnects.didReplace(forgotten)
       news.remove(place)
     }
     table.setData(place, name: alive.name, tags: alive.tags)
     enterOrder(place)
-    if !(isContents && isNewcomer) { push(place, from: slot, now: now) }
+    if !(isContents && sync.isNewcomer) { push(place, from: slot, now: now) }
     report(.joined, place, into: &effects)
     return true
   }
@@ -278,7 +278,7 @@ extension Membership {
   mutating func enterOrder(_ place: Int) {
     guard !table[place].isOrdered else { return }
     table.note(place) { $0.isOrdered = true }
-    order.add(place, using: &generator)
+    prober.order.add(place, using: &generator)
   }
 
   /// Handles an ALIVE with this node's id, and refutes it if it conflicts with this node's state.
@@ -298,7 +298,9 @@ extension Membership {
     if alive.endpoint != own.endpoint {
       counters.nameConflicts &+= 1
       if isLater || alive.run > run {
-        if now >= rivalAt { askRival(alive, now: now, counters: &counters, into: &effects) }
+        if refutations.takeRivalProbe(now: now) {
+          askRival(alive, now: now, counters: &counters, into: &effects)
+        }
         return
       }
     }
@@ -310,7 +312,6 @@ extension Membership {
   private mutating func askRival(
     _ alive: AliveNews, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    rivalAt = now + Self.refutationPause
     var call = Call()
     call.reason = .rival
     call.number = nextNumber()
@@ -330,26 +331,14 @@ extension Membership {
     refute(above: call.requesterNumber, now: now, counters: &counters)
   }
 
-  /// The minimum time between two refutations, so that one refutes many false accusations. Chosen here.
-  private static var refutationPause: Nanoseconds { 100_000_000 }
-
-  /// Announces that this node is alive, with a higher incarnation. Defers that during `refutationPause`.
+  /// Announces that this node is alive, with a higher incarnation. Defers that shortly after another refutation.
   mutating func refute(above incarnation: UInt32, now: Instant, counters: inout Counters) {
-    guard !ablations.contains(.refutation) else { return }
-    let waiting = refutedBy ?? incarnation
-    let highest = Int32(bitPattern: waiting &- incarnation) > 0 ? waiting : incarnation
-    guard now >= refuteAt else {
-      refutedBy = highest
+    guard !ablations.contains(.refutation), let highest = refutations.accuse(incarnation, now: now) else {
       return
     }
-    refutedBy = nil
-    refuteAt = now + Self.refutationPause
     counters.refutations &+= 1
     // Lifeguard: having to refute an accusation suggests that this node's own health is poor.
-    if now >= blameAt {
-      blameAt = now + period
-      doubt.change(by: 1)
-    }
+    if refutations.takeBlame(period: period, now: now) { doubt.change(by: 1) }
     raise(above: highest, now: now)
   }
 }

@@ -13,33 +13,31 @@ extension Membership {
   private static var fullRate: Nanoseconds { 600_000_000_000 }
   private static var leastShare: Double { 1.0 / 60 }
 
-  /// How many members that seem alive again are probed at once, and the interval between batches.
-  /// Chosen here: 80 a second.
+  /// How many members that seem alive again are probed at once. Chosen here: 80 a second.
   private static var hintsAtOnce: Int { 4 }
-  private static var hintPause: Nanoseconds { 50_000_000 }
 
   /// Forgets members that departed long ago, and tries a failed member and an unlisted contact.
   mutating func reconnect(
     _ links: borrowing Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    reconnectAt = now + jittered(rules.reconnectInterval.asNanoseconds)
+    reconnects.at = now + jittered(rules.reconnectInterval.asNanoseconds)
     forget(now: now)
-    strangeContact = strangeContact(of: links)
+    leads.strangeContact = strangeContact(of: links)
     if let place = lostMember(now: now) { again(place, now: now, counters: &counters, into: &effects) }
   }
 
   /// Removes members that have been gone for too long.
   private mutating func forget(now: Instant) {
-    guard table.goneCount > 0, now >= forgetAt else { return }
+    guard table.goneCount > 0, now >= reconnects.forgetAt else { return }
     let memory = rules.memory.asNanoseconds
-    forgetAt = now + memory
+    reconnects.forgetAt = now + memory
     for place in 1..<table.placesUsed where table[place].isGone {
       guard now.since(table[place].since) > memory else {
-        forgetAt = min(forgetAt, table[place].since + memory)
+        reconnects.forgetAt = min(reconnects.forgetAt, table[place].since + memory)
         continue
       }
       news.remove(place)
-      unhint(place)
+      reconnects.unhint(place, in: table)
       table.remove(place)
     }
   }
@@ -94,35 +92,17 @@ extension Membership {
     return max(Self.leastShare, Double(Self.fullRate) / Double(gone))
   }
 
-  /// Schedules a probe of a member after a doubtful report about it, as for a failed member.
-  mutating func seek(_ place: Int, now: Instant) {
-    guard place != MemberTable.own, !table[place].isHinted, !table[place].isFree else { return }
-    table.note(place) { $0.isHinted = true }
-    hintCount += 1
-    if hintAt == .never { hintAt = now }
-  }
-
   /// Schedules a probe of a failed member that seems to be alive.
   mutating func hint(_ place: Int, now: Instant) {
     guard table[place].hasFailed else { return }
-    seek(place, now: now)
-  }
-
-  mutating func unhint(_ place: Int) {
-    guard table[place].isHinted else { return }
-    table.note(place) { $0.isHinted = false }
-    hintCount -= 1
+    reconnects.hint(place, in: table, now: now)
   }
 
   mutating func followHints(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    hintAt = now + Self.hintPause
+    reconnects.beginBatch(now: now)
     var asked = 0
-    for _ in 0..<table.placesUsed where asked < Self.hintsAtOnce && hintCount > 0 {
-      hintPlace = hintPlace + 1 < table.placesUsed ? hintPlace + 1 : 1
-      guard hintPlace < table.placesUsed, table[hintPlace].isHinted else { continue }
-      let place = hintPlace
-      unhint(place)
-      guard !table[place].isFree else { continue }
+    for _ in 0..<table.placesUsed where asked < Self.hintsAtOnce && reconnects.hasHints {
+      guard let place = reconnects.step(in: table), !table[place].isFree else { continue }
       asked += 1
       again(place, now: now, counters: &counters, into: &effects)
     }

@@ -14,7 +14,7 @@ extension Membership {
     into effects: inout Effects
   ) {
     let entry = table[place]
-    let isOurs = accuser == ownID
+    let isOurs = accuser == own.id
     if entry.isSuspect, entry.incarnation == incarnation {
       confirm(place, by: accuser, from: slot, now: now)
       if isOurs {
@@ -44,13 +44,13 @@ extension Membership {
     suspects.due = min(suspects.due, deadline(of: place))
     suspects.isAnyOurs = suspects.isAnyOurs || isOurs
     push(place, from: slot, now: now)
-    if !isPlain, let way = table.ways.slot(of: entry.run) { doubted.insert(way) }
+    if !isPlain, let way = table.ways.slot(of: entry.run) { leads.doubted.insert(way) }
     if entry.isAlive { report(.suspected, place, into: &effects) }
     // A few members probe the suspect themselves, to reach the required confirmations. In a signed cluster
     // all do, since accusations can be forged.
     if !isOurs, rules.signs || !isPlain && generator.chance(Self.witnesses / Double(others + 1)) {
-      order.hasten(place)
-      stir(now: now)
+      prober.order.hasten(place)
+      prober.stir(now: now)
     }
   }
 
@@ -102,7 +102,7 @@ extension Membership {
 
   /// Probes this node's own suspects again.
   mutating func probeSuspects(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    againAt = now + period
+    suspects.againAt = now + period
     var asked = 0
     for position in 0..<suspects.count where asked < Self.askedAgain {
       let place = suspects[position]
@@ -121,7 +121,7 @@ extension Membership {
       let deadline = deadline(of: place)
       if deadline <= now {
         counters.failuresDeclared &+= 1
-        fail(place, by: ownID, from: nil, now: now, into: &effects)
+        fail(place, by: own.id, from: nil, now: now, into: &effects)
       } else {
         next = min(next, deadline)
         isAnyOurs = isAnyOurs || table[place].isAccusedHere
@@ -161,7 +161,7 @@ extension Membership {
     guard !ablations.contains(.selfDoubt) else { return }
     for place in 1..<max(1, table.placesUsed) where table[place].isLiving {
       counters.failuresDeclared &+= 1
-      fail(place, by: ownID, from: nil, now: now, into: &effects)
+      fail(place, by: own.id, from: nil, now: now, into: &effects)
     }
   }
 

@@ -18,8 +18,20 @@ struct SyncState {
   var bits: UInt8 = 0
   /// The first part that was not compared.
   var next: UInt32 = 0
+  /// The interval between comparisons.
+  var pace: Pace
+  /// Whether this node is a newcomer, which does not forward the table that it receives.
+  var isNewcomer: Bool = true
+  /// Whether the rest of the current datagram holds table contents.
+  var isReadingContents: Bool = false
 
-  init() {}
+  init(interval: Nanoseconds) { pace = Pace(usual: interval) }
+
+  /// Cancels the pending comparison and the next one.
+  mutating func shut() {
+    stop()
+    (at, since, slot) = (.never, Instant(), 0)
+  }
 
   mutating func stop() {
     deadline = .never
@@ -72,7 +84,7 @@ extension Membership {
   /// Returns the timeout for a reply. It doubles with each retry, except for a newcomer that has measured the path.
   private func answerTime(_ path: Path, now: Instant) -> Nanoseconds {
     let pause = newPause(now: now)
-    let isHasty = isNewcomer && pause < Self.syncDelay && path.roundTrip.isMeasured
+    let isHasty = sync.isNewcomer && pause < Self.syncDelay && path.roundTrip.isMeasured
     let timeout = max(min(Self.retryPause, pause), path.answerTime)
     return isHasty ? timeout : sync.attempts.wait(timeout: timeout)
   }
@@ -85,7 +97,7 @@ extension Membership {
 
   private mutating func nextSyncPause(now: Instant) -> Nanoseconds {
     let pause = newPause(now: now)
-    return jittered(pause < Self.syncDelay ? pause : syncPace.next())
+    return jittered(pause < Self.syncDelay ? pause : sync.pace.next())
   }
 
   /// Sends COMPARE, with the hashes of the next parts of the table.
@@ -105,8 +117,12 @@ extension Membership {
   }
 
   /// Returns the hashes of `count` parts of the table from `first` on, at most 64.
-  private func hashes(bits: UInt8, first: Int, count: Int) -> InlineArray<64, UInt32> {
-    InlineArray { $0 < count ? table.hash(of: MemberPart(bits: bits, number: first + $0)) : 0 }
+  private func hashes(bits: UInt8, first: Int, count: Int) -> SIMD64<UInt32> {
+    var hashes: SIMD64<UInt32> = SIMD64()
+    for part in hashes.indices where part < count {
+      hashes[part] = table.hash(of: MemberPart(bits: bits, number: first + part))
+    }
+    return hashes
   }
 
   /// Handles COMPARE: sends the parts that differ, then COMPARED with the progress.
@@ -139,7 +155,7 @@ extension Membership {
     if bits == 0 {
       next = differs == 0 ? 0 : 1
       // The neighbour may have updates that this node lacks.
-      if differs != 0, !isNewcomer { sync.at = min(sync.at, now + jittered(newPause(now: now))) }
+      if differs != 0, !sync.isNewcomer { sync.at = min(sync.at, now + jittered(newPause(now: now))) }
     } else {
       if differs != 0 { counters.syncs &+= 1 }
       next = sendParts(
@@ -204,7 +220,7 @@ extension Membership {
     sync.attempts.reset()
     if bits == 0 {
       guard next != 0 else {
-        syncPace.rest()
+        sync.pace.rest()
         return endSync()
       }
       sync.bits = MemberPart.bits(members: max(table.livingCount, Int(clamping: members)))
@@ -218,6 +234,6 @@ extension Membership {
 
   private mutating func endSync() {
     sync.stop()
-    isNewcomer = false
+    sync.isNewcomer = false
   }
 }

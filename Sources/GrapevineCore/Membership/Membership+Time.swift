@@ -51,19 +51,19 @@ extension Membership {
   private func deadline(of timer: Timer) -> Instant {
     switch timer {
     case .claim: claim.deadline
-    case .probe: probe.isActive && !probe.hasAsked ? probe.askAt : .never
+    case .probe: prober.probe.isActive && !prober.probe.hasAsked ? prober.probe.askAt : .never
     case .calls: calls.due
-    case .period: periodAt
+    case .period: prober.periodAt
     case .verdicts: suspects.due
-    case .suspects: suspects.isAnyOurs && !ablations.contains(.selfDoubt) ? againAt : .never
-    case .reconnect: reconnectAt
-    case .hints: hintCount > 0 ? hintAt : .never
+    case .suspects: suspects.isAnyOurs && !ablations.contains(.selfDoubt) ? suspects.againAt : .never
+    case .reconnect: reconnects.at
+    case .hints: reconnects.hintDeadline
     case .sync where sync.deadline != .never: .never
     // A newcomer compares as soon as it has a neighbour.
-    case .sync: isNewcomer && linkCount > 0 ? Instant() : sync.at
+    case .sync: sync.isNewcomer && linkCount > 0 ? Instant() : sync.at
     case .syncRetry: sync.deadline
     case .address: addresses.askAt
-    case .refutation: refutedBy == nil ? .never : refuteAt
+    case .refutation: refutations.deadline
     }
   }
 
@@ -95,7 +95,8 @@ extension Membership {
     case .sync: beginSync(links, now: now)
     case .syncRetry: retrySync(&links, now: now, counters: &counters, into: &effects)
     case .address: askAddress(&links, now: now, counters: &counters, into: &effects)
-    case .refutation: if let accused = refutedBy { refute(above: accused, now: now, counters: &counters) }
+    case .refutation:
+      if let accused = refutations.pending { refute(above: accused, now: now, counters: &counters) }
     }
   }
 
@@ -104,12 +105,12 @@ extension Membership {
     let stopped = doubt.stoppedFor(now: now) > 0
     let wasDeaf = doubt.listen(others: others, now: now)
     guard stopped || wasDeaf, !ablations.contains(.selfDoubt) else { return }
-    if probe.isActive {
-      probe.isActive = false
+    if prober.probe.isActive {
+      prober.probe.isActive = false
       counters.verdictsDiscarded &+= 1
     }
     calls.removeAll()
-    periodAt = min(periodAt, now + jittered(period / 2))
+    prober.periodAt = min(prober.periodAt, now + jittered(period / 2))
     counters.verdictsDiscarded &+= UInt64(spareSuspects(now: now))
   }
 }

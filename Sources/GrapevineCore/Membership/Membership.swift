@@ -26,93 +26,33 @@ struct Membership: ~Copyable {
   let openKey: UInt64
   let ablations: Ablations
   let period: Nanoseconds
-  let keepalive: Nanoseconds
-  let datagramLimit: Int
-  private let numberKey: SecretKey
-  private var numberCount: UInt64 = 0
-
+  private var numbers: SecretNumbers
   var generator: Generator
+
+  var own: OwnMember
+  private var standing: MemberStanding = MemberStanding()
+  /// The addresses at which neighbours see this node.
+  var addresses: SeenAddresses
+  var claim: Claim = Claim()
+  var doubt: SelfDoubt
+  var refutations: Refutations = Refutations()
+  var signing: Signing
+
   var table: MemberTable
   var news: NewsQueue
   var linkNews: LinkNews
-  var order: ProbeOrder
-  var suspects: SuspectList
+  var sync: SyncState
+  var prober: Prober
   var calls: CallTable
-  var doubt: SelfDoubt
-  var roundTrips = RoundTrips()
-  var probe = Probe()
-  var claim = Claim()
-  var sync = SyncState()
-  /// This node's configured address; and its effective one, which is configured or observed by others.
-  var advertised: Endpoint?
-  var address: Endpoint? {
-    didSet { ownID = Self.id(at: address, named: rules.name) }
-  }
-  /// The id of this node; meaningful once it has a name or an address. Cached, since each update is compared with it.
-  private(set) var ownID: UInt64
-  /// The addresses at which neighbours see this node.
-  var addresses: SeenAddresses
-  var tags: [UInt8] = []
+  var suspects: SuspectList
+  var reconnects: Reconnects = Reconnects()
+  var leads: MemberLeads = MemberLeads()
 
-  /// Whether the node is a member or about to be.
-  private(set) var isOpen = false
-  /// Whether this node has announced itself.
-  var isAnnounced = false
-  /// Whether this node is a newcomer, which does not forward the table that it receives.
-  var isNewcomer = true
-  /// Whether the rest of the current datagram holds table contents.
-  var isReadingContents = false
-  /// Whether this node has left the cluster.
-  private(set) var hasLeft = false
-  /// The end of the current period.
-  var periodAt = Instant.never
-  /// When this node's suspects are probed again, and when failed members are.
-  var againAt = Instant.never
-  var reconnectAt = Instant.never
-  /// No member that failed or left exceeds `rules.memory` before this time.
-  var forgetAt = Instant()
-  /// A contact address without a known member, to be greeted.
-  var strangeContact: Endpoint?
-  /// The address of a member of another cluster, which is not to be contacted.
-  var foreigner: Endpoint?
-  /// When the next failed member that seems alive is probed, and the index at which the search starts.
-  var hintAt = Instant.never
-  var hintPlace = 0
-  var hintCount = 0
-  /// When this node may refute again, and the incarnation of the pending accusation.
-  var refuteAt = Instant()
-  var refutedBy: UInt32?
-  /// The address of another living member with this node's name.
-  var conflict: Endpoint?
-  var conflicts: IdentityConflicts = IdentityConflicts()
-  /// The allowance for checks of signed facts.
-  let allowance: FactAllowance
-  /// When the reported holder of this node's name may be probed again. Independent of refutations, which two
-  /// members with one name send in turn.
-  var rivalAt = Instant()
-  /// When an accusation may next lower this node's local health.
-  var blameAt = Instant()
-  /// When the next restarted member may be sent its last known state.
-  var challengeAt = Instant()
+  var isOpen: Bool { standing.isOpen }
+  var isAnnounced: Bool { standing.isAnnounced }
+  var hasLeft: Bool { standing.hasLeft }
   /// The number of links. Each of them also carries updates.
   var linkCount: Int { table.ways.up.count }
-  /// The intervals of probes and of table comparisons, and the earliest time for the next probe.
-  var probePace: Pace
-  var syncPace: Pace
-  var probeAt = Instant()
-  /// A neighbour that answered no probes on its link. It is probed next.
-  var silentRun: UInt64 = 0
-  /// Links to members that somebody suspects, to be probed.
-  var doubted: SlotSet = []
-  /// The last acknowledged probe, until `takeAnswer` returns it.
-  var answered: (run: UInt64, roundTrip: Nanoseconds)?
-  /// Members that would be good neighbours.
-  var introductions = Introductions()
-  /// Whether this node's own statement awaits its signature, and the members that receive it then.
-  var isAwaitingSignature = false
-  var accusers: [Sender] = []
-  /// Whether a notice has reported that others have an identity and this node has none, or the reverse.
-  var hasToldIdentity = false
 
   init(identity: MemberID, configuration: Configuration, advertised: Endpoint?, seed: UInt64) {
     rules = configuration.membership ?? MembershipRules()
@@ -121,28 +61,23 @@ struct Membership: ~Copyable {
     openKey = Links.openKey(clusterName: configuration.clusterName)
     ablations = configuration.ablations
     period = rules.probeInterval.asNanoseconds
-    keepalive = configuration.keepaliveInterval.asNanoseconds
-    probePace = Pace(usual: period)
-    syncPace = Pace(usual: rules.syncInterval.asNanoseconds)
-    datagramLimit = configuration.datagramLimit
+    sync = SyncState(interval: rules.syncInterval.asNanoseconds)
     generator = Generator(seed: seed)
-    numberKey = SecretKey(using: &generator)
-    allowance = FactAllowance(key: numberKey)
+    let key: SecretKey = SecretKey(using: &generator)
+    numbers = SecretNumbers(key: key)
+    signing = Signing(key: key)
     let capacity = isEnabled ? rules.capacity : 1
     let links = isEnabled ? configuration.linkSlots : 1
     table = MemberTable(capacity: capacity, links: links, signs: rules.signs, using: &generator)
     addresses = SeenAddresses(links: links)
     news = NewsQueue(capacity: capacity)
     linkNews = LinkNews(links: links)
-    order = ProbeOrder(capacity: capacity)
+    prober = Prober(
+      capacity: capacity, period: period, keepalive: configuration.keepaliveInterval.asNanoseconds)
     suspects = SuspectList(capacity: capacity)
     calls = CallTable(capacity: isEnabled ? CallTable.usualCapacity : 1)
     doubt = SelfDoubt(timeout: rules.probeTimeout.asNanoseconds, period: period)
-    self.advertised = advertised
-    address = advertised
-    ownID = Self.id(at: advertised, named: rules.name)
-    // Checked by `Configuration.validate`.
-    tags = (try? MemberData.encode(rules.tags)) ?? []
+    own = OwnMember(rules: rules, advertised: advertised)
   }
 
   /// Returns the bytes that the tables use when all are full.
@@ -156,23 +91,11 @@ struct Membership: ~Copyable {
       + (rules.signs ? MemberProofs.bytes(capacity: rules.capacity) : 0) + FactAllowance.bytes
   }
 
-  /// Returns and clears the run and the round trip of the last acknowledged probe.
-  mutating func takeAnswer() -> (run: UInt64, roundTrip: Nanoseconds)? {
-    guard answered != nil else { return nil }
-    defer { answered = nil }
-    return answered
-  }
-
   /// The number of living members other than this node.
   var others: Int { max(0, table.livingCount - (isAnnounced ? 1 : 0)) }
 
   /// Returns an unpredictable number, so that only the receiver of a probe can acknowledge it.
-  mutating func nextNumber() -> UInt32 {
-    numberCount &+= 1
-    var hash = SipHash(key: numberKey)
-    hash.add(numberCount)
-    return UInt32(truncatingIfNeeded: hash.finish())
-  }
+  mutating func nextNumber() -> UInt32 { UInt32(truncatingIfNeeded: numbers.next()) }
 
   /// Returns a random time between 3/4 and 5/4 of `interval`.
   mutating func jittered(_ interval: Nanoseconds) -> Nanoseconds {
@@ -191,14 +114,12 @@ extension Membership {
   /// Starts joining. A founder need not check whether its name is free.
   mutating func open(isFounder: Bool, now: Instant) {
     guard isEnabled else { return }
-    isOpen = true
-    hasLeft = false
-    isAnnounced = false
-    conflict = nil
+    standing.open()
+    leads.conflict = nil
     // The machine's address may have changed.
-    address = advertised
-    isNewcomer = !isFounder
-    forgetAt = now
+    own.address = own.advertised
+    sync.isNewcomer = !isFounder
+    reconnects.forgetAt = now
     doubt.reset(now: now)
     // Members recalled from an earlier run count as failed from now on.
     for place in 1..<max(1, table.placesUsed) where table[place].isRecalled && table[place].since == Instant()
@@ -206,34 +127,35 @@ extension Membership {
       table.note(place) { $0.since = now }
     }
     _ = spareSuspects(now: now)
-    probe = Probe()
+    prober.probe = Probe()
     calls.removeAll()
     claim = Claim()
     // A founder that knows its address announces itself. Another node learns it from its first neighbour.
-    if isFounder, address != nil { announce(above: table[MemberTable.own].incarnation, now: now) }
+    if isFounder, own.address != nil { announce(above: table[MemberTable.own].incarnation, now: now) }
   }
 
   /// Announces this node, as if its claim had found the name free.
   mutating func announce(above incarnation: UInt32, now: Instant) {
-    guard let address, !isAnnounced else { return }
-    isAnnounced = true
+    guard let address = own.address, !isAnnounced else { return }
+    standing.announce()
     claim = Claim()
     var latest = incarnation
-    if let place = table.find(ownID), place != MemberTable.own {
+    if let place = table.find(own.id), place != MemberTable.own {
       // An earlier run of this node, added before this node knew its address.
       if Int32(bitPattern: table[place].incarnation &- latest) > 0 { latest = table[place].incarnation }
       news.remove(place)
-      unhint(place)
+      reconnects.unhint(place, in: table)
       table.remove(place)
     }
     setOwn(incarnation: latest &+ 1, address, now: now)
+    doubt.begin(incarnation: latest &+ 1)
     startTimers(now: now)
     push(MemberTable.own, from: nil, now: now)
   }
 
   mutating func setOwn(incarnation: UInt32, _ address: Endpoint, now: Instant) {
     var entry = MemberEntry()
-    entry.id = ownID
+    entry.id = own.id
     entry.run = run
     entry.endpoint = address
     entry.incarnation = incarnation
@@ -247,31 +169,26 @@ extension Membership {
   private func setOwnData() {
     var name = rules.name
     name.withUTF8 { name in
-      tags.withUnsafeBytes { table.setData(MemberTable.own, name: UnsafeRawBufferPointer(name), tags: $0) }
+      own.tags.withUnsafeBytes {
+        table.setData(MemberTable.own, name: UnsafeRawBufferPointer(name), tags: $0)
+      }
     }
-  }
-
-  /// Returns the id of a node with a name or an address; 0 when it has neither.
-  private static func id(at address: Endpoint?, named name: String) -> UInt64 {
-    guard name.isEmpty else { return StableID(name: name).value }
-    return address.map { StableID(address: $0).value } ?? 0
   }
 
   private mutating func startTimers(now: Instant) {
     if rules.startsInStep {
-      periodAt = Instant(nanoseconds: (now.nanoseconds / period &+ 1) &* period)
+      prober.periodAt = Instant(nanoseconds: (now.nanoseconds / period &+ 1) &* period)
     } else {
-      periodAt = now + 1 + UInt64(generator.below(Int(truncatingIfNeeded: period)))
+      prober.periodAt = now + 1 + UInt64(generator.below(Int(truncatingIfNeeded: period)))
     }
-    againAt = now + period
-    reconnectAt = now + jittered(rules.reconnectInterval.asNanoseconds)
+    suspects.againAt = now + period
+    reconnects.start(first: now + jittered(rules.reconnectInterval.asNanoseconds), now: now)
     (sync.at, sync.since) = (now + Self.firstPause, now)
-    if hintCount > 0 { hintAt = now }
   }
 
   /// Replaces this node's tags.
   mutating func setTags(_ bytes: [UInt8], now: Instant) {
-    tags = bytes
+    own.tags = bytes
     guard isAnnounced else { return }
     raise(above: table[MemberTable.own].incarnation, now: now)
     setOwnData()
@@ -288,14 +205,14 @@ extension Membership {
   /// Marks this node as left, and announces that.
   mutating func leave(now: Instant, counters: inout Counters, into effects: inout Effects) {
     guard isOpen, isAnnounced, !hasLeft else { return }
-    hasLeft = true
+    standing.leave()
     table.update(MemberTable.own) {
       $0.status = MemberStatus.left.rawValue
       $0.since = now
     }
     push(MemberTable.own, from: nil, now: now)
-    probe = Probe()
-    if !isAwaitingSignature { sayGoodbye(counters: &counters, into: &effects) }
+    prober.probe = Probe()
+    if !signing.isPending { sayGoodbye(counters: &counters, into: &effects) }
   }
 
   /// Sends this node's LEFT directly to a few random members.
@@ -310,12 +227,12 @@ extension Membership {
   func isListed(run: UInt64) -> Bool { !isEnabled || table.place(ofRun: run) != nil }
 
   /// Whether a leaving node has to assume that there are other members. A newcomer may not know them yet.
-  var knowsOthers: Bool { isEnabled && (isNewcomer || table.livingCount > 0) }
+  var knowsOthers: Bool { isEnabled && (sync.isNewcomer || table.livingCount > 0) }
 
   /// Whether none of the links in `slots` has pending updates.
   func hasTold(_ slots: SlotSet) -> Bool {
     guard isEnabled else { return true }
-    guard !isAwaitingSignature else { return false }
+    guard !signing.isPending else { return false }
     for slot in slots {
       if !linkNews.hasTold(slot) { return false }
     }
@@ -327,16 +244,15 @@ extension Membership {
 
   /// Ends this node's membership, and cancels its timers and probes.
   mutating func shut() {
-    isOpen = false
-    isAnnounced = false
-    probe = Probe()
+    standing.shut()
+    prober.probe = Probe()
     claim = Claim()
     calls.removeAll()
-    sync = SyncState()
-    (periodAt, againAt, reconnectAt, hintAt) = (.never, .never, .never, .never)
+    sync.shut()
+    (prober.periodAt, suspects.againAt) = (.never, .never)
+    reconnects.stop()
     table.proofs.unsign(MemberTable.own)
-    isAwaitingSignature = false
-    accusers.removeAll()
+    signing.end()
     if !hasLeft, table[MemberTable.own].id != 0 {
       table.update(MemberTable.own) { $0.status = MemberStatus.left.rawValue }
     }
@@ -350,11 +266,10 @@ extension Membership {
 
   /// Queues a member's update for probes and links. It is already signed, if it must be.
   mutating func spread(_ place: Int, from slot: Int?, now: Instant) {
-    probePace.stir()
-    syncPace.stir()
+    prober.resetBackoff(now: now)
+    sync.pace.stir()
     // A table comparison finds a neighbour that misses the update.
-    sync.at = min(sync.at, now + syncPace.usual)
-    probeAt = now
+    sync.at = min(sync.at, now + sync.pace.usual)
     // Each link counts as one of SWIM's transmissions, up to half of them.
     news.push(place, times: min(linkCount, transmissions / 2))
     linkNews.push(place, of: table, from: slot, now: now)
@@ -368,7 +283,7 @@ extension Membership {
     guard isEnabled, !isOpen else { return }
     table.note(MemberTable.own) { $0.incarnation = max($0.incarnation, snapshot.incarnation) }
     for member in snapshot.members {
-      guard member.endpoint.isUsable, table.find(member.id.value) == nil, member.id.value != ownID else {
+      guard member.endpoint.isUsable, table.find(member.id.value) == nil, member.id.value != own.id else {
         continue
       }
       var entry = MemberEntry()

@@ -42,11 +42,11 @@ extension Node {
   /// Stops contacting a member of another cluster.
   @inline(__always)
   mutating func avoidForeigner(into effects: inout Effects) {
-    if let endpoint = membership.foreigner { avoid(endpoint, into: &effects) }
+    if let endpoint = membership.leads.foreigner { avoid(endpoint, into: &effects) }
   }
 
   mutating func avoid(_ endpoint: Endpoint, into effects: inout Effects) {
-    membership.foreigner = nil
+    membership.leads.foreigner = nil
     links.lost.remove(endpoint)
     links.passive.remove(endpoint)
     if links.contacts.isRemembered(endpoint) { links.contacts.remove(endpoint) }
@@ -75,9 +75,9 @@ extension Membership {
   /// Handles the identity of an unknown run. It is accepted if it was a member before, or has no name yet.
   mutating func judgeStranger(_ sender: Sender) {
     if sender.id == 0 || table.find(sender.id) != nil {
-      introductions.add(PeerRecord(id: sender.run, endpoint: sender.endpoint))
+      leads.introductions.add(PeerRecord(id: sender.run, endpoint: sender.endpoint))
     } else {
-      foreigner = sender.endpoint
+      leads.foreigner = sender.endpoint
     }
   }
 }

@@ -3,7 +3,7 @@
 extension Node {
   /// Whether this node has received the list of members of its cluster. Without a list, it knows nobody and
   /// never will.
-  package var knowsMembers: Bool { !membership.isEnabled || !membership.isNewcomer }
+  package var knowsMembers: Bool { !membership.isEnabled || !membership.sync.isNewcomer }
 
   /// Every member that is known, this node among them, in no particular order.
   public var members: [Member] {
@@ -77,7 +77,9 @@ extension Node {
   }
 
   /// The tags of this node, which it has also while it is no member.
-  package var ownTags: [String: String] { membership.tags.withUnsafeBytes { MemberData.decode(tags: $0) } }
+  package var ownTags: [String: String] {
+    membership.own.tags.withUnsafeBytes { MemberData.decode(tags: $0) }
+  }
 
   /// Restores the members of an earlier run, before joining. They are probed from time to time, and the
   /// node's incarnation continues from the snapshot.
@@ -96,25 +98,25 @@ extension Node {
   mutating func advanceMembership(now: Instant, into effects: inout Effects) {
     membership.advance(&links, now: now, counters: &counters, into: &effects)
     broadcasts.streams.reserve(members: membership.table.livingCount)
-    if !membership.doubted.isEmpty {
-      for slot in membership.doubted { links[slot].suspect(now: now) }
-      membership.doubted = []
+    if !membership.leads.doubted.isEmpty {
+      for slot in membership.leads.doubted { links[slot].suspect(now: now) }
+      membership.leads.doubted = []
     }
-    while let record = membership.introductions.take() {
+    while let record = membership.leads.introductions.take() {
       expect(record)
       overlay.algorithm.introduce(record, &links, now: now)
     }
     avoidForeigner(into: &effects)
-    if let (run, place) = membership.conflicts.take() {
+    if let (run, place) = membership.signing.conflicts.take() {
       reportConflict(run, at: place, now: now, into: &effects)
     }
     forgetContacts(now: now)
-    if let contact = membership.strangeContact {
-      membership.strangeContact = nil
+    if let contact = membership.leads.strangeContact {
+      membership.leads.strangeContact = nil
       overlay.algorithm.meet(contact, &links, now: now)
     }
-    if let holder = membership.conflict {
-      membership.conflict = nil
+    if let holder = membership.leads.conflict {
+      membership.leads.conflict = nil
       effects.events.append(.nameConflict(holder))
       disconnect(now: now, into: &effects)
     }

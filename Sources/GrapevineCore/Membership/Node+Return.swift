@@ -44,7 +44,8 @@ extension Membership {
     var candidates = (1..<max(1, table.placesUsed)).compactMap { place -> Endpoint? in
       let entry = table[place]
       let isWorthAsking = entry.isLiving || entry.hasFailed && !entry.isForgotten
-      return isWorthAsking && entry.endpoint.isUsable && entry.endpoint != advertised ? entry.endpoint : nil
+      return isWorthAsking && entry.endpoint.isUsable && entry.endpoint != own.advertised
+        ? entry.endpoint : nil
     }
     let first = min(candidates.count, Self.contactLimit / 2)
     shuffle(&candidates[first...], using: &generator)

@@ -11,7 +11,7 @@ struct RoundTrips {
   /// The minimum number of samples for an estimate. Chosen here: the quantile is the greatest of them.
   private static var least: UInt32 { 16 }
 
-  private var counts = InlineArray<64, UInt16>(repeating: 0)
+  private var counts: SIMD64<UInt16> = SIMD64()
   private var total: UInt32 = 0
 
   init() {}

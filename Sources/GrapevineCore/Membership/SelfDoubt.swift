@@ -18,6 +18,8 @@ struct SelfDoubt {
   private var due = Instant.never
   /// Whether verdicts are suspended, because nothing is received.
   private(set) var isDeaf = false
+  /// The least incarnation of this run for which no failure was reported to the application.
+  private var unreported: UInt32 = 0
 
   /// How late timers may fire before the node assumes that it was paused.
   let patience: Nanoseconds
@@ -79,6 +81,17 @@ struct SelfDoubt {
   /// The limit, or longer where members seldom send.
   private var verdictTime: Nanoseconds { max(Self.deafLimit, 2 &* silence) }
 
+  /// Records the first incarnation of this run. Verdicts on earlier ones are about another run.
+  mutating func begin(incarnation: UInt32) { unreported = incarnation }
+
+  /// Returns whether it is news that an incarnation of this run was declared failed.
+  mutating func learnOfFailure(of incarnation: UInt32, present: UInt32) -> Bool {
+    guard Int32(bitPattern: incarnation &- unreported) >= 0, Int32(bitPattern: present &- incarnation) >= 0
+    else { return false }
+    unreported = incarnation &+ 1
+    return true
+  }
+
   /// Adjusts the multiplier.
   mutating func change(by step: Int) {
     multiplier = min(Self.limit, max(0, multiplier + step))
@@ -90,5 +103,12 @@ struct SelfDoubt {
     lastHeard = now
     due = .never
     isDeaf = false
+  }
+}
+
+extension Notice.Kind {
+  /// Another member has declared this one failed, and has acted as if it were gone. The node refutes that by itself.
+  public static let declaredFailed: Notice.Kind = Notice.Kind("declaredFailed") { _ in
+    "other members have declared this member failed, and may have taken over its work: look for a pause or a partition"
   }
 }

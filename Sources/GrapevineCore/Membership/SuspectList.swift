@@ -8,6 +8,8 @@ struct SuspectList: ~Copyable {
   var due = Instant.never
   /// Whether this node raised any of the suspicions.
   var isAnyOurs = false
+  /// When this node's own suspects are probed again.
+  var againAt: Instant = .never
 
   init(capacity: Int) { places = FixedTable(count: capacity) }
 

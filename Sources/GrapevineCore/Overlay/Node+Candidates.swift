@@ -20,7 +20,7 @@ extension Node {
     for _ in 0..<Self.candidatesAtOnce {
       guard let place = membership.table.random(using: &links.generator, alive: true) else { return }
       let entry = membership.table[place]
-      guard let own = membership.address, entry.endpoint.isOfUse(to: own) else { continue }
+      guard let own = membership.own.address, entry.endpoint.isOfUse(to: own) else { continue }
       links.learn(PeerRecord(id: entry.run, endpoint: entry.endpoint), now: now)
     }
   }

@@ -25,7 +25,7 @@ extension Node {
   /// Whether a contact that led to this node is its own address. Otherwise a translator may lead to another member next time.
   func isOwn(_ contact: Endpoint, seenAs source: Endpoint) -> Bool {
     !configuration.waitsForContacts || contact == source || contact.isLoopback
-      || contact == membership.advertised
+      || contact == membership.own.advertised
   }
 
   /// Before a new member becomes ready for lack of a ready neighbour: waits for silent contacts, or reports them.

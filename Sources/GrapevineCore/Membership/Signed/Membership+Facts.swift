@@ -31,13 +31,13 @@ extension Membership {
     guard isOpen, isOwnWord || sender?.isKnown ?? true else { return false }
     let id = alive.id
     if let place = table.find(id), place != MemberTable.own, isForeign(key, at: place) {
-      conflicts.didRefuse(alive.run, at: place, now: now)
+      signing.conflicts.didRefuse(alive.run, at: place, now: now)
     }
     if isNews(alive, id, key: key, counters: &counters) {
       let fact = SignedFact(
         publicKey: Array(key), signature: Array(signature),
         fact: FactBytes.fact(kind, cluster: openKey, id: id, fields: fields), slot: slot,
-        source: allowance.source(slot: slot, endpoint: sender?.endpoint), isContents: isContents,
+        source: signing.allowance.source(slot: slot, endpoint: sender?.endpoint), isContents: isContents,
         isOwnWord: isOwnWord)
       if wasChecked(id, fields, signature) {
         _ = apply(alive, id, fact, now: now, counters: &counters, into: &effects)
@@ -64,7 +64,7 @@ extension Membership {
   }
 
   private func hold(_ fact: SignedFact, now: Instant, counters: inout Counters, into effects: inout Effects) {
-    guard effects.facts.count < FactAllowance.burst, allowance.pay(fact.source, now: now) else {
+    guard effects.facts.count < FactAllowance.burst, signing.allowance.pay(fact.source, now: now) else {
       counters.factsDropped &+= 1
       return
     }
@@ -76,7 +76,7 @@ extension Membership {
     _ alive: AliveNews, _ id: UInt64, key: UnsafeRawBufferPointer, counters: inout Counters
   ) -> Bool {
     guard alive.endpoint.isUsable else { return false }
-    guard id != ownID else {
+    guard id != own.id else {
       guard key.elementsEqual(rules.identityKey) else {
         // Another member claims this one's name. The claim fails wherever this one was seen first.
         counters.factsRefused &+= 1
@@ -125,7 +125,7 @@ extension Membership {
       SignedFact(
         publicKey: Array(table.proofs.key(place)), signature: Array(signature),
         fact: FactBytes.fact(MessageKind.signedLeft, cluster: openKey, id: id, fields: fields), slot: slot,
-        source: allowance.source(slot: slot, endpoint: sender?.endpoint), isContents: isContents,
+        source: signing.allowance.source(slot: slot, endpoint: sender?.endpoint), isContents: isContents,
         isOwnWord: false), now: now, counters: &counters, into: &effects)
     return false
   }
@@ -157,7 +157,7 @@ extension Membership {
   /// count; one of a later incarnation schedules the member's probe next.
   mutating func isClaimInTime(_ incarnation: UInt32, _ place: Int) -> Bool {
     if table[place].incarnation == incarnation { return true }
-    if table[place].isOlder(than: incarnation) { order.hasten(place) }
+    if table[place].isOlder(than: incarnation) { prober.order.hasten(place) }
     return false
   }
 }
@@ -169,8 +169,14 @@ extension Membership {
   ) {
     guard isOpen, fact.fact.count > FactBytes.header else { return }
     // The name and tags point into the fact's bytes.
-    defer { withExtendedLifetime(fact) {} }
-    var cursor = Cursor(fact.fact.span.bytes)
+    fact.fact.withUnsafeBytes { apply(fact, bytes: $0, now: now, counters: &counters, into: &effects) }
+  }
+
+  private mutating func apply(
+    _ fact: SignedFact, bytes: UnsafeRawBufferPointer, now: Instant, counters: inout Counters,
+    into effects: inout Effects
+  ) {
+    var cursor = Cursor(RawSpan(_unsafeBytes: bytes))
     do throws(DecodeError) {
       let kind = try cursor.read(UInt8.self)
       _ = try cursor.read(UInt64.self)
@@ -179,7 +185,7 @@ extension Membership {
         kind == MessageKind.signedAlive
         ? apply(try AliveNews(from: &cursor), id, fact, now: now, counters: &counters, into: &effects)
         : apply(try SignedLeft(from: &cursor), id, fact, now: now, into: &effects)
-      if isTaken { allowance.payBack(fact.source) }
+      if isTaken { signing.allowance.payBack(fact.source) }
     } catch {
       // This node validates facts when it receives them, so it never emitted this one.
       counters.droppedInvalid &+= 1
@@ -200,7 +206,7 @@ extension Membership {
     guard isTaken, let place = table.find(id) else { return false }
     table.proofs.set(place, key: fact.publicKey, signature: fact.signature)
     if hadFailed, fact.isOwnWord {
-      introductions.add(PeerRecord(id: table[place].run, endpoint: table[place].endpoint))
+      leads.introductions.add(PeerRecord(id: table[place].run, endpoint: table[place].endpoint))
     }
     return true
   }
@@ -222,12 +228,12 @@ extension Membership {
   /// Marks this node's changed statement as waiting for its signature.
   mutating func awaitSignature() {
     table.proofs.unsign(MemberTable.own)
-    isAwaitingSignature = true
+    signing.begin()
   }
 
   /// The statement to sign; nil without one.
   var factToSign: [UInt8]? {
-    guard isAwaitingSignature else { return nil }
+    guard signing.isPending else { return nil }
     let own = table[MemberTable.own]
     let hasLeft = own.status == MemberStatus.left.rawValue
     return withUnsafeTemporaryAllocation(byteCount: AliveNews.lengthLimit, alignment: 1) { buffer in
@@ -247,27 +253,16 @@ extension Membership {
   mutating func applySignature(
     _ signature: [UInt8], now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
-    guard isAwaitingSignature, signature.count == SignedFact.signatureLength else { return }
-    isAwaitingSignature = false
+    guard signing.isPending, signature.count == SignedFact.signatureLength else { return }
+    let waiting = signing.end()
     table.proofs.set(MemberTable.own, key: rules.identityKey, signature: signature)
     spread(MemberTable.own, from: nil, now: now)
     if hasLeft { sayGoodbye(counters: &counters, into: &effects) }
-    let waiting = accusers
-    accusers.removeAll(keepingCapacity: true)
     for accuser in waiting where effects.datagrams.hasRoom {
       var writer = beginFrame(&effects)
       _ = writeNews(MemberTable.own, to: &writer, counters: &counters)
       finishFrame(
         &writer, to: accuser.endpoint, run: accuser.run, withNews: false, counters: &counters, into: &effects)
     }
-  }
-
-  /// The maximum number of accusers that are sent this node's statement as soon as it is signed. Chosen here.
-  private static var accuserLimit: Int { 8 }
-
-  /// Queues a known member that accused this node, to receive the refutation once it is signed.
-  mutating func promise(_ sender: Sender) {
-    guard isAwaitingSignature, accusers.count < Self.accuserLimit else { return }
-    accusers.append(sender)
   }
 }

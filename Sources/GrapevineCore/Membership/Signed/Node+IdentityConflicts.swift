@@ -59,7 +59,9 @@ extension Node {
       counters.droppedInvalid &+= 1
       return
     }
-    if run == identity.value, membership.conflicts.didHearOfOwn() { effects.add(Notice(.identityConflict)) }
+    if run == identity.value, membership.signing.conflicts.didHearOfOwn() {
+      effects.add(Notice(.identityConflict))
+    }
   }
 }
 

@@ -22,10 +22,7 @@ struct Links: ~Copyable {
   var generator: Generator
   /// The key of cookies.
   let secret: SecretKey
-  /// The key and the count of nonces. A nonce is a hash and never a draw of the generator: from draws, others could
-  /// compute its state.
-  private let nonceKey: SecretKey
-  private var nonceCount: UInt64 = 0
+  private var nonces: SecretNumbers
   let openKey: UInt64
   /// That of the cluster's second name, which is accepted too.
   let otherOpenKey: UInt64?
@@ -82,7 +79,7 @@ struct Links: ~Copyable {
     arcs = Arcs(configuration)
     generator = Generator(seed: seed)
     secret = SecretKey(using: &generator)
-    nonceKey = SecretKey(using: &generator)
+    nonces = SecretNumbers(key: SecretKey(using: &generator))
     openKey = Self.openKey(clusterName: configuration.clusterName)
     otherOpenKey = configuration.otherClusterName.map(Self.openKey)
     (extensions, slicedLimit) = (configuration.extensions, configuration.slicedLimit)
@@ -114,12 +111,7 @@ struct Links: ~Copyable {
   }
 
   /// Returns a number that nobody can foresee, and that reveals nothing of the others.
-  mutating func nextNonce() -> UInt64 {
-    nonceCount &+= 1
-    var hash = SipHash(key: nonceKey)
-    hash.add(nonceCount)
-    return hash.finish()
-  }
+  mutating func nextNonce() -> UInt64 { nonces.next() }
 
   /// The link in a slot. By its address: a third accessor around two others allocates memory for each call in Swift 6.3.
   subscript(slot: Int) -> Link {
