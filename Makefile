@@ -23,6 +23,7 @@ MESSAGE_RUNS ?= 1000
 LIFE_ARGUMENTS ?=
 SEED ?= 1
 FACTOR ?= 1
+PLATFORMS ?= macos ios musl arm64
 PREFIX ?= /usr/local
 
 # One set of flags for every release build of the command, so that no target undoes another's build.
@@ -30,7 +31,7 @@ PREFIX ?= /usr/local
 LINUX := $(filter Linux,$(shell uname -s))
 RELEASE := swift build -c release $(if $(LINUX),--static-swift-stdlib) $(shell Scripts/linker-flags)
 RELEASE_BIN := .build/release
-COMMANDS := grapevine grapevine-web grapevine-simulate grapevine-zgossip grapevine-bench
+COMMANDS := grapevine grapevine-web grapevine-simulate grapevine-zgossip $(if $(LINUX),grapevine-bench)
 
 # What `install` builds and installs, and the packages that each part needs.
 PARTS ?= $(COMMANDS) $(if $(LINUX),libpittacus)
@@ -40,7 +41,7 @@ NEEDS_grapevine-zgossip := $(ZGOSSIP_PACKAGES)
 NEEDS_grapevine-bench := $(AGENT_PACKAGES) $(ZGOSSIP_PACKAGES)
 PROGRAMS = $(filter $(COMMANDS),$(PARTS))
 SIMULATE := $(RELEASE_BIN)/grapevine-simulate
-EXAMPLES := Hello Chat Services Settings CacheServer Workers OwnLoop
+EXAMPLES := Hello Chat Services Settings CacheServer Workers Rooms OwnLoop
 
 # Warnings as errors changes the compiler's flags, so these builds have a directory of their own.
 STRICT := -Xswiftc -warnings-as-errors --scratch-path .build/strict
@@ -56,7 +57,7 @@ LIBRARY_BIN := .build/library/release
 LIBRARY_MODULES := GrapevinePlatform GrapevineCore GrapevineTransport Grapevine GrapevineServer
 
 # The fuzz program's modules are built for it once more, with what libFuzzer and AddressSanitizer need.
-FUZZ_TARGETS := node dialects pittacus zgossip sealed
+FUZZ_TARGETS := node members dialects pittacus zgossip sealed cbor actors
 FUZZ_BUILD := GRAPEVINE_FUZZ=1 swift build --scratch-path .build/fuzz --sanitize address --product GrapevineFuzz \
   -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
 
@@ -86,7 +87,7 @@ test-build:
 test-programs: web-readers libpittacus zgossip-peers
 
 # The library for C, and programs that `test` runs: one drives all of it, with either of its files, and one is in Swift.
-libpittacus: toolchain
+libpittacus: linux toolchain
 	Scripts/pittacus-library out
 	$(CC) -std=gnu11 -Wall -Wextra -Werror -O1 -I out/include Tests/PittacusLibrary/api.c \
 	  -o .build/pittacus/api -L out/lib -lpittacus -Wl,-rpath,$(CURDIR)/out/lib
@@ -111,19 +112,20 @@ web-readers:
 	-@Scripts/unpack .build/prometheus prometheus
 	-@Scripts/unpack .build/proxies nginx caddy haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
 
-bench: all-packages $(if $(LINUX),libpittacus zgossip-peers brokers)  ## Measure, beside C programs and brokers (BENCH_ARGUMENTS="...")
+bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure, beside C programs and brokers (Linux; BENCH_ARGUMENTS="...")
 	$(RELEASE)
-	$(if $(LINUX),-@Scripts/need valgrind binutils)
+	-@Scripts/need valgrind binutils
 	$(MAKE) functions
-	$(if $(LINUX),$(MAKE) -C Laboratory/Benchmarks/floor)
-	$(if $(LINUX),$(MAKE) .build/pittacus/rate)
+	@Scripts/need cyclonedds-dev cyclonedds-tools
+	$(MAKE) -C Laboratory/Benchmarks/floor
+	$(MAKE) .build/pittacus/rate
 	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS); status=$$?; $(BENCH_NETWORKS) && exit $$status
 
 BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARGUMENTS),,all)),$(MAKE) networks,\
   echo "For the rows on slow, far and lossy links, run 'make networks' on Linux as root." >&2)
 
 .PHONY: networks
-networks: agent-packages  ## Measure on slow, far and lossy links, beside TCP (Linux, as root; NETWORK_ARGUMENTS="...")
+networks: linux agent-packages  ## Measure on slow, far and lossy links, beside TCP (Linux, as root; NETWORK_ARGUMENTS="...")
 	Scripts/need iproute2 python3 gcc
 	$(RELEASE) --product grapevine
 	Laboratory/Networks/measure.py $(RELEASE_BIN)/grapevine $(NETWORK_ARGUMENTS)
@@ -149,6 +151,14 @@ lint:  ## Lint the Swift, shell, Python, JavaScript and C files
 	swift format lint --strict --parallel --recursive .
 	shellcheck $(SHELL_SCRIPTS)
 	Scripts/lint-others
+
+platforms: linux all-packages  ## Compile for macOS, iOS, musl and aarch64, without linking (Linux; PLATFORMS="macos")
+	@Scripts/need python3 python3-pip
+	test -d .build/zig/ziglang || python3 -m pip install --quiet --target .build/zig ziglang==0.17.1
+	Scripts/make-each $(PLATFORMS:%=platform-%)
+
+platform-%:
+	python3 Laboratory/Platforms/compile.py $* .build/zig/ziglang/lib/libc/include
 
 api: all-packages released  ## Check that nothing of the released public API is broken
 	Scripts/check-api $(RELEASED)
@@ -177,7 +187,7 @@ released:
 race: all-packages  ## Run the tests of nodes, transport and agent with ThreadSanitizer
 	Scripts/race $(TEST_SECONDS)
 
-fuzz: agent-packages  ## Fuzz what nodes and peers of other systems read (RUNS=10000000)
+fuzz: linux agent-packages  ## Fuzz what nodes and peers of other systems read (RUNS=10000000)
 	$(FUZZ_BUILD) -c release
 	for target in $(FUZZ_TARGETS); do \
 	  mkdir -p .build/fuzz/corpus-$$target && \
@@ -219,12 +229,12 @@ life: toolchain  ## Simulate months of deploys, restarts and faults (LIFE_ARGUME
 	$(RELEASE) --product grapevine-simulate
 	$(SIMULATE) --life $(LIFE_ARGUMENTS)
 
-wall: agent-packages  ## Show agents getting around a wall that really drops UDP (Linux, as root)
+wall: linux agent-packages  ## Show agents getting around a wall that really drops UDP (Linux, as root)
 	Scripts/need iproute2 nftables
 	$(RELEASE) --product grapevine
 	Scripts/udp-wall $(RELEASE_BIN)/grapevine
 
-limits: agent-packages  ## Measure --rate-limit and urgent messages (Linux, as root)
+limits: linux agent-packages  ## Measure --rate-limit and urgent messages (Linux, as root)
 	Scripts/need iproute2
 	$(RELEASE) --product grapevine
 	Scripts/rate-limit $(RELEASE_BIN)/grapevine
@@ -257,7 +267,7 @@ lib: toolchain  ## Build the libraries, for Swift with their modules and libpitt
 	cp -R Sources/CLinux/include out/lib/modules/CLinux
 	printf 'module CGrapevineLinux {\n  header "CLinux.h"\n  export *\n}\n' >out/lib/modules/CLinux/module.modulemap
 
-deb: agent-packages  ## Build Debian packages into out (BUILT=1 takes the program that is there)
+deb: linux agent-packages  ## Build Debian packages into out (BUILT=1 takes the program that is there)
 	@Scripts/need dpkg-dev lintian $(WEB_PACKAGES)
 	$(if $(BUILT),,-@Scripts/need valgrind binutils)
 	$(if $(BUILT),,$(MAKE) functions)
@@ -291,6 +301,9 @@ install-libpittacus:
 clean:  ## Remove everything that was built
 	rm -rf .build out
 
+linux:
+	@test -n "$(LINUX)" || { echo "'make $(MAKECMDGOALS)' needs Linux." >&2; exit 1; }
+
 toolchain:
 	@Scripts/toolchain
 	@Scripts/need $(PACKAGES)
@@ -306,4 +319,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages

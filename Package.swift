@@ -38,7 +38,7 @@ let library: [Target.Dependency] = ["Grapevine", "GrapevineCore"]
 
 let package = Package(
   name: "grapevine",
-  platforms: [.macOS(.v26)],
+  platforms: [.macOS(.v15), .iOS(.v18)],
   products: [
     .library(name: "Grapevine", type: libraryType, targets: ["Grapevine", "GrapevineServer"]),
     .library(name: "GrapevineActors", targets: ["GrapevineActors"]),
@@ -98,8 +98,11 @@ let package = Package(
     .systemLibrary(
       name: "CGrapevineOpenSSL", path: "Sources/COpenSSL", pkgConfig: config("libcrypto"),
       providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
+    .target(name: "CGrapevineLoader", path: "Sources/CLoader"),
     // Loads the library with the first key: agents without keys are smaller.
-    .target(name: "CGrapevineCipher", dependencies: ["CGrapevineOpenSSL"], path: "Sources/CCipher"),
+    .target(
+      name: "CGrapevineCipher", dependencies: ["CGrapevineOpenSSL", "CGrapevineLoader"],
+      path: "Sources/CCipher"),
     .target(
       name: "GrapevineSecurity",
       dependencies: [
@@ -107,7 +110,7 @@ let package = Package(
       ],
       swiftSettings: settings),
     // Loads libzstd with the first compression, and needs nothing of it to be built.
-    .target(name: "CGrapevineZstd", path: "Sources/CZstd"),
+    .target(name: "CGrapevineZstd", dependencies: ["CGrapevineLoader"], path: "Sources/CZstd"),
     .target(
       name: "GrapevineCompression", dependencies: ["GrapevineCore", "CGrapevineZstd"], swiftSettings: settings
     ),
@@ -222,6 +225,7 @@ let package = Package(
       name: "CacheServer", dependencies: library + ["GrapevineServer"], path: "Examples/CacheServer"),
     .executableTarget(
       name: "Workers", dependencies: library + ["GrapevineActors"], path: "Examples/Workers"),
+    .executableTarget(name: "Rooms", dependencies: library + ["GrapevineActors"], path: "Examples/Rooms"),
     .executableTarget(name: "OwnLoop", dependencies: library, path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.
@@ -331,6 +335,12 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
+// The benchmarks read /proc, capture packets and count glibc's allocations.
+#if !os(Linux)
+  package.targets.removeAll { ["GrapevineBenchmarks", "CGrapevineAllocations"].contains($0.name) }
+  package.products.removeAll { $0.name == "grapevine-bench" }
+#endif
+
 /// `make fuzz` asks for its program: that needs all modules built with what libFuzzer watches, and open to tests.
 if Context.environment["GRAPEVINE_FUZZ"] != nil {
   package.targets.append(
@@ -338,7 +348,7 @@ if Context.environment["GRAPEVINE_FUZZ"] != nil {
       name: "GrapevineFuzz",
       dependencies: [
         "GrapevineCore", "GrapevineSecurity", "GrapevineDialect", "GossipPython", "ClojureGossip", "Pittacus",
-        "ZGossip",
+        "ZGossip", "Grapevine", "GrapevineActors",
       ],
       path: "Laboratory/Fuzz", swiftSettings: settings + [.enableExperimentalFeature("Extern")],
       // GNU's gold crashes on what AddressSanitizer adds.

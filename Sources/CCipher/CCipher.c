@@ -1,6 +1,6 @@
 #include "CCipher.h"
 
-#include <dlfcn.h>
+#include <CLoader.h>
 #include <openssl/opensslv.h>
 #include <pthread.h>
 #include <stddef.h>
@@ -14,31 +14,26 @@ const char *const gv_cipher_library = "libcrypto." TEXT_OF(OPENSSL_SHLIB_VERSION
 #else
 const char *const gv_cipher_library = "libcrypto.so." TEXT_OF(OPENSSL_SHLIB_VERSION);
 #endif
+const char *const gv_cipher_remedy = GV_REMEDY("libssl3", "openssl@3");
 
 static struct gv_cipher_functions functions;
 static _Bool is_complete;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 static void load(void) {
-  void *library = dlopen(gv_cipher_library, RTLD_NOW | RTLD_LOCAL);
+  void *library = gv_library_open(gv_cipher_library, "openssl@3");
   if (!library) return;
   is_complete = 1;
-#define FIND(name)                                                           \
-  do {                                                                       \
-    void *function = dlsym(library, #name);                                  \
-    if (!function) is_complete = 0;                                          \
-    functions.name = (__typeof__(functions.name))function;                   \
-  } while (0)
-  FIND(EVP_CIPHER_CTX_new);
-  FIND(EVP_CIPHER_CTX_free);
-  FIND(EVP_CIPHER_CTX_ctrl);
-  FIND(EVP_aes_128_ocb);
-  FIND(EVP_EncryptInit_ex);
-  FIND(EVP_EncryptUpdate);
-  FIND(EVP_EncryptFinal_ex);
-  FIND(EVP_DecryptInit_ex);
-  FIND(EVP_DecryptUpdate);
-  FIND(EVP_DecryptFinal_ex);
+  GV_FIND(EVP_CIPHER_CTX_new);
+  GV_FIND(EVP_CIPHER_CTX_free);
+  GV_FIND(EVP_CIPHER_CTX_ctrl);
+  GV_FIND(EVP_aes_128_ocb);
+  GV_FIND(EVP_EncryptInit_ex);
+  GV_FIND(EVP_EncryptUpdate);
+  GV_FIND(EVP_EncryptFinal_ex);
+  GV_FIND(EVP_DecryptInit_ex);
+  GV_FIND(EVP_DecryptUpdate);
+  GV_FIND(EVP_DecryptFinal_ex);
 }
 
 const struct gv_cipher_functions *gv_cipher_load(void) {

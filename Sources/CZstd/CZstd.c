@@ -1,6 +1,6 @@
 #include "CZstd.h"
 
-#include <dlfcn.h>
+#include <CLoader.h>
 #include <pthread.h>
 
 #ifdef __APPLE__
@@ -8,28 +8,23 @@ const char *const gv_zstd_library = "libzstd.1.dylib";
 #else
 const char *const gv_zstd_library = "libzstd.so.1";
 #endif
+const char *const gv_zstd_remedy = GV_REMEDY("libzstd1", "zstd");
 
 static struct gv_zstd_functions functions;
 static _Bool is_complete;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 static void load(void) {
-  void *library = dlopen(gv_zstd_library, RTLD_NOW | RTLD_LOCAL);
+  void *library = gv_library_open(gv_zstd_library, "zstd");
   if (!library) return;
   is_complete = 1;
-#define FIND(name)                                                           \
-  do {                                                                       \
-    void *function = dlsym(library, #name);                                  \
-    if (!function) is_complete = 0;                                          \
-    functions.name = (__typeof__(functions.name))function;                   \
-  } while (0)
-  FIND(ZSTD_createCCtx);
-  FIND(ZSTD_freeCCtx);
-  FIND(ZSTD_compressCCtx);
-  FIND(ZSTD_createDCtx);
-  FIND(ZSTD_freeDCtx);
-  FIND(ZSTD_decompressDCtx);
-  FIND(ZSTD_isError);
+  GV_FIND(ZSTD_createCCtx);
+  GV_FIND(ZSTD_freeCCtx);
+  GV_FIND(ZSTD_compressCCtx);
+  GV_FIND(ZSTD_createDCtx);
+  GV_FIND(ZSTD_freeDCtx);
+  GV_FIND(ZSTD_decompressDCtx);
+  GV_FIND(ZSTD_isError);
 }
 
 const struct gv_zstd_functions *gv_zstd_load(void) {

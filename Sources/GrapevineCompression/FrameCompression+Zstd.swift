@@ -17,6 +17,6 @@ extension FrameCompression {
 public struct CompressionError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The missing file, and the package that has it.
   public var description: String {
-    "compression needs \(String(cString: gv_zstd_library)), which is not here: install it, on Debian the package libzstd1"
+    "compression needs \(String(cString: gv_zstd_library)), which is not here: \(String(cString: gv_zstd_remedy))"
   }
 }

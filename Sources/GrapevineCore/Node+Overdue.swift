@@ -11,7 +11,7 @@ package struct OverdueSteps {
     var limit: Int { self == .order || self == .tuples ? 1_000 : 16 }
   }
 
-  private var counts: InlineArray<10, Int> = InlineArray(repeating: 0)
+  private var counts: SIMD16<Int> = SIMD16()
 
   package init() {}
 

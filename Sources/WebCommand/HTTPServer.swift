@@ -1,7 +1,7 @@
 // The server for browsers and monitoring: GNU libmicrohttpd, run by this program's only thread.
 //
-// Source: microhttpd.h of 0.9.75, "external" polling with epoll: MHD_DAEMON_INFO_EPOLL_FD, MHD_get_timeout
-// and MHD_run. A request whose response is not ready is suspended, which costs only its connection slot.
+// Source: microhttpd.h of 0.9.75, "external" polling: MHD_get_timeout and MHD_run.
+// A request whose response is not ready is suspended, which costs only its connection slot.
 
 import CGrapevineMicroHTTPD
 import GrapevineConsole
@@ -89,8 +89,6 @@ final class HTTPServer {
   private var server: OpaquePointer?
   /// The listeners other than the one that the library handles.
   private let others: ArraySlice<Int32>
-  /// Readable when there is something to do.
-  private(set) var descriptors: [Int32] = []
 
   init(_ listeners: [Int32], _ hub: EventHub, answer: @escaping (Request) -> Answer?) throws(ControlFailure) {
     (self.hub, self.answer, others) = (hub, answer, listeners.dropFirst())
@@ -108,11 +106,17 @@ final class HTTPServer {
         Unmanaged<Request>.fromOpaque(object).release()
         state?.pointee = nil
       }, Unmanaged.passUnretained(self).toOpaque())
-    let descriptor = server.map(gv_http_descriptor) ?? -1
-    descriptors = [descriptor] + others
-    guard descriptor >= 0 else {
-      throw ControlFailure("the library for HTTP, libmicrohttpd, does not start: it needs Linux, and memory")
+    guard server != nil else {
+      throw ControlFailure(
+        "the library for HTTP, libmicrohttpd, does not start: it lacks memory or descriptors")
     }
+  }
+
+  /// The descriptors that are ready when there is something to do.
+  var waits: [pollfd] {
+    [pollfd](unsafeUninitializedCapacity: Int(gv_http_waits_limit)) { list, count in
+      count = Int(gv_http_waits(server, list.baseAddress))
+    } + others.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
   }
 
   /// Milliseconds until `run` is due even if no descriptor is ready; nil for no timeout.

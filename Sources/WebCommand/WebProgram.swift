@@ -1,5 +1,6 @@
 // One thread between the agent's control socket and browsers. It polls both, and handles whatever is ready.
 
+import CGrapevineMicroHTTPD
 import CGrapevineWebPage
 import GrapevineConsole
 import GrapevineCore
@@ -43,15 +44,12 @@ final class WebProgram {
       server.run()
       // After the server, since its requests may schedule requests to the agent.
       let deadline = feed.turn()
-      var list = ([input] + server.descriptors + feed.descriptors).map {
-        pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
-      }
+      let own: [Int32] = [input] + feed.descriptors
+      var list = own.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) } + server.waits
       _ = poll(&list, nfds_t(list.count), milliseconds(until: deadline, server.wait))
-      let ready = list.filter { $0.revents != 0 }.map(\.fd)
+      let ready = list.prefix(own.count).filter { $0.revents != 0 }.map(\.fd)
       if ready.contains(input), !readInput() { return ExitCode.success }
-      for descriptor in ready where descriptor != input && !server.descriptors.contains(descriptor) {
-        feed.read(descriptor)
-      }
+      for descriptor in ready where descriptor != input { feed.read(descriptor) }
     }
   }
 

@@ -75,7 +75,7 @@ struct ZstdTests {
     let keys = Links.linkKeys(
       nonce: 0x0102_0304_0506_0708, cookie: 0x1112_1314_1516_1718, initiator: 0x1111_1111_1111_1111,
       responder: 0x2222_2222_2222_2222)
-    let isIntact = Frame.isIntact(frame.span.bytes, key: keys.fromInitiator)
+    let isIntact = Frame.isIntact(frame.rawSpan, key: keys.fromInitiator)
     #expect(isIntact)
     #expect(frame[Frame.linkHeader] == MessageKind.compressed)
     #expect(

@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 @testable import GrapevineSecurity
@@ -121,7 +122,7 @@ struct RotationTests {
   func keys() throws {
     for count in [0, 31, 32, 33] {
       let bytes = [UInt8](repeating: 0, count: count)
-      #expect(securityError { _ = try ClusterKey(bytes: bytes.span.bytes) }?.reason == .badKey)
+      #expect(securityError { _ = try ClusterKey(bytes: bytes.rawSpan) }?.reason == .badKey)
     }
     let ids = try (0..<50).map { _ in
       let key = try ClusterKey.generate()

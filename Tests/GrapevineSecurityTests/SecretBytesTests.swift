@@ -1,6 +1,7 @@
 import Foundation
 import Grapevine
 import GrapevineSecurity
+import TestSupport
 import Testing
 
 @Suite("Keys from bytes", .timeLimit(.minutes(5)))
@@ -10,7 +11,7 @@ struct SecretBytesTests {
   @Test func `arrays, Data and spans give the key that the manual shows`() throws {
     let keys = [try ClusterKeys(secret: secret), try ClusterKeys(secret: Data(secret))]
     #expect(keys.map { $0.sealing?.description } == ["ff78c930", "ff78c930"])
-    #expect(try ClusterKeys(secret: secret.span.bytes).sealing == keys[0].sealing)
+    #expect(try ClusterKeys(secret: secret.rawSpan).sealing == keys[0].sealing)
   }
 
   @Test(arguments: [0, 31, 33])

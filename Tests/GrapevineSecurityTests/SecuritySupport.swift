@@ -1,3 +1,5 @@
+import TestSupport
+
 import CGrapevineSodium
 import Foundation
 import GrapevineCore
@@ -7,7 +9,7 @@ import GrapevineCore
 /// The key of 32 bytes that count up from `first`.
 func clusterKey(_ first: UInt8) throws -> ClusterKey {
   let bytes = (0..<ClusterKey.length).map { first &+ UInt8($0) }
-  return try ClusterKey(bytes: bytes.span.bytes)
+  return try ClusterKey(bytes: bytes.rawSpan)
 }
 
 func keyID(_ first: UInt8) throws -> KeyID {
@@ -20,7 +22,7 @@ func twinKey() throws -> ClusterKey {
   let wanted = try keyID(0).hint
   for number in 0..<10_000 {
     let bytes = [UInt8(number & 255), UInt8(number >> 8)] + [UInt8](repeating: 3, count: 30)
-    let key = try ClusterKey(bytes: bytes.span.bytes)
+    let key = try ClusterKey(bytes: bytes.rawSpan)
     if key.id.hint == wanted { return key }
   }
   throw SecurityError(.unknownKey, "none of 10,000 keys has the hint of the first one")

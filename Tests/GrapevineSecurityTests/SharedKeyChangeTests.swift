@@ -1,6 +1,7 @@
 // Changes of keys that one member asks of others.
 
 import GrapevineCore
+import TestSupport
 import Testing
 
 @testable import GrapevineSecurity
@@ -16,7 +17,7 @@ struct SharedKeyChangeTests {
 
   private func key(_ byte: UInt8) throws -> ClusterKey {
     let bytes = [UInt8](repeating: byte, count: ClusterKey.length)
-    return try ClusterKey(bytes: bytes.span.bytes)
+    return try ClusterKey(bytes: bytes.rawSpan)
   }
 
   @Test("a new key travels sealed, is installed once, and then used")

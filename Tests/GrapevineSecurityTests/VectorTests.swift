@@ -46,7 +46,7 @@ struct SecurityVectorTests {
   @Test("facts are signed as documented")
   func facts() throws {
     let seed = Array(64..<96 as Range<UInt8>)
-    let identity = try MemberIdentity(seed: seed.span.bytes)
+    let identity = try MemberIdentity(seed: seed.rawSpan)
     let key = identity.publicKey
     #expect(key.bytes == (try documentedBytes("member")))
     let signature = try identity.sign(Array("name=a".utf8))
@@ -57,7 +57,7 @@ struct SecurityVectorTests {
   @Test("a member's statement about itself is signed as documented")
   func membership() throws {
     let seed = Array(64..<96 as Range<UInt8>)
-    let signer = MemberSigner(try MemberIdentity(seed: seed.span.bytes))
+    let signer = MemberSigner(try MemberIdentity(seed: seed.rawSpan))
     for name in ["alive", "left"] {
       let fact = try documentedBytes("\(name)-fact")
       let message = try documentedBytes("signed-\(name)")
@@ -84,7 +84,7 @@ struct SecurityVectorTests {
   @Test("the documented key file is valid")
   func keyFile() throws {
     let directory = try TemporaryDirectory()
-    let text = Repository.blocks("keys", in: "security.md").map { $0 + "\n" }.joined()
+    let text = Repository.blocks("keys", in: "keys.md").map { $0 + "\n" }.joined()
     let keys = try KeyFile.read(try directory.write(text, to: "keys"))
     let (ids, sealing) = (keys.ids, keys.sealing)
     #expect(ids.count == 2)

@@ -36,7 +36,7 @@ public final class NameServer: Sendable {
   ///
   /// - Parameter answer: The records of a name without its final dot; nil when there is no such name.
   public init(port: UInt16 = 0, _ answer: @escaping @Sendable (_ name: String) -> [Record]?) throws {
-    let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue), 0)
+    let descriptor = socket(AF_INET, datagramSocket, 0)
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
     address.sin_port = port.bigEndian

@@ -8,8 +8,8 @@ import Foundation
 /// Darwin choose from (`ip_local_port_range` in ip(7); RFC 6335 §6). Test processes claim one by holding its twin.
 public func reservedPort() -> UInt16 {
   let (first, count): (UInt16, UInt16) = (20_000, 2_000)
-  for port in first..<first + count where bound(port + count, SOCK_DGRAM.rawValue) != nil {
-    let probes = [bound(port, SOCK_DGRAM.rawValue), bound(port, SOCK_STREAM.rawValue)]
+  for port in first..<first + count where bound(port + count, datagramSocket) != nil {
+    let probes = [bound(port, datagramSocket), bound(port, streamSocket)]
     for case let probe? in probes { close(probe) }
     if !probes.contains(nil) { return port }
   }
@@ -20,8 +20,8 @@ public func reservedPort() -> UInt16 {
 public func reservedAddress() -> String { "127.0.0.1:\(reservedPort())" }
 
 /// Returns a socket at a port of 127.0.0.1; nil when the port is in use.
-private func bound(_ port: UInt16, _ type: UInt32) -> Int32? {
-  let descriptor = socket(AF_INET, Int32(type), 0)
+private func bound(_ port: UInt16, _ type: Int32) -> Int32? {
+  let descriptor = socket(AF_INET, type, 0)
   var address = sockaddr_in()
   address.sin_family = sa_family_t(AF_INET)
   address.sin_port = port.bigEndian

@@ -27,6 +27,8 @@ struct gv_cipher_functions {
 
 /// The file that has them.
 extern const char *_Nonnull const gv_cipher_library;
+/// What to do when it is missing.
+extern const char *_Nonnull const gv_cipher_remedy;
 
 /// Loads the functions; the library stays loaded. Null when it, or one of them, is not there.
 const struct gv_cipher_functions *_Nullable gv_cipher_load(void);

@@ -29,6 +29,8 @@ struct gv_zstd_functions {
 
 /// The file that has them.
 extern const char *_Nonnull const gv_zstd_library;
+/// What to do when it is missing.
+extern const char *_Nonnull const gv_zstd_remedy;
 
 /// Loads the functions; the library stays loaded. Null when it, or one of them, is not there.
 const struct gv_zstd_functions *_Nullable gv_zstd_load(void);

@@ -150,11 +150,22 @@ package final class ControlConnection {
     return true
   }
 
+  /// Standard output, or -1 where its end cannot be awaited. Darwin's poll(2) watches only for what is asked, and looks for
+  /// POLLHUP as it does for input (XNU, `poll_nocancel`), which a terminal or a file would have.
+  private static var watchedOutput: Int32 {
+    #if os(Linux)
+      return 1
+    #else
+      var status: stat = stat()
+      return fstat(1, &status) == 0 && status.st_mode & S_IFMT == S_IFIFO ? 1 : -1
+    #endif
+  }
+
   private func read(_ milliseconds: Int32?) throws(ControlFailure) -> Bool {
     // A watch also ends when the reader of its output is gone, before there is something to write.
     var wait = [
       pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0),
-      pollfd(fd: milliseconds == nil ? 1 : -1, events: 0, revents: 0),
+      pollfd(fd: milliseconds == nil ? Self.watchedOutput : -1, events: Int16(POLLHUP), revents: 0),
     ]
     let ready = poll(&wait, 2, milliseconds ?? -1)
     if ready < 0, errno == EINTR { return true }

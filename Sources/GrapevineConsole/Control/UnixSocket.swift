@@ -20,10 +20,13 @@ package enum UnixSocket {
     }
   }
 
-  /// Whether the other end is closed. One that only sends nothing more, as `socat` does, still reads (poll(2), POLLHUP).
+  /// Whether the other end is closed. One that only sends nothing more, as `socat` does, still reads.
+  ///
+  /// It sends no bytes, and so finds EPIPE (send(2)). Darwin's poll(2) reports POLLHUP for both.
   package static func hasHungUp(_ descriptor: Int32) -> Bool {
-    var state = pollfd(fd: descriptor, events: 0, revents: 0)
-    return poll(&state, 1, 0) > 0 && state.revents & Int16(POLLHUP) != 0
+    var none: UInt8 = 0
+    return sendto(descriptor, &none, 0, SystemCalls.noSignal, nil, 0) < 0
+      && [EPIPE, ENOTCONN, ECONNRESET].contains(errno)
   }
 
   /// Returns a new socket that no child inherits.

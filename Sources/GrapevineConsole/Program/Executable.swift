@@ -2,6 +2,10 @@
 
 import GrapevinePlatform
 
+#if canImport(MachO)
+  import MachO
+#endif
+
 /// This program's own file.
 package enum Executable {
   /// Its path; nil when the system does not provide it.

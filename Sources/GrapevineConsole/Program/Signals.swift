@@ -11,7 +11,7 @@ package enum Signals {
   ///
   /// - Parameter more: Others to block as well.
   package static func block(_ more: [Int32] = []) {
-    var set = set(requests + [SIGUSR1, SIGUSR2] + more)
+    var set = set(requests + [SIGUSR1, SIGUSR2] + timer + more)
     pthread_sigmask(SIG_BLOCK, &set, nil)
   }
 
@@ -30,7 +30,7 @@ package enum Signals {
     return number
   }
 
-  /// Waits for the next of them; returns nil on timeout. Systems without sigtimedwait(2) have no timeout.
+  /// Waits for the next of them; returns nil on timeout.
   package static func wait(limit: Duration) -> Int32? { wait(for: requests, limit) }
 
   /// Waits for a second signal while the program exits; returns nil on timeout.
@@ -50,8 +50,8 @@ package enum Signals {
   private static var echo: Duration { .milliseconds(80) }
 
   private static func wait(for numbers: [Int32], _ limit: Duration) -> Int32? {
-    var set = set(numbers)
-    #if os(Linux)
+    var set = set(numbers + timer)
+    #if os(Linux) && !GRAPEVINE_PORTABLE
       var time = timespec(tv_sec: Int(limit.components.seconds), tv_nsec: 0)
       while true {
         let number = sigtimedwait(&set, nil, &time)
@@ -59,11 +59,22 @@ package enum Signals {
         if errno != EINTR { return nil }
       }
     #else
+      let (seconds, begin) = (max(1, limit.components.seconds), ContinuousClock.now)
       var number: Int32 = 0
-      while sigwait(&set, &number) != 0 {}
-      return number
+      alarm(UInt32(clamping: seconds))
+      defer { alarm(0) }
+      // An earlier wait may have left its alarm pending.
+      while sigwait(&set, &number) != 0 || number == SIGALRM && .now - begin < .seconds(seconds) / 2 {}
+      return number == SIGALRM ? nil : number
     #endif
   }
+
+  /// The signal that ends a wait where there is no sigtimedwait(2), as on Darwin.
+  #if os(Linux) && !GRAPEVINE_PORTABLE
+    private static let timer: [Int32] = []
+  #else
+    private static let timer: [Int32] = [SIGALRM]
+  #endif
 
   /// Returns the pending signal; nil when there is none.
   package static func pending() -> Int32? {

@@ -124,7 +124,7 @@ extension Broadcasts {
 
 /// The recent reliable messages of each stream. Streams whose indices differ by a multiple of 64 share a count.
 struct SenderVolumes {
-  private var counts = InlineArray<64, UInt32>(repeating: 0)
+  private var counts: SIMD64<UInt32> = SIMD64()
   private var halvedAt = Instant()
 
   /// The time after which counts are halved. Chosen here: longer than a repair of the tree, during which senders pause.

@@ -95,7 +95,7 @@ struct Position: BitwiseCopyable, Equatable {
 /// embedding for host-based network coordinate systems", IEEE/ACM ToN 18(1), 2010, as in serf.
 struct Adjustment {
   /// The window of samples: serf's AdjustmentWindowSize.
-  private var differences = InlineArray<20, Double>(repeating: 0)
+  private var differences: SIMD32<Double> = SIMD32()
   private var next = 0
 
   init() {}

@@ -95,11 +95,8 @@ package func plainText(_ bytes: [UInt8]) throws(TextFault) -> [UInt8] {
 ///
 /// - Parameter start: Where the line begins, when `bytes` are only some of it.
 package func firstStrangeByte(_ bytes: ArraySlice<UInt8>, inLineFrom start: Int? = nil) -> String? {
-  do throws(UTF8.ValidationError) {
-    _ = try UTF8Span(validating: bytes.span)
-    return nil
-  } catch {
-    let index = bytes.startIndex + error.byteOffsets.lowerBound
-    return "0x\(String(bytes[index], radix: 16)) as byte \(index - (start ?? bytes.startIndex) + 1)"
-  }
+  var (parser, input, index) = (UTF8.ForwardParser(), bytes.makeIterator(), bytes.startIndex)
+  while case .valid(let scalar) = parser.parseScalar(from: &input) { index += scalar.count }
+  guard index < bytes.endIndex else { return nil }
+  return "0x\(String(bytes[index], radix: 16)) as byte \(index - (start ?? bytes.startIndex) + 1)"
 }

@@ -206,14 +206,16 @@ struct StreamTable: ~Copyable {
       streams[place].origin != 0 && streams[place].origin != own && !streams[place].isIncomplete
         && !isInUse(place)
     }
-    var counts = InlineArray<256, UInt32>(repeating: 0)
     var crowded: UInt8 = 0
     var oldest: Int?
-    for place in 0..<placesUsed where streams[place].origin != 0 {
-      let parent = streams[place].parent
-      counts[Int(parent)] += 1
-      if counts[Int(parent)] > counts[Int(crowded)] { crowded = parent }
-      if isCandidate(place), isIdleLonger(place, than: oldest) { oldest = place }
+    withUnsafeTemporaryAllocation(of: UInt32.self, capacity: 256) { counts in
+      counts.initialize(repeating: 0)
+      for place in 0..<placesUsed where streams[place].origin != 0 {
+        let parent = streams[place].parent
+        counts[Int(parent)] += 1
+        if counts[Int(parent)] > counts[Int(crowded)] { crowded = parent }
+        if isCandidate(place), isIdleLonger(place, than: oldest) { oldest = place }
+      }
     }
     guard let first = oldest, now < streams[first].lastActive + Self.retention else { return oldest }
     oldest = nil

@@ -4,7 +4,7 @@
 struct TupleNotices {
   private var refusal: Notice?
   /// The hashes of the keys that were named last.
-  private var named: InlineArray<16, UInt64> = .init(repeating: 0)
+  private var named: SIMD16<UInt64> = SIMD16()
   private var namedCount: Int = 0
   private var namings: LeakyBucket = LeakyBucket()
   /// The key and the size of the first tuple for which the map had no room.
@@ -20,9 +20,9 @@ struct TupleNotices {
   mutating func didRefuse(_ key: UnsafeRawBufferPointer, length: Int, limit: Int, now: Instant) {
     let hash = RemovedKey(key: key).word
     guard refusal == nil, !named.indices.contains(where: { named[$0] == hash }),
-      namings.pay(interval: Self.namingInterval, burst: UInt64(named.count), now: now)
+      namings.pay(interval: Self.namingInterval, burst: UInt64(named.scalarCount), now: now)
     else { return }
-    named[namedCount % named.count] = hash
+    named[namedCount % named.scalarCount] = hash
     namedCount &+= 1
     refusal = Notice(.tupleTooLong)
     refusal?.count = length

@@ -49,7 +49,7 @@ struct FrameCiphers: ~Copyable {
     guard let functions = gv_cipher_load()?.pointee else {
       let file = String(cString: gv_cipher_library)
       throw SecurityError(
-        .library, "keys need \(file) of OpenSSL, which is not here: install it, on Debian the package libssl3"
+        .library, "keys need \(file) of OpenSSL, which is not here: \(String(cString: gv_cipher_remedy))"
       )
     }
     openSSL = functions

@@ -75,10 +75,10 @@ final class LoopState: @unchecked Sendable {
 final class LoopThread: @unchecked Sendable {
   private let state: LoopState
   private weak var loop: EventLoop?
-  private var wait = EventLoopWait()
-  private var spare: [LoopJob] = []
+  @exclusivity(unchecked) private var wait = EventLoopWait()
+  @exclusivity(unchecked) private var spare: [LoopJob] = []
   /// Whether the last turn began with a look at the descriptor.
-  private var hasLooked = true
+  @exclusivity(unchecked) private var hasLooked = true
 
   /// Jobs that an emptied array keeps room for. Chosen here: a burst beyond it frees its memory.
   private static let capacityLimit = 4_096
@@ -151,6 +151,7 @@ final class LoopThread: @unchecked Sendable {
     work.rounds += 1
     work.hasJobs = !spare.isEmpty
     if wasCalled || work.hasJobs { work.isNew = true }
+    guard work.hasJobs else { return }
     loop.runAll(&spare)
     if spare.capacity > Self.capacityLimit { spare = [] }
   }

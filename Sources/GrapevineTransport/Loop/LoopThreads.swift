@@ -52,6 +52,9 @@ package func startThread(name: String, stackBytes: Int, _ body: @escaping @Senda
   #if canImport(Darwin)
     var thread: pthread_t?
     let result = pthread_create(&thread, &attributes, { run(UnsafeMutableRawPointer($0)) }, start.toOpaque())
+  #elseif canImport(Musl)
+    var thread: pthread_t?
+    let result = pthread_create(&thread, &attributes, { run($0) }, start.toOpaque())
   #else
     var thread = pthread_t()
     let result = pthread_create(&thread, &attributes, { run($0) }, start.toOpaque())

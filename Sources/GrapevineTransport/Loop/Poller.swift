@@ -47,7 +47,7 @@
       let secondError = errno
       guard epoll >= 0 else { throw .system(call: "epoll_create1", error: firstError) }
       guard doorbell >= 0 else { throw .system(call: "eventfd", error: secondError) }
-      let interest = EPOLLIN.rawValue | EPOLLET.rawValue
+      let interest = EpollFlags.readable | EpollFlags.edgeTriggered
       let error = control(EPOLL_CTL_ADD, doorbell, interest, Self.doorbellTag)
       guard error == 0 else { throw .system(call: "epoll_ctl", error: error) }
     }
@@ -84,7 +84,7 @@
         guarded.watched = -1
         guarded.wantsWritable = false
         guarded.wantsReadable = true
-        let error = control(EPOLL_CTL_ADD, descriptor, EPOLLIN.rawValue, Self.watchedTag)
+        let error = control(EPOLL_CTL_ADD, descriptor, EpollFlags.readable, Self.watchedTag)
         if error == 0 { guarded.watched = descriptor }
         return error
       }
@@ -99,7 +99,7 @@
         else { return }
         guarded.wantsWritable = writable
         guarded.wantsReadable = readable
-        let interest = (readable ? EPOLLIN.rawValue : 0) | (writable ? EPOLLOUT.rawValue : 0)
+        let interest = (readable ? EpollFlags.readable : 0) | (writable ? EpollFlags.writable : 0)
         _ = control(EPOLL_CTL_MOD, guarded.watched, interest, Self.watchedTag)
       }
     }
@@ -111,8 +111,8 @@
       {
         let flags = events[index].events
         // An error shows when the descriptor is read, which also clears it.
-        ready.readable = flags & ~EPOLLOUT.rawValue != 0
-        ready.writable = flags & EPOLLOUT.rawValue != 0
+        ready.readable = flags & ~EpollFlags.writable != 0
+        ready.writable = flags & EpollFlags.writable != 0
       }
       return ready
     }

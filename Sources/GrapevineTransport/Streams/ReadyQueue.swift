@@ -64,17 +64,17 @@
     /// Returns an event that `look` has found.
     package func event(_ index: Int) -> Event {
       let flags = events[index].events
-      let isBroken = flags & (EPOLLERR.rawValue | EPOLLHUP.rawValue) != 0
+      let isBroken = flags & (EpollFlags.error | EpollFlags.hungUp) != 0
       return Event(
-        tag: events[index].data.u64, readable: isBroken || flags & EPOLLIN.rawValue != 0,
-        writable: isBroken || flags & EPOLLOUT.rawValue != 0)
+        tag: events[index].data.u64, readable: isBroken || flags & EpollFlags.readable != 0,
+        writable: isBroken || flags & EpollFlags.writable != 0)
     }
 
     private func control(
       _ operation: Int32, _ watched: Int32, _ tag: UInt64, _ readable: Bool, _ writable: Bool
     ) -> Bool {
       var event = epoll_event()
-      event.events = (readable ? EPOLLIN.rawValue : 0) | (writable ? EPOLLOUT.rawValue : 0)
+      event.events = (readable ? EpollFlags.readable : 0) | (writable ? EpollFlags.writable : 0)
       event.data.u64 = tag
       return epoll_ctl(descriptor, operation, watched, &event) == 0
     }

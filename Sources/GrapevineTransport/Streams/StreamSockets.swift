@@ -12,13 +12,6 @@ enum StreamSockets {
   /// default.
   private static let backlog: Int32 = 1_024
 
-  #if os(Linux)
-    /// A peer that is gone shows as an error, not as a signal that ends the process.
-    private static let sendFlags = Int32(MSG_NOSIGNAL)
-  #else
-    private static let sendFlags: Int32 = 0
-  #endif
-
   /// Begins to accept connections; returns 0 or minus the error number.
   static func startListening(_ socket: Int32) -> Int32 {
     listen(socket, backlog) == 0 ? 0 : -errno
@@ -123,7 +116,7 @@ enum StreamSockets {
       var message = msghdr()
       message.msg_iov = bytes.baseAddress?.assumingMemoryBound(to: iovec.self)
       message.msg_iovlen = second.isEmpty ? 1 : 2
-      let length = sendmsg(socket, &message, sendFlags)
+      let length = sendmsg(socket, &message, SystemCalls.noSignal)
       return length >= 0 ? length : -Int(errno)
     }
   }
@@ -173,9 +166,6 @@ enum StreamSockets {
   private static func prepare(_ socket: Int32) -> Bool {
     // Frames are put together here, so that waiting for more would only delay them.
     SystemCalls.turnOn(socket, Int32(IPPROTO_TCP), TCP_NODELAY)
-    #if canImport(Darwin)
-      SystemCalls.turnOn(socket, SOL_SOCKET, SO_NOSIGPIPE)
-    #endif
     return SystemCalls.prepare(socket)
   }
 }

@@ -12,18 +12,25 @@ import GrapevinePlatform
 package final class MulticastSocket {
   /// Readable while datagrams wait.
   package let fileDescriptor: Int32
+  private let sender: Int32
   private let group: Endpoint
   /// The address of the one interface to use; nil for all of them.
   private let address: UInt32?
 
   /// Opens the socket, which other programs of this machine may open as well.
   package init(group: Endpoint, address: UInt32?) throws(TransportError) {
+    // A socket that is bound to the group cannot send on Darwin: EADDRNOTAVAIL (XNU, `udp_output`).
+    let sending: BoundSocket = try BoundSocket(bind: Endpoint(ipv4: 0, port: 0))
     fileDescriptor = try BoundSocket(bind: group, isShared: true).release()
+    sender = sending.release()
     (self.group, self.address) = (group, address)
     for address in interfaces() { join(address) }
   }
 
-  deinit { close(fileDescriptor) }
+  deinit {
+    close(fileDescriptor)
+    close(sender)
+  }
 
   /// Sends a datagram on every interface. It also joins the group on interfaces that are new since the last
   /// call.
@@ -34,14 +41,14 @@ package final class MulticastSocket {
       let size = socklen_t(MemoryLayout<in_addr>.size)
       // Chooses the interface and the source address. A network that is down now is retried with the next
       // call.
-      guard setsockopt(fileDescriptor, Int32(IPPROTO_IP), IP_MULTICAST_IF, &interface, size) == 0 else {
+      guard setsockopt(sender, Int32(IPPROTO_IP), IP_MULTICAST_IF, &interface, size) == 0 else {
         continue
       }
       var target = sockaddr_in6()
       withUnsafeMutablePointer(to: &target) { target in
         let length = group.write(to: target, family: AF_INET)
         target.withMemoryRebound(to: sockaddr.self, capacity: 1) { target in
-          _ = sendto(fileDescriptor, bytes, bytes.count, 0, target, length)
+          _ = sendto(sender, bytes, bytes.count, SystemCalls.noSignal, target, length)
         }
       }
     }

@@ -53,6 +53,7 @@ struct ReceiveBatch: ~Copyable {
   private let placeLimit: Int
   private let call: MessageCall
   private var received = 0
+  private var isDisconnected: Bool = false
   /// The datagrams of the batch.
   private(set) var count = 0
 
@@ -132,6 +133,9 @@ struct ReceiveBatch: ~Copyable {
     } while offset < length && count < placeLimit
   }
 
+  /// Returns once whether the socket has failed with ENOTCONN.
+  mutating func takeDisconnection() -> Bool { exchange(&isDisconnected, with: false) }
+
   /// Receives the socket's queued datagrams in place of the batch. Errors are counted and skipped.
   mutating func receive(from socket: Int32, counters: inout TransportCounters) -> Int {
     for index in 0..<received { restore(index) }
@@ -146,6 +150,7 @@ struct ReceiveBatch: ~Copyable {
       }
       if result == -EAGAIN || result == -EWOULDBLOCK { break }
       counters.receiveErrors += 1
+      isDisconnected = result == -ENOTCONN
       errors += 1
       if errors == Self.errorLimit { break }
     }

@@ -34,6 +34,10 @@ package enum SystemCalls {
     static let streamSocketType = Int32(SOCK_STREAM.rawValue)
   #endif
 
+  /// The flag of a send with which a broken socket is an error, and no signal that ends the process. Darwin's
+  /// `SO_NOSIGPIPE` would not do: it cannot be set once the peer has closed (XNU, `sosetoptlock`).
+  package static let noSignal: Int32 = Int32(MSG_NOSIGNAL)
+
   /// Returns the system's text for an error number.
   package static func text(ofError error: Int32) -> String {
     withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
@@ -97,7 +101,8 @@ package enum SystemCalls {
     package static func giveBackMemory() { gv_give_back_memory() }
   #else
     static let sendMessages: MessageCall = { socket, messages, count in
-      for index in 0..<count where sendmsg(socket, &messages[index].header, 0) < 0 {
+      // On Darwin, a socket that the system has reclaimed would raise SIGPIPE (XNU, `sosendcheck`).
+      for index in 0..<count where sendmsg(socket, &messages[index].header, noSignal) < 0 {
         return index > 0 ? Int32(index) : -errno
       }
       return Int32(count)

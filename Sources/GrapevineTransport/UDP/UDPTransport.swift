@@ -29,6 +29,10 @@ public final class UDPTransport: TrainTransport {
   @exclusivity(unchecked) private var sender: SendBatch
   @exclusivity(unchecked) private var counted = TransportCounters()
   private var takesTrains = false
+  /// Whether the system has reclaimed the socket, and no new one is bound yet.
+  @exclusivity(unchecked) private var isReclaimed: Bool = false
+  /// Called after a reclaimed socket was replaced: the descriptor must be watched anew.
+  package var onReopen: (() -> Void)?
 
   /// Opens a socket bound to `endpoint`.
   ///
@@ -132,7 +136,25 @@ public final class UDPTransport: TrainTransport {
   }
 
   /// Receives up to 64 datagrams and discards those of the previous call; returns their number.
-  public func receive() -> Int { receiver.receive(from: fileDescriptor, counters: &counted) }
+  public func receive() -> Int {
+    let count: Int = receiver.receive(from: fileDescriptor, counters: &counted)
+    if count == 0, receiver.takeDisconnection() { reopen() }
+    return count
+  }
+
+  /// Replaces a socket that iOS has reclaimed from a suspended app (Apple's Technical Note TN2277). Sending on it fails with
+  /// EPIPE, and receiving with ENOTCONN (XNU, `sosendcheck` and `soreceive`).
+  @inline(never)
+  private func reopen() {
+    // An unbound socket frees the port, and keeps the descriptor's number.
+    let unbound: Int32 = OpenDescriptor.socket(AF_INET, SystemCalls.datagramSocketType)
+    if unbound >= 0 {
+      if SystemCalls.prepare(unbound) { _ = OpenDescriptor.replace(fileDescriptor, with: unbound) }
+      close(unbound)
+    }
+    isReclaimed = (try? move(to: localEndpoint)) == nil
+    onReopen?()
+  }
 
   /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer { receiver.datagram(index) }
@@ -148,6 +170,13 @@ public final class UDPTransport: TrainTransport {
   ///
   /// A datagram that the system refuses permanently is dropped, and counted in `sendFailures`.
   public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
-    sender.send(buffer, from: first, to: fileDescriptor, counters: &counted)
+    if isReclaimed { reopen() }
+    guard !isReclaimed else {
+      counted.sendFailures += buffer.count - first
+      return buffer.count - first
+    }
+    let failures: Int = counted.sendFailures
+    defer { if counted.sendFailures != failures, counted.lastSendError == EPIPE { reopen() } }
+    return sender.send(buffer, from: first, to: fileDescriptor, counters: &counted)
   }
 }

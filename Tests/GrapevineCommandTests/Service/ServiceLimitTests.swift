@@ -168,7 +168,7 @@ struct ServiceLimitTests {
 
 /// A mail server for one mail, at port 25 of 127.0.0.1 (RFC 5321).
 private final class MailServer {
-  private let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+  private let listener = socket(AF_INET, streamSocket, 0)
 
   init() throws {
     var address = sockaddr_in()

@@ -27,7 +27,7 @@ final class TestBrowser {
   ///
   /// - Parameter seconds: How long to wait for anything.
   init(at host: String = "127.0.0.1", port: UInt16, seconds: Int = 60) throws {
-    descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+    descriptor = socket(AF_INET, streamSocket, 0)
     var time = timeval(tv_sec: seconds, tv_usec: 0)
     setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &time, socklen_t(MemoryLayout<timeval>.size))
     var address = sockaddr_in()

@@ -37,6 +37,20 @@ struct WebEndToEndTests {
     web.end()
   }
 
+  @Test func `without epoll, as on a Mac, the page and its metrics are served`() throws {
+    let agent = try RunningProgram(
+      ["agent", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--json"],
+      environment: ["GRAPEVINE_NO_EPOLL": "1"])
+    let url = try #require(agent.line(with: "\"page\"")?.firstMatch(of: #/127\.0\.0\.1:(\d+)/#))
+    let port = try #require(UInt16(url.output.1))
+    #expect(try TestBrowser.get("/", port: port).status == 200)
+    #expect(
+      try blockUntil {
+        try TestBrowser.get("/metrics", port: port).body.contains("grapevine_deliveries_total")
+      })
+    #expect(agent.terminate().code == 0)
+  }
+
   @Test("metrics are served in both formats of Prometheus, health and readiness as status codes")
   func monitoring() throws {
     let web = try WebAgent()

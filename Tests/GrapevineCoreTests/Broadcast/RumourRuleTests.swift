@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -37,7 +38,7 @@ extension RumourMongering {
   }
 
   mutating func hear(_ bytes: [UInt8], from partner: Int, knowing known: Bool = false) throws {
-    try read(bytes.span.bytes, from: partner, sender: 9) { _, _, _ in !known }
+    try read(bytes.rawSpan, from: partner, sender: 9) { _, _, _ in !known }
   }
 
   /// One cycle: contacts a partner, which replies when it was sent the rumour.

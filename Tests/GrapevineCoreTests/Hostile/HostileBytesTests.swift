@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -65,7 +66,7 @@ struct HostileBytesTests {
       let bytes = Self.noise(&generator)
       // From a stranger and, forged, from the neighbour.
       let source = generator.chance(0.5) ? Self.stranger : pair.members[1].endpoint
-      victim.node.receive(bytes.span.bytes, from: source, now: pair.world.now, into: &victim.effects)
+      victim.node.receive(bytes.rawSpan, from: source, now: pair.world.now, into: &victim.effects)
     }
     let after = victim.counters
     let dropped =

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -36,7 +37,7 @@ struct HostileHandshakeTests {
     let (world, member) = try founder()
     let hello = openFrame(bytes(of: [.hello(Hello(nonce: 1, sender: 2))]))
     for _ in 0..<100 {
-      member.node.receive(hello.span.bytes, from: World.endpoint(2), now: world.now, into: &member.effects)
+      member.node.receive(hello.rawSpan, from: World.endpoint(2), now: world.now, into: &member.effects)
     }
     #expect(member.effects.datagrams.count == 64)
     #expect(member.counters.droppedAnswers == 36)

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -75,7 +76,7 @@ struct HostileMemberTests {
       incarnation &+= 1 << 16
       let record = AliveRecord(101, incarnation: incarnation)
       stage.member.node.receive(
-        memberFrame(bytes(of: [.alive(record)]), id: record.id, run: 101, to: 1).span.bytes,
+        memberFrame(bytes(of: [.alive(record)]), id: record.id, run: 101, to: 1).rawSpan,
         from: record.endpoint, now: stage.world.now, into: &stage.member.effects)
     }
     #expect(stage.seen(0)?.incarnation == incarnation)
@@ -176,7 +177,7 @@ struct HostileMemberTests {
   @Test("forged members over a link are told on, and the table stays within its bounds")
   func forgedOnLink() throws {
     var stage = try Stage(World.listing { $0.capacity = 32 })
-    stage.member.node.membership.address = nil
+    stage.member.node.membership.own.address = nil
     try stage.add(2)
     stage.send(
       0,

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -44,7 +45,7 @@ struct WithholdingTests {
         [UInt8](repeating: MessageKind.probe, count: count), number: number,
         key: stage.neighbours[0].sendKey)
       member.node.receive(
-        frame.span.bytes, from: stage.neighbours[0].endpoint, now: stage.world.now, into: &member.effects)
+        frame.rawSpan, from: stage.neighbours[0].endpoint, now: stage.world.now, into: &member.effects)
       number += 1
     }
     var turns = 0

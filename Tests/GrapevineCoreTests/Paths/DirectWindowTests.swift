@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -18,7 +19,7 @@ struct DirectWindowTests {
   private func send(_ count: Int, of length: Int, from sender: Member, to receiver: Member) throws {
     for _ in 0..<count {
       _ = try [UInt8](repeating: 7, count: length).withUnsafeBytes {
-        try sender.node.send($0, to: StableID(receiver.node.membership.ownID), now: world.now)
+        try sender.node.send($0, to: StableID(receiver.node.membership.own.id), now: world.now)
       }
     }
     world.settle(sender)
@@ -42,7 +43,7 @@ struct DirectWindowTests {
     world.route = { $0 }
     for packet in held {
       members[2].node.receive(
-        packet.bytes.span.bytes, from: packet.source, now: world.now, into: &members[2].effects)
+        packet.bytes.rawSpan, from: packet.source, now: world.now, into: &members[2].effects)
     }
     world.settle(members[2])
     world.run(12_000)

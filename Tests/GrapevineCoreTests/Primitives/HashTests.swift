@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -110,7 +111,7 @@ struct ChecksumTests {
   @Test("a frame that is cut short is not intact")
   func cut() {
     let frame = linkFrame(Self.sample(60), number: 3, key: 9)
-    func isIntact(_ frame: [UInt8], key: UInt64) -> Bool { Frame.isIntact(frame.span.bytes, key: key) }
+    func isIntact(_ frame: [UInt8], key: UInt64) -> Bool { Frame.isIntact(frame.rawSpan, key: key) }
     #expect(isIntact(frame, key: 9))
     for length in Frame.openHeader..<frame.count {
       #expect(!isIntact(Array(frame[..<length]), key: 9), "cut to \(length)")

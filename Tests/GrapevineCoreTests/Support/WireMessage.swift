@@ -1,5 +1,7 @@
 // Messages as values, so that tests can compare them with the wire, and forge messages that no node would send.
 
+import TestSupport
+
 @testable import GrapevineCore
 
 /// One message of a frame, with everything in it.
@@ -274,7 +276,7 @@ func written(_ body: (inout Writer) -> Void) -> [UInt8] {
 
 /// Runs `body` with a cursor over `bytes`.
 func read<R>(_ bytes: [UInt8], _ body: (inout Cursor) throws -> R) throws -> R {
-  var cursor = Cursor(bytes.span.bytes)
+  var cursor = Cursor(bytes.rawSpan)
   return try body(&cursor)
 }
 

@@ -1,5 +1,6 @@
 // A wire between nodes, small enough to see through: virtual time, one delay for all, and loss on demand.
 
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -250,7 +251,7 @@ final class World {
   }
 
   func inject(_ bytes: [UInt8], into member: Member, from source: Endpoint) {
-    member.node.receive(bytes.span.bytes, from: source, now: now, into: &member.effects)
+    member.node.receive(bytes.rawSpan, from: source, now: now, into: &member.effects)
     settleFacts(member)
     settle(member)
   }

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -68,7 +69,7 @@ struct DirectVectorTests {
       UInt64, UInt64, DirectPurpose, UInt64, UInt64, String
     )] {
       var found: [(UInt64, UInt64, DirectPurpose, UInt64, UInt64, String)] = []
-      var cursor = Cursor(bytes.span.bytes)
+      var cursor = Cursor(bytes.rawSpan)
       _ = try cursor.readBytes(UInt64(Frame.memberHeader))
       while cursor.remaining > 0 {
         guard try cursor.read(UInt8.self) == MessageKind.say else { throw .unknownKind }
@@ -100,7 +101,7 @@ struct DirectVectorTests {
     let want = Array(frame { request.write(to: &$0) }.dropFirst(Frame.memberHeader))
     #expect(documented == ["offer": offer.payload(), "want": want])
     let bytes = offer.payload() + want.dropFirst()
-    var cursor = Cursor(bytes.span.bytes)
+    var cursor = Cursor(bytes.rawSpan)
     let read = (try Offer(from: &cursor), try PieceRequest(from: &cursor))
     #expect(read == (offer, request))
   }
@@ -113,7 +114,7 @@ struct DirectVectorTests {
     ] as [[UInt8]])
   func refused(bytes: [UInt8]) {
     #expect(throws: DecodeError.self) {
-      var cursor = Cursor(bytes.span.bytes)
+      var cursor = Cursor(bytes.rawSpan)
       _ = try SayHeader(from: &cursor)
     }
   }

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -98,7 +99,7 @@ struct TransferVectorTests {
     var now = Instant(nanoseconds: 1_000_000_000)
     func hear(_ name: String, _ receiver: inout Transfers) throws {
       let bytes = try #require(Self.documented[name])
-      var cursor = Cursor(bytes.span.bytes)
+      var cursor = Cursor(bytes.rawSpan)
       let kind = try cursor.read(UInt8.self)
       let head = try TransferHead(from: &cursor)
       #expect(head == Self.head)
@@ -117,7 +118,7 @@ struct TransferVectorTests {
       writer.write(UInt32(1))
       Self.content[256..<512].withUnsafeBytes { writer.write($0) }
     }
-    var cursor = Cursor(middle.span.bytes)
+    var cursor = Cursor(middle.rawSpan)
     _ = try cursor.readBytes(UInt64(1 + TransferHead.byteCount))
     _ = try receiver.onLinkMessage(
       MessageKind.fragment, Self.head, from: 0, &cursor, status: .unknown, routes, now: now,
@@ -163,7 +164,7 @@ struct TransferVectorTests {
       let part = Array(bytes[..<length])
       #expect(throws: DecodeError.self) {
         var receiver = Self.transfers(0x2222_2222_2222_2222)
-        var cursor = Cursor(part.span.bytes)
+        var cursor = Cursor(part.rawSpan)
         let kind = try cursor.read(UInt8.self)
         let head = try TransferHead(from: &cursor)
         _ = try receiver.onLinkMessage(

@@ -20,7 +20,7 @@ struct SentFrames: BitwiseCopyable {
   private var missing: MissingFrames = MissingFrames()
 
   /// The frames with a probe that are in flight, as a ring.
-  private var marks: InlineArray<8, Mark> = InlineArray(repeating: Mark())
+  private var marks: Marks = Marks()
   private var firstMark: UInt8 = 0
   private var markCount: UInt8 = 0
   /// The last frame with a probe, and the bytes in flight behind it.
@@ -32,6 +32,25 @@ struct SentFrames: BitwiseCopyable {
     var sentAt: Instant = Instant()
     var number: UInt16 = 0
     var through: UInt16 = 0
+  }
+
+  /// Eight marks. `InlineArray` would need macOS 26.
+  private struct Marks: BitwiseCopyable {
+    private var times: SIMD8<UInt64> = SIMD8()
+    private var numbers: SIMD16<UInt16> = SIMD16()
+
+    var count: Int { times.scalarCount }
+
+    subscript(index: Int) -> Mark {
+      get {
+        Mark(sentAt: Instant(nanoseconds: times[index]), number: numbers[index], through: numbers[index + 8])
+      }
+      set {
+        times[index] = newValue.sentAt.nanoseconds
+        numbers[index] = newValue.number
+        numbers[index + 8] = newValue.through
+      }
+    }
   }
 
   /// What a report says.

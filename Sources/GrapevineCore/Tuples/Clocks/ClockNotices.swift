@@ -8,6 +8,18 @@ struct ClockNotices {
     var lead: Int64 = 0
   }
 
+  private struct WrongClocks: BitwiseCopyable {
+    private var runs: SIMD8<UInt64> = SIMD8()
+    private var leads: SIMD8<Int64> = SIMD8()
+
+    var indices: Range<Int> { runs.indices }
+
+    subscript(index: Int) -> WrongClock {
+      get { WrongClock(run: runs[index], lead: leads[index]) }
+      set { (runs[index], leads[index]) = (newValue.run, newValue.lead) }
+    }
+  }
+
   /// The delay from the first sign of a wrong clock to its notice. Chosen here: enough to find out which clock is wrong.
   static var delay: Nanoseconds { 2_000_000_000 }
 
@@ -16,9 +28,9 @@ struct ClockNotices {
   /// The last notice about this node's clock: 1 for ahead, -1 for behind, 0 for right.
   private var toldOwn: Int = 0
   /// Writers with refused tuples since then.
-  private var refused: InlineArray<8, WrongClock> = .init(repeating: WrongClock())
+  private var refused: WrongClocks = WrongClocks()
   /// The members that were reported.
-  private var told: InlineArray<32, UInt64> = .init(repeating: 0)
+  private var told: SIMD32<UInt64> = SIMD32()
 
   /// Records that a neighbour has reported its clock.
   mutating func didMeasure(isWrong: Bool, now: Instant) {
@@ -36,7 +48,7 @@ struct ClockNotices {
   }
 
   /// Removes all writers with refused tuples: the clock that refused them may have been wrong.
-  mutating func forgetRefused() { refused = .init(repeating: WrongClock()) }
+  mutating func forgetRefused() { refused = WrongClocks() }
 
   /// Gives the notices that are due.
   ///

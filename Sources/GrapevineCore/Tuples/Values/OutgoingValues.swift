@@ -7,7 +7,7 @@ struct OutgoingValues: ~Copyable {
   struct Question: BitwiseCopyable {
     var hash: UInt64 = 0
     var first: UInt32 = 0
-    var mask: InlineArray<4, UInt64> = .init(repeating: 0)
+    var mask: SIMD4<UInt64> = SIMD4()
 
     var isEmpty: Bool { mask[0] | mask[1] | mask[2] | mask[3] == 0 }
   }

@@ -1,0 +1,34 @@
+name: Test
+
+on:
+  push:
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  linux:
+    runs-on: ubuntu-24.04
+    container: swift:6.3-bookworm
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The checks of releases build earlier commits.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+
+  macos:
+    runs-on: macos-26
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - name: Select the newest Xcode
+        run: sudo xcode-select --switch "$(printf '%s\n' /Applications/Xcode_*.app | sort --version-sort | tail -n 1)"
+      - run: brew install libsodium openssl@3 zstd libmicrohttpd zeromq
+      - run: make run
+      - run: make test
+      - name: Build the library for iOS
+        run: xcodebuild -scheme Grapevine -destination generic/platform=iOS build
