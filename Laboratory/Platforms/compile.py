@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from system import TARGETS, TOOLCHAIN, TOOLS, System, Word
+from target_system import TARGETS, TOOLCHAIN, TOOLS, System, Word
 
 ROOT = Path(__file__).resolve().parents[2]
 LIBRARIES = "GrapevineServer GrapevineActors GrapevineSecurity GrapevineStore GrapevineCompression".split()
