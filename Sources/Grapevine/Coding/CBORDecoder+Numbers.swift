@@ -6,7 +6,9 @@
 extension CBORDecoder {
   @inline(__always)
   func integer<I: FixedWidthInteger>(_ type: I.Type) throws -> I {
-    if let head = input.view.head(at: Int(offset)), head.major == .unsigned, let value = I(exactly: head.argument) {
+    if let head = input.view.head(at: Int(offset)), head.major == .unsigned,
+      let value = I(exactly: head.argument)
+    {
       return value
     }
     return try anyInteger(type)

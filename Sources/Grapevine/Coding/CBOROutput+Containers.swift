@@ -17,7 +17,9 @@ extension CBOROutput {
     let start: Int = bytes.count
     try item(token).append(key)
     if top.lastKey > 0, top.isSorted {
-      top.isSorted = bytes.withUnsafeBytes { CBORView.order(Self.key($0, top.lastKey), Self.key($0, start)) < 0 }
+      top.isSorted = bytes.withUnsafeBytes {
+        CBORView.order(Self.key($0, top.lastKey), Self.key($0, start)) < 0
+      }
     }
     top.lastKey = start
     return self
@@ -158,12 +160,14 @@ extension CBOROutput {
 
   /// Copies the pairs of a view in the order of their keys, and returns a key that occurs twice.
   private static func sort(
-    _ view: CBORView, _ pairs: UnsafeMutableBufferPointer<WrittenPair>, into content: UnsafeMutableRawBufferPointer
+    _ view: CBORView, _ pairs: UnsafeMutableBufferPointer<WrittenPair>,
+    into content: UnsafeMutableRawBufferPointer
   ) -> String? {
     var (pairs, offset): (UnsafeMutableBufferPointer<WrittenPair>, Int) = (pairs, 0)
     for index in pairs.indices {
       let end: Int = view.end(of: view.end(of: offset))
-      pairs[index] = WrittenPair(bytes: view.slice(at: offset, count: end - offset), key: key(view.bytes, offset))
+      pairs[index] = WrittenPair(
+        bytes: view.slice(at: offset, count: end - offset), key: key(view.bytes, offset))
       offset = end
     }
     pairs.sort { CBORView.order($0.key, $1.key) < 0 }

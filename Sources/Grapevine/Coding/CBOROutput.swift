@@ -140,7 +140,8 @@ extension CBOROutput {
     outer.append((top, key))
     serial = max(1, serial &+ 1)
     top = Frame(
-      serial: serial, depth: top.depth + (isContained ? 1 : 0), start: bytes.count, firstDetached: detached.count)
+      serial: serial, depth: top.depth + (isContained ? 1 : 0), start: bytes.count,
+      firstDetached: detached.count)
     try value.encode(to: CBOREncoder(output: self, frame: token))
     try pop()
   }

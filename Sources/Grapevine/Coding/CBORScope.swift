@@ -42,7 +42,10 @@ final class CBORScope {
       index < 8 ? Pair(key: firstKeys[index], keyCount: firstKeyCounts[index]) : laterPairs[index &- 8]
     }
     @inline(__always) set {
-      guard index < 8 else { return laterPairs[index &- 8] = newValue }
+      guard index < 8 else {
+        laterPairs[index &- 8] = newValue
+        return
+      }
       (firstKeys[index], firstKeyCounts[index]) = (newValue.key, newValue.keyCount)
     }
   }
