@@ -1,23 +1,14 @@
-// Two members in one process: a message, and a tuple that vanishes with its writer.
+// Two members in one process: the second gets a message and a setting from the first.
 
 import Grapevine
 
 let first = try await GossipNode(.init(bind: "127.0.0.1:0"))
 try await first.join()  // without an address, it founds a cluster
+try await first.tuples.publish("colour", "green")
 let second = try await GossipNode(.init(bind: "127.0.0.1:0"))
 try await second.join(["127.0.0.1:\(first.localEndpoint.port)"])  // any member will do
 
 try await first.broadcast("hello")
-for await message in second.messages {
-  print(message.text)
-  break
-}
-
-let changes = second.tuples.changes
-try await first.tuples.publish("service/web", "10.0.0.4:80", lifetime: .ephemeral)
-for await change in changes {
-  print(change)
-  guard change.isPresent else { break }
-  await first.leave()  // takes its ephemeral tuples along
-}
-await second.leave()
+if let message = await second.messages.first(where: { _ in true }) { print(message.text) }
+if await second.waitUntilReady() { print(await second.tuples.text("colour") ?? "none") }
+for node in [first, second] { await node.leave() }

@@ -5,6 +5,13 @@
 //   OLD_DATES   a member dates versions of the future anew, as written now, a tick after it met another
 //   LONG_OFF    all members were off for longer than the horizon; a removal ends the tuple
 //   OLD_AGE     a removal is as old as its date says, also when the clock was set right since
+//
+// Left out, and what is assumed instead:
+// - the horizon, except in long-outage: tombstones last.
+// - clocks that are ahead or set back: clocks are behind, then right.
+// - members without a store, votes on the right time: each member goes by its own store.
+// - restarts, partitions: a member that has started keeps running and reaches all others.
+// - more than one key, more than two writes or removals.
 
 #define N 3
 #ifndef TICKS

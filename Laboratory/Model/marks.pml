@@ -5,6 +5,13 @@
 //   OLD_MARKS   a member sends marks for removals after its start, whether or not it knows who is gone
 //   NO_STORE    member 0 keeps no store, and founds a cluster whenever it starts
 //   OLD_FOUNDER a founder believes to know who left, also when it meets older members
+//
+// Left out, and what is assumed instead:
+// - the horizon: all takes less time; nobody yields, and nobody has been a member for that long.
+// - partitions, and the time until a failure is noticed: members that run have equal maps and know each other.
+// - forgotten members: none is declared gone for good.
+// - damaged stores, and stores that lag behind: a store has all that its member had.
+// - more than one key or removal: marks for other removals can come at any time.
 
 #define N 3
 #define ALL ((1 << N) - 1)

@@ -1,6 +1,6 @@
 // What operators do to tuples: RemovedKeys.swift and TupleMap+Removals.swift.
 //
-// Key 0 is written over or removed. Key 1 is never removed, so no member may drop it. Docs/model.md lists what is left out.
+// Key 0 is written over or removed. Key 1 is never removed, so no member may drop it.
 //
 //   RESTORE    a member's store is put back from any earlier moment
 //   FOREIGN    member 2 begins in another cluster, with key 1, and is joined at any time
@@ -9,6 +9,10 @@
 //   DAMAGE     a member loses or refuses a record or a removed key, or ends key 1 early by a wrong clock
 //   DATES      the rules of 0.3.0: a released tombstone leaves nothing, and members yield by dates
 //   AT_DATE    a removed key also counts against the version of its own date
+//
+// Left out:
+// A member has room for all removed keys, versions are ordered as they were written, and no member is of an earlier
+// release. A refused tuple counts as a lost one. Nothing checks that maps become equal.
 
 #define N 3
 #define TICKS 5   // a tick is half a horizon

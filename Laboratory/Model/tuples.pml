@@ -1,11 +1,39 @@
 // Removals, yielding, and the history that proves them: TupleHistory.swift and TupleMap+Links.swift.
 //
-// Three members hold one or two keys. A tick is half a horizon. Docs/model.md lists what is left out.
+// Three members hold one or two keys. A tick is half a horizon.
 //
 //   KEYS             1 or 2; each key is written or removed once
 //   OLD_CONTINUITY   a restart forgets `sharedSince`
 //   EARLY_LEAVE      a clean stop counts as an agreement, even if maps were never compared
 //   LOST_STORE       one member loses its store; nothing is removed, and nobody is cut off
+//
+// Bounds:
+// Versions belong to a key, but a member's history, equality and yielding concern its whole map. Two keys check both
+// together: one key is removed while a member is cut off, and that member writes the other. The removal must stay,
+// and the write must survive.
+// - continuity, old-continuity, early-leave: KEYS 1; writes or removals: one; STOPS (stops and partitions) 3; TICKS
+//   (half horizons) 4.
+// - lost-store: KEYS 1; writes or removals: one write; STOPS (stops and partitions) 3; TICKS (half horizons) 3.
+// - two-keys, two-keys-old, two-keys-leave: KEYS 2; writes or removals: one of each key; STOPS (stops and partitions)
+//   2; TICKS (half horizons) 4.
+// The first write or removal is in one of the first two ticks. That of the second key follows in any tick. Both old
+// rules fail within the bounds in which the present rules hold.
+//
+// Left out, and what is assumed instead:
+// - marks: tombstones last for the horizon.
+// - wrong clocks, clockSkew: all clocks are right.
+// - a restart of all members at once: one that knows all removals keeps running. Otherwise tuples of a member that
+//   stays away return.
+// - more than three members, majorities: a running member reaches all others, except for one that is cut off.
+// - more than two keys, more than one write or removal of a key.
+// - more than three stops and partitions, or more than two with two keys.
+// - a comparison that is interrupted between two keys: one step exchanges all keys.
+// - a removal that reaches nobody for half a horizon: it reaches another member.
+// - a lost store together with a removal, a partition, a second key, or a stop right after a write: each alone.
+// - the horizon's quarter: a member yields after half a horizon.
+// - damaged stores, and stores that lag behind: a store has all that its member had.
+// - expiring and ephemeral tuples, streams, limits: two versions of each key.
+// - termination: no check that maps become equal, or that tombstones go.
 
 #ifndef H
 #define H 2       // ticks for which a tombstone is kept

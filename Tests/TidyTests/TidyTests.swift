@@ -55,7 +55,7 @@ struct TidyTests {
 
   @Test("comments and strings of Sources have no phrase that the glossary rules out")
   func glossary() throws {
-    let page = try #require(Self.files.first { $0.path == "Docs/architecture.md" })
+    let page = try #require(Self.files.first { $0.path == "CONTRIBUTING.md" })
     let glossary = Glossary(page: page.text)
     #expect(glossary.entries.contains(Glossary.Entry(phrase: ["patience"], term: "timeout")))
     for file in Self.files { report(avoidedPhrases(file, glossary)) }

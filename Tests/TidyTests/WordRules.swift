@@ -38,7 +38,7 @@ func avoidedPhrases(_ file: File, _ glossary: Glossary) -> [Finding] {
       .map { entry in
         file.finding(
           words[index].line, "'\(entry.phrase.joined(separator: " "))'",
-          "write \(entry.term) (Docs/architecture.md, Words)")
+          "write \(entry.term) (CONTRIBUTING.md, Words)")
       }
   }
 }

@@ -11,7 +11,7 @@ enum MessageCommand {
       slowly, pause, leave, crash and restart; then checks that each message arrived once or was reported as lost.
       """,
     runs: 1_000,
-    notes: "Docs/messages.md says what is promised, and Docs/simulator.md what is checked.",
+    notes: "Docs/concepts.md says what is promised, and Docs/simulator.md what is checked.",
     kept: "every run kept every promise", broken: "at least one run broke a promise")
 
   /// Whether a command line asks for this campaign. With a value, its option counts the messages of the default one.

@@ -11,7 +11,7 @@ enum OrderCommand {
       the network loses and splits and processes crash, come back and leave; then checks by full vector clocks that
       nothing was delivered before what it came after, unless the node had said so.
       """,
-    notes: "Docs/messages.md says what is promised, and Docs/simulator.md what is checked.",
+    notes: "Docs/concepts.md says what is promised, and Docs/simulator.md what is checked.",
     kept: "order was kept in every run", broken: "at least one run broke a promise")
 
   static func main(_ list: [String]) throws(UsageError) -> Int32 {
