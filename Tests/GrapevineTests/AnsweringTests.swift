@@ -42,6 +42,22 @@ struct AnsweringTests {
     await serving.value
   }
 
+  @Test func `handlers that nobody waits for are cancelled when others need their room`() async throws {
+    let (impatient, healthy) = (try await cluster.member("impatient"), try await cluster.member("healthy"))
+    let counts = Counts()
+    async let serving: Void = cluster.founder.answerQuestions(atOnce: 2) { question in
+      counts.state.withLock { $0.most += 1 }
+      if question.text == "slow" { try await Task.sleep(for: .seconds(3_600)) }
+      return question.text
+    }
+    while counts.most < 2 {
+      for await _ in try await impatient.ask("slow", of: server, within: .milliseconds(300)) {}
+    }
+    #expect(try await ask("quick", by: healthy) == ["quick"])
+    await cluster.founder.leave()
+    await serving
+  }
+
   @Test func `handlers run at the same time, up to the limit`() async throws {
     let asker = try await cluster.member("asker")
     let counts = Counts()

@@ -2,7 +2,6 @@
 
 import GrapevineCore
 import GrapevineTransport
-import Synchronization
 
 extension GossipNode {
   /// Answers questions with the results of a handler, until the node leaves or the task is cancelled.
@@ -11,7 +10,7 @@ extension GossipNode {
   /// await node.answerQuestions { question in "you asked \(question.text)" }
   /// ```
   ///
-  /// Handlers run in child tasks. An asker that fails or has timed out delays no other. When the handler throws, the
+  /// Handlers run in child tasks. While all are busy, those whose asker has failed or timed out are cancelled. When the handler throws, the
   /// question gets no answer, and the node gives the notice `answerFailed`.
   ///
   /// - Parameters:
@@ -59,31 +58,42 @@ extension GossipNode {
     question: @escaping @Sendable (Element) -> MemberQuestion,
     _ handler: @escaping @Sendable (Element) async throws -> Answer
   ) async {
-    let (demands, demand) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    let idle: IdleWorkers = IdleWorkers()
-    demand.yield()
+    let workers: AnswerWorkers = AnswerWorkers(limit: min(max(1, limit), 1 << 16))
     await withDiscardingTaskGroup { group in
-      for await _ in demands.prefix(min(max(1, limit), 1 << 16)) {
-        idle.count.add(1, ordering: .relaxed)
-        group.addTask { [client] in
-          for await element in questions {
-            if idle.count.subtract(1, ordering: .relaxed).newValue == 0 { demand.yield() }
-            do {
-              question(element).answerSoon(try await handler(element).encodedMessage())
-            } catch {
-              if !Task.isCancelled { client.didFailToAnswer(error) }
-            }
-            idle.count.add(1, ordering: .relaxed)
-          }
-          demand.finish()
+      for await demand in workers.demands {
+        guard demand == .worker else {
+          group.addTask { await self.dismissAbandoned(workers) }
+          continue
         }
+        group.addTask { [client] in
+          await workers.run { worker in
+            for await element in questions {
+              workers.begin(question(element).call, by: worker)
+              do {
+                question(element).answerSoon(try await handler(element).encodedMessage())
+              } catch {
+                if !Task.isCancelled { client.didFailToAnswer(error) }
+              }
+              guard workers.end(by: worker) else { return }
+            }
+            workers.finish()
+          }
+        }
+      }
+      // No answer can be sent any more.
+      group.cancelAll()
+    }
+  }
+
+  /// Dismisses the workers whose answers nobody waits for, as long as all are busy.
+  private func dismissAbandoned(_ workers: AnswerWorkers) async {
+    while (try? await Task.sleep(for: AnswerWorkers.checkInterval)) != nil {
+      let now: Instant = MonotonicClock.now()
+      guard workers.dismiss(unless: { !client.hasLeft && client.driver.node.isAwaited($0, now: now) }) else {
+        return
       }
     }
   }
-}
-
-private final class IdleWorkers: Sendable {
-  let count: Atomic<Int> = Atomic(0)
 }
 
 /// The handler of `answerQuestionsInline`.

@@ -123,6 +123,11 @@ extension Node {
     return token
   }
 
+  /// Returns whether the asker of a question still waits for the answer, as far as this node knows.
+  package func isAwaited(_ question: UInt64, now: Instant) -> Bool {
+    direct.calls.question(question, now: now).flatMap { membership.table.place(ofRun: $0.run) } != nil
+  }
+
   /// Counts the members that have a message of this node, along the tree on which the request for it travels.
   ///
   /// `Effects.outcomes` reports each change. Connected members with the message count, even if their applications
