@@ -6,8 +6,8 @@ import Foundation
 import Grapevine
 import GrapevineActors
 
-/// Stands for a database. A real one also refuses a write whose term is less than the room's greatest:
-/// `UPDATE rooms SET posts = $1, term = $2 WHERE name = $3 AND term <= $2`.
+/// Stands for a database. Tuples cannot check `term`, so a partition could number a post twice. A real store
+/// refuses an old term, with the two statements of Docs/actors.md.
 struct Store {
   let tuples: Tuples
 
@@ -73,7 +73,8 @@ try await withThrowingDiscardingTaskGroup { [node] group in
     try await node.runAsOwner(of: "nightly") { _ in
       print("the nightly job runs here")
       while true {
-        try await Task.sleep(for: .seconds(86_400))
+        // Until midnight UTC, so that a takeover does not postpone the job.
+        try await Task.sleep(for: .seconds(86_400 - Int(Date().timeIntervalSince1970) % 86_400))
         print("\(await node.tuples.all(prefix: "rooms/").count) rooms tonight")
       }
     }

@@ -42,6 +42,10 @@ public struct GossipActorID: Hashable, Sendable, Codable, CustomStringConvertibl
 struct EntityAddress: Hashable {
   let kind: String
   let key: String
+
+  static func == (left: EntityAddress, right: EntityAddress) -> Bool {
+    left.kind == right.kind && ExactKey(left.key) == ExactKey(right.key)
+  }
 }
 
 extension DistributedActor where ActorSystem == GossipActorSystem {

@@ -69,7 +69,16 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
 
   /// The cause, and the remedy.
   public var description: String {
-    (function.map { "\($0): " } ?? "") + (detail.isEmpty ? advice : "\(advice) (\(detail))")
+    let cause: String = entityAdvice ?? (detail.isEmpty ? advice : "\(advice) (\(detail))")
+    return (function.map { "\($0): " } ?? "") + cause
+  }
+
+  /// Entities are not looked up, and have keys.
+  private var entityAdvice: String? {
+    guard let key = actor?.entity?.key else { return nil }
+    if key.utf8.count > GossipActorSystem.keyLimit { return detail }
+    return reason == .memberGone
+      ? "the entity's member has failed: the next call starts it on another one" : nil
   }
 
   private var advice: String {

@@ -23,6 +23,7 @@ distributed actor Shelf: Versioned, Keeping {
   typealias ActorSystem = GossipActorSystem
   distributed func keep(_ item: String) {}
   distributed func count() -> Int { 0 }
+  distributed func quit() async { await actorSystem.node.leave() }
 }
 
 distributed actor Crate<Item: Codable & Sendable>: Versioned {
@@ -48,6 +49,18 @@ struct DeployTests {
     log.add("go")
     for call in calls { #expect(try await call.value) }
     await left
+  }
+
+  @Test func `a function that leaves does not wait for itself`() async throws {
+    var limits = Pair.patient
+    limits.drainTimeout = .seconds(3_600)
+    let pair = try await Pair(callee: limits)
+    let shelf = Shelf(actorSystem: pair.callee)
+    #expect(
+      await failure { try await Shelf.resolve(id: shelf.id, using: pair.caller).quit() }?.reason
+        == .memberGone)
+    withExtendedLifetime(shelf) {}
+    await pair.leave()
   }
 
   @Test func `an error of an inner call does not make the outer one safe to repeat`() async throws {

@@ -107,6 +107,43 @@ struct EntityTests {
     await system.node.leave()
   }
 
+  @Test func `a start that the store refuses succeeds with a later term`() async throws {
+    let system = try await member()
+    let rooms = try await system.entities(Room.self) { [ledger] key, term in
+      // Another member has claimed the row 100 ms after this one's first term.
+      if let first = ledger.terms(of: "first").first, term.number < first.number + 100 << 20 {
+        throw Shortage(missing: 1)
+      }
+      return Room(key, term, ledger, system)
+    }
+    _ = try await rooms["first"].post()
+    #expect(await eventually { (try? await rooms["claimed"].post()) == 1 })
+    await system.node.leave()
+  }
+
+  @Test func `a start that hangs is cancelled when its key moves`() async throws {
+    let (system, log) = (try await member(), Log())
+    let rooms = try await system.entities(Room.self, rules: RoleRules(handoverTimeout: .seconds(3_600))) {
+      [ledger] in
+      log.add("starting")
+      try await Task.sleep(for: .seconds(3_600))
+      return Room($0, $1, ledger, system)
+    }
+    let call = Task { try await rooms["a"].post() }
+    #expect(await log.gets("starting", times: 1))
+    await rooms.role.withdraw()
+    #expect(await eventually { await system.statistics.entities == 0 })
+    call.cancel()
+    await system.node.leave()
+  }
+
+  @Test func `keys that differ only in their Unicode form are two entities`() async throws {
+    let system = try await member()
+    let rooms = try await host(on: system)
+    #expect(try await [rooms["\u{e9}"].post(), rooms["e\u{301}"].post()] == [1, 1])
+    await system.node.leave()
+  }
+
   @Test func `errors name their cause: no host, a failed start, a long key, a second host`() async throws {
     let system = try await member()
     let room = try await system.entities(Room.self)["a"]

@@ -6,10 +6,10 @@ extension GossipNode {
   /// Runs a job on one of the members that make this call with the same key. Returns when the node leaves or the task is cancelled.
   ///
   /// ```swift
-  /// try await node.runAsOwner(of: "nightly") { term in
+  /// try await node.runAsOwner(of: "cleanup") { term in
   ///   while true {
-  ///     try await Task.sleep(for: .seconds(86_400))
   ///     print("cleaning up in term \(term)")
+  ///     try await Task.sleep(for: .seconds(3_600))
   ///   }
   /// }
   /// ```
@@ -27,6 +27,9 @@ extension GossipNode {
     of key: String, rules: RoleRules = RoleRules(),
     _ job: @escaping @Sendable (OwnerTerm) async throws -> Void
   ) async throws {
+    guard key.utf8.count <= 195 else {
+      throw ConfigurationError(description: "the key of a job has \(key.utf8.count) bytes; 195 are allowed")
+    }
     let role: GossipRole = try await role("jobs/\(key)")
     guard try await role.offer(rules) else {
       throw ConfigurationError(

@@ -61,7 +61,7 @@ public final class GossipRole: Sendable {
   /// Makes this node one of the members, until `withdraw` or until it leaves. Waits until the node is ready.
   ///
   /// - Throws: `TupleError` when the offer cannot be published; `CancellationError`.
-  public func offer() async throws { _ = try await offer(RoleRules()) }
+  public func offer() async throws { _ = try await offer(ownership.withLock { $0.rules }) }
 
   /// Ends this node's offer. It returns when its instances have ended, or after `handoverTimeout`.
   public func withdraw() async {

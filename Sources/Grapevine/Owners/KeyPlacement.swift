@@ -58,3 +58,14 @@ public struct KeyPlacement: Sendable, Equatable {
     return mixed ^ mixed >> 31
   }
 }
+
+/// A key that is compared byte by byte, as it is hashed. Strings also count as equal when only their Unicode forms differ.
+package struct ExactKey: Hashable, Sendable {
+  package let text: String
+
+  package init(_ text: String) { self.text = text }
+
+  package static func == (left: ExactKey, right: ExactKey) -> Bool {
+    left.text.utf8.elementsEqual(right.text.utf8)
+  }
+}

@@ -45,7 +45,7 @@ package struct Ownership {
   }
 
   private var records: RoleRecords
-  private var rules: RoleRules = RoleRules()
+  private(set) var rules: RoleRules = RoleRules()
   private var own: KeyOwner?
   package private(set) var stance: Stance = .watching
   package private(set) var placement: KeyPlacement = KeyPlacement([])
@@ -61,8 +61,8 @@ package struct Ownership {
   /// The keys that others are still ending.
   private var awaited: Set<UInt32> = []
   private var terms: TermRange = TermRange()
-  private var tenures: [String: Tenure] = [:]
-  private var endingKeys: Set<String> = []
+  private var tenures: [ExactKey: Tenure] = [:]
+  private var endingKeys: Set<ExactKey> = []
   /// The last record with few enough ending keys.
   private var confirmed: (view: UInt64, ending: [UInt32]) = (0, [])
   private var dueEnds: [@Sendable () -> Void] = []
@@ -132,7 +132,7 @@ extension Ownership {
   }
 
   private mutating func end(where isOver: (_ key: String, _ term: Int64) -> Bool) {
-    for index in Array(tenures.indices) where isOver(tenures[index].key, tenures[index].value.term) {
+    for index in Array(tenures.indices) where isOver(tenures[index].key.text, tenures[index].value.term) {
       guard let end = tenures.values[index].end.take() else { continue }
       dueEnds.append(end)
       endingKeys.insert(tenures[index].key)
@@ -152,12 +152,12 @@ extension Ownership {
   /// - Parameter end: Asks the instance to end. `release` says that it has.
   package mutating func acquire(_ key: String, end: @escaping @Sendable () -> Void) -> OwnerTerm? {
     let hash: UInt64 = KeyPlacement.hash(key)
-    guard isActive, let own, let earlier, tenures[key] == nil,
+    guard isActive, let own, let earlier, tenures[ExactKey(key)] == nil,
       !awaited.contains(UInt32(truncatingIfNeeded: hash)),
       placement.owner(ofHash: hash) == own, earlier.allSatisfy({ $0.owner(ofHash: hash) == own })
     else { return nil }
     let term: OwnerTerm = OwnerTerm(number: terms.next(), run: own.run)
-    tenures[key] = Tenure(term: term.number, end: end)
+    tenures[ExactKey(key)] = Tenure(term: term.number, end: end)
     return term
   }
 
@@ -166,8 +166,8 @@ extension Ownership {
   /// Records the end of an instance, and returns whether others wait for it.
   @discardableResult
   package mutating func release(_ key: String) -> Bool {
-    tenures[key] = nil
-    return endingKeys.remove(key) != nil
+    tenures[ExactKey(key)] = nil
+    return endingKeys.remove(ExactKey(key)) != nil
   }
 }
 
@@ -185,7 +185,7 @@ extension Ownership {
     }
     if endingKeys.count <= Self.endingLimit {
       confirmed = (
-        views.last ?? 0, endingKeys.map { UInt32(truncatingIfNeeded: KeyPlacement.hash($0)) }.sorted()
+        views.last ?? 0, endingKeys.map { UInt32(truncatingIfNeeded: KeyPlacement.hash($0.text)) }.sorted()
       )
     }
     if case .leaving(let until) = stance, tenures.isEmpty || now >= until { stance = .watching }

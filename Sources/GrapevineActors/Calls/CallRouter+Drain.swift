@@ -5,6 +5,8 @@ import Grapevine
 /// The state of a system whose node is leaving.
 struct Drain {
   private var waiters: [CheckedContinuation<Void, Never>] = []
+  /// The calls that wait for the drain themselves.
+  fileprivate var leavers: Set<IncomingKey> = []
   fileprivate let until: Instant
   /// The time in which callers learn that this member is leaving, and when that has passed since the last call.
   private let linger: Nanoseconds
@@ -34,19 +36,22 @@ extension CallRouter {
   /// The time between two looks at the running calls. Chosen here: a look reads all of them.
   private static var drainStep: Nanoseconds { 10_000_000 }
 
-  func beginDrain(_ waiter: CheckedContinuation<Void, Never>, _ node: borrowing Node) {
+  func beginDrain(_ waiter: CheckedContinuation<Void, Never>, from call: IncomingKey?, _ node: borrowing Node)
+  {
     let isKnown: Bool = budgets.incoming.counters.started > 0 || system?.mayBeCalled == true
     let linger: Nanoseconds =
       isKnown && node.neighbourCount > 0 ? Self.linger + 2 * (node.roundTrips.values.max() ?? 0) : 0
     draining =
       draining ?? Drain(timeout: configuration.drainTimeout, linger: linger, now: MonotonicClock.now())
+    if let call { draining?.leavers.insert(call) }
     draining?.add(waiter)
   }
 
   /// Ends the drain when all calls are answered and confirmed, or on timeout.
   func checkDrain(_ node: borrowing Node, now: Instant) {
-    guard let (until, quietAt) = draining.map({ ($0.until, $0.quietAt) }) else { return }
-    var isBusy: Bool = now < quietAt || incoming.values.contains { !$0.size.isWatch && !$0.isCancelled }
+    guard let (until, quietAt, leavers) = draining.map({ ($0.until, $0.quietAt, $0.leavers) }) else { return }
+    var isBusy: Bool =
+      now < quietAt || incoming.contains { !$1.size.isWatch && !$1.isCancelled && !leavers.contains($0) }
     for peer in peers.values where !isBusy { isBusy = peer.isBusy || node.hasUnconfirmedDirect(to: peer.run) }
     if isBusy, now < until { draining?.checkAt = now + Self.drainStep } else { draining?.finish() }
   }

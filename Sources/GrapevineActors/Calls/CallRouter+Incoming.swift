@@ -6,6 +6,9 @@ import Grapevine
 struct IncomingKey: Hashable {
   let run: MemberID
   let call: UInt64
+
+  /// The call that the present task runs.
+  @TaskLocal static var current: IncomingKey?
 }
 
 /// A call whose task runs.
@@ -32,7 +35,7 @@ extension CallRouter {
       return refuse(key, RemoteCallError(.overloaded, "at the callee"))
     }
     let task = Task.detached(executorPreference: system.configuration.executor) {
-      self.reply(await system.reply(to: message), to: key)
+      await IncomingKey.$current.withValue(key) { self.reply(await system.reply(to: message), to: key) }
     }
     incoming[key] = IncomingCall(task: task, size: size)
     // Known from now on, so that the call is cancelled when its caller's member is gone.

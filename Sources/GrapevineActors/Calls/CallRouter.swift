@@ -13,7 +13,7 @@ final class CallRouter: ActorHost, @unchecked Sendable {
     case cancel(UInt64)
     case reply(IncomingKey, Packet)
     case statistics(CheckedContinuation<GossipActorSystem.Statistics, Never>)
-    case drain(CheckedContinuation<Void, Never>)
+    case drain(CheckedContinuation<Void, Never>, from: IncomingKey?)
   }
 
   private struct Shared {
@@ -112,7 +112,7 @@ extension CallRouter {
 
   func drain() async {
     async let withdrawn: Void? = system?.removePublishedTuples()
-    await withCheckedContinuation { if !submit(.drain($0)) { $0.resume() } }
+    await withCheckedContinuation { if !submit(.drain($0, from: IncomingKey.current)) { $0.resume() } }
     await withdrawn
   }
 
@@ -163,7 +163,7 @@ extension CallRouter {
     case .cancel(let number): cancel(number, &node)
     case .reply(let key, let packet): complete(key, with: packet)
     case .statistics(let continuation): continuation.resume(returning: counters)
-    case .drain(let waiter): beginDrain(waiter, node)
+    case .drain(let waiter, let call): beginDrain(waiter, from: call, node)
     }
   }
 
@@ -206,7 +206,7 @@ extension CallRouter {
     switch command {
     case .call(_, let call): call.caller.resume(throwing: RemoteCallError(.notConnected))
     case .statistics(let continuation): continuation.resume(returning: counters)
-    case .drain(let waiter): waiter.resume()
+    case .drain(let waiter, _): waiter.resume()
     case .cancel, .reply: break
     }
   }

@@ -10,7 +10,7 @@ public struct Entities<Act: DistributedActor>: Sendable where Act.ActorSystem ==
   /// The members that host these entities, and the owner of each key.
   public let role: GossipRole
 
-  /// Returns a reference to the entity of a key, of up to 1,024 bytes of UTF-8.
+  /// Returns a reference to the entity of a key, of up to 1,024 bytes of UTF-8. Keys are compared byte by byte.
   public subscript(key: String) -> Act {
     get throws { try Act.resolve(id: GossipActorID(EntityAddress(kind: kind, key: key)), using: system) }
   }
@@ -43,7 +43,8 @@ extension GossipActorSystem {
   ///   - name: The name of the kind, by default that of the type. The hosts offer the role `entities/NAME`.
   ///   - idleAfter: An entity ends when it has had no call for this time, at most a quarter later; nil for never.
   ///   - rules: The least number of hosts, and the timeout of a handover.
-  ///   - make: Creates the actor of a key, with a term for fencing. Its error goes to the calls that wait for it.
+  ///   - make: Creates the actor of a key, with a term for fencing. Its error goes to the calls that wait for it. It is
+  ///     cancelled when the key moves.
   /// - Throws: `ConfigurationError` when this system hosts the kind already; the errors of `GossipRole.offer()`.
   public func entities<Act: DistributedActor>(
     _ type: Act.Type, as name: String? = nil, idleAfter: Duration? = nil, rules: RoleRules = RoleRules(),

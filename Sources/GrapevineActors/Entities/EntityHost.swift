@@ -24,9 +24,11 @@ final class EntityHost: Sendable {
   }
 
   private struct State {
-    var entities: [String: Entity] = [:]
+    var entities: [ExactKey: Entity] = [:]
     /// The keys of running actors, by their numbers.
     var keys: [UInt64: String] = [:]
+    /// When a failed start may next raise the terms.
+    var raiseAt: ContinuousClock.Instant = .now
     var sweeper: Task<Void, Never>?
   }
 
@@ -55,13 +57,14 @@ final class EntityHost: Sendable {
       case .running(let actor): return actor
       case .starting(let start):
         let result: Result<any DistributedActor, any Error> = await start.result
-        if case .success(let actor) = result, state.withLock({ $0.entities[key]?.isStopping == false }),
-          !role.isPaused
+        if case .success(let actor) = result,
+          state.withLock({ $0.entities[ExactKey(key)]?.isStopping == false }),
+          !role.isPaused, !Task.isCancelled
         {
           return actor
         }
         endCall(to: key)
-        _ = try result.get()
+        if !start.isCancelled { _ = try result.get() }
       case nil:
         guard role.isOwner(of: key) else { throw Refusal(.unknownActor) }
         await role.waitForChange(after: epoch)
@@ -73,7 +76,7 @@ final class EntityHost: Sendable {
   /// Counts a call of an entity, which it starts if need be; nil when the key cannot run here now.
   private func enter(_ key: String) throws -> Entity.Phase? {
     try state.withLock { state in
-      if let index = state.entities.index(forKey: key) {
+      if let index = state.entities.index(forKey: ExactKey(key)) {
         guard !state.entities.values[index].isStopping else { return nil }
         state.entities.values[index].calls += 1
         return state.entities.values[index].phase
@@ -81,10 +84,10 @@ final class EntityHost: Sendable {
       guard system.entityKinds.entityCount < system.configuration.entityLimit else {
         throw Refusal(.overloaded, "the callee has reached entityLimit")
       }
-      guard let term = role.acquire(key, end: { self.stop(key) }) else { return nil }
+      guard let term = role.acquire(key, end: { self.move(key) }) else { return nil }
       system.entityKinds.count.add(1, ordering: .relaxed)
       let phase: Entity.Phase = .starting(Task.detached { try await self.start(key, term) })
-      state.entities[key] = Entity(phase: phase)
+      state.entities[ExactKey(key)] = Entity(phase: phase)
       return phase
     }
   }
@@ -94,19 +97,30 @@ final class EntityHost: Sendable {
     do {
       let actor: any DistributedActor = try await make(key, term)
       state.withLock { state in
-        state.entities[key]?.phase = .running(actor)
+        state.entities[ExactKey(key)]?.phase = .running(actor)
         if let id = actor.id as? GossipActorID { state.keys[id.number] = key }
       }
       return actor
     } catch {
+      raiseTermsAfterFailure()
       stop(key)
       throw error
     }
   }
 
+  /// The store may have refused the term. Terms rise once a second at most, chosen here: all members hear of it.
+  private func raiseTermsAfterFailure() {
+    let isDue: Bool = state.withLock { state in
+      guard state.raiseAt <= .now else { return false }
+      state.raiseAt = .now + .seconds(1)
+      return true
+    }
+    if isDue { role.raiseTerms() }
+  }
+
   func endCall(to key: String) {
     let isOver: Bool = state.withLock { state in
-      guard let index = state.entities.index(forKey: key) else { return false }
+      guard let index = state.entities.index(forKey: ExactKey(key)) else { return false }
       state.entities.values[index].calls -= 1
       state.entities.values[index].idleSweeps = 0
       return state.entities.values[index].isStopping && state.entities.values[index].calls == 0
@@ -124,12 +138,18 @@ extension EntityHost {
     stop(key)
   }
 
+  /// Stops an entity whose key moves, and cancels its start.
+  private func move(_ key: String) {
+    stop(key)
+    if case .starting(let start)? = state.withLock({ $0.entities[ExactKey(key)]?.phase }) { start.cancel() }
+  }
+
   /// Lets an entity take no more calls, and ends it after those that run.
   private func stop(_ key: String) {
     let isOver: Bool = state.withLock { state in
-      guard state.entities[key]?.isStopping == false else { return false }
-      state.entities[key]?.isStopping = true
-      return state.entities[key]?.calls == 0
+      guard state.entities[ExactKey(key)]?.isStopping == false else { return false }
+      state.entities[ExactKey(key)]?.isStopping = true
+      return state.entities[ExactKey(key)]?.calls == 0
     }
     if isOver { end(key) }
   }
@@ -140,7 +160,7 @@ extension EntityHost {
       // Both under the lock, so that no call starts the key in between.
       let entity: Entity? = state.withLock { state in
         defer { role.release(key) }
-        return state.entities.removeValue(forKey: key)
+        return state.entities.removeValue(forKey: ExactKey(key))
       }
       system.entityKinds.count.subtract(1, ordering: .relaxed)
       withExtendedLifetime(entity) {}
@@ -149,7 +169,7 @@ extension EntityHost {
 
   /// Notifies an entity of its end. References to the actor itself then reach it no more.
   private func retire(_ key: String) async {
-    guard case .running(let actor)? = state.withLock({ $0.entities[key]?.phase }),
+    guard case .running(let actor)? = state.withLock({ $0.entities[ExactKey(key)]?.phase }),
       let id = actor.id as? GossipActorID
     else { return }
     state.withLock { $0.keys[id.number] = nil }
@@ -174,7 +194,7 @@ extension EntityHost {
         if state.entities.values[index].idleSweeps < Self.sweeps {
           state.entities.values[index].idleSweeps += 1
         } else {
-          idle.append(state.entities[index].key)
+          idle.append(state.entities[index].key.text)
         }
       }
       return idle
