@@ -74,7 +74,7 @@ try await withThrowingDiscardingTaskGroup { [node] group in
       print("the nightly job runs here")
       while true {
         // Until midnight UTC, so that a takeover does not postpone the job.
-        try await Task.sleep(for: .seconds(86_400 - Int(Date().timeIntervalSince1970) % 86_400))
+        try await Task.sleep(for: .seconds(86_400 - time(nil) % 86_400))
         print("\(await node.tuples.all(prefix: "rooms/").count) rooms tonight")
       }
     }
