@@ -187,11 +187,12 @@ released:
 race: all-packages  ## Run the tests of nodes, transport and agent with ThreadSanitizer
 	Scripts/race $(TEST_SECONDS)
 
+# An input that takes seconds is a finding. By default, libFuzzer waits 20 minutes (llvm.org/docs/LibFuzzer.html#options).
 fuzz: linux agent-packages  ## Fuzz what nodes and peers of other systems read (RUNS=10000000)
 	$(FUZZ_BUILD) -c release
 	for target in $(FUZZ_TARGETS); do \
 	  mkdir -p .build/fuzz/corpus-$$target && \
-	  SWIFT_BACKTRACE=enable=no .build/fuzz/release/GrapevineFuzz $$target -runs=$(RUNS) -max_len=1300 \
+	  SWIFT_BACKTRACE=enable=no .build/fuzz/release/GrapevineFuzz $$target -runs=$(RUNS) -max_len=1300 -timeout=10 \
 	    -artifact_prefix=.build/fuzz/ .build/fuzz/corpus-$$target || exit 1; done
 
 # The same inputs each time, for `check` and continuous integration.

@@ -20,7 +20,7 @@ struct MangledNameTests {
       Range<Double>.self,
       Outer<Picture>.Inner<[Picture: Outer<Shortage>]>?.self, String.StringInExtension.self, URL.self,
       DecodingError.self,
-      Result<Picture, Shortage>.self, TaskPriority.self, Größe.self,
+      Result<Picture, Shortage>.self, TaskPriority.self, Größe.self, [String: [[[Outer<Picture?>]?]]?].self,
     ]
     for type in types {
       let name = try #require(_mangledTypeName(type))
@@ -37,6 +37,16 @@ struct MangledNameTests {
     ] {
       #expect(MangledName(name).map(TypeGrammar.accepts) != true, "\(name)")
     }
+  }
+
+  @Test(arguments: [("", "Sg"), ("Sqy", "G"), ("s6ResultOy", "s5NeverOG")])
+  func `levels that double the work of the runtime are refused beyond a dozen`(open: String, close: String) {
+    func accepts(levels: Int) -> Bool {
+      let nested = String(repeating: open, count: levels) + "Si" + String(repeating: close, count: levels)
+      return MangledName("Say" + nested + "G").map(TypeGrammar.accepts) == true
+    }
+    #expect(accepts(levels: 7))
+    #expect(!accepts(levels: 12) && !accepts(levels: 100))
   }
 
   @Test func `a function has the name that the compiler gives it on the other system`() {

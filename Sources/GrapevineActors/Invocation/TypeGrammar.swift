@@ -1,7 +1,9 @@
 // The names of types that may reach Swift's runtime.
 //
-// The runtime crashes on names that are no types, such as `$3_`, and references to earlier parts can double its work with
-// each level. So only nominal types with generic arguments pass, of a bounded size when all references are written out.
+// The runtime crashes on names that are no types, such as `$3_`. Its work can double with each level of a type: through
+// references to earlier parts, and because it checks the argument of `Optional` and `Result` once for `Copyable` and once for
+// `Escapable` (`checkInvertibleRequirements` in stdlib/public/runtime/ProtocolConformance.cpp). So only nominal types with generic
+// arguments pass, of a bounded size when all references are written out and each level counts its arguments twice.
 // Source: "Types" in docs/ABI/Mangling.rst of the Swift project. A mangled name is a program for a stack machine.
 
 /// Runs a mangled name on a stack of sizes.
@@ -10,7 +12,7 @@ struct TypeGrammar {
     enum Kind { case identifier, extended, type, listStart, separator }
 
     let kind: Kind
-    /// The number of identifiers and types in it.
+    /// The number of identifiers and types in it, as often as the runtime may visit them.
     var size: Int = 1
   }
 
@@ -18,8 +20,8 @@ struct TypeGrammar {
   /// The parts that references can name.
   private var earlier: [Part] = []
 
-  /// The greatest size. Chosen here: a type with some dozens of generic arguments.
-  private static var sizeLimit: Int { 256 }
+  /// The greatest size. Chosen here: about ten levels, or hundreds of generic arguments, and a few milliseconds.
+  private static var sizeLimit: Int { 4_096 }
 
   /// Returns whether a name is one nominal type within the limit.
   static func accepts(_ name: MangledName) -> Bool {
@@ -38,7 +40,7 @@ struct TypeGrammar {
     case .references(let indices, _):
       guard indices.allSatisfy({ $0 < earlier.count }) else { return false }
       stack += indices.map { earlier[$0] }
-    case .standard(_, Array("Sg".utf8)): return add(.type, of: [pop(.type)])
+    case .standard(_, Array("Sg".utf8)): return add(.type, of: [popArgument()])
     case .standard(_, Array("So".utf8)), .standard(_, Array("SC".utf8)): stack.append(Part(kind: .identifier))
     case .standard(let count, _): stack += repeatElement(Part(kind: .type), count: count)
     case .other(let byte): return run(Unicode.Scalar(byte))
@@ -57,7 +59,7 @@ struct TypeGrammar {
       stack.append(Part(kind: .extended, size: type.size + 1))
     case "G":
       var parts: [Part?] = []
-      while let argument = pop(.type, .separator) { parts.append(argument) }
+      while let argument = popArgument() ?? pop(.separator) { parts.append(argument) }
       return !parts.isEmpty && add(.type, of: parts + [pop(.listStart), pop(.type)])
     default: return false
     }
@@ -67,6 +69,8 @@ struct TypeGrammar {
   private mutating func pop(_ kinds: Part.Kind...) -> Part? {
     stack.last.map { kinds.contains($0.kind) } == true ? stack.removeLast() : nil
   }
+
+  private mutating func popArgument() -> Part? { pop(.type).map { Part(kind: .type, size: 2 * $0.size) } }
 
   /// Pushes a part that references can name, unless one of its pieces is missing.
   private mutating func add(_ kind: Part.Kind, of pieces: [Part?]) -> Bool {
