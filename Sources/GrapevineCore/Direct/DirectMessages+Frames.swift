@@ -209,13 +209,19 @@ extension DirectMessages {
 
   /// Handles a member's messages from a frame or a letter.
   mutating func take(
-    _ cursor: inout Cursor, in place: Int, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ cursor: inout Cursor, isExpired: Bool = false, in place: Int, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) throws(DecodeError) {
     while cursor.remaining > 0 {
       switch try cursor.read(UInt8.self) {
       case MessageKind.say:
         let header = try SayHeader(from: &cursor)
         let payload = try cursor.readBytes(try cursor.readVariable())
+        // Logs resend old letters, whose sender has reported a failure. An answer has its question's deadline instead.
+        guard !isExpired || header.purpose == .answer else {
+          counters.directExpired &+= 1
+          continue
+        }
         try onSay(header, payload, in: place, now: now, counters: &counters, into: &effects)
       case MessageKind.heard:
         let floor = try cursor.readVariable()

@@ -79,7 +79,8 @@ extension DirectMessages {
 extension DirectMessages {
   /// Handles a letter to this node.
   mutating func onLetter(
-    _ header: LetterHeader, _ cursor: inout Cursor, from origin: UInt64, _ members: borrowing MemberTable,
+    _ header: LetterHeader, _ cursor: inout Cursor, age: Nanoseconds, from origin: UInt64,
+    _ members: borrowing MemberTable,
     now: Instant, counters: inout Counters, into effects: inout Effects
   ) throws(DecodeError) {
     guard isEnabled, let member = members.find(header.sender), members[member].run == origin,
@@ -91,6 +92,6 @@ extension DirectMessages {
     conversations[place].isFar = true
     conversations[place].lastUsed = now
     areLettersDue = true
-    try take(&cursor, in: place, now: now, counters: &counters, into: &effects)
+    try take(&cursor, isExpired: age >= patience, in: place, now: now, counters: &counters, into: &effects)
   }
 }

@@ -452,13 +452,8 @@ extension Node {
       case SystemMessage.letter:
         let header = try LetterHeader(from: &cursor)
         guard header.receiver == identity.value else { break }
-        // Logs resend old letters. Their sender has reported a failure, and this node may have forgotten that it has them.
-        guard age < direct.patience else {
-          counters.directExpired &+= 1
-          break
-        }
         try direct.onLetter(
-          header, &cursor, from: run.header.origin, membership.table, now: now, counters: &counters,
+          header, &cursor, age: age, from: run.header.origin, membership.table, now: now, counters: &counters,
           into: &effects)
       default: break
       }

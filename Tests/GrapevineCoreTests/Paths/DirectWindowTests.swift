@@ -62,6 +62,22 @@ struct DirectWindowTests {
     #expect(members[2].counters.directReceived == 0 && members[2].counters.directExpired == 1)
   }
 
+  @Test func `an answer arrives when a partition heals, while its question is open`() throws {
+    let members = try world.cluster(3, configuration: World.tuples)
+    try world.ask(from: members[1], seconds: 55)
+    world.run(100)
+    try #require(members[2].effects.direct.count == 1)
+    let (call, cut) = (members[2].effects.direct.record(0).call, members[2].endpoint)
+    world.isLost = { $0.source == cut || $0.destination == cut }
+    _ = try [1].withUnsafeBytes { try members[2].node.answer(call, with: $0, now: world.now) }
+    world.settle(members[2])
+    world.run(13_000)
+    world.isLost = { _ in false }
+    world.run(30_000)
+    let arrivals = (0..<members[1].effects.direct.count).map { members[1].effects.direct.record($0).kind }
+    #expect(arrivals.filter { $0 == .answer }.count == 1 && members[1].counters.directExpired == 0)
+  }
+
   @Test func `messages past their deadline are not sent, and leave nothing in flight`() throws {
     let members = try members()
     try send(8, of: 10, from: members[1], to: members[2])
