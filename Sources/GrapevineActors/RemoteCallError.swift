@@ -91,7 +91,7 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
     case .unknownTarget:
       "the actor has no such distributed function: build both programs with the same declaration"
     case .unknownType:
-      "the callee cannot use a generic argument: use a type that both programs have, and no private one"
+      "the callee cannot use a generic argument: use a type that both programs have, not private or deeply nested"
     case .badArguments: "an argument could not be coded: give its type compatible fields in both programs"
     case .overloaded: "too many calls are in progress: retry later, or raise callLimit and byteLimit"
     case .tooLarge: "the arguments are too long: raise transfers.limit of all members"

@@ -37,6 +37,12 @@ distributed actor Relay {
     return try await plain.pass(path)
   }
 
+  distributed func hold(thenGreet guest: String) async throws {
+    log.add("held")
+    _ = await log.gets("go")
+    try await actorSystem.entities(Guest.self)[guest].greet()
+  }
+
   /// Starts tasks whose calls to a key overlap, until the entry "done".
   distributed func keepCalling(_ key: String) {
     for _ in 0..<4 {
@@ -56,7 +62,32 @@ distributed actor Relay {
     while calls == own, ContinuousClock.now < end { try await Task.sleep(for: .milliseconds(5)) }
   }
 
+  /// Starts the next call without waiting for it, and returns when that has arrived, or after a second.
+  distributed func handOn(_ key: String) async throws {
+    guard !log.entries.contains("done") else { return }
+    Task { try await actorSystem.entities(Relay.self)[key].handOn(key) }
+    try await awaitNextCall()
+  }
+
   distributed func reference() -> Relay { self }
+}
+
+/// Calls the room when its first instance stops, after the entry "go".
+distributed actor Guest: StoppingEntity {
+  typealias ActorSystem = GossipActorSystem
+
+  private let log: Log
+
+  init(_ system: GossipActorSystem, _ log: Log) { (actorSystem, self.log) = (system, log) }
+
+  distributed func greet() {}
+
+  func entityWillStop() async {
+    guard !log.entries.contains("stopping") else { return }
+    log.add("stopping")
+    _ = await log.gets("go")
+    if (try? await actorSystem.entities(Relay.self)["room"].pass([])) != nil { log.add("told") }
+  }
 }
 
 @Suite(.timeLimit(.minutes(5)))
@@ -161,6 +192,34 @@ struct EntityChainTests {
     #expect(await eventually { await system.statistics.entities == 0 })
     log.add("done")
     await system.node.leave()
+  }
+
+  @Test func `calls that each start the next one do not keep an entity from ending`() async throws {
+    let (system, relays) = try await host()
+    try await relays["a"].handOn("a")
+    await relays.role.withdraw()
+    #expect(await eventually { await system.statistics.entities == 0 })
+    log.add("done")
+    await system.node.leave()
+  }
+
+  @Test func `an idle entity's stop may call a moving entity whose call waits for that stop`() async throws {
+    let (old, relays) = try await host()
+    let client = try await Pair.system(joining: old)
+    let guests = try await client.entities(Guest.self, idleAfter: .milliseconds(4)) { [log] _, _ in
+      Guest(client, log)
+    }
+    try await guests["ann"].greet()
+    #expect(await log.gets("stopping"))
+    async let call: Void = client.entities(Relay.self)["room"].hold(thenGreet: "ann")
+    #expect(await log.gets("held"))
+    async let left: Void = old.node.leave()
+    #expect(await eventually { relays.role.placement.members.isEmpty })
+    log.add("go")
+    try await call
+    #expect(log.entries.contains("told"))
+    await left
+    await client.node.leave()
   }
 
   @Test func `a start may call a moving entity whose call has come to wait for that start`() async throws {

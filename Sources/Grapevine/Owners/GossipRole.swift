@@ -141,6 +141,11 @@ extension GossipRole {
     raiseTerms()
   }
 
+  /// Tells the members that an instance is ending, since a call waits for that.
+  package func announceEnd(of key: String) {
+    if ownership.withLock({ $0.announceEnd(of: key) }) { wakeNode() }
+  }
+
   /// Whether another instance of a key may exist beside the one that is ending here.
   package func isSuperseded(_ key: String) -> Bool { ownership.withLock { $0.isSuperseded(key) } }
 

@@ -176,6 +176,12 @@ extension Ownership {
     if let index = tenures.index(forKey: ExactKey(key)) { _ = markEnding(index, asSuperseded: true) }
   }
 
+  /// Records that an instance ends by itself, and returns whether that is news.
+  mutating func announceEnd(of key: String) -> Bool {
+    guard let index = tenures.index(forKey: ExactKey(key)) else { return false }
+    return markEnding(index, asSuperseded: false) != nil
+  }
+
   func isSuperseded(_ key: String) -> Bool { tenures[ExactKey(key)]?.isSuperseded == true }
 
   /// Returns a member that is still ending an instance of a key; it may be this one.

@@ -103,7 +103,11 @@ final class EntityHost: Sendable {
   private func enter(_ key: String, from chain: CallChain) throws -> Entity.Phase? {
     try state.withLock { state in
       if let index = state.entities.index(forKey: ExactKey(key)) {
-        guard !state.entities.values[index].isStopping else { return nil }
+        guard !state.entities.values[index].isStopping else {
+          // The caller may be moving, and then the calls of an idle entity's stop hold up that move.
+          if !chain.isEmpty { role.announceEnd(of: key) }
+          return nil
+        }
         state.entities.values[index].calls += 1
         return state.entities.values[index].phase
       }

@@ -119,11 +119,15 @@ extension GossipActorSystem {
     let address: EntityAddress = try EntityAddress(kind: message.readText(), key: message.readText())
     guard let host = entityKinds.host(of: address.kind) else { throw Refusal(.unknownActor) }
     var call: Invocation = try Invocation(message)
-    let actor: any DistributedActor =
-      message.kind == .join
-      ? try host.joinCalls(to: address.key) : try await host.beginCall(to: address.key, from: call.chain)
+    let actor: any DistributedActor
+    if message.kind == .join {
+      guard let chain = call.chain.joining(address) else { throw Refusal(.unknownActor) }
+      (actor, call.chain) = (try host.joinCalls(to: address.key), chain)
+    } else {
+      actor = try await host.beginCall(to: address.key, from: call.chain)
+      call.chain = call.chain.entering(address)
+    }
     defer { host.endCall(to: address.key) }
-    call.chain = call.chain.entering(address)
     try await invoke(call, on: actor, coder: coder, handler: handler)
   }
 
