@@ -93,10 +93,16 @@ extension Broadcasts {
     guard stream.ahead > 0, pending == nil else { return }
     var position = stream.floor
     var ranges: UInt8 = 0
-    while ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit,
-      let range = streams.windows.nextRange(
-        held: true, after: position, through: stream.knownHigh, in: stream, at: place)
-    {
+    while ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit {
+      // The other end asks for no message beyond the last range, so that is always the highest.
+      let isLast: Bool =
+        ranges + 1 == DigestEntry.rangesLimit || writer.remaining < 2 * DigestEntry.rangeLimit
+      let after: UInt64 =
+        isLast ? max(position, streams.windows.highest(in: stream, at: place) &- 1) : position
+      guard
+        let range = streams.windows.nextRange(
+          held: true, after: after, through: stream.knownHigh, in: stream, at: place)
+      else { break }
       range.write(after: &position, to: &writer)
       ranges += 1
     }
@@ -266,8 +272,11 @@ extension Broadcasts {
     let supply = supply(of: place, links)
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
     let asked = Int(streams[place].requestSlot)
-    if streams[place].isRequestCut, supply.holders.contains(asked) {
-      request(place, from: asked, timeout: answerTime(asked, links, now: now), now: now)
+    // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.
+    if streams[place].isRequestCut, links.up.contains(asked) {
+      let timeout: Nanoseconds = answerTime(asked, links, now: now)
+      let wait: Nanoseconds = streams[place].requests.last(timeout: timeout, limit: Self.longestWait(timeout))
+      request(place, from: asked, timeout: wait, now: now)
       return nil
     }
     streams[place].isRequestCut = false
@@ -324,8 +333,12 @@ extension Broadcasts {
     }
     didMiss(on: slot, links, now: now)
     let timeout = answerTime(slot, links, now: now)
-    let wait = streams[place].requests.next(timeout: timeout, limit: min(16 * timeout, Path.longestWait))
+    let wait = streams[place].requests.next(timeout: timeout, limit: Self.longestWait(timeout))
     request(place, from: slot, timeout: wait, now: now)
+  }
+
+  private static func longestWait(_ timeout: Nanoseconds) -> Nanoseconds {
+    min(16 * timeout, Path.longestWait)
   }
 
   private mutating func request(_ place: Int, from slot: Int, timeout: Nanoseconds, now: Instant) {

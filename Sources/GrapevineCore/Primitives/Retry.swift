@@ -23,6 +23,13 @@ struct Retry: BitwiseCopyable {
     return wait(timeout: timeout, limit: limit)
   }
 
+  /// Returns the wait that `next` has last returned.
+  func last(timeout: Nanoseconds, limit: Nanoseconds) -> Nanoseconds {
+    var before: Retry = self
+    before.count -= min(count, 1)
+    return before.wait(timeout: timeout, limit: limit)
+  }
+
   /// Counts an attempt.
   mutating func fail() { if count < .max { count += 1 } }
 

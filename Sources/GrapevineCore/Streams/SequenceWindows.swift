@@ -132,6 +132,13 @@ struct SequenceWindows: ~Copyable {
     return missing
   }
 
+  /// Returns the highest received number of a reliable stream, up to the highest that it knows of.
+  func highest(in stream: borrowing Stream, at place: Int) -> UInt64 {
+    var sequence: UInt64 = min(stream.knownHigh, stream.floor &+ width)
+    while sequence > stream.floor, !contains(sequence, at: place) { sequence &-= 1 }
+    return sequence
+  }
+
   /// Returns the next range of received (or missing) numbers after `position` and up to `limit`, or nil.
   func nextRange(
     held: Bool, after position: UInt64, through limit: UInt64, in stream: borrowing Stream, at place: Int
