@@ -405,7 +405,8 @@ extension MemberTable {
     } else {
       guard writer.remaining >= Verdict.lengthLimit else { return false }
       Verdict(
-        status: status, id: entry.id, incarnation: entry.incarnation, accuser: max(1, entry.accuser)
+        status: status, id: entry.id, incarnation: entry.incarnation,
+        accuser: max(Verdict.nobody, entry.accuser)
       ).write(to: &writer)
     }
     counters.newsSent &+= 1

@@ -47,7 +47,7 @@ extension Membership {
     guard isOpen, isAnnounced, let place = table.find(verdict.id) else { return false }
     let entry = table[place]
     if place == MemberTable.own {
-      if verdict.status == .failed, !hasLeft, !sync.isNewcomer,
+      if verdict.status == .failed, verdict.accuser != Verdict.nobody, !hasLeft, !sync.isNewcomer,
         doubt.learnOfFailure(of: verdict.incarnation, present: entry.incarnation)
       {
         effects.add(Notice(.declaredFailed))

@@ -95,6 +95,9 @@ struct Verdict: Equatable {
   /// The accuser; for LEFT the member itself.
   var accuser: UInt64
 
+  /// The accuser of a member that is only remembered from an earlier run, and listed as failed until it answers.
+  static let nobody: UInt64 = 1
+
   /// The maximum encoded length, in bytes.
   static let lengthLimit = 1 + 8 + 5 + 8
 

@@ -27,6 +27,19 @@ struct ReturnTests {
     #expect(world.run(5_000) { members.allSatisfy { $0.node.memberCounts.alive == 3 } })
   }
 
+  @Test(arguments: [true, false])
+  func `a member that restarts with its disk tells nobody that it was declared failed`(isKill: Bool) throws {
+    let world = World()
+    let members = try world.cluster(4, configuration: World.tuples)
+    world.run(60_000)
+    let disk = world.stop(members[1], isKill: isKill)
+    world.run(2_000)
+    let returned = try world.start(2, id: 12, with: disk, World.tuples)
+    world.run(60_000)
+    #expect(returned.node.memberCounts.alive == 4)
+    #expect(!world.members.flatMap(\.notices).contains { $0.kind == .declaredFailed })
+  }
+
   @Test("at most 32 members are asked, those first that were alive, and never the node itself")
   func contacts() throws {
     let world = World()
