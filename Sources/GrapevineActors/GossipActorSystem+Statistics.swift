@@ -27,7 +27,7 @@ extension GossipActorSystem {
     public var bytesSent: UInt64 = 0
     /// The bytes of calls and replies received.
     public var bytesReceived: UInt64 = 0
-    /// Messages dropped: malformed ones, and replies that could not be sent.
+    /// Messages dropped: malformed ones, calls that arrived after they had failed, and replies that could not be sent.
     public var messagesDropped: UInt64 = 0
     /// The actors that live in this system.
     public var actors = 0

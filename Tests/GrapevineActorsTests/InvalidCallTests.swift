@@ -52,6 +52,14 @@ struct InvalidCallTests {
     }
   }
 
+  @Test func `a message that its sender has given up is dropped if it is a call, and not if it is a reply`() {
+    let router = CallRouter(run: MemberID(1), core: .init()) {}
+    router.receive(MessageWriter(.returned).packet(router.limits), from: MemberID(2), isExpired: true)
+    #expect(router.totals.messagesDropped == 0)
+    router.receive(MessageWriter(.call).packet(router.limits), from: MemberID(2), isExpired: true)
+    #expect(router.totals.messagesDropped == 1 && router.incoming.isEmpty && router.peers.isEmpty)
+  }
+
   @Test("a function of another type of actor does not run")
   func otherType() async throws {
     let pair = try await Pair()

@@ -6,7 +6,9 @@ import GrapevineTransport
 /// The part of an actor system that runs on the node's thread.
 package protocol ActorHost: AnyObject, Sendable {
   /// Handles a message of another actor system. `head` is valid during the call.
-  func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID)
+  ///
+  /// - Parameter isExpired: Whether the sender has reported the message as failed.
+  func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID, isExpired: Bool)
   /// Handles the failure of a direct message, which need not be one of the host's.
   func messageDidFail(_ token: UInt64, _ failure: DirectFailure)
   /// Notes that a member or the node's lifecycle has changed.

@@ -121,7 +121,8 @@ final class DirectInbox {
   private func handOut(_ index: Int, of buffer: borrowing DirectBuffer) -> Bool {
     let record = buffer.record(index)
     if record.isForActors {
-      host?.receive(buffer.head(index), body: buffer.body(index), from: record.run)
+      host?.receive(
+        buffer.head(index), body: buffer.body(index), from: record.run, isExpired: record.isExpired)
       return true
     }
     let isInline: Bool =

@@ -168,11 +168,11 @@ extension CallRouter {
     }
   }
 
-  func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID) {
-    receive(Packet(head: Array(head), body: body), from: sender)
+  func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID, isExpired: Bool) {
+    receive(Packet(head: Array(head), body: body), from: sender, isExpired: isExpired)
   }
 
-  func receive(_ packet: Packet, from sender: MemberID) {
+  func receive(_ packet: Packet, from sender: MemberID, isExpired: Bool = false) {
     totals.bytesReceived &+= UInt64(packet.byteCount)
     guard let message = try? MessageReader(packet) else {
       totals.messagesDropped &+= 1
@@ -180,7 +180,8 @@ extension CallRouter {
     }
     let key = IncomingKey(run: sender, call: message.call)
     switch message.kind {
-    case .call, .callByKey, .join, .watch: run(message, as: key, size: CallSize(packet))
+    case .call, .callByKey, .join, .watch:
+      if isExpired { totals.messagesDropped &+= 1 } else { run(message, as: key, size: CallSize(packet)) }
     case .cancel: cancel(key)
     case .lost: giveUpCalls(through: key)
     case .returned, .thrown, .failed: deliver(message, from: sender)

@@ -11,6 +11,7 @@ struct DirectArrival {
     record = DirectBuffer.Record(
       kind: header.purpose == .answer ? .answer : .message, isTagged: header.isTagged, sender: StableID(id),
       run: MemberID(run), call: header.call, isForActors: header.purpose == .actor, offset: 0, length: 0)
+    record.isExpired = header.isExpired
     guard header.purpose == .question else { return }
     record.kind = .question
     question = Question(

@@ -215,10 +215,11 @@ extension DirectMessages {
     while cursor.remaining > 0 {
       switch try cursor.read(UInt8.self) {
       case MessageKind.say:
-        let header = try SayHeader(from: &cursor)
+        var header: SayHeader = try SayHeader(from: &cursor)
         let payload = try cursor.readBytes(try cursor.readVariable())
-        // Logs resend old letters, whose sender has reported a failure. An answer has its question's deadline instead.
-        guard !isExpired || header.purpose == .answer else {
+        header.isExpired = isExpired
+        // Logs resend old letters, whose sender has reported a failure. A reply has the deadline of its question or call instead.
+        guard !isExpired || header.purpose == .answer || header.purpose == .actor && !header.isLong else {
           counters.directExpired &+= 1
           continue
         }

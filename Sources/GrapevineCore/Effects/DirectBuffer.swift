@@ -28,6 +28,8 @@ public struct DirectBuffer: ~Copyable {
     package var isInquiry = false
     /// Whether it is a message between actor systems.
     package var isForActors = false
+    /// Whether its sender has given it up. Actor systems get such a message, since a call may still wait for it.
+    package var isExpired: Bool = false
     /// The index of a long message's bytes in `bodies`; -1 for a short message.
     var body: Int32 = -1
     var offset: Int

@@ -79,6 +79,8 @@ struct SayHeader {
   var isTagged: Bool
   /// Whether the payload is an offer.
   var isLong = false
+  /// Whether it came in a letter that its sender has given up. This is not on the wire.
+  var isExpired: Bool = false
   /// Which question or receipt it is about; 0 for a message.
   var call: UInt64 = 0
   /// Questions: the timeout for an answer, in milliseconds.

@@ -78,6 +78,22 @@ struct DirectWindowTests {
     #expect(arrivals.filter { $0 == .answer }.count == 1 && members[1].counters.directExpired == 0)
   }
 
+  @Test func `a message of actors arrives when a partition heals, marked as expired`() throws {
+    let members = try world.cluster(3, configuration: World.tuples)
+    let (cut, id) = (members[2].endpoint, StableID(members[2].node.membership.own.id))
+    try members[2].node.receiveActorMessages()
+    world.isLost = { $0.source == cut || $0.destination == cut }
+    _ = try [1].withUnsafeBytes {
+      try members[1].node.sendToActors($0, body: nil, of: id, run: members[2].id, now: world.now)
+    }
+    world.settle(members[1])
+    world.run(13_000)
+    world.isLost = { _ in false }
+    world.run(30_000)
+    try #require(members[2].effects.direct.count == 1)
+    #expect(members[2].effects.direct.record(0).isExpired)
+  }
+
   @Test func `messages past their deadline are not sent, and leave nothing in flight`() throws {
     let members = try members()
     try send(8, of: 10, from: members[1], to: members[2])
