@@ -242,6 +242,7 @@ extension TupleLedger {
     guard let floor = seats[process].floors[key], record.version < floor, !seats[process].isWild else {
       return
     }
+    if repeatsRemoval(record, of: key, at: seats[process]) { return }
     if let removal = seats[process].givenUp[key], record.version < removal,
       write.isWild || writes[key, removal].map({ $0.isWild || outlasts(write, record.version, $0) }) == true
     {
@@ -251,6 +252,12 @@ extension TupleLedger {
       return
     }
     fail("\(process) went back from \(floor) of \(name(key)) to \(record.version)", simulation)
+  }
+
+  /// "An older tombstone of a removed key is kept like any other, and no watcher hears of it." The floor stays where it is.
+  private func repeatsRemoval(_ record: ChangeBuffer.Record, of key: [UInt8], at seat: TupleSeat) -> Bool {
+    record.isTombstone && !record.isTold && seat.givenUp[key] != nil
+      && seat.present[key].map { $0.isTombstone && $0.version <= record.version } ?? true
   }
 
   /// "A tuple that expires or departs leaves none: an older write that it has not replaced, or that is still renewed, may count

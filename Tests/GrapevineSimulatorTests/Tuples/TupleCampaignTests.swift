@@ -23,6 +23,11 @@ struct TupleCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  @Test func `a key stays removed when an older tombstone follows a released one`() throws {
+    let report = try TupleCampaign(seed: 141_069).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("Whatever fails, all end with the same tuples, and with what was written last")
   func converge() throws {
     let reports = try Self.reports(1...16)
