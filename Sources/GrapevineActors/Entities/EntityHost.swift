@@ -91,7 +91,7 @@ final class EntityHost: Sendable {
       guard !role.isSuperseded(key) else {
         throw Refusal(
           .unknownActor,
-          "the entity was stopped or may have been replaced, and may be waiting for this call: repeat the outermost call"
+          "the entity was stopped or may have been replaced, and may be waiting for this call: let the outermost call fail, and repeat it if that is harmless"
         )
       }
       state.entities[ExactKey(key)]?.calls += 1
