@@ -14,9 +14,11 @@ final class ActorRegistry: Sendable {
     var publications: [TupleKey: (any DistributedActor)?] = [:]
     /// The streams that end with the actor.
     var watchers: [UInt64: AsyncStream<Never>.Continuation] = [:]
-    /// The tasks with which it watches others.
-    var watches: [GossipActorID: Task<Void, Never>] = [:]
+    /// Its watches of others. The instances of an entity share an address.
+    var watches: [GossipActorID: [Watch]] = [:]
   }
+
+  private typealias Watch = (instance: GossipActorID, task: Task<Void, Never>)
 
   private struct State {
     var entries: [UInt64: Entry] = [:]
@@ -56,7 +58,7 @@ final class ActorRegistry: Sendable {
     }
     guard let entry else { return [] }
     for watcher in entry.watchers.values { watcher.finish() }
-    for watch in entry.watches.values { watch.cancel() }
+    for watch in entry.watches.values.joined() { watch.task.cancel() }
     return Array(entry.publications.keys)
   }
 }
@@ -127,12 +129,19 @@ extension ActorRegistry {
   /// Starts the task with which an actor watches another one, unless it has one.
   func addWatch(of other: GossipActorID, by number: UInt64, start: () -> Task<Void, Never>) {
     state.withLock { state in
-      if state.entries[number]?.watches[other] == nil { state.entries[number]?.watches[other] = start() }
+      let watches: [Watch] = state.entries[number]?.watches[other] ?? []
+      guard !watches.contains(where: { $0.instance == other.instance }) else { return }
+      state.entries[number]?.watches[other] = watches + [(other.instance, start())]
     }
   }
 
-  /// Removes the task with which an actor watches another one, and returns it.
-  func removeWatch(of other: GossipActorID, by number: UInt64) -> Task<Void, Never>? {
-    state.withLock { $0.entries[number]?.watches.removeValue(forKey: other) }
+  /// Removes the tasks with which an actor watches another one, or all instances of a key, and returns them.
+  func removeWatches(of other: GossipActorID, by number: UInt64) -> [Task<Void, Never>] {
+    state.withLock { state in
+      var watches: [Watch] = state.entries[number]?.watches[other] ?? []
+      let kept: Int = watches.partition { !other.isInstance || $0.instance == other.instance }
+      state.entries[number]?.watches[other] = kept == 0 ? nil : Array(watches[..<kept])
+      return watches[kept...].map(\.task)
+    }
   }
 }

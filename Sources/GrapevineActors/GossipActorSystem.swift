@@ -30,7 +30,7 @@ public final class GossipActorSystem: Sendable {
   let types = TypeNames()
   let targets = TargetCheck()
   let entityKinds: EntityKinds = EntityKinds()
-  let mismatches: TypeMismatches = TypeMismatches()
+  let notices: MistakeNotices = MistakeNotices()
   let router: CallRouter
 
   /// The timeout that `withCallTimeout` has set for the current task.

@@ -1,7 +1,7 @@
 // Notifications of the end of actors. A watch of a remote actor is a call that returns when the actor is released.
 
 public import Distributed
-import Grapevine
+public import Grapevine
 
 /// The reason why an actor has terminated.
 public enum ActorTermination: Sendable {
@@ -59,12 +59,18 @@ public protocol LifecycleWatch: DistributedActor where ActorSystem == GossipActo
 
 extension LifecycleWatch {
   /// Starts watching an actor, which may have terminated already. The watch keeps neither of the two alive.
+  ///
+  /// To watch an instance of an entity, use a reference that it has returned for itself. One from `Entities` names only a
+  /// key, and gives the notice `keyNotWatched`.
   public func watchTermination<Other: DistributedActor>(of other: Other) where Other.ID == GossipActorID {
     let (system, watcher, watched) = (actorSystem, id.number, other.id)
-    system.registry.addWatch(of: watched.instance, by: watcher) {
+    if let entity = watched.entity, !watched.isInstance {
+      return system.notices.report(.keyNotWatched, name: entity.kind, to: system.node)
+    }
+    system.registry.addWatch(of: watched, by: watcher) {
       Task.detached { [weak self] in
         let reason = try? await system.waitForTermination(of: watched)
-        guard !Task.isCancelled, system.registry.removeWatch(of: watched.instance, by: watcher) != nil,
+        guard !Task.isCancelled, !system.registry.removeWatches(of: watched, by: watcher).isEmpty,
           let reason
         else { return }
         await self?.whenLocal { await $0.terminated(actor: watched, reason: reason) }
@@ -72,8 +78,15 @@ extension LifecycleWatch {
     }
   }
 
-  /// Stops watching an actor.
+  /// Stops watching an actor; for a reference from `Entities`, all instances of that key.
   public func unwatchTermination<Other: DistributedActor>(of other: Other) where Other.ID == GossipActorID {
-    actorSystem.registry.removeWatch(of: other.id.instance, by: id.number)?.cancel()
+    for task in actorSystem.registry.removeWatches(of: other.id, by: id.number) { task.cancel() }
+  }
+}
+
+extension Notice.Kind {
+  /// `watchTermination` was given the key of an entity, and watches nothing; `name` is the kind of the entity.
+  public static let keyNotWatched: Notice.Kind = Notice.Kind("keyNotWatched") { notice in
+    "a key of \(notice.name ?? "") cannot be watched, since it has no end: watch a reference that the entity returns for itself"
   }
 }

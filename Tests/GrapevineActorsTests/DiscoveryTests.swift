@@ -14,6 +14,8 @@ distributed actor Guardian: LifecycleWatch {
 
   distributed func watch(_ service: Service) { watchTermination(of: service) }
   distributed func unwatch(_ service: Service) { unwatchTermination(of: service) }
+  distributed func watch(_ relay: Relay) { watchTermination(of: relay) }
+  distributed func unwatch(_ relay: Relay) { unwatchTermination(of: relay) }
   func terminated(actor id: GossipActorID, reason: ActorTermination) { log.add("\(id) \(reason)") }
 }
 

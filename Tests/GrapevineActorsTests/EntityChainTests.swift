@@ -184,6 +184,22 @@ struct EntityChainTests {
     for system in [new, client] { await system.node.leave() }
   }
 
+  @Test func `a key ends the watches of its instances, and cannot be watched itself`() async throws {
+    let (system, _) = try await host()
+    let client = try await Pair.system(joining: system)
+    let (relays, guardian) = (try await client.entities(Relay.self), Guardian(client, log: log))
+    for key in ["a", "b"] { try await guardian.watch(relays[key].reference()) }
+    #expect(await eventually { await client.statistics.outgoing.pending == 2 })
+    try await guardian.unwatch(relays["a"])
+    #expect(await eventually { await client.statistics.outgoing.pending == 1 })
+    try await guardian.watch(relays["c"])
+    #expect(await client.node.notices.first { $0.kind == .keyNotWatched }?.name == "Relay")
+    await system.node.leave()
+    #expect(await eventually { log.entries.count == 1 && log.entries[0].hasPrefix("Relay/b") })
+    withExtendedLifetime(guardian) {}
+    await client.node.leave()
+  }
+
   @Test func `tasks that outlive their call do not keep an entity from ending`() async throws {
     let (system, relays) = try await host()
     try await relays["a"].keepCalling("a")

@@ -55,8 +55,10 @@ struct ActorQuery<Act: DistributedActor>: Sendable where Act.ActorSystem == Goss
       publication.type != typeName,
       tuple.name == Publication.key(of: publication.id, name: name)
     else { return }
-    system.mismatches.report(
-      "\"\(name)\" is \(publication.type.prefix(200).debugDescription), and not \(typeName)", to: system.node)
+    system.notices.report(
+      .actorsOfOtherType,
+      name: "\"\(name)\" is \(publication.type.prefix(200).debugDescription), and not \(typeName)",
+      to: system.node)
   }
 
   func resolve(_ id: GossipActorID) -> Act? { try? Act.resolve(id: id, using: system) }

@@ -2,7 +2,6 @@
 
 import Distributed
 import Grapevine
-import Synchronization
 
 /// A list of actors by member. A change costs a constant time; returning the list copies its references.
 struct Listing<Act: DistributedActor> where Act.ActorSystem == GossipActorSystem {
@@ -59,19 +58,6 @@ struct Listing<Act: DistributedActor> where Act.ActorSystem == GossipActorSystem
     let times: [MemberID: Nanoseconds] = await query.system.node.roundTrips(to: Set(groups.keys))
     return groups.sorted { (times[$0.key] ?? .max, $0.key) < (times[$1.key] ?? .max, $1.key) }
       .flatMap { $0.value.compactMap { $0.remote ?? query.resolve($0.id) } }
-  }
-}
-
-/// Reports each look-up that finds only actors of another type once.
-final class TypeMismatches: Sendable {
-  private let reported: Mutex<Set<String>> = Mutex([])
-
-  /// The most notices. Chosen here: one change of a type explains many names.
-  private static var limit: Int { 64 }
-
-  func report(_ text: String, to node: GossipNode) {
-    guard reported.withLock({ $0.count < Self.limit && $0.insert(text).inserted }) else { return }
-    node.report(Notice(.actorsOfOtherType, name: text))
   }
 }
 
