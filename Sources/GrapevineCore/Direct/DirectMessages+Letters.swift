@@ -89,9 +89,11 @@ extension DirectMessages {
       counters.droppedStrangers &+= 1
       return
     }
-    conversations[place].isFar = true
+    // An old letter says nothing about today's path.
+    let isExpired: Bool = age >= patience
+    if !isExpired { conversations[place].isFar = true }
     conversations[place].lastUsed = now
     areLettersDue = true
-    try take(&cursor, isExpired: age >= patience, in: place, now: now, counters: &counters, into: &effects)
+    try take(&cursor, isExpired: isExpired, in: place, now: now, counters: &counters, into: &effects)
   }
 }

@@ -60,6 +60,9 @@ struct DirectWindowTests {
     world.isLost = { _ in false }
     world.run(60_000)
     #expect(members[2].counters.directReceived == 0 && members[2].counters.directExpired == 1)
+    try send(1, of: 10, from: members[2], to: members[1])
+    world.run(1_000)
+    #expect(members[1].counters.directReceived == 1 && members[2].counters.directLetters == 0)
   }
 
   @Test func `an answer arrives when a partition heals, while its question is open`() throws {
