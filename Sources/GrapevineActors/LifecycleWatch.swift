@@ -5,7 +5,7 @@ public import Grapevine
 
 /// The reason why an actor has terminated.
 public enum ActorTermination: Sendable {
-  /// Its last reference was released.
+  /// Its last reference was released, or it is an entity that takes no more calls. Its `entityWillStop` may still run.
   case released
   /// Its member has failed, left or restarted. A member that was only partitioned may return with the actor.
   case memberGone

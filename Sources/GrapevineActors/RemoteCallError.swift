@@ -76,9 +76,13 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
   /// The beginning of a detail about a function that exists, but would crash Swift's runtime.
   static let unsupported: String = "Swift cannot call"
 
+  /// The detail of a call that its callee has given up, so that no timeout would have helped.
+  static let lost: String = "the callee had declared this member failed"
+
   /// The cause where the usual advice would mislead. Entities are not looked up, and have keys.
   private var ownAdvice: String? {
     if reason == .unknownTarget, detail.hasPrefix(Self.unsupported) { return "\(detail): use concrete types" }
+    if detail == Self.lost { return "\(detail), and will not reply: retry if that is harmless" }
     guard let key = actor?.entity?.key else { return nil }
     if key.utf8.count > GossipActorSystem.keyLimit || reason == .unknownActor { return detail }
     return reason == .memberGone

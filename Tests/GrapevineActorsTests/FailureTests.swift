@@ -128,6 +128,7 @@ struct FailureTests {
     let error = await call.value
     #expect(
       error?.reason == .timedOut && error?.mayHaveRun == true && error?.detail.contains("declared") == true)
+    #expect(error?.description.contains("raise the timeout") == false)
     try await service.add(1)
     local = nil
     #expect(try await watch.value == .released)

@@ -77,7 +77,7 @@ extension CallRouter {
   func timeOutCalls(_ node: inout Node, now: Instant) {
     for (number, call) in outgoing.filter({ $0.value.deadline ?? now <= now }) {
       stopCallee(of: number, &node)
-      fail(number, .timedOut, call.deadline == nil ? "the callee had declared this member failed" : "")
+      fail(number, .timedOut, call.deadline == nil ? RemoteCallError.lost : "")
     }
     timeoutAt = max(now + Self.timeoutStep, outgoing.values.lazy.compactMap(\.deadline).min() ?? .never)
   }
