@@ -60,7 +60,7 @@ extension NodeDriver {
     _ key: [UInt8], _ value: [UInt8], lifetime: TupleLifetime, if condition: TupleCondition?
   ) throws -> Bool {
     try checkRunning()
-    let now = MonotonicClock.now()
+    let now = readClocks()
     // Earlier posts go first, and this waits for readers, too.
     guard !isPaused(now: now) else { return false }
     takeStaged(now: now)
@@ -82,7 +82,7 @@ extension NodeDriver {
   /// Removes; nil when it must wait for room.
   func unpublish(_ key: [UInt8]) throws -> Bool? {
     try checkRunning()
-    let now = MonotonicClock.now()
+    let now = readClocks()
     takeStaged(now: now)
     guard hasTakenAll else { return nil }
     tellIfNeeded()
@@ -96,9 +96,10 @@ extension NodeDriver {
   /// Takes a version of another cluster; nil when it must wait for room.
   func merge(_ stored: StoredTuple) throws -> Bool? {
     try checkRunning()
+    let now = readClocks()
     tellIfNeeded()
     do {
-      return try engine.merge(stored, now: MonotonicClock.now(), into: &changes)
+      return try engine.merge(stored, now: now, into: &changes)
     } catch ZGossipError.tuple(.wouldBlock) {
       return nil
     }

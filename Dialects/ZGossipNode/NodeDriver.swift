@@ -96,13 +96,12 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
   deinit { buffer.deallocate() }
 
   func step(readable _: Bool, writable _: Bool) -> EventLoopWait {
-    let now = MonotonicClock.now()
+    let now = readClocks()
     switch phase {
     case .closed: return EventLoopWait(wantsReadable: false)
     case .lingering(let end): return linger(until: end, now: now)
     case .running, .draining: break
     }
-    engine.setTimeOfDay(milliseconds: WallClock.milliseconds(), now: now)
     while poller.ready(mark) == ZeroMQPoller.eventLimit {}
     isBlocked = false
     isFull = false
@@ -120,6 +119,13 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
     if counters.sent != roomSent || roomRetryAt <= now { resumeRoomWaiters() }
     if case .draining(let end) = phase { endDraining(by: end, isBusy: isBusy, now: now) }
     return nextWait(isBusy: isBusy, isPaused: isPaused, now: now)
+  }
+
+  /// Returns the present, and gives the engine the time of day. Writes need it too: they may precede the first step.
+  func readClocks() -> Instant {
+    let now = MonotonicClock.now()
+    engine.setTimeOfDay(milliseconds: WallClock.milliseconds(), now: now)
+    return now
   }
 
   /// Notes which sockets may have something new.

@@ -1,5 +1,6 @@
 import DialectTestSupport
 import GrapevineCore
+import GrapevineTransport
 import Testing
 import ZGossip
 import ZeroMQ
@@ -89,6 +90,19 @@ struct NodeTests {
     await client.close(within: .seconds(10))
     #expect(await eventually { await server.status == 5_000 })
     await server.close()
+  }
+
+  @Test("a tuple that is published before the node's first step has the time of day, and its whole lifetime")
+  func beforeFirstStep() throws {
+    let driver = try NodeDriver(
+      ZGossipNodeConfiguration(), identity: MemberID(1), seed: 1,
+      stage: TupleStage(bytes: 0, valueLimit: 8).stage, feed: DeliveryFeed(limit: 1) {})
+    let key = Array("key".utf8)
+    let before = WallClock.milliseconds()
+    #expect(try driver.publish(key, [1], lifetime: .expires(after: .seconds(3_600)), if: nil))
+    _ = driver.step(readable: false, writable: false)
+    let tuple = try #require(key.withUnsafeBytes { driver.engine.tuple(at: $0) })
+    #expect(tuple.version.clock.milliseconds > before - 60_000)
   }
 
   @Test("a closed node refuses everything with an error, and its endpoint is free again")
