@@ -22,6 +22,9 @@ public final class RunningProgram: Sendable {
     return try? TemporaryDirectory()
   }()
 
+  /// How long a read waits: the time limit of most suites. That limit fails a test, but cannot end a blocked read.
+  private static let patience: Duration = .seconds(300)
+
   /// The process itself.
   public let process: SpawnedProcess
   /// Its standard input.
@@ -66,7 +69,8 @@ public final class RunningProgram: Sendable {
 
   /// Reads standard output, or another pipe, until a line holds `text`; nil when it ends before.
   public func line(with text: String, of pipe: Pipe? = nil) -> String? {
-    while let line = nextLine(of: pipe) {
+    let end = ContinuousClock.now + Self.patience
+    while let line = nextLine(of: pipe ?? output, until: end) {
       if line.contains(text) { return line }
     }
     return nil
@@ -74,8 +78,14 @@ public final class RunningProgram: Sendable {
 
   /// Reads the next line of standard output, or of another pipe; nil when there is none.
   public func nextLine(of pipe: Pipe? = nil) -> String? {
+    nextLine(of: pipe ?? output, until: .now + Self.patience)
+  }
+
+  private func nextLine(of pipe: Pipe, until end: ContinuousClock.Instant) -> String? {
     var line: [UInt8] = []
-    while let byte = (pipe ?? output).fileHandleForReading.readData(ofLength: 1).first {
+    while waitForOutput(in: pipe, until: end),
+      let byte = pipe.fileHandleForReading.readData(ofLength: 1).first
+    {
       if byte == 0x0a { return String(decoding: line, as: UTF8.self) }
       line.append(byte)
     }
@@ -90,10 +100,30 @@ public final class RunningProgram: Sendable {
 
   /// The rest of the output, as bytes, and the exit code.
   public func finishBytes() -> (output: Data, error: String, code: Int32) {
-    let rest = output.fileHandleForReading.readDataToEndOfFile()
-    let errors = error.fileHandleForReading.readDataToEndOfFile()
+    let end = ContinuousClock.now + Self.patience
+    let (rest, errors) = (readAll(of: output, until: end), readAll(of: error, until: end))
     process.waitUntilExit()
     return (rest, String(decoding: errors, as: UTF8.self), process.terminationStatus)
+  }
+
+  private func readAll(of pipe: Pipe, until end: ContinuousClock.Instant) -> Data {
+    var all = Data()
+    while waitForOutput(in: pipe, until: end) {
+      let more = pipe.fileHandleForReading.availableData
+      if more.isEmpty { break }
+      all += more
+    }
+    return all
+  }
+
+  /// Waits until a pipe has bytes or has ended. After `end` it kills the program instead, and returns false.
+  private func waitForOutput(in pipe: Pipe, until end: ContinuousClock.Instant) -> Bool {
+    var entry = pollfd(fd: pipe.fileHandleForReading.fileDescriptor, events: Int16(POLLIN), revents: 0)
+    while ContinuousClock.now < end {
+      if poll(&entry, 1, 1_000) > 0 { return true }
+    }
+    send(SIGKILL)
+    return false
   }
 
   /// Asks it to end as `kill` does, and waits for that.
