@@ -40,7 +40,7 @@ extension Simulation {
     let time = machineTime(of: process, since: boot)
     var messages = directory.messages ?? StoredMessages(joinedAt: time.timeOfDay)
     (messages.isComplete, messages.taken) = (isComplete, node.pointee.takenMessages(without: unread))
-    _ = messages.noteGone(node.pointee, at: time, now: clock(of: process))
+    _ = messages.notePast(node.pointee, at: time, now: clock(of: process))
     directory.messages = messages
   }
 

@@ -18,6 +18,7 @@
 //           for each of them:
 //   8         its id
 //   8         since when, in milliseconds since 1970
+//   8       milliseconds since the last write of an earlier run that was killed; missing when none was
 //   8       FNV-1a of all bytes before, as in `SnapshotFormat`
 //
 // Earlier programs ignore what follows the origins.
@@ -68,6 +69,7 @@ enum TakenFormat {
       writer.append(member.id)
       writer.append(member.since)
     }
+    if let killedFor: UInt64 = stored.killedFor { writer.append(killedFor) }
     writer.append(SnapshotFormat.checksum(writer.bytes[...]))
     return writer.bytes
   }
@@ -98,6 +100,7 @@ enum TakenFormat {
     for _ in 0..<goneCount {
       stored.gone.append(GoneMember(id: try reader.number(), since: try reader.number()))
     }
+    if !reader.bytes.isEmpty { stored.killedFor = try reader.number() as UInt64 }
     return stored
   }
 

@@ -89,8 +89,7 @@ final class TakenKeeper {
   private func next(_ node: borrowing Node, unread: [MessageID]) -> StoredMessages? {
     hasUnread = !unread.isEmpty
     let taken = node.takenMessages(without: unread)
-    let hasOtherGone = written.noteGone(
-      node, at: .now, now: MonotonicClock.now())
+    let hasOtherGone = written.notePast(node, at: .now, now: MonotonicClock.now())
     guard taken != written.taken || hasJoined || hasOtherGone else { return nil }
     hasJoined = false
     written.taken = taken

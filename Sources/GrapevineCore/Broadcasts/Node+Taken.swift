@@ -22,7 +22,7 @@ extension Node {
   ///
   /// - Parameters:
   ///   - memberFor: How long ago the member first joined.
-  ///   - killedFor: How long ago the earlier run was killed; nil when it had recorded all that it received.
+  ///   - killedFor: How long ago a killed run last recorded its messages; nil when no run was killed.
   package mutating func recall(
     _ taken: TakenMessages, memberFor: Nanoseconds, killedFor: Nanoseconds?, now: Instant
   ) {

@@ -28,6 +28,9 @@ package struct StoredMessages: Sendable, Equatable {
   package var joinedAt: UInt64 = 0
   package var taken = TakenMessages()
   package var gone: [GoneMember] = []
+  /// Milliseconds from the last write of a killed run to this one; nil when none was killed. The runs after a kill may
+  /// end before they have received its last messages again.
+  package var killedFor: UInt64?
 
   package init(
     isComplete: Bool = false, writtenAt: UInt64 = 0, uptime: UInt64 = 0, joinedAt: UInt64 = 0,
@@ -36,10 +39,6 @@ package struct StoredMessages: Sendable, Equatable {
     (self.isComplete, self.joinedAt, self.taken) = (isComplete, joinedAt, taken)
     (self.writtenAt, self.uptime) = (writtenAt, uptime)
   }
-
-  /// How old a message may have been, in milliseconds, that a run received after it wrote for the last time. Chosen here:
-  /// messages wait for readers up to four seconds.
-  private static var unnoted: UInt64 { 5_000 }
 
   /// Records that it is written now. The times of `gone` move with the clock, so that a correction makes no member older.
   package mutating func date(_ time: MachineTime) {
@@ -58,10 +57,9 @@ package struct StoredMessages: Sendable, Equatable {
       time.uptime >= uptime ? time.uptime - uptime : time.uptime)
   }
 
-  /// How long ago the run was killed that wrote this; nil when it had noted all.
+  /// How long ago a killed run wrote last, at least; nil when every run had noted all.
   fileprivate func killedFor(at time: MachineTime) -> Nanoseconds? {
-    let age = age(at: time)
-    return isComplete ? nil : (age > Self.unnoted ? age - Self.unnoted : 0) &* 1_000_000
+    (isComplete ? killedFor : 0).map { ($0 &+ age(at: time)) &* 1_000_000 }
   }
 
   /// How long ago the member first joined.
@@ -71,11 +69,12 @@ package struct StoredMessages: Sendable, Equatable {
 }
 
 extension StoredMessages {
-  /// Dates the record, and records the members that have failed by now.
+  /// Dates the record, and records the latest kill and the members that have failed by now.
   ///
-  /// - Returns: Whether they are others than before.
-  package mutating func noteGone(_ node: borrowing Node, at time: MachineTime, now: Instant) -> Bool {
+  /// - Returns: Whether those members are others than before.
+  package mutating func notePast(_ node: borrowing Node, at time: MachineTime, now: Instant) -> Bool {
     date(time)
+    killedFor = node.broadcasts.past.killedFor(now: now).map { $0 / 1_000_000 }
     let before = Dictionary(gone.map { ($0.id, $0.since) }) { first, _ in first }
     let present = node.membership.table.failed.map { member in
       let age = now.since(member.since) / 1_000_000

@@ -37,8 +37,7 @@ struct MemberPast {
   /// When this run was created, and how long before that the member had first joined; 0 for a new one.
   var recalledAt = Instant()
   var memberFor: Nanoseconds = 0
-  /// How long before `recalledAt` an earlier run was killed; nil when it was not, or had recorded every
-  /// delivery.
+  /// How long before `recalledAt` a killed run last recorded its deliveries; nil when no run was killed.
   var killedFor: Nanoseconds?
 
   /// When its cluster last became one with another, at the earliest; `never` when it has not.
@@ -51,13 +50,26 @@ struct MemberPast {
   /// two members.
   private static var slack: Nanoseconds { 4 << CoarseTime.shift }
 
+  /// How long after its last record a message may seem to be sent that a killed run received. Chosen here: messages wait
+  /// for readers up to four seconds.
+  private static var unnoted: Nanoseconds { 5_000_000_000 }
+
+  /// Returns how long ago a killed run last recorded its deliveries.
+  func killedFor(now: Instant) -> Nanoseconds? { killedFor.map { $0 &+ now.since(recalledAt) } }
+
   /// Returns the traits of a message that is at least `age` old.
   func traits(age: Nanoseconds, now: Instant) -> DeliveryTraits {
     var traits: DeliveryTraits = []
     let memberFor =
       memberFor > 0 ? memberFor + now.since(recalledAt) : joinedAt == .never ? 0 : now.since(joinedAt)
     if age > memberFor { traits.insert(.history) }
-    if let killedFor, age + Self.slack >= killedFor + now.since(recalledAt) { traits.insert(.repeated) }
+    if mayBeRepeated(age: age, now: now) { traits.insert(.repeated) }
     return traits
+  }
+
+  /// An age omits the time on links and in sockets. So a message from a log may seem to be sent after this run began.
+  private func mayBeRepeated(age: Nanoseconds, now: Instant) -> Bool {
+    guard let killedFor: Nanoseconds = killedFor(now: now) else { return false }
+    return age + Self.slack + Self.unnoted >= killedFor && (age > 0 || now.since(recalledAt) <= Self.slack)
   }
 }

@@ -54,11 +54,23 @@ struct RestartTests {
 
   @Test("after a kill, what may have been taken in the last second is marked")
   func killed() throws {
-    let (_, member) = try restart(without: [19, 20], killedFor: 10_500 * World.millisecond)
+    // The mark covers 5 s after the last record, so it ends between the old messages and the missed ones.
+    let (_, member) = try restart(without: [19, 20], killedFor: 15_500 * World.millisecond)
     for (text, record) in deliveries(member) {
       #expect(record.arrival.traits == (text.hasPrefix("old") ? .repeated : []))
     }
     #expect(deliveries(member).count == 7)
+  }
+
+  @Test(
+    "after a quick restart, a message from a log is marked although it seems young, and a fresh one is not")
+  func shortAge() {
+    var past = MemberPast()
+    (past.recalledAt, past.memberFor, past.killedFor) = (Instant(), 60 * Self.second, Self.second / 2)
+    let now = Instant(nanoseconds: 4 * Self.second)
+    #expect(past.traits(age: Self.second, now: now) == .repeated)
+    #expect(past.traits(age: 0, now: now) == [])
+    #expect(past.traits(age: Self.second, now: now + 2 * Self.second) == [])
   }
 
   @Test("what all have forgotten since the last run is a gap, and not history", arguments: [true, false])

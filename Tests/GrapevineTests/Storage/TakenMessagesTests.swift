@@ -144,6 +144,26 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
+  @Test("the messages of a killed run are still marked when the next run has left without them")
+  func killedAndLeft() async throws {
+    let founder = try await GossipNode(on: network)
+    try await founder.join()
+    try await founder.broadcast("not noted")
+    #expect(await eventually { await founder.statistics.core.broadcasts >= 1 })
+    try await Task.sleep(for: .milliseconds(100))
+    var killed = StoredMessages(joinedAt: 1)
+    killed.date(.now)
+    try temporary.write(TakenFormat.encode(killed), to: "messages")
+    let alone = try await GossipNode(on: MemoryNetwork(), dataDirectory: temporary.path)
+    try await alone.join()
+    await alone.leave()
+    #expect(try TakenFormat.decode(temporary.read("messages")).isComplete)
+    let next = try await returning(founder)
+    #expect(await read(1, from: next) == ["*not noted"])
+    await next.leave()
+    await founder.leave()
+  }
+
   @Test("a large message is recorded once it was consumed, and not only with the next message")
   func large() async throws {
     let founder = try await GossipNode(on: network)
@@ -180,14 +200,17 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
-  @Test("the stored record of messages is read back, and any damage to it is detected")
-  func format() throws {
-    let stored = StoredMessages(
+  @Test(
+    "the stored record of messages is read back, and any damage to it is detected",
+    arguments: [nil, 6] as [UInt64?])
+  func format(killedFor: UInt64?) throws {
+    var stored = StoredMessages(
       isComplete: true, writtenAt: 5, uptime: 4, joinedAt: 3,
       taken: TakenMessages(origins: [
         .init(member: MemberID(7), floor: 9, ranges: [11...12, 20...20]),
         .init(member: MemberID(8), floor: 0),
       ]))
+    stored.killedFor = killedFor
     let bytes = TakenFormat.encode(stored)
     #expect(try TakenFormat.decode(bytes) == stored)
     for index in bytes.indices {
