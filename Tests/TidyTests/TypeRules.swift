@@ -5,7 +5,7 @@ let storedFieldsMax = 25
 /// Types that have more fields, and how many. A number here may only fall.
 private let largerTypes = [
   "Transfer": 39, "Links": 36, "TupleMap": 36, "Broadcasts": 36, "HyParView": 31, "Node": 29, "Transfers": 27,
-  "DirectMessages": 27, "Stream": 26,
+  "DirectMessages": 27,
 ]
 
 /// Finds types of the core with too many stored properties. Those of settings and counters are only lists.

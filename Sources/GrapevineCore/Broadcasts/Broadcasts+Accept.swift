@@ -110,7 +110,7 @@ extension Broadcasts {
       counters.deferred &+= 1
     case .duplicate:
       counters.duplicates &+= 1
-      if run.sequence <= streams[run.place].requestedThrough { noteLate(run, links, now: now) }
+      if run.sequence <= streams[run.place].lastRequest.through { noteLate(run, links, now: now) }
       if strategy == .rumour { didHear(run, isNew: false, links, now: now) }
       if run.header.level == .reliable, let index = log.find(stream: run.place, sequence: run.sequence) {
         log[index].targets.remove(run.slot)
@@ -231,27 +231,41 @@ extension Broadcasts {
       becomeIncomplete(place, seenBy: slot, links, now: now)
       return
     }
-    let (through, isFirst) = (streams[place].requestedThrough, streams[place].floor > run.floorBefore)
+    let (through, isFirst) = (streams[place].lastRequest.through, streams[place].floor > run.floorBefore)
     guard isFirst || run.hasNew && run.header.first <= through else { return }
     let isAnswered = max(streams[place].floor, run.header.first <= through ? run.last : 0) >= through
-    didProgress(place, isFirst: isFirst, isAnswered: isAnswered, from: slot, links, now: now)
+    didProgress(
+      place, passing: isFirst ? nil : run.header.first, isAnswered: isAnswered, from: slot, links, now: now)
   }
 
   /// Postpones the next request, because requested messages arrive. They are sent in order, so after the last of them, the
-  /// rest is requested at once.
+  /// rest is requested at once. So are the holes that a long answer leaves.
   ///
-  /// - Parameter isFirst: Whether the first missing message is among them.
+  /// - Parameter passing: The number of the first that arrived; nil when the first missing message is among them.
   mutating func didProgress(
-    _ place: Int, isFirst: Bool, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
+    _ place: Int, passing: UInt64?, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
   ) {
-    if isFirst {
+    let timeout: Nanoseconds = answerTime(slot, links, now: now)
+    if passing == nil {
       streams[place].requests.reset()
       streams[place].skips = 0
       (streams[place].unsuppliedSince, streams[place].missingSince) = (Instant(), now)
+      expectFirst(of: place, within: timeout, links, now: now)
     }
-    guard !streams[place].isRequestCut else { return }
-    scheduleRequest(
-      place, at: now + (isAnswered ? requestGrace(slot, links) : answerTime(slot, links, now: now)))
+    let hasHoles: Bool = streams[place].lastRequest.didArrive(passing: isAnswered ? nil : passing, now: now)
+    guard !streams[place].lastRequest.isCut else { return }
+    scheduleRequest(place, at: now + (hasHoles ? 0 : isAnswered ? requestGrace(slot, links) : timeout))
+  }
+
+  /// Sets when a stream's first missing message is requested again, although the answer still arrives.
+  ///
+  /// Neighbours stop waiting for a member whose floor stands still for `stallLimit`. Chosen here: a fifth of that leaves
+  /// room for several attempts, and short answers end before it.
+  mutating func expectFirst(
+    of place: Int, within timeout: Nanoseconds, _ links: borrowing Links, now: Instant
+  ) {
+    streams[place].lastRequest.expectFirst(
+      by: now + max(timeout, links.configuration.stallLimit.asNanoseconds / 5))
   }
 
   /// Skips messages that are not accepted, and counts those that are there.
@@ -277,10 +291,12 @@ extension Broadcasts {
   mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
-    (streams[place].isRequestCut, streams[place].skips) = (false, 0)
+    streams[place].skips = 0
+    streams[place].lastRequest.dropRest()
     streams[place].requests.reset()
     streams[place].unsuppliedSince = Instant()
     streams[place].missingSince = now
+    expectFirst(of: place, within: 0, links, now: now)
     streams.incomplete[streams.incompleteCount] = UInt32(truncatingIfNeeded: place)
     streams.incompleteCount += 1
     scheduleRequest(place, at: now + requestGrace(slot, links))

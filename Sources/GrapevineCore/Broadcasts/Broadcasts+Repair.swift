@@ -273,13 +273,13 @@ extension Broadcasts {
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
     let asked = Int(streams[place].requestSlot)
     // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.
-    if streams[place].isRequestCut, links.up.contains(asked) {
+    if streams[place].lastRequest.isCut, links.up.contains(asked) {
       let timeout: Nanoseconds = answerTime(asked, links, now: now)
       let wait: Nanoseconds = streams[place].requests.last(timeout: timeout, limit: Self.longestWait(timeout))
-      request(place, from: asked, timeout: wait, now: now)
+      request(place, from: asked, timeout: wait, links, now: now)
       return nil
     }
-    streams[place].isRequestCut = false
+    streams[place].lastRequest.dropRest()
     let hasHope = !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
@@ -334,16 +334,19 @@ extension Broadcasts {
     didMiss(on: slot, links, now: now)
     let timeout = answerTime(slot, links, now: now)
     let wait = streams[place].requests.next(timeout: timeout, limit: Self.longestWait(timeout))
-    request(place, from: slot, timeout: wait, now: now)
+    request(place, from: slot, timeout: wait, links, now: now)
   }
 
   private static func longestWait(_ timeout: Nanoseconds) -> Nanoseconds {
     min(16 * timeout, Path.longestWait)
   }
 
-  private mutating func request(_ place: Int, from slot: Int, timeout: Nanoseconds, now: Instant) {
+  private mutating func request(
+    _ place: Int, from slot: Int, timeout: Nanoseconds, _ links: borrowing Links, now: Instant
+  ) {
     (streams[place].requestSlot, streams[place].requestAt) = (UInt8(slot), now + timeout)
     streams[place].isRequestDue = true
+    expectFirst(of: place, within: timeout, links, now: now)
     hasten(slot, to: now)
     states[slot].askedAt = now
   }

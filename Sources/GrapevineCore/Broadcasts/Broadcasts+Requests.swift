@@ -17,14 +17,16 @@ extension Broadcasts {
       let room = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
       let limit = min(room, requestLimit(place, links))
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
-      let after = streams[place].isRequestCut ? streams[place].requestedThrough : 0
-      let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, to: &writer) : 0
+      let after = streams[place].lastRequest.resumesAfter
+      let repeated: UInt64? = streams[place].lastRequest.takeHoles(above: streams[place].floor)
+      let end: UInt64 = repeated ?? streams[place].knownHigh
+      let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: end, to: &writer) : 0
       let (through, isCut) = writeRequest(
-        place, after: after, limit: limit, omitsPartials: asksBytes, to: &writer)
-      streams[place].requestedThrough = max(holesThrough, through)
-      streams[place].isRequestCut = isCut
-      if isCut { scheduleRequest(place, at: now + requestGrace(slot, links)) }
+        place, after: after, through: end, limit: limit, omitsPartials: asksBytes, to: &writer)
       counters.requestsSent &+= 1
+      guard repeated == nil else { continue }
+      streams[place].lastRequest.didWrite(through: max(holesThrough, through), isCut: isCut)
+      if isCut { scheduleRequest(place, at: now + requestGrace(slot, links)) }
     }
     return writer.count > start
   }
@@ -33,7 +35,8 @@ extension Broadcasts {
   ///
   /// - Returns: The last number in it, and whether it has as many ranges as a request may have.
   private func writeRequest(
-    _ place: Int, after: UInt64, limit: UInt64, omitsPartials: Bool, to writer: inout Writer
+    _ place: Int, after: UInt64, through end: UInt64, limit: UInt64, omitsPartials: Bool,
+    to writer: inout Writer
   )
     -> (through: UInt64, isCut: Bool)
   {
@@ -46,7 +49,7 @@ extension Broadcasts {
     writer.write(UInt8(0))
     var (position, ranges, left) = (floor, UInt8(0), limit)
     while left > 0, ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit,
-      var range = missingRange(of: place, after: position, omitsPartials: omitsPartials)
+      var range = missingRange(of: place, after: position, through: end, omitsPartials: omitsPartials)
     {
       let count = min(range.last &- range.first &+ 1, left)
       range.last = range.first &+ count &- 1
@@ -59,11 +62,13 @@ extension Broadcasts {
   }
 
   /// Returns the next range of missing messages; optionally only of those without any slice here.
-  private func missingRange(of place: Int, after position: UInt64, omitsPartials: Bool) -> SequenceRange? {
+  private func missingRange(of place: Int, after position: UInt64, through end: UInt64, omitsPartials: Bool)
+    -> SequenceRange?
+  {
     let (stream, origin) = (streams[place], streams[place].origin)
     var position = position
     while var range = streams.windows.nextRange(
-      held: false, after: position, through: stream.knownHigh, in: stream, at: place)
+      held: false, after: position, through: end, in: stream, at: place)
     {
       guard omitsPartials else { return range }
       while range.first <= range.last, partials.find((origin, range.first)) != nil { range.first += 1 }
@@ -136,8 +141,10 @@ extension Broadcasts {
     if repair.next <= repair.last { queueRepair(repair, on: slot) }
   }
 
-  /// Queues requested messages, unless an earlier request covers them.
+  /// Queues requested messages, unless an earlier request covers them. They go before later messages of their stream: the
+  /// neighbour's floor waits for them.
   func queueRepair(_ repair: Repair, on slot: Int) {
-    if !repairs.contains(on: slot, where: { $0.covers(repair) }) { repairs.append(repair, on: slot) }
+    guard !repairs.contains(on: slot, where: { $0.covers(repair) }) else { return }
+    repairs.insert(repair, on: slot) { $0.stream == repair.stream && $0.next > repair.last }
   }
 }

@@ -6,7 +6,7 @@ struct RingExtent: BitwiseCopyable {
   var count: UInt16
 }
 
-/// A bounded queue of requests for each link. A full queue drops new requests: the neighbour sends them again.
+/// A bounded queue of requests for each link. A full queue drops requests: the neighbour sends them again.
 struct RequestRing<Element: BitwiseCopyable>: ~Copyable {
   private let elements: FixedTable<Element>
   private let extents: FixedTable<RingExtent>
@@ -40,6 +40,19 @@ struct RequestRing<Element: BitwiseCopyable>: ~Copyable {
     guard count < capacity else { return }
     elements[index(count, on: slot)] = element
     extents[slot].count += 1
+  }
+
+  /// Queues a request before the first one that matches, or last. A full queue drops its last request.
+  func insert(_ element: Element, on slot: Int, before matches: (Element) -> Bool) {
+    let count: Int = Int(extents[slot].count)
+    let position: Int = (0..<count).first { matches(elements[index($0, on: slot)]) } ?? count
+    guard position < capacity else { return }
+    let kept: Int = min(count, capacity - 1)
+    for step in (position..<kept).reversed() {
+      elements[index(step + 1, on: slot)] = elements[index(step, on: slot)]
+    }
+    elements[index(position, on: slot)] = element
+    extents[slot].count = UInt16(kept + 1)
   }
 
   /// Whether a request of a link matches.

@@ -9,8 +9,6 @@ struct Stream: BitwiseCopyable {
   var isIncomplete = false
   /// Whether a request for missing messages is pending.
   var isRequestDue = false
-  /// Whether the last request had no room for all ranges. The next one continues it, without waiting for the answer.
-  var isRequestCut = false
   /// The gaps by which the floor rose since its next message last arrived.
   var skips: UInt8 = 0
   /// Whether an earlier run of this node received messages of it that lie beyond the window; see `RecalledRanges`.
@@ -43,8 +41,7 @@ struct Stream: BitwiseCopyable {
   var heldThrough: UInt64 = 0
   /// The value of `knownHigh` when lags were last checked.
   var checkedHigh: UInt64 = 0
-  /// The last number requested.
-  var requestedThrough: UInt64 = 0
+  var lastRequest: LastRequest = LastRequest()
   /// Since when the first missing message is missing.
   var missingSince = Instant()
   /// When the next request is due.

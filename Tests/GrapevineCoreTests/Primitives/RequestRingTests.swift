@@ -22,6 +22,18 @@ struct RequestRingTests {
     #expect(first == [1, 2, 3] && second == [9])
   }
 
+  @Test(
+    "an inserted request goes before the first that matches, and a full queue drops its last",
+    arguments: 0..<4)
+  func inserting(start: Int) {
+    let ring = RequestRing<Int>(links: 1, capacity: 4)
+    for request in 0..<start { ring.append(request, on: 0) }
+    _ = drain(ring, 0)
+    for request in [5, 7, 3, 6, 9, 1] { ring.insert(request, on: 0) { $0 > request } }
+    let found = drain(ring, 0)
+    #expect(found == [1, 3, 5, 6])
+  }
+
   @Test("requests keep their order around the end of the ring, also when some are removed")
   func wrapping() {
     let ring = RequestRing<Int>(links: 1, capacity: 5)

@@ -112,8 +112,8 @@ extension Broadcasts {
     if !streams[place].isIncomplete {
       becomeIncomplete(place, seenBy: slot, links, now: now)
     } else if isNew, sequence == streams[place].floor &+ 1 {
-      let isAnswered = slice.isLast && sequence >= streams[place].requestedThrough
-      didProgress(place, isFirst: true, isAnswered: isAnswered, from: slot, links, now: now)
+      let isAnswered = slice.isLast && sequence >= streams[place].lastRequest.through
+      didProgress(place, passing: nil, isAnswered: isAnswered, from: slot, links, now: now)
     }
   }
 
@@ -138,11 +138,11 @@ extension Broadcasts {
   /// Writes requests for the holes in a stream's partial messages, the earliest first.
   ///
   /// - Returns: The number of the last message that they cover; 0 for none.
-  func writeSlicesWanted(_ place: Int, to writer: inout Writer) -> UInt64 {
+  func writeSlicesWanted(_ place: Int, through end: UInt64, to writer: inout Writer) -> UInt64 {
     let origin = streams[place].origin
     var (last, next, left) = (UInt64(0), streams[place].floor &+ 1, SlicesWanted.rangesLimit)
     while left > 0, writer.remaining >= SlicesWanted.headLimit + SlicesWanted.rangeLimit,
-      let partial = partials.first(of: origin, from: next), partial.sequence <= streams[place].knownHigh
+      let partial = partials.first(of: origin, from: next), partial.sequence <= end
     {
       next = partial.sequence &+ 1
       guard !streams.hasTaken((origin, partial.sequence)) else { continue }
