@@ -30,6 +30,10 @@ struct Agenda: Equatable {
   static var records: Agenda { Agenda(bits: 16 | 32 | 128) }
   static var payload: Agenda { Agenda(bits: 16 | 32 | 64 | 128) }
 
+  /// The frames of other payload after which a kind that waits has one. Chosen here: nobody starves, and the priorities
+  /// hold for all but a sixteenth.
+  static var turnFrames: UInt64 { 16 }
+
   var isEmpty: Bool { bits == 0 }
 
   /// Of kinds of payload, that with the highest priority.

@@ -307,6 +307,9 @@ extension Node {
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     var elicits = hasProbe || isRequest
+    var hasFragment: Bool =
+      agenda.has(.fragments) && links[slot].sent.isFragmentOverdue
+      && writeFragment(slot, to: &writer, now: now)
     // Whether it holds tuples, or a part of a message that exceeds a datagram.
     var isBulky = false
     let sendsNews = agenda.has(.news) && (!agenda.has(.records) || !newsYields.contains(slot))
@@ -332,11 +335,8 @@ extension Node {
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     // Last, so that small messages are sent first.
-    if agenda.has(.fragments) {
-      if transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) {
-        (elicits, isBulky) = (true, true)
-      }
-    }
+    if agenda.has(.fragments), !hasFragment { hasFragment = writeFragment(slot, to: &writer, now: now) }
+    if hasFragment { (elicits, isBulky) = (true, true) }
     if coordinates.talkers.contains(slot),
       writer.count > Frame.linkHeader || coordinates.deadline(slot) <= now
     {
@@ -346,6 +346,15 @@ extension Node {
     if elicits { hasProbe = hasProbe || addProbe(slot, isRequest: isRequest, to: &writer, now: now) }
     if isBulky { compression.compress(slot, &writer, counters: &counters) }
     finishFrame(slot, &writer, eliciting: elicits, hasProbe: hasProbe, now: now, into: &effects)
+    return true
+  }
+
+  /// Writes a fragment of a large message, and returns whether there was one that fitted.
+  private mutating func writeFragment(_ slot: Int, to writer: inout Writer, now: Instant) -> Bool {
+    guard transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) else {
+      return false
+    }
+    links[slot].sent.didAddFragment()
     return true
   }
 

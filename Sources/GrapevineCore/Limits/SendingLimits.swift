@@ -31,10 +31,6 @@ struct SendingLimits {
   private let overhead: UInt64
   private let frame: UInt64
 
-  /// Bytes of others after which a kind that waits has a frame, in frames. Chosen here: nobody starves, and the order
-  /// holds for all but a sixteenth.
-  private static var turnFrames: UInt64 { 16 }
-
   init(_ configuration: Configuration) {
     overhead = UInt64(configuration.datagramOverhead + SendingRules.headers)
     frame = UInt64(configuration.datagramLimit) + overhead
@@ -93,7 +89,7 @@ struct SendingLimits {
 
   /// Of the kinds that wait, one that others have passed for too long.
   func overdue(_ waiting: Agenda) -> Agenda {
-    let limit = Self.turnFrames &* frame
+    let limit = Agenda.turnFrames &* frame
     if waiting.has(.messages), total &- turns.0 > limit { return .messages }
     if waiting.has(.tuples), total &- turns.1 > limit { return .tuples }
     if waiting.has(.fragments), total &- turns.2 > limit { return .fragments }

@@ -48,7 +48,7 @@ extension Link {
     let hasShare =
       path.inFlight < path.windowSize - path.windowSize / 8
       && sent.hasRoom(extra: -sent.inFlight / 8, on: path)
-    let allowed = hasShare ? agenda : agenda - .fragments
+    let allowed = hasShare || sent.isFragmentOverdue ? agenda : agenda - .fragments
     guard allowed.has(.payload), !path.isPaced(now: now) else { return allowed }
     resumeAt = path.resumesAt
     return agenda - .payload

@@ -26,6 +26,14 @@ struct SentFrames: BitwiseCopyable {
   /// The last frame with a probe, and the bytes in flight behind it.
   private var lastMarked: UInt16 = 0
   private var unmarkedBytes: Int32 = 0
+  /// The last frame with a fragment of a large message.
+  private var lastFragment: UInt16 = 0
+
+  /// Whether a waiting fragment goes before messages. Without such turns, a transfer would time out in a long flood.
+  var isFragmentOverdue: Bool { nextNumber &- lastFragment >= Agenda.turnFrames }
+
+  /// Records that the next frame has a fragment.
+  mutating func didAddFragment() { lastFragment = nextNumber }
 
   /// A frame with a probe, and those that were sent at the same instant behind it.
   private struct Mark: BitwiseCopyable {
