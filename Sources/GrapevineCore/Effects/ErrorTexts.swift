@@ -68,7 +68,7 @@ extension TupleError: CustomStringConvertible {
     case .conditionFailed(nil): "the condition does not hold: there is no such tuple"
     case .membershipNeeded: "an ephemeral tuple needs the list of members, which this node does not keep"
     case .disabled: "the node keeps no tuples: they are disabled in its configuration"
-    case .ended: "the node has left"
+    case .ended: "the node has left. It also leaves when `run` cannot join: see the error of that call"
     }
   }
 }

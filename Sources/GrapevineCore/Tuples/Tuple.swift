@@ -96,6 +96,6 @@ public enum TupleError: Error, Equatable, Sendable {
   case membershipNeeded
   /// Tuples are disabled in the node's configuration.
   case disabled
-  /// The node was destroyed.
+  /// The node has left.
   case ended
 }
