@@ -121,7 +121,7 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
     return nextWait(isBusy: isBusy, isPaused: isPaused, now: now)
   }
 
-  /// Returns the present, and gives the engine the time of day. Writes need it too: they may precede the first step.
+  /// Returns the present, and sets the engine's time of day. Writes need it too: they may precede the first step.
   func readClocks() -> Instant {
     let now = MonotonicClock.now()
     engine.setTimeOfDay(milliseconds: WallClock.milliseconds(), now: now)

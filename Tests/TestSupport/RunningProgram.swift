@@ -23,7 +23,7 @@ public final class RunningProgram: Sendable {
   }()
 
   /// How long a read waits: the time limit of most suites. That limit fails a test, but cannot end a blocked read.
-  private static let patience: Duration = .seconds(300)
+  private static let readTimeout: Duration = .seconds(300)
 
   /// The process itself.
   public let process: SpawnedProcess
@@ -69,7 +69,7 @@ public final class RunningProgram: Sendable {
 
   /// Reads standard output, or another pipe, until a line holds `text`; nil when it ends before.
   public func line(with text: String, of pipe: Pipe? = nil) -> String? {
-    let end = ContinuousClock.now + Self.patience
+    let end = ContinuousClock.now + Self.readTimeout
     while let line = nextLine(of: pipe ?? output, until: end) {
       if line.contains(text) { return line }
     }
@@ -78,7 +78,7 @@ public final class RunningProgram: Sendable {
 
   /// Reads the next line of standard output, or of another pipe; nil when there is none.
   public func nextLine(of pipe: Pipe? = nil) -> String? {
-    nextLine(of: pipe ?? output, until: .now + Self.patience)
+    nextLine(of: pipe ?? output, until: .now + Self.readTimeout)
   }
 
   private func nextLine(of pipe: Pipe, until end: ContinuousClock.Instant) -> String? {
@@ -100,7 +100,7 @@ public final class RunningProgram: Sendable {
 
   /// The rest of the output, as bytes, and the exit code.
   public func finishBytes() -> (output: Data, error: String, code: Int32) {
-    let end = ContinuousClock.now + Self.patience
+    let end = ContinuousClock.now + Self.readTimeout
     let (rest, errors) = (readAll(of: output, until: end), readAll(of: error, until: end))
     process.waitUntilExit()
     return (rest, String(decoding: errors, as: UTF8.self), process.terminationStatus)

@@ -50,8 +50,8 @@ struct MemberPast {
   /// two members.
   private static var slack: Nanoseconds { 4 << CoarseTime.shift }
 
-  /// How long after its last record a message may seem to be sent that a killed run received. Chosen here: messages wait
-  /// for readers up to four seconds.
+  /// A killed run may have received the messages that were sent within this time after its last record. Chosen here:
+  /// messages wait for readers up to four seconds.
   private static var unnoted: Nanoseconds { 5_000_000_000 }
 
   /// Returns how long ago a killed run last recorded its deliveries.
