@@ -114,7 +114,7 @@ actor Session {
   private func startInput(_ input: Input) throws {
     let thread = try EventLoop(name: "input")
     Task(executorPreference: thread) {
-      if await input.run() { await self.end(ExitCode.success) }
+      if await input.run() { await self.end(ExitCode.success, isEndOfInput: true) }
     }
   }
 
@@ -135,12 +135,16 @@ actor Session {
   }
 
   /// Ends the node, prints the remaining output and ends the process; only the first call counts.
-  func end(_ code: Int32) async {
+  func end(_ code: Int32, isEndOfInput: Bool = false) async {
     guard !isEnding else { return }
     isEnding = true
     await cluster?.leave()
     if let node = reachable.withLock({ $0 }) {
       await node.close(within: code == ExitCode.success ? options.linger : .zero)
+      if isEndOfInput, options.linger > .zero, await node.didEndUnconfirmed {
+        log(
+          "warning: other nodes may lack tuples, since --linger ran out. Check the connections, or raise it")
+      }
       await printer?.value
     }
     flush()

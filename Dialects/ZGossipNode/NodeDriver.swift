@@ -61,6 +61,8 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
   /// Tuples that were taken out of the stage.
   var taken: StageBuffer
   var phase = Phase.running
+  /// Whether the time of `close` ran out before the other nodes had confirmed all tuples.
+  private(set) var didEndUnconfirmed: Bool = false
   var pausedSince: Instant?
   private var askAt = Instant()
   /// Whether a connection had no room in this step.
@@ -263,6 +265,7 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
     let isSettled = areSettled(now: now)
     let isDone = !isBusy && !isBlocked && hasTakenAll && isSettled
     guard isDone || now >= end else { return }
+    didEndUnconfirmed = !isDone
     let rest = Int32(clamping: max(1, end.since(now) / 1_000_000))
     listener?.close(poller: poller, linger: rest)
     for upstream in upstreams { upstream.close(poller: poller, linger: rest) }

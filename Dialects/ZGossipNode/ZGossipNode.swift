@@ -284,6 +284,9 @@ public actor ZGossipNode {
     loop.stop()
   }
 
+  /// Whether the time of `close` ran out before the other nodes had confirmed all tuples.
+  package var didEndUnconfirmed: Bool { driver.didEndUnconfirmed }
+
   /// Whether the node was closed, or is being closed.
   public var isClosed: Bool { driver.isEnding }
 }

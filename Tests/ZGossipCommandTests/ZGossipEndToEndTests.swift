@@ -59,6 +59,18 @@ struct ZGossipEndToEndTests {
     #expect(server.finish().code == 0)
   }
 
+  @Test("a program that ends before its server has its tuples warns, also with --quiet")
+  func unconfirmed() throws {
+    let nobody = try TemporaryDirectory()
+    let node = try RunningProgram.zgossip([
+      "--connect", "ipc://\(nobody.file("server"))", "--publish", "a=1", "--quiet", "--exit-at-end",
+      "--linger", "0.2",
+    ])
+    node.sayNoMore()
+    let ended = node.finish()
+    #expect(ended.code == 0 && ended.error.contains("other nodes may lack tuples"), "\(ended)")
+  }
+
   @Test("lines from an editor of Windows publish the same tuples")
   func windowsLines() throws {
     let node = try RunningProgram.zgossip(["--quiet", "--exit-at-end", "--linger", "0"])
