@@ -47,6 +47,8 @@ public struct LifeReport: CampaignReport, Equatable {
   public var writes = 0
   /// Messages that nobody had received when their sender left, and that it reported.
   public var reportedLosses = 0
+  /// Messages from before a member's join that its gaps named.
+  package var earlyLosses: Int = 0
   /// Simulated days.
   public var days = 0.0
   /// Events handled.
@@ -112,7 +114,8 @@ extension LifeCampaign {
     simulation.startsBurstsSlowly = true
     let run = LifeRun(plan, simulation, Generator(seed: seed))
     run.log = simulation.timed(log)
-    simulation.observer = { [unowned run] in run.observe($0, $1) }
+    simulation.observer = { [unowned run] observation, _ in run.observe(observation) }
+    simulation.deliveryObserver = { [unowned run] in run.observe($0, $1, $3) }
     simulation.changeObserver = { [unowned run] in run.observe($0, $1) }
     simulation.noticeObserver = { [unowned run] in run.observe($0, $1) }
     run.begin()
@@ -122,6 +125,7 @@ extension LifeCampaign {
     (report.jobs, report.writes, report.reportedLosses) = (
       run.jobStarts.count, run.settings.count, run.reportedLosses
     )
+    report.earlyLosses = run.messages.earlyLosses
     report.days = Double(simulation.now.nanoseconds) / 86_400e9
     (report.events, report.trace) = (simulation.eventCount, simulation.trace)
     return (report, run.broken)

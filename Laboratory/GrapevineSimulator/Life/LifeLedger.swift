@@ -96,8 +96,12 @@ struct MessageLedger {
   }
 
   private var sent: [[UInt8]: Sent] = [:]
-  /// By member, when each message came.
-  private var came: [Int: [[UInt8]: UInt64]] = [:]
+  /// By member, the messages that came, and whether a run has ended since then without a last record.
+  private var came: [Int: [[UInt8]: Bool]] = [:]
+  /// The members that each message was promised to.
+  private var promised: [MemberID: [(sequence: UInt64, members: Set<Int>)]] = [:]
+  /// Messages that gaps named at members to which they were not promised.
+  private(set) var earlyLosses: Int = 0
   /// By process, how many messages of others it has reported as possibly lost when it left.
   private var reported: [Int: Int] = [:]
   private var noted = 0
@@ -107,6 +111,7 @@ struct MessageLedger {
   mutating func note(_ text: [UInt8], as id: MessageID, from sender: Int?, process: Int, to members: Set<Int>)
   {
     noted += 1
+    promised[id.origin, default: []].append((id.sequence, members))
     sent[text] = Sent(
       id: id, sender: sender, process: process, number: noted, due: members,
       witnesses: sender.map { [$0] } ?? [])
@@ -130,10 +135,10 @@ struct MessageLedger {
     return last.count { text, _ in !came.values.contains { $0[text] != nil } }
   }
 
-  mutating func noteDelivery(_ text: [UInt8], to member: Int, second: UInt64) {
+  mutating func noteDelivery(_ text: [UInt8], to member: Int, isMarked: Bool) {
     sent[text]?.due.remove(member)
     sent[text]?.witnesses.insert(member)
-    if came[member, default: [:]].updateValue(second, forKey: text) != nil {
+    if let mayRepeat = came[member, default: [:]].updateValue(false, forKey: text), !(mayRepeat && isMarked) {
       twice.append("member \(member) got \(String(decoding: text, as: UTF8.self)) twice")
     }
   }
@@ -152,20 +157,24 @@ struct MessageLedger {
 
   /// A member reported a gap.
   mutating func noteLoss(_ numbers: ClosedRange<UInt64>, of origin: MemberID, at member: Int) {
+    earlyLosses += promised[origin, default: []].count {
+      numbers.contains($0.sequence) && !$0.members.contains(member)
+    }
     for (text, message) in sent where message.id.origin == origin && numbers.contains(message.id.sequence) {
       sent[text]?.due.remove(member)
     }
   }
 
-  /// A member ends. What it got since `second` may come again.
+  /// A member ends.
   ///
   /// "It learns nothing of a message if all members that had it have restarted too."
   ///
   /// - Parameters:
+  ///   - isClean: Whether it has written its last record. Otherwise messages may come again, with a mark.
   ///   - returns: Whether it returns with its data directory, so that its messages stay due.
   ///   - running: The members that are connected.
-  mutating func end(_ member: Int, since second: UInt64, returns: Bool, running: Set<Int> = []) {
-    came[member] = came[member]?.filter { $0.value < second }
+  mutating func end(_ member: Int, isClean: Bool, returns: Bool, running: Set<Int> = []) {
+    came[member] = !returns ? nil : isClean ? came[member] : came[member]?.mapValues { _ in true }
     for (text, message) in sent where message.witnesses.contains(member) {
       sent[text]?.witnesses.remove(member)
       if message.witnesses.count == 1 {
@@ -178,6 +187,7 @@ struct MessageLedger {
     }
     guard !returns else { return }
     for text in sent.keys { sent[text]?.due.remove(member) }
+    promised = promised.mapValues { $0.map { ($0.sequence, $0.members.subtracting([member])) } }
   }
 
   /// Whether a present member lacks a message that another member has.

@@ -23,7 +23,7 @@ struct LifeMember {
   var removers: [[UInt8]: Set<MemberID>] = [:]
 
   /// Whether its next run knows which messages it has, and so gets those that it missed.
-  var remembersMessages: Bool { directory.messages != nil }
+  var remembersMessages: Bool { directory.files.record.map { $0.joinedAt != 0 } ?? false }
 }
 
 /// A life that is going on.
@@ -145,10 +145,9 @@ extension LifeRun {
     if members.contains(where: { !$0.isUp }) { lastDeparture = max(lastDeparture, simulation.now) }
     save(index, isComplete: false)
     guard !isKill else {
-      // Its last moments are not on the disk.
-      let saved = time
+      // Its last changes of members are not on the disk.
       return after(Double(generator.below(20)) / 10) { run in
-        run.end(index, since: saved, wasKilled: true)
+        run.end(index, wasKilled: true)
         body(run)
       }
     }
@@ -157,7 +156,7 @@ extension LifeRun {
     {
       run in
       run.save(index, isComplete: true)
-      run.end(index, since: run.members[index].directory.isFull ? 0 : run.time + 1, wasKilled: false)
+      run.end(index, wasKilled: false)
       body(run)
     }
   }
@@ -165,20 +164,22 @@ extension LifeRun {
   private func save(_ index: Int, isComplete: Bool) {
     guard members[index].hasDirectory else { return }
     if !members[index].directory.isFull { members[index].missedForget = false }
-    simulation.save(
-      members[index].process, to: &members[index].directory, since: members[index].boot,
-      isComplete: isComplete)
+    let process: Int = members[index].process
+    if isComplete {
+      simulation.close(&members[index].directory, of: process)
+    } else {
+      simulation.saveMembers(process, to: &members[index].directory)
+    }
   }
 
-  private func end(_ index: Int, since second: UInt64, wasKilled: Bool) {
+  private func end(_ index: Int, wasKilled: Bool) {
     guard members[index].isUp else { return }
     simulation.crash(members[index].process)
     members[index].directory.store.crash()
     members[index].isUp = false
     let isKept = members[index].hasDirectory && !members[index].directory.isFull
     messages.end(
-      index, since: isKept ? second - min(second, 1) : 0, returns: members[index].remembersMessages,
-      running: Set(up))
+      index, isClean: isKept && !wasKilled, returns: members[index].remembersMessages, running: Set(up))
     if wasKilled { messages.loseUnheard(from: index) }
     // Writes that others refuse for their date are only in its own store.
     let refusedSince = isKept ? time : members[index].aheadSince ?? time
@@ -219,17 +220,20 @@ extension LifeRun {
 }
 
 extension LifeRun {
-  func observe(_ observation: Simulation.Observation, _ payload: UnsafeRawBufferPointer) {
+  func observe(_ process: Int, _ record: DeliveryBuffer.Record, _ payload: UnsafeRawBufferPointer) {
+    messages.noteHeld(Array(payload), by: process)
+    guard let member = memberOf[process] else { return }
+    messages.noteDelivery(Array(payload), to: member, isMarked: record.traits.contains(.repeated))
+  }
+
+  func observe(_ observation: Simulation.Observation) {
     switch observation {
-    case .delivery(let process, _, _, _, _):
-      messages.noteHeld(Array(payload), by: process)
-      if let member = memberOf[process] { messages.noteDelivery(Array(payload), to: member, second: time) }
     case .event(let process, .gap(let origin, let first, let last, _)):
       log?("process \(process) gives up \(first) to \(last) of \(origin)")
       if let member = memberOf[process] {
         messages.noteLoss(first...max(first, last), of: origin, at: member)
       }
-    case .event: break
+    case .event, .delivery: break
     }
   }
 
@@ -254,12 +258,12 @@ extension LifeRun {
   func replace(_ index: Int) {
     replacements += 1
     // A deploy may have started the old machine again.
-    end(index, since: time, wasKilled: true)
+    end(index, wasKilled: true)
     // Its store is gone, and with it the writes that others refused for their date.
     if let since = members[index].aheadSince { settings.lose(member: index, since: since) }
     for other in members.indices where members[other].directory.isFull { members[other].missedForget = true }
     memberOf[members[index].process] = nil
-    messages.end(index, since: 0, returns: false, running: Set(up))
+    messages.end(index, isClean: false, returns: false, running: Set(up))
     let process = simulation.addProcess()
     members[index] = LifeMember(process: process, hasDirectory: members[index].hasDirectory)
     memberOf[process] = index

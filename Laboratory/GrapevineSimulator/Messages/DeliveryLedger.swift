@@ -7,6 +7,10 @@ final class DeliveryLedger {
   private(set) var history: MessageHistory = MessageHistory()
   private var failures: FailureList = FailureList()
   private(set) var deliveries: Int = 0
+  /// Deliveries that were marked as possible repetitions and were none.
+  private(set) var needlessMarks: Int = 0
+  /// Messages from before a member's join that its gaps named.
+  private(set) var earlyLosses: Int = 0
   private var witness: OrderWitness = OrderWitness()
   /// The messages of each origin, by ascending numbers.
   private var streams: [MemberID: [Int]] = [:]
@@ -67,8 +71,15 @@ extension DeliveryLedger {
   /// - Parameters:
   ///   - time: From the beginning of its leave to its end.
   ///   - unread: Messages that its node delivered and its application did not take.
-  func didEnd(_ member: Int, _ ending: MemberRun.Ending, during time: ClosedRange<Instant>, unread: [Int]) {
+  ///   - holds: Whether its node has a message, delivered or not.
+  func didEnd(
+    _ member: Int, _ ending: MemberRun.Ending, during time: ClosedRange<Instant>, unread: [Int],
+    holds: (MessageID) -> Bool = { _ in false }
+  ) {
     guard let run = latest[member] else { return }
+    for index in history.messages.indices where ending != .left && holds(history.messages[index].id) {
+      history.messages[index].hasLostHolder = true
+    }
     (history.runs[run].stop, history.runs[run].end) = (time.lowerBound, time.upperBound)
     history.runs[run].ending = ending
     for message in unread { history.lives[history.runs[run].life][message].isHad = false }
@@ -94,15 +105,20 @@ extension DeliveryLedger {
   ///
   /// - Parameters:
   ///   - isIntact: Whether its payload and its topic are those that were sent.
-  ///   - isMarked: Whether it has the trait `repeated`.
+  ///   - traits: Its marks.
   /// - Returns: Whether it is new to the application.
   @discardableResult
-  func didDeliver(_ message: Int, to member: Int, isIntact: Bool, isMarked: Bool, at time: Instant) -> Bool {
+  func didDeliver(_ message: Int, to member: Int, isIntact: Bool, traits: DeliveryTraits, at time: Instant)
+    -> Bool
+  {
     guard let run = latest[member] else { return false }
     let life = history.runs[run].life
     let fate = history.lives[life][message]
     var text: String { "member \(member) got \(history.name(message)) at \(time.text)" }
+    let isMarked: Bool = traits.contains(.repeated)
     deliveries += 1
+    if isMarked, fate.run == nil, !fate.isHad { needlessMarks += 1 }
+    if traits.contains(.history), history.isDue(message, to: life) { fail(.wrong, "\(text) as history") }
     if !isIntact { fail(.wrong, "\(text) with other bytes") }
     if !history.lives[life].topics.contains(history.messages[message].shape.topic) {
       fail(.wrong, "\(text) without a subscription")
@@ -135,6 +151,7 @@ extension DeliveryLedger {
     let life = history.runs[run].life
     let since = neighbours.compactMap { latest[$0].map { history.runs[$0].connectedAt } }.min() ?? .never
     for message in indices(of: origin, numbers) where history.lives[life][message].reportedAt == .never {
+      if history.messages[message].sentAt < history.lives[life].joinedAt { earlyLosses += 1 }
       history.lives[life][message].reportedAt = time
       history.lives[life][message].neighboursSince = since
     }

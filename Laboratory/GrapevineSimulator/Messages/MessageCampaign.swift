@@ -14,6 +14,8 @@ package struct MessageCampaign: Campaign {
   package var seed: UInt64
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
+  /// Whether the seed also draws quiet spells, relays, wrong clocks and the like.
+  package var drawsHardships: Bool = true
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
 
@@ -27,8 +29,17 @@ package struct MessageCampaign: Campaign {
   ///
   /// - Parameter log: Told the conditions, the faults and all reports of the nodes, when it is wanted.
   package func run(log: ((String) -> Void)?) throws(ConfigurationError) -> MessageReport {
-    let plan = MessagePlan(seed: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks))
-    let simulation = try Simulation(seed: seed, model: plan.network)
+    let plan = MessagePlan(
+      seed: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks),
+      hasHardships: drawsHardships)
+    var configuration: Configuration = Configuration()
+    (configuration.viewTarget, configuration.viewCapacity) = (plan.neighbours, plan.neighbours)
+    let simulation = try Simulation(seed: seed, configuration: configuration, model: plan.network)
+    simulation.relay = plan.relay
+    simulation.adjustment = { member, configuration in
+      configuration.deliversHistory = !plan.members[member].skipsHistory
+      if plan.members[member].isBare { (configuration.membership, configuration.tuples) = (nil, nil) }
+    }
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
     simulation.startsBurstsSlowly = true
@@ -65,6 +76,10 @@ package struct MessageReport: CampaignReport, Equatable {
   package var deliveries: Int = 0
   /// Messages that a member lacks and has reported.
   package var reportedLosses: Int = 0
+  /// Deliveries that were marked as possible repetitions and were none.
+  package var needlessMarks: Int = 0
+  /// Messages from before a member's join that its gaps named.
+  package var earlyLosses: Int = 0
   /// Restarts, leaves, crashes, newcomers, pauses and partitions that were planned.
   package var faults: Int = 0
   /// Events handled.

@@ -11,6 +11,8 @@ struct SentMessage {
   /// When the application wanted to send it, and when the node took it.
   var queuedAt: Instant
   var sentAt: Instant
+  /// Whether a node that had it was killed, or left with a notice.
+  var hasLostHolder: Bool = false
 }
 
 /// One run of a member's node.

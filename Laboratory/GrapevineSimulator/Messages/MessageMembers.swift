@@ -7,7 +7,7 @@ final class MessageMembers {
   private enum Phase {
     case down
     case up
-    /// It is about to be killed, or sends its last messages before it leaves.
+    /// It sends its last messages before it leaves.
     case stopping
     case leaving
   }
@@ -18,6 +18,7 @@ final class MessageMembers {
     var reader: MessageReader?
     var stop: Instant = .never
     var hasWarned: Bool = false
+    var runs: Int = 0
     /// Seconds between its end and its next start; nil when it stays away.
     var absence: Double?
   }
@@ -70,7 +71,9 @@ final class MessageMembers {
       if states[member].phase == .up, isDisconnected { simulation.rejoin(member, contacts: contacts) }
       guard states[member].phase == .leaving else { continue }
       if isDisconnected {
-        save(member, isComplete: true)
+        var directory: ProcessDirectory = states[member].directory
+        simulation.close(&directory, of: member)
+        states[member].directory = directory
         end(member, states[member].hasWarned ? .warned : .left)
       } else if simulation.now > states[member].stop.moved(by: Self.leaveLimit) {
         ledger.fail(.stuck, "member \(member) began to leave at \(states[member].stop.text) and never ended")
@@ -89,11 +92,18 @@ extension MessageMembers {
     log?("member \(member) starts")
     ledger.didStart(member, planned, at: simulation.now)
     let (directory, others) = (states[member].directory, contacts)
-    states[member] = State(phase: .up, directory: directory, reader: planned.readRate.map(MessageReader.init))
+    let run: Int = states[member].runs
+    states[member] = State(
+      phase: .up, directory: directory, reader: planned.readRate.map(MessageReader.init), runs: run + 1)
+    if run < planned.clockErrors.count {
+      simulation.setTimeOfDay(of: member, ahead: .seconds(planned.clockErrors[run]))
+    }
     if planned.hasDirectory {
       // Some programs name their contacts at each start, and others rely on the directory.
-      let isNamed = directory.members == nil || member.isMultiple(of: 2)
-      simulation.start(member, with: directory, since: Instant(), contacts: isNamed ? others : [])
+      let isNamed = directory.members == nil || member.isMultiple(of: 2) || planned.isBare
+      simulation.start(member, with: directory, since: Instant(), contacts: isNamed ? others : []) {
+        [unowned self] in (states[member].reader?.unread ?? []).map { ledger.history.messages[$0].id }
+      }
     } else {
       simulation.restart(member, contacts: others)
     }
@@ -103,12 +113,6 @@ extension MessageMembers {
     log?("member \(member) is \(simulation.identity(of: member) ?? MemberID(0))")
   }
 
-  /// Records in a member's directory that it has joined.
-  func didConnect(_ member: Int) {
-    ledger.didConnect(member, at: simulation.now)
-    if states[member].directory.messages == nil { save(member, isComplete: false) }
-  }
-
   /// Stops a member.
   ///
   /// - Parameter absence: Seconds between its end and its next start; nil when it stays away.
@@ -116,9 +120,8 @@ extension MessageMembers {
     (states[member].phase, states[member].stop) = (.stopping, simulation.now)
     states[member].absence = absence
     guard isKill else { return leaveWhenSent(member) }
-    save(member, isComplete: false)
-    // Its last moments are not on the disk.
-    simulation.at(simulation.now.moved(by: 0.4)) { [unowned self] _ in end(member, .killed) }
+    saveMembers(member)
+    end(member, .killed)
   }
 
   /// Leaves once the node has taken all waiting messages, or after `leaveTimeout`.
@@ -128,22 +131,21 @@ extension MessageMembers {
       return simulation.at(simulation.now.moved(by: Self.tick)) { [unowned self] _ in leaveWhenSent(member) }
     }
     log?("member \(member) begins to leave")
-    save(member, isComplete: false)
+    saveMembers(member)
     states[member].phase = .leaving
     simulation.leave(member)
   }
 
-  private func save(_ member: Int, isComplete: Bool) {
-    guard plan.members[member].hasDirectory else { return }
-    let unread = (states[member].reader?.unread ?? []).map { ledger.history.messages[$0].id }
-    simulation.save(
-      member, to: &states[member].directory, since: Instant(), isComplete: isComplete, unread: unread)
+  private func saveMembers(_ member: Int) {
+    if plan.members[member].hasDirectory { simulation.saveMembers(member, to: &states[member].directory) }
   }
 
   private func end(_ member: Int, _ ending: MemberRun.Ending) {
     log?("member \(member) ends: \(ending)")
     let state = states[member]
-    ledger.didEnd(member, ending, during: state.stop...simulation.now, unread: state.reader?.unread ?? [])
+    ledger.didEnd(member, ending, during: state.stop...simulation.now, unread: state.reader?.unread ?? []) {
+      simulation.holds($0, at: member)
+    }
     simulation.crash(member)
     states[member].phase = .down
     guard let absence = state.absence else { return }

@@ -9,6 +9,12 @@ struct PlannedMember {
   var topics: Set<Int>
   /// Messages that its application takes in a second; nil when it takes all at once.
   var readRate: Int?
+  /// Whether it omits the messages from before it joined.
+  var skipsHistory: Bool = false
+  /// Whether it keeps neither members nor tuples.
+  var isBare: Bool = false
+  /// Seconds by which its time of day is ahead in each of its first runs.
+  var clockErrors: [Int] = []
 }
 
 /// Messages that one member sends in a row.
@@ -54,20 +60,24 @@ struct MessagePlan {
 
   /// The members that are there from the start; newcomers follow them in `members`.
   let founders: Int
-  private(set) var members: [PlannedMember] = []
+  var members: [PlannedMember] = []
   private(set) var network: NetworkModel = NetworkModel()
   let access: DrawnNetwork
-  private(set) var bursts: [Burst] = []
-  private(set) var faults: [PlannedFault] = []
+  var bursts: [Burst] = []
+  var faults: [PlannedFault] = []
+  /// The neighbours of a member at most.
+  var neighbours: Int = Configuration().viewCapacity
+  /// A member that reaches only one other.
+  var relay: (sender: Int, through: Int)?
 
-  private var generator: Generator
+  var generator: Generator
   private let topicCount: Int
   private let orders: [MessageOrder]
   /// The bytes and messages that further bursts may have. They bound the processor time of a run.
   private var bytesLeft: Int
   private var messagesLeft: Int
 
-  init(seed: UInt64, isShort: Bool, access: DrawnNetwork) {
+  init(seed: UInt64, isShort: Bool, access: DrawnNetwork, hasHardships: Bool = true) {
     self.access = access
     generator = Generator(seed: seed ^ 0x6d65_7373_6167_6573)
     founders = 3 + generator.below(isShort ? 3 : generator.chance(0.5) ? 4 : 10)
@@ -82,9 +92,11 @@ struct MessagePlan {
     if generator.chance(0.2) { members[generator.below(founders)].readRate = generator.spread(400, 20_000) }
     if generator.chance(0.1) { drawInterruption() }
     for _ in 0...generator.below(4) { drawBurst() }
-    guard generator.chance(0.75) else { return }
-    let isGentle = generator.chance(0.5)
-    for _ in 0...generator.below(5) { drawFault(isGentle: isGentle) }
+    if generator.chance(0.75) {
+      let isGentle = generator.chance(0.5)
+      for _ in 0...generator.below(5) { drawFault(isGentle: isGentle) }
+    }
+    if hasHardships { drawHardships(isShort: isShort) }
   }
 
   /// Bytes a second that a healthy cluster carries at least. Chosen here: far below what it does.
@@ -100,9 +112,14 @@ struct MessagePlan {
     let delay = "\(network.delayLow.asNanoseconds / 1_000) to \(network.delayHigh.asNanoseconds / 1_000) µs"
     let names = orders.map { "\($0)" }.joined(separator: ", ")
     return ["network: delay \(delay), loss \(network.loss), links \(link); orders \(names)"]
+      + [
+        "\(neighbours) neighbours" + (relay.map { "; member \($0.sender) reaches only \($0.through)" } ?? "")
+      ]
       + members.enumerated().map { index, member in
         "member \(index): \(member.hasDirectory ? "with" : "without") data, topics \(member.topics.sorted())"
           + (member.readRate.map { ", reads \($0) a second" } ?? "")
+          + (member.skipsHistory ? ", skips history" : "") + (member.isBare ? ", bare" : "")
+          + (member.clockErrors.isEmpty ? "" : ", clocks \(member.clockErrors)")
       }
   }
 }
@@ -119,7 +136,7 @@ extension MessagePlan {
     network.bandwidth = Bandwidth(bytesPerSecond: rate, queueBytes: max(128 << 10, rate / 20))
   }
 
-  private mutating func drawMember() {
+  mutating func drawMember() {
     let topics = (0..<topicCount).filter { $0 == 0 || generator.chance(0.7) }
     members.append(PlannedMember(hasDirectory: generator.chance(0.7), topics: Set(topics)))
   }
@@ -128,7 +145,7 @@ extension MessagePlan {
 // Traffic.
 extension MessagePlan {
   /// The lengths of the messages of a burst.
-  private enum Lengths {
+  enum Lengths {
     case fixed(Int)
     case upTo(Int)
     case thresholds
@@ -166,8 +183,13 @@ extension MessagePlan {
     }
   }
 
+  /// Lets the run afford further messages.
+  mutating func allow(bytes: Int, messages: Int) {
+    (bytesLeft, messagesLeft) = (max(bytesLeft, bytes), max(messagesLeft, messages))
+  }
+
   /// Adds a message to a burst, if the run can afford it.
-  private mutating func add(_ lengths: Lengths, to burst: inout Burst) {
+  mutating func add(_ lengths: Lengths, to burst: inout Burst) {
     let (topic, order) = (generator.below(topicCount), generator.pick(orders))
     let length =
       switch lengths {

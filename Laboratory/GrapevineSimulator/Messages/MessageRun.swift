@@ -96,6 +96,7 @@ final class MessageRun {
     (report.failures, report.broken, report.reportedLosses) = (failures.lines, failures.kinds, reported)
     (report.messages, report.bytes) = (payloads.count, payloads.reduce(0) { $0 + $1.count })
     (report.deliveries, report.faults) = (ledger.deliveries, plan.faults.count)
+    (report.needlessMarks, report.earlyLosses) = (ledger.needlessMarks, ledger.earlyLosses)
     (report.events, report.trace) = (simulation.eventCount, simulation.trace)
     return report
   }
@@ -185,8 +186,7 @@ extension MessageRun {
       payloads[message].withUnsafeBytes { $0.hasSameBytes(as: payload) }
       && topic.elementsEqual(MessagePlan.topics[ledger.history.messages[message].shape.topic])
     let isNew = ledger.didDeliver(
-      message, to: member, isIntact: isIntact, isMarked: record.traits.contains(.repeated), at: simulation.now
-    )
+      message, to: member, isIntact: isIntact, traits: record.traits, at: simulation.now)
     members.didDeliver(isNew ? message : nil, to: member)
   }
 
@@ -194,7 +194,7 @@ extension MessageRun {
     switch event {
     case .lifecycle(.connected):
       log?("member \(member) is connected")
-      members.didConnect(member)
+      ledger.didConnect(member, at: simulation.now)
     case .gap(let origin, let first, let last, let missing):
       log?("member \(member): gap of \(missing) from \(first) to \(last) of \(origin)")
       didLose(first...max(first, last), of: origin, at: member)

@@ -100,14 +100,21 @@ extension MessageHistory {
   /// Whether a life must still deliver or report a message.
   ///
   /// The promise is for "every member that stays connected to the sender by some path". When the sender is gone, that
-  /// path begins at a member that has the message and stays.
+  /// path begins at a member that has the message and stays, or that has recorded its number.
   func isOwed(_ message: Int, to life: Int) -> Bool {
     let fate = lives[life][message]
     guard !fate.isHad, fate.reportedAt == .never, isRunning(life), isDue(message, to: life) else {
       return false
     }
     return runs[messages[message].run].end == .never
-      || lives.contains { $0[message].run.map { runs[$0].end == .never } ?? false }
+      || lives.indices.contains { knows(message, life: $0) }
+  }
+
+  /// Whether a life that still runs has delivered a message, in its present run or in one that ended in order.
+  private func knows(_ message: Int, life: Int) -> Bool {
+    let fate: Fate = lives[life][message]
+    guard let run = fate.run else { return false }
+    return runs[run].end == .never || runs[run].ending != .killed && fate.isHad && isRunning(life)
   }
 }
 
@@ -120,13 +127,13 @@ extension MessageVerdict {
 
   /// Whether a sender left without a notice, and a message of it reached nobody, though a member waited for it.
   ///
-  /// A sender hands over to "a member that stays", so the crash of another one around that time excuses the loss.
+  /// A sender hands over to "a member that stays", so the crash of one that had the message excuses the loss.
   private func isLostAtLeave(_ message: Int) -> Bool {
     let sent = history.messages[message]
     let sender = history.runs[sent.run]
     guard sender.ending == .left, history.lives.allSatisfy({ $0[message].run == nil }) else { return false }
     let time = sent.sentAt...sender.end.moved(by: Self.margin)
-    guard !history.runs.contains(where: { $0.ending != .left && time.contains($0.end) }) else { return false }
+    guard !sent.hasLostHolder else { return false }
     return history.lives.indices.contains { life in
       history.isDue(message, to: life) && !absences[life].contains { $0.overlaps(time) }
     }

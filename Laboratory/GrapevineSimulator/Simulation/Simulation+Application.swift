@@ -29,6 +29,8 @@ final class Application {
   fileprivate var isBehind: Bool = false
   /// A buffer without room, which stands in for the shared one while the readers have none.
   fileprivate var spare: DeliveryBuffer = DeliveryBuffer(messages: 0, bytes: 1)
+  /// Nil without a data directory.
+  var keeper: MessageKeeper?
 }
 
 // Sending.
@@ -87,7 +89,7 @@ extension Simulation {
     }
   }
 
-  private func application(of process: Int) -> Application? {
+  func application(of process: Int) -> Application? {
     guard processes[process].node != nil else { return nil }
     if processes[process].application == nil { processes[process].application = Application() }
     return processes[process].application

@@ -5,10 +5,15 @@ import GrapevineCore
 /// The content of a data directory.
 struct ProcessDirectory {
   var members: MemberSnapshot?
-  var messages: StoredMessages?
   var store = TupleStoreModel()
-  /// While the disk is full, the store's changes wait.
-  var isFull = false
+  /// The files that a run writes by itself. Copies of the directory share them.
+  let files: MessageFiles = MessageFiles()
+
+  /// While the disk is full, changes wait.
+  var isFull: Bool {
+    get { files.isFull }
+    nonmutating set { files.isFull = newValue }
+  }
 
   /// Writes the tuples that changed, if there is room.
   mutating func commit(_ process: Int, of simulation: Simulation) {
@@ -16,46 +21,90 @@ struct ProcessDirectory {
   }
 }
 
+/// The files about messages.
+final class MessageFiles {
+  fileprivate(set) var record: StoredMessages?
+  fileprivate var isFull: Bool = false
+
+  fileprivate func write(_ next: StoredMessages) { if !isFull { record = next } }
+}
+
+/// Keeps a run's messages in its directory, by the rules of the library.
+struct MessageKeeper {
+  fileprivate var recorder: MessageRecorder
+  fileprivate let files: MessageFiles
+  /// When the machine started.
+  fileprivate let boot: Instant
+  /// Returns the messages that wait for the application's readers.
+  fileprivate let unread: () -> [MessageID]
+
+  /// When the next record is due, by the clock of the process.
+  var deadline: Instant { recorder.deadline }
+}
+
 extension Simulation {
   /// The clocks of a process's machine.
-  ///
-  /// - Parameter boot: When the machine started.
-  func machineTime(of process: Int, since boot: Instant) -> MachineTime {
+  private func machineTime(of process: Int, since boot: Instant) -> MachineTime {
     MachineTime(timeOfDay: timeOfDay(of: process), uptime: now.since(boot) / 1_000_000)
   }
 
-  /// Writes the state of a process's node as its driver does.
-  ///
-  /// - Parameters:
-  ///   - isComplete: Whether the node has ended.
-  ///   - unread: Messages that were delivered and not read.
-  func save(
-    _ process: Int, to directory: inout ProcessDirectory, since boot: Instant, isComplete: Bool,
-    unread: [MessageID] = []
-  ) {
+  /// Writes the members and the tuples of a process's node, before it stops.
+  func saveMembers(_ process: Int, to directory: inout ProcessDirectory) {
     guard let node = processes[process].node else { return }
     directory.commit(process, of: self)
-    guard !directory.isFull else { return }
-    if !isComplete { directory.members = node.pointee.memberSnapshot }
-    let time = machineTime(of: process, since: boot)
-    var messages = directory.messages ?? StoredMessages(joinedAt: time.timeOfDay)
-    (messages.isComplete, messages.taken) = (isComplete, node.pointee.takenMessages(without: unread))
-    _ = messages.notePast(node.pointee, at: time, now: clock(of: process))
-    directory.messages = messages
+    if !directory.isFull { directory.members = node.pointee.memberSnapshot }
+  }
+
+  /// Writes the last of all, when the node of a process has left.
+  func close(_ directory: inout ProcessDirectory, of process: Int) {
+    guard let node = processes[process].node, var keeper = processes[process].application?.keeper else {
+      return
+    }
+    directory.commit(process, of: self)
+    let time: MachineTime = machineTime(of: process, since: keeper.boot)
+    keeper.files.write(
+      keeper.recorder.last(node.pointee, unread: keeper.unread(), at: time, now: clock(of: process)))
   }
 
   /// Starts a node in a process as a driver does that has a data directory. Without contacts it returns to the members
   /// that it remembers.
-  func start(_ process: Int, with directory: ProcessDirectory, since boot: Instant, contacts: [Int]) {
+  ///
+  /// - Parameters:
+  ///   - boot: When the machine started.
+  ///   - unread: Returns the messages that wait for the application's readers.
+  func start(
+    _ process: Int, with directory: ProcessDirectory, since boot: Instant, contacts: [Int],
+    unread: @escaping () -> [MessageID] = { [] }
+  ) {
     guard placeNode(in: process), let node = processes[process].node else { return }
-    let present = clock(of: process)
+    let (present, time): (Instant, MachineTime) = (clock(of: process), machineTime(of: process, since: boot))
+    let recorder: MessageRecorder = MessageRecorder(
+      directory.files.record, hadRun: directory.members != nil, at: time)
+    directory.files.write(recorder.record)
     if let members = directory.members { node.pointee.recall(members) }
-    if let messages = directory.messages {
-      node.pointee.recall(messages, at: machineTime(of: process, since: boot), now: present)
-    }
+    recorder.recall(into: &node.pointee, at: time, now: present)
+    application(of: process)?.keeper = MessageKeeper(
+      recorder: recorder, files: directory.files, boot: boot, unread: unread)
     _ = recall(directory.store.image, into: process)
     node.pointee.rejoin(contacts.map(Self.endpoint), now: present, into: &effects)
     settle(process)
+  }
+
+  /// Records the messages of a step, before the application gets them.
+  func keepMessages(of process: Int) {
+    guard let application = processes[process].application, let boot = application.keeper?.boot,
+      let files = application.keeper?.files, let unread = application.keeper?.unread,
+      let node = processes[process].node
+    else { return }
+    func time() -> MachineTime { machineTime(of: process, since: boot) }
+    for event in effects.events {
+      if case .lifecycle(.connected) = event { application.keeper?.recorder.didJoin(at: time()) }
+      if case .member = event { application.keeper?.recorder.didChangeMembers() }
+    }
+    let record: StoredMessages? = application.keeper?.recorder.advance(
+      node.pointee, now: clock(of: process), time: time
+    ) { unread() + effects.deliveries.reliable }
+    if let record { files.write(record) }
   }
 
   /// Broadcasts that a member does not come back.

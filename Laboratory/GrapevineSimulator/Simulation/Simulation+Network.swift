@@ -30,7 +30,7 @@ extension Simulation {
       guard let time = pass(datagram.count, through: &home.up, at: departure) else { return }
       departure = time
     }
-    guard isPassable(from: source, to: target) else {
+    guard isPassable(from: source, to: target), !bypassesRelay(source, target) else {
       traffic.droppedPartition &+= 1
       return
     }
@@ -55,6 +55,12 @@ extension Simulation {
         source: source,
         bytes: bytes, length: datagram.count)
     }
+  }
+
+  private func bypassesRelay(_ source: Int, _ target: Int) -> Bool {
+    guard let relay else { return false }
+    return source == relay.sender && target != relay.through
+      || target == relay.sender && source != relay.through
   }
 
   /// Takes a datagram through the access link of its destination.

@@ -74,6 +74,7 @@ extension Simulation {
     repeat {
       withReaders(of: process) { advance(node, of: process, now: now) }
       if checksInvariants { checkInvariants(process, now: now) }
+      if processes[process].application != nil { keepMessages(of: process) }
       report(process)
     } while takeWaiting(process)
     arm(process)
@@ -134,7 +135,7 @@ extension Simulation {
 
   private func arm(_ process: Int) {
     guard let node = processes[process].node else { return }
-    var deadline = node.pointee.nextDeadline
+    var deadline = min(node.pointee.nextDeadline, processes[process].application?.keeper?.deadline ?? .never)
     guard deadline != .never else { return }
     if hasSpecial, let special = processes[process].special { deadline = special.clock.time(of: deadline) }
     // A deadline that has come already is handled one nanosecond later: virtual time must move on.

@@ -145,6 +145,8 @@ public final class Simulation {
   @exclusivity(unchecked) var effects: Effects
   /// Whether datagrams pass from a group to those with greater numbers.
   private(set) var isPartitionOneWay = false
+  /// A process that exchanges datagrams with only one other.
+  @exclusivity(unchecked) var relay: (sender: Int, through: Int)?
 
   /// Creates an empty cluster.
   ///
@@ -310,6 +312,11 @@ extension Simulation {
 
   /// The number of members that the node of a process knows besides its neighbours.
   public func knownCount(of process: Int) -> Int { processes[process].node?.pointee.knownCount ?? 0 }
+
+  /// Whether the node of a process has all of a reliable message, or has skipped it.
+  func holds(_ message: MessageID, at process: Int) -> Bool {
+    processes[process].node?.pointee.holds(message.sequence, of: message.origin) ?? false
+  }
 
   /// Whether links connect all running nodes with each other by some path.
   public func isConnected() -> Bool {

@@ -45,6 +45,7 @@ struct LifeTally: CampaignTally {
     total.happenings += report.happenings
     total.jobs += report.jobs
     total.reportedLosses += report.reportedLosses
+    total.earlyLosses += report.earlyLosses
     total.writes += report.writes
   }
 
@@ -55,6 +56,7 @@ struct LifeTally: CampaignTally {
       ("events in them", "\(total.happenings), and \(total.jobs) short-lived senders"),
       ("settings", "\(total.writes) written or removed"),
       ("messages", "\(total.reportedLosses) unconfirmed when their sender left, and reported by it"),
+      ("reported, from before a join", "\(total.earlyLosses)"),
     ]
   }
 

@@ -40,6 +40,8 @@ struct MessageTally: CampaignTally {
     total.bytes += report.bytes
     total.deliveries += report.deliveries
     total.reportedLosses += report.reportedLosses
+    total.needlessMarks += report.needlessMarks
+    total.earlyLosses += report.earlyLosses
     total.faults += report.faults
     for kind in report.broken { broken[kind, default: 0] += 1 }
   }
@@ -50,6 +52,8 @@ struct MessageTally: CampaignTally {
       ("messages", "\(total.messages), \(total.bytes / 1_000_000) MB"),
       ("deliveries", "\(total.deliveries)"),
       ("lost and reported", "\(total.reportedLosses)"),
+      ("reported, from before a join", "\(total.earlyLosses)"),
+      ("marked, not repeated", "\(total.needlessMarks)"),
     ] + MessageFailure.allCases.compactMap { kind in broken[kind].map { (kind.rawValue, "in \($0) runs") } }
   }
 

@@ -117,15 +117,7 @@ final class NodeDriver {
   }
 
   /// Reliable messages that were delivered and that the application has not read.
-  var unread: [MessageID] { unreadHandedOver() + undelivered }
-
-  private var undelivered: [MessageID] {
-    var names: [MessageID] = []
-    for index in 0..<effects.deliveries.count where effects.deliveries.record(index).level == .reliable {
-      names.append(effects.deliveries.record(index).id)
-    }
-    return names
-  }
+  var unread: [MessageID] { unreadHandedOver() + effects.deliveries.reliable }
 
   /// Signs this node's pending statements, and verifies those of others.
   private func settleFacts(now: Instant) {
@@ -233,7 +225,7 @@ final class NodeDriver {
 
   /// Returns the record of handled messages, to write after the node has left.
   func lastMessages() -> StoredMessages? {
-    keeper?.taken.last(node, unread: withdrawHandedOver() + undelivered)
+    keeper?.taken.last(node, unread: withdrawHandedOver() + effects.deliveries.reliable)
   }
 
   func removeDeliveries() { effects.removeDeliveries() }

@@ -90,6 +90,11 @@ public struct DeliveryBuffer: ~Copyable {
     (UnsafePointer(records.pointer(at: 0)), UnsafePointer(storage.pointer(at: 0)))
   }
 
+  /// The reliable messages in the buffer.
+  package var reliable: [MessageID] {
+    (0..<count).filter { records[$0].level == .reliable }.map { records[$0].id }
+  }
+
   /// Returns the message at `index`, which must be below `count`.
   public func record(_ index: Int) -> Record {
     precondition(index < count, "delivery index out of range")

@@ -68,8 +68,8 @@ struct LifeCampaignTests {
     }
     ledger.noteLoss(1...1, of: MemberID(7), at: 1)
     ledger.noteLoss(2...2, of: MemberID(8), at: 1)
-    ledger.end(1, since: 0, returns: true)
-    ledger.end(2, since: 0, returns: false)
+    ledger.end(1, isClean: false, returns: true)
+    ledger.end(2, isClean: false, returns: false)
     let (whileAway, afterReturn) = (ledger.missing(at: [0, 2]), ledger.missing(at: [0, 1, 2]))
     #expect(whileAway.isEmpty)
     #expect(afterReturn == ["member 1 lacks line 2"])

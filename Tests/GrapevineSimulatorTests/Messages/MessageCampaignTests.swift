@@ -20,14 +20,16 @@ struct MessageCampaignTests {
   @Test("every promise holds in whole runs that broke one", arguments: [15, 98, 151, 63, 109, 6, 1_312])
   func regressions(seed: UInt64) throws {
     var campaign = MessageCampaign(seed: seed, isShort: false)
-    campaign.drawsLinks = false
+    (campaign.drawsLinks, campaign.drawsHardships) = (false, false)
     let report = try campaign.run()
     #expect(report.holds, "\(campaign.replayCommand): \(report.failures)")
   }
 
   @Test("a member that was paused fetches a large message, though it has measured a long round trip")
   func pausedFetcher() throws {
-    let report = try MessageCampaign(seed: 52_074).run()
+    var campaign = MessageCampaign(seed: 52_074)
+    campaign.drawsHardships = false
+    let report = try campaign.run()
     #expect(report.holds, "\(report.failures)")
   }
 
@@ -79,7 +81,8 @@ private struct TwoMessages {
 
   func deliver(_ messages: [Int], at second: Double = 11, isIntact: Bool = true, isMarked: Bool = false) {
     for message in messages {
-      ledger.didDeliver(message, to: 1, isIntact: isIntact, isMarked: isMarked, at: Instant(second: second))
+      ledger.didDeliver(
+        message, to: 1, isIntact: isIntact, traits: isMarked ? .repeated : [], at: Instant(second: second))
     }
   }
 
