@@ -52,6 +52,11 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   /// Tuples: a released tombstone leaves nothing.
   package static let removedKeys: Ablations = Ablations(rawValue: 1 << 23)
 
+  /// Handshakes: the node states no level, as those of 0.4.0 do.
+  package static let levels: Ablations = Ablations(rawValue: 1 << 24)
+  /// Broadcasts: the node has no system lane and states no level, as those of 0.3.0 do.
+  package static let lanes: Ablations = Ablations(rawValue: 1 << 25)
+
   /// SWIM as in the paper of 2002, without Lifeguard and later additions.
   package static let plainSWIM: Ablations = [
     .localHealth, .confirmations, .buddy, .measuredTimeouts, .selfDoubt, .surprise,

@@ -369,8 +369,11 @@ extension Configuration {
   var extensions: Extensions {
     Extensions([.ages, .urgency, .lateAcknowledgements])
       .union(tellsCoordinates ? .coordinates : []).union(compression != nil ? .compression : [])
-      .union(slicedLimit > 0 ? .slices : []).union(hasLanes ? .lanes : [])
+      .union(slicedLimit > 0 ? .slices : []).union(ablations.contains(.lanes) ? [] : .lanes)
   }
+
+  /// The level of the protocol that this node states.
+  var level: ProtocolLevel { ablations.isDisjoint(with: [.lanes, .levels]) ? .current : .released }
 
   /// Whether the node considers distances between members.
   var usesRegions: Bool {

@@ -20,8 +20,7 @@ extension Node {
     try checkLinkSets()
     try checkSums(of: broadcasts)
     try checkSums(of: lane.broadcasts)
-    try require(
-      lane.isAwake || !configuration.hasLanes || lane.nextDeadline == .never, "a lane with work is awake")
+    try require(lane.isAwake || lane.nextDeadline == .never, "a lane with work is awake")
     try checkTransferSums()
   }
 

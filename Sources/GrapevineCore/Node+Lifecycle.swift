@@ -1,9 +1,11 @@
 // Joining, leaving, and the commands of an application in between.
 
 extension Node {
-  /// Time after joining in which messages that were forgotten everywhere are history, not losses. Chosen
-  /// here.
-  static var newcomerPeriod: Nanoseconds { 5_000_000_000 }
+  /// Time after joining in which ordered messages wait for those that no neighbour has. Chosen here.
+  private static var newcomerPeriod: Nanoseconds { 5_000_000_000 }
+
+  /// Whether the node has not joined, or less than `newcomerPeriod` ago.
+  func isJustConnected(now: Instant) -> Bool { now < order.history.newcomerUntil }
 
   /// Joins the cluster through whichever of `contacts` answers first; with none, founds one.
   ///
@@ -145,19 +147,19 @@ extension Node {
 
   mutating func becomeConnected(now: Instant, into effects: inout Effects) {
     phaseDeadline = .never
-    if broadcasts.past.joinedAt == .never { broadcasts.past.joinedAt = now }
-    if broadcasts.hasHadNeighbours, now >= newcomerUntil { broadcasts.past.isReturning = true }
+    beginStreams(now: now)
+    if broadcasts.hasHadNeighbours, !isJustConnected(now: now) { broadcasts.past.isReturning = true }
     if membership.isEnabled, !membership.sync.isNewcomer { tuples.found(now: now) }
     if links.up.isEmpty { tuples.becomeReady(now: now) }
-    newcomerUntil = now + Self.newcomerPeriod
-    order.history.begin(until: newcomerUntil)
+    order.history.begin(until: now + Self.newcomerPeriod)
     enter(.connected, into: &effects)
   }
 
   private mutating func finishLeaving(now: Instant, into effects: inout Effects) {
+    askHeirs(now: now)
     let isHandedOver =
       broadcasts.isHandedOver(to: links.up) && isInherited(now: now) && membership.hasTold(links.up)
-      && transfers.isHandedOver(routes, heirs: heirs)
+      && transfers.isHandedOver(routes, heirs: heirLinks)
     if phaseDeadline != .never { phaseDeadline = handoverDeadline(now: now) }
     let isOver = now >= phaseDeadline || phaseDeadline == .never
     // First, so that a handover whose time is over ends, also while messages have more.
@@ -169,24 +171,8 @@ extension Node {
       return
     }
     if isHandedOver, !links.up.isEmpty { tuples.didPart(up: links.up, now: now) }
-    reportUnsafeMessages(heirs: heirs, now: now, into: &effects)
+    reportUnsafeMessages(now: now, into: &effects)
     disconnect(now: now, into: &effects)
-  }
-
-  /// Whether members that stay have the latest messages, if there is anybody.
-  ///
-  /// Neighbours that leave too may disconnect before they have forwarded a message, and a full member drops its youngest
-  /// neighbours for newcomers. Then another neighbour is looked for.
-  private func isInherited(now: Instant) -> Bool {
-    guard !heirs.isEmpty || mayHaveOthers(now: now) else { return isLaneHandedOver(heirs: nil) }
-    return broadcasts.isInherited(by: heirs, since: handover.recentSince) && isLaneHandedOver(heirs: heirs)
-  }
-
-  /// The links to members that stay.
-  private var heirs: SlotSet {
-    var heirs = links.up
-    for slot in links.up where !membership.isListed(run: links[slot].peer) { heirs.remove(slot) }
-    return heirs
   }
 
   mutating func disconnect(now: Instant, into effects: inout Effects) {
@@ -195,7 +181,7 @@ extension Node {
     membership.shut()
     direct.shut(into: &effects)
     applyViewChanges(now: now, into: &effects)
-    (phaseDeadline, handover, unsentMessages) = (.never, HandoverTimer(), 0)
+    (phaseDeadline, handover, heirs, unsentMessages) = (.never, HandoverTimer(), Heirs(), 0)
     enter(.disconnected, into: &effects)
   }
 

@@ -38,7 +38,7 @@ extension Node {
     deadline = min(deadline, min(membership.nextDeadline, tuples.deadline(up: links.up)))
     deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
-    deadline = min(deadline, min(phaseDeadline, lane.isAwake ? lane.nextDeadline : .never))
+    deadline = min(deadline, min(min(phaseDeadline, heirs.askAt), lane.isAwake ? lane.nextDeadline : .never))
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {
@@ -79,7 +79,7 @@ extension Node {
     agenda |= tuples.pending(on: slot, now: now)
     if membership.hasNews(for: slot, now: now) { agenda |= .news }
     if links[slot].probes.isPending || links[slot].watch.needsProbe || direct.receipts.owesControl(slot)
-      || transfers.owesControl(slot)
+      || transfers.owesControl(slot) || heirs.pending.contains(slot)
     {
       agenda |= .control
     }

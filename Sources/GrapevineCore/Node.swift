@@ -86,9 +86,9 @@ public struct Node: ~Copyable {
   var limits: SendingLimits
   var phaseDeadline = Instant.never
   var handover = HandoverTimer()
+  var heirs: Heirs = Heirs()
   /// Messages that the driver had accepted and could not pass on before leaving.
   package var unsentMessages: Int = 0
-  var newcomerUntil = Instant.never
   var nextSlot = 0
   /// Slots with news of members in their last frame and no room for a waiting message. The next frame has no news.
   var newsYields: SlotSet = []
@@ -159,6 +159,7 @@ extension Node {
       for slot in changes.down {
         known.remove(slot)
         broadcasts.linkDown(slot, others: known, links, now: now)
+        heirs.linkDown(slot)
         lane.linkDown(slot, others: known, links, now: now)
         membership.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now, up: links.up)
         tuples.linkDown(slot, now: now, up: links.up)
@@ -170,11 +171,10 @@ extension Node {
       if !changes.down.isEmpty { overlay.algorithm.linkLost(&links, now: now) }
       for slot in changes.up {
         broadcasts.linkUp(slot, links, now: now)
+        beginFloors(on: slot)
         lane.linkUp(slot, links, isFirst: lifecycle == .joining, now: now)
-        if lifecycle == .leaving { broadcasts.handOver(to: slot, since: handover.recentSince) }
-        if lifecycle == .leaving, lane.links.contains(slot) {
-          lane.broadcasts.handOver(to: slot, since: handover.recentSince)
-        }
+        if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
+        if lifecycle == .leaving, lane.links.contains(slot) { lane.broadcasts.handOver(to: slot, now: now) }
         announceMeeting(on: slot, now: now)
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
@@ -206,12 +206,22 @@ extension Node {
     switch kind {
     case MessageKind.acknowledge:
       try onAcknowledge(slot, from: &cursor, now: now, into: &effects)
-    case MessageKind.digest, MessageKind.digestAsking, MessageKind.request, MessageKind.prune,
-      MessageKind.graft:
+    case MessageKind.digest, MessageKind.digestAsking:
+      if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
+      try onDigest(asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now)
+    case MessageKind.request, MessageKind.prune, MessageKind.graft:
       if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       return try broadcasts.onControl(kind, from: slot, &cursor, links, now: now, counters: &counters)
     case MessageKind.lane:
       return try onLane(slot, from: &cursor, now: now, into: &effects)
+    case MessageKind.dropped:
+      try onDropped(from: slot, &cursor, now: now, into: &effects)
+    case MessageKind.droppedSeen:
+      broadcasts.streams.dropped.onSeen(try cursor.read(UInt64.self), from: slot)
+    case MessageKind.leaving:
+      heirs.onLeaving(slot, stays: lifecycle == .connected)
+    case MessageKind.staying:
+      heirs.onStaying(slot)
     case MessageKind.waiting:
       broadcasts.slowness.onWaiting(slot)
     case MessageKind.slicesWanted:
@@ -366,6 +376,7 @@ extension Node {
     writer.reserve(MemoryLayout<UInt8>.size)
     broadcasts.tree.write(slot, to: &writer, counters: &counters)
     broadcasts.slowness.writeWaiting(slot, to: &writer)
+    heirs.write(slot, isLeaving: lifecycle == .leaving, to: &writer)
     broadcasts.writeRumourControl(slot, to: &writer, counters: &counters)
     if direct.receipts.owesControl(slot) { direct.receipts.write(slot, to: &writer) }
     let asksTuples = tuples.owesControl(slot, now: now) && tuples.writeControl(slot, to: &writer, now: now)

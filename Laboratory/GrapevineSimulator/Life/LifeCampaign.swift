@@ -49,6 +49,9 @@ public struct LifeReport: CampaignReport, Equatable {
   public var reportedLosses = 0
   /// Messages from before a member's join that its gaps named.
   package var earlyLosses: Int = 0
+  /// The notices `sendersForgotten`, and those of them at a member that lacked nothing.
+  package var forgottenNotices: Int = 0
+  package var needlessNotices: Int = 0
   /// Simulated days.
   public var days = 0.0
   /// Events handled.
@@ -126,6 +129,9 @@ extension LifeCampaign {
       run.jobStarts.count, run.settings.count, run.reportedLosses
     )
     report.earlyLosses = run.messages.earlyLosses
+    (report.forgottenNotices, report.needlessNotices) = (
+      run.messages.forgottenNotices, run.messages.needlessNotices
+    )
     report.days = Double(simulation.now.nanoseconds) / 86_400e9
     (report.events, report.trace) = (simulation.eventCount, simulation.trace)
     return (report, run.broken)

@@ -89,10 +89,17 @@ struct MessageLedger {
     var due: Set<Int>
     /// Members whose present run has sent or received it.
     var witnesses: Set<Int>
+    /// Members whose data directory has its number.
+    var keepers: Set<Int> = []
     /// The processes that have received it.
     var holders: [Int] = []
     /// Whether the last member that had it has stopped.
     var isOrphan: Bool = false
+    /// Members that lacked it when they were told that neighbours have forgotten senders.
+    var warned: Set<Int> = []
+
+    /// Members that can announce its number while they run.
+    var knowers: Set<Int> { witnesses.union(keepers) }
   }
 
   private var sent: [[UInt8]: Sent] = [:]
@@ -102,6 +109,9 @@ struct MessageLedger {
   private var promised: [MemberID: [(sequence: UInt64, members: Set<Int>)]] = [:]
   /// Messages that gaps named at members to which they were not promised.
   private(set) var earlyLosses: Int = 0
+  /// The notices `sendersForgotten`, and those of them at a member that lacked nothing.
+  private(set) var forgottenNotices: Int = 0
+  private(set) var needlessNotices: Int = 0
   /// By process, how many messages of others it has reported as possibly lost when it left.
   private var reported: [Int: Int] = [:]
   private var noted = 0
@@ -148,7 +158,7 @@ struct MessageLedger {
   /// Whether a message that no member has heard is one of those that a leaving holder has reported: "It also counts messages of
   /// others".
   private mutating func takeReport(of message: Sent) -> Bool {
-    guard message.witnesses.isEmpty,
+    guard message.knowers.isEmpty,
       let holder = message.holders.last(where: { reported[$0, default: 0] > 0 })
     else { return false }
     reported[holder, default: 0] -= 1
@@ -165,24 +175,37 @@ struct MessageLedger {
     }
   }
 
+  /// A member got the notice `sendersForgotten`, which stands for the gaps that nobody can name.
+  mutating func noteForgotten(at member: Int) {
+    let lacking: [[UInt8]] = sent.filter { $0.value.due.contains(member) }.map(\.key)
+    for text in lacking { sent[text]?.warned.insert(member) }
+    (forgottenNotices, needlessNotices) = (forgottenNotices + 1, needlessNotices + (lacking.isEmpty ? 1 : 0))
+  }
+
   /// A member ends.
   ///
-  /// "It learns nothing of a message if all members that had it have restarted too."
+  /// Nobody learns of a message if "all members that had it end without a data directory".
   ///
   /// - Parameters:
   ///   - isClean: Whether it has written its last record. Otherwise messages may come again, with a mark.
   ///   - returns: Whether it returns with its data directory, so that its messages stay due.
   ///   - running: The members that are connected.
-  mutating func end(_ member: Int, isClean: Bool, returns: Bool, running: Set<Int> = []) {
+  ///   - isRecorded: Whether its data directory has the number of a message.
+  mutating func end(
+    _ member: Int, isClean: Bool, returns: Bool, running: Set<Int> = [],
+    isRecorded: (MessageID) -> Bool = { _ in false }
+  ) {
     came[member] = !returns ? nil : isClean ? came[member] : came[member]?.mapValues { _ in true }
-    for (text, message) in sent where message.witnesses.contains(member) {
+    for (text, message) in sent where message.knowers.contains(member) {
       sent[text]?.witnesses.remove(member)
-      if message.witnesses.count == 1 {
+      sent[text]?.keepers.remove(member)
+      if returns, isRecorded(message.id) { sent[text]?.keepers.insert(member) }
+      if sent[text]?.knowers.isEmpty == true {
         sent[text]?.due.formIntersection(running)
         sent[text]?.isOrphan = true
       }
     }
-    for (text, message) in sent where message.isOrphan && message.witnesses.isEmpty {
+    for (text, message) in sent where message.isOrphan && message.knowers.isEmpty {
       sent[text]?.due.remove(member)
     }
     guard !returns else { return }
@@ -192,18 +215,23 @@ struct MessageLedger {
 
   /// Whether a present member lacks a message that another member has.
   func isAwaited(at present: Set<Int>) -> Bool {
-    sent.values.contains { !$0.witnesses.isEmpty && !$0.due.isDisjoint(with: present) }
+    sent.values.contains {
+      !$0.knowers.isDisjoint(with: present) && !$0.due.subtracting($0.warned).isDisjoint(with: present)
+    }
   }
 
   /// The messages that present members neither got nor reported as lost. Absent members are asked the next time.
   mutating func missing(at present: Set<Int>) -> [String] {
     var missing: [String] = []
     for (text, message) in sent.sorted(by: { $0.value.number < $1.value.number }) {
+      guard
+        message.knowers.isEmpty || !message.witnesses.isEmpty || !message.keepers.isDisjoint(with: present)
+      else { continue }
       if !message.due.isEmpty, takeReport(of: message) {
         sent[text] = nil
         continue
       }
-      for member in message.due.intersection(present).sorted() {
+      for member in message.due.intersection(present).subtracting(message.warned).sorted() {
         missing.append("member \(member) lacks \(String(decoding: text, as: UTF8.self))")
       }
       sent[text]?.due.subtract(present)

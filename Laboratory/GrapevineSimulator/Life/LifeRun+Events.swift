@@ -77,7 +77,7 @@ extension LifeRun {
 
   private func send(_ kind: String, from process: Int, except sender: Int? = nil) {
     let text = text(kind)
-    log?("process \(process) sends \(name(text))")
+    log?("process \(process) sends \(name(text)) as \(simulation.identity(of: process) ?? MemberID(0))")
     let message = OutgoingMessage(text[...]) { [unowned self] id in
       let due = members.indices.filter { $0 != sender && (isConnected($0) || members[$0].remembersMessages) }
       messages.note(text, as: id, from: sender, process: process, to: Set(due))
@@ -128,6 +128,7 @@ extension LifeRun {
       if network > 0 { run.simulation.partition { $0 + 1 } }
       for index in victims where !run.members[index].isUp {
         run.members[index].boot = run.simulation.now
+        run.members[index].directory.files.cutPower()
         run.setClock(index, ahead: -behind)
         run.start(index)
         run.after(Double(setAfter + 3 * index)) { $0.setClock(index, ahead: 0) }

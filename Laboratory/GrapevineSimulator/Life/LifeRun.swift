@@ -178,8 +178,10 @@ extension LifeRun {
     members[index].directory.store.crash()
     members[index].isUp = false
     let isKept = members[index].hasDirectory && !members[index].directory.isFull
+    let taken: [TakenMessages.Origin] = members[index].directory.files.record?.taken.origins ?? []
     messages.end(
-      index, isClean: isKept && !wasKilled, returns: members[index].remembersMessages, running: Set(up))
+      index, isClean: isKept && !wasKilled, returns: members[index].remembersMessages, running: Set(up)
+    ) { id in taken.contains { $0.member == id.origin && $0.floor >= id.sequence } }
     if wasKilled { messages.loseUnheard(from: index) }
     // Writes that others refuse for their date are only in its own store.
     let refusedSince = isKept ? time : members[index].aheadSince ?? time
@@ -239,6 +241,7 @@ extension LifeRun {
 
   func observe(_ process: Int, _ notice: Notice) {
     log?("process \(process): \(notice)")
+    if notice.kind == .sendersForgotten, let member = memberOf[process] { messages.noteForgotten(at: member) }
     guard notice.kind == .messagesNotHandedOver else { return }
     reportedLosses += messages.excuse(notice.count ?? 0, of: process)
   }

@@ -28,6 +28,8 @@ final class MessageRun {
   /// When the last planned message is queued and the last outage ends.
   private var end: Instant = Instant()
   private var partitionEnd: Instant = Instant()
+  private var hasLinkChanges: Bool = false
+  private var splitSince: Instant?
   /// The messages before this one are owed to nobody.
   private var settled: Int = 0
 
@@ -63,7 +65,25 @@ final class MessageRun {
     for _ in 0..<Int(seconds / MessageMembers.tick) {
       simulation.run(until: simulation.now.moved(by: MessageMembers.tick))
       members.step()
+      if hasLinkChanges { watchOverlay() }
     }
+  }
+
+  /// Notes a split of the overlay as an outage. With few neighbours or a relay, that happens without any fault.
+  private func watchOverlay() {
+    guard plan.relay != nil || plan.neighbours < Configuration().viewCapacity else { return }
+    let present: Set<Int> = Set(plan.members.indices.filter { members.isUp($0) && !simulation.isPaused($0) })
+    var (reached, frontier): (Set<Int>, [Int]) = ([0], [0])
+    while let member = frontier.popLast() {
+      frontier += simulation.neighbours(of: member).filter {
+        present.contains($0) && reached.insert($0).inserted
+      }
+    }
+    hasLinkChanges = !present.isSubset(of: reached)
+    if hasLinkChanges, splitSince == nil { splitSince = simulation.now }
+    guard !hasLinkChanges, let since = splitSince.take() else { return }
+    log?("the overlay was split from \(since.text) on")
+    ledger.note(Outage(member: nil, time: since...simulation.now))
   }
 
   private var isComplete: Bool {
@@ -204,7 +224,9 @@ extension MessageRun {
         MessageID(origin: origin, sequence: sequence), without: MessageID(origin: other, sequence: missing),
         at: member, time: simulation.now)
     case .neighbourUp(let other, _): log?("member \(member): link to \(other)")
-    case .neighbourDown(let other, _, let cause): log?("member \(member): link to \(other) \(cause)")
+    case .neighbourDown(let other, _, let cause):
+      log?("member \(member): link to \(other) \(cause)")
+      hasLinkChanges = true
     default: break
     }
   }

@@ -26,17 +26,51 @@ final class MessageFiles {
   fileprivate(set) var record: StoredMessages?
   fileprivate var isFull: Bool = false
 
-  fileprivate func write(_ next: StoredMessages) { if !isFull { record = next } }
+  fileprivate var marks: [UInt8]?
+  /// The marks as a power cut leaves them, and the number of the machine's start.
+  private var durableMarks: [UInt8]?
+  fileprivate private(set) var boot: UInt64 = 1
+  /// Whether the last record was written.
+  fileprivate private(set) var isStored: Bool = false
+
+  /// Loses the changes that the system had not written.
+  func cutPower() { (marks, boot) = (durableMarks, boot + 1) }
+
+  fileprivate func write(_ next: StoredMessages) {
+    isStored = !isFull
+    if isStored { record = next }
+  }
+
+  fileprivate func replaceMarks(with bytes: [UInt8]) {
+    marks = isFull ? nil : bytes
+    durableMarks = marks
+  }
+
+  /// Writes the pending changes of a recorder's marks. A full disk only keeps the file from growing.
+  fileprivate func writeMarks(of recorder: inout MessageRecorder) {
+    let isWhole: Bool = recorder.writeMarks { bytes, offset in
+      guard let size = marks?.count, offset + bytes.count <= size || !isFull else { return false }
+      marks?.replaceSubrange(offset..<min(size, offset + bytes.count), with: bytes)
+      return true
+    }
+    if !isWhole { marks?.removeAll() }
+  }
 }
 
 /// Keeps a run's messages in its directory, by the rules of the library.
-struct MessageKeeper {
+final class MessageKeeper {
   fileprivate var recorder: MessageRecorder
   fileprivate let files: MessageFiles
   /// When the machine started.
   fileprivate let boot: Instant
   /// Returns the messages that wait for the application's readers.
   fileprivate let unread: () -> [MessageID]
+
+  fileprivate init(
+    recorder: MessageRecorder, files: MessageFiles, boot: Instant, unread: @escaping () -> [MessageID]
+  ) {
+    (self.recorder, self.files, self.boot, self.unread) = (recorder, files, boot, unread)
+  }
 
   /// When the next record is due, by the clock of the process.
   var deadline: Instant { recorder.deadline }
@@ -57,13 +91,13 @@ extension Simulation {
 
   /// Writes the last of all, when the node of a process has left.
   func close(_ directory: inout ProcessDirectory, of process: Int) {
-    guard let node = processes[process].node, var keeper = processes[process].application?.keeper else {
+    guard let node = processes[process].node, let keeper = processes[process].application?.keeper else {
       return
     }
     directory.commit(process, of: self)
     let time: MachineTime = machineTime(of: process, since: keeper.boot)
     keeper.files.write(
-      keeper.recorder.last(node.pointee, unread: keeper.unread(), at: time, now: clock(of: process)))
+      keeper.recorder.last(&node.pointee, unread: keeper.unread(), at: time, now: clock(of: process)))
   }
 
   /// Starts a node in a process as a driver does that has a data directory. Without contacts it returns to the members
@@ -78,13 +112,17 @@ extension Simulation {
   ) {
     guard placeNode(in: process), let node = processes[process].node else { return }
     let (present, time): (Instant, MachineTime) = (clock(of: process), machineTime(of: process, since: boot))
-    let recorder: MessageRecorder = MessageRecorder(
-      directory.files.record, hadRun: directory.members != nil, at: time)
-    directory.files.write(recorder.record)
+    let files: MessageFiles = directory.files
+    var recorder: MessageRecorder = MessageRecorder(
+      files.record, marks: files.marks, hadRun: directory.members != nil, run: node.pointee.identity.value,
+      boot: files.boot, at: time)
+    let first: (marks: [UInt8], record: StoredMessages) = recorder.takeFirstFiles()
+    files.replaceMarks(with: first.marks)
+    files.write(first.record)
     if let members = directory.members { node.pointee.recall(members) }
     recorder.recall(into: &node.pointee, at: time, now: present)
     application(of: process)?.keeper = MessageKeeper(
-      recorder: recorder, files: directory.files, boot: boot, unread: unread)
+      recorder: recorder, files: files, boot: boot, unread: unread)
     _ = recall(directory.store.image, into: process)
     node.pointee.rejoin(contacts.map(Self.endpoint), now: present, into: &effects)
     settle(process)
@@ -92,19 +130,20 @@ extension Simulation {
 
   /// Records the messages of a step, before the application gets them.
   func keepMessages(of process: Int) {
-    guard let application = processes[process].application, let boot = application.keeper?.boot,
-      let files = application.keeper?.files, let unread = application.keeper?.unread,
-      let node = processes[process].node
-    else { return }
-    func time() -> MachineTime { machineTime(of: process, since: boot) }
-    for event in effects.events {
-      if case .lifecycle(.connected) = event { application.keeper?.recorder.didJoin(at: time()) }
-      if case .member = event { application.keeper?.recorder.didChangeMembers() }
+    guard let keeper = processes[process].application?.keeper, let node = processes[process].node else {
+      return
     }
-    let record: StoredMessages? = application.keeper?.recorder.advance(
-      node.pointee, now: clock(of: process), time: time
-    ) { unread() + effects.deliveries.reliable }
-    if let record { files.write(record) }
+    func time() -> MachineTime { machineTime(of: process, since: keeper.boot) }
+    for event in effects.events {
+      if case .lifecycle(.connected) = event { keeper.recorder.didJoin(at: time()) }
+      if case .member = event { keeper.recorder.didChangeMembers() }
+    }
+    let record: StoredMessages? = keeper.recorder.advance(
+      &node.pointee, now: clock(of: process), time: time, isStored: { keeper.files.isStored },
+      unhandled: { effects.adding(to: Unhandled(messages: keeper.unread())) })
+    if let record { keeper.files.write(record) }
+    if effects.deliveries.count > 0 { keeper.recorder.willHandOver(effects.deliveries) }
+    keeper.files.writeMarks(of: &keeper.recorder)
   }
 
   /// Broadcasts that a member does not come back.

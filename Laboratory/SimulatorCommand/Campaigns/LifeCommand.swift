@@ -46,6 +46,8 @@ struct LifeTally: CampaignTally {
     total.jobs += report.jobs
     total.reportedLosses += report.reportedLosses
     total.earlyLosses += report.earlyLosses
+    total.forgottenNotices += report.forgottenNotices
+    total.needlessNotices += report.needlessNotices
     total.writes += report.writes
   }
 
@@ -57,6 +59,7 @@ struct LifeTally: CampaignTally {
       ("settings", "\(total.writes) written or removed"),
       ("messages", "\(total.reportedLosses) unconfirmed when their sender left, and reported by it"),
       ("reported, from before a join", "\(total.earlyLosses)"),
+      ("forgotten senders", "\(total.forgottenNotices) notices, \(total.needlessNotices) of them needless"),
     ]
   }
 

@@ -27,6 +27,6 @@ extension DatedMessage {
   public var isHistory: Bool { traits.contains(.history) }
 
   /// Whether the application may have received it already. That happens when an earlier run with the same
-  /// data directory was killed before it recorded the messages of its last second.
+  /// data directory was killed before it recorded the message as handled, or left while only some of its loops had it.
   public var mayBeRepeated: Bool { traits.contains(.repeated) }
 }

@@ -13,6 +13,8 @@ final class Inbox: Sendable {
     /// Unread messages of readers that ended; the next reader of the same tag or topic receives them.
     var left: [ClaimQueue] = []
     var isFinished = false
+    /// Whether a message has gone to several readers.
+    var hasShared: Bool = false
   }
 
   /// The most batches that are queued for readers. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy
@@ -104,7 +106,9 @@ extension Inbox {
     var displaced = state.withLock { state -> DeliveryBatch? in
       guard let batch = carried.take() else { return nil }
       if state.claims.count > 0 {
-        Self.give(batch, to: state.claims, missed: &missed, calls: &calls)
+        let isShared: Bool = Self.give(
+          batch, to: state.claims, besidesMailbox: mailbox.wasRead, missed: &missed, calls: &calls)
+        state.hasShared = state.hasShared || isShared
         guard batch.claimed.count < batch.buffer.count else { return batch }
       }
       if missed != nil, mailbox.isFull {
@@ -146,15 +150,15 @@ extension Inbox {
 extension Inbox {
   /// Withdraws the unread messages, so that readers cannot receive them any more.
   ///
-  /// - Returns: The reliable ones.
-  func withdraw() -> [MessageID] {
+  /// - Returns: The reliable ones, and whether a faster reader may have had some of them.
+  func withdraw() -> (unread: [MessageID], mayBeSeen: Bool) {
     state.withLock { state in
       var names: [MessageID] = []
       for batch in state.open where isAwaited(batch) {
         batch.withdraw { if $0.level == .reliable { names.append($0.id) } }
       }
       for queue in state.claims.all + state.left { names += queue.withdraw() }
-      return names
+      return (names, state.hasShared)
     }
   }
 }
@@ -162,15 +166,19 @@ extension Inbox {
 // Readers of a tag or a topic.
 extension Inbox {
   /// Copies messages to the readers that claim them. Those in a row with the same topic and tag are looked up once.
+  ///
+  /// - Parameter besidesMailbox: Whether unclaimed messages have a reader too.
+  /// - Returns: Whether a message has several readers.
   private static func give(
-    _ batch: DeliveryBatch, to claims: borrowing ClaimIndex, missed: inout MissedMessages?,
+    _ batch: DeliveryBatch, to claims: borrowing ClaimIndex, besidesMailbox: Bool,
+    missed: inout MissedMessages?,
     calls: inout [HandlerCall]
-  ) {
+  ) -> Bool {
     batch.isCopied = claims.hasClaimForAll
-    var first: Int = 0
+    var (first, isShared): (Int, Bool) = (0, false)
     while first < batch.buffer.count {
       let label: MessageLabel = MessageLabel(first, of: batch.buffer)
-      var (end, isClaimed): (Int, Bool) = (first + 1, false)
+      var (end, isClaimed, readers): (Int, Bool, Int) = (first + 1, false, 0)
       while end < batch.buffer.count, MessageLabel(end, of: batch.buffer).isSame(as: label) { end += 1 }
       claims.forEach(covering: label) { queue in
         if let handler = queue.handler {
@@ -179,10 +187,13 @@ extension Inbox {
           queue.append(first..<end, of: batch.buffer, missed: &missed)
         }
         if !queue.claim.isForAll { isClaimed = true }
+        readers += 1
       }
       if isClaimed { batch.claimed += first..<end }
+      isShared = isShared || readers + (besidesMailbox && !isClaimed ? 1 : 0) > 1
       first = end
     }
+    return isShared
   }
 
   /// Whether a reader asks for this node's own messages.

@@ -16,6 +16,9 @@ final class EventFeed: Sendable {
     for reader in readers.all where !reader.push(event) { lost.wrappingAdd(1, ordering: .relaxed) }
   }
 
+  /// The gaps that wait for a reader that has begun to read, or that it is handling.
+  var unhandledGaps: [Event] { readers.all.flatMap(\.unhandledGaps) }
+
   /// Returns all later events. The sequence ends with the feed.
   func subscribe() -> AsyncStream<Event> {
     let queue = EventQueue()
@@ -36,6 +39,9 @@ private final class EventQueue: Sendable {
     var gaps = MergedGaps()
     var waiters = Waiters<Event?>()
     var isFinished = false
+    var wasRead: Bool = false
+    /// The event that the reader got last, until it asks for the next one.
+    var atWork: Event?
   }
 
   private let state = Mutex(State())
@@ -46,7 +52,10 @@ private final class EventQueue: Sendable {
   /// Appends an event; returns false when that dropped an older one.
   func push(_ event: Event) -> Bool {
     let (waiter, isKept) = state.withLock { state -> (UnsafeContinuation<Event?, Never>?, Bool) in
-      if let waiter = state.waiters.takeFirst() { return (waiter, true) }
+      if let waiter = state.waiters.takeFirst() {
+        state.atWork = event
+        return (waiter, true)
+      }
       state.events.append(event)
       guard state.events.count > Self.limit, let oldest = state.events.popFirst() else { return (nil, true) }
       return (nil, state.gaps.add(oldest))
@@ -58,8 +67,17 @@ private final class EventQueue: Sendable {
   /// Returns the oldest event; nil at the end, or when the task is cancelled while it waits.
   nonisolated(nonsending) func next() async -> Event? {
     await state.wait(cancelled: nil) { state in
-      if let event = state.gaps.popFirst() ?? state.events.popFirst() { return .some(event) }
+      (state.wasRead, state.atWork) = (true, state.gaps.popFirst() ?? state.events.popFirst())
+      if let event = state.atWork { return .some(event) }
       return state.isFinished ? .some(nil) : nil
+    }
+  }
+
+  var unhandledGaps: [Event] {
+    state.withLock { state in
+      guard state.wasRead else { return [] }
+      let events: [Event] = state.events.waiting + (state.atWork.map { [$0] } ?? [])
+      return state.gaps.all + events.filter { if case .gap = $0 { true } else { false } }
     }
   }
 
@@ -92,6 +110,8 @@ private struct MergedGaps {
     origins.append(origin)
     return true
   }
+
+  var all: [Event] { gaps.map { .gap(origin: $0, first: $1.first, last: $1.last, missing: $1.missing) } }
 
   mutating func popFirst() -> Event? {
     guard let origin = origins.popFirst(), let gap = gaps.removeValue(forKey: origin) else { return nil }

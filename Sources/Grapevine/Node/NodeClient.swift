@@ -97,7 +97,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     outbox = Outbox(core)
     staged = outbox.stage.emptyBuffer()
     (patience, pauses) = (ReaderPatience(core), PauseWatch(core.membership))
-    driver.unreadHandedOver = { [inbox] in inbox.unread(atWork: true) }
+    driver.unhandled = { [unowned self] in
+      Unhandled(messages: inbox.unread(atWork: true), events: events.unhandledGaps + (missed?.events ?? []))
+    }
     driver.withdrawHandedOver = { [inbox] in inbox.withdraw() }
     if let name = keeper?.taken.setAside { notices.send(Notice(.messagesDamaged, name: name)) }
   }

@@ -27,10 +27,10 @@ final class NodeDriver {
   let tupleKeeper: TupleKeeper?
   /// Signs and checks the members' statements, in a cluster that uses signatures.
   let signer: (any FactAuthority)?
-  /// Returns the messages that are queued for readers.
-  var unreadHandedOver: () -> [MessageID] = { [] }
-  /// Withdraws these messages, so that readers do not receive them any more.
-  var withdrawHandedOver: () -> [MessageID] = { [] }
+  /// Returns the messages and gaps that are queued for readers.
+  var unhandled: () -> Unhandled = { Unhandled() }
+  /// Withdraws the queued messages, so that readers do not receive them any more.
+  var withdrawHandedOver: () -> (unread: [MessageID], mayBeSeen: Bool) = { ([], false) }
 
   /// Creates a node that others reach at `advertised`, or else where the transport is bound if that is a
   /// single address.
@@ -110,14 +110,11 @@ final class NodeDriver {
     node.advance(now: now, into: &effects)
     if let keeper {
       keeper.advance(now: now) { node.memberSnapshot }
-      keeper.taken.advance(node, now: now) { unread }
+      keeper.taken.advance(&node, now: now) { effects.adding(to: unhandled()) }
       if keeper.place.takeRenewal() { tupleKeeper?.checkStore() }
     }
     return send(now: now)
   }
-
-  /// Reliable messages that were delivered and that the application has not read.
-  var unread: [MessageID] { unreadHandedOver() + effects.deliveries.reliable }
 
   /// Signs this node's pending statements, and verifies those of others.
   private func settleFacts(now: Instant) {
@@ -225,10 +222,20 @@ final class NodeDriver {
 
   /// Returns the record of handled messages, to write after the node has left.
   func lastMessages() -> StoredMessages? {
-    keeper?.taken.last(node, unread: withdrawHandedOver() + effects.deliveries.reliable)
+    guard let keeper else { return nil }
+    let (unread, mayBeSeen): ([MessageID], Bool) = withdrawHandedOver()
+    if mayBeSeen, !unread.isEmpty { keeper.taken.markRepeated(unread) }
+    return keeper.taken.last(&node, unread: unread + effects.deliveries.reliable)
   }
 
   func removeDeliveries() { effects.removeDeliveries() }
 
-  func exchangeDeliveries(_ other: inout DeliveryBuffer) { effects.exchangeDeliveries(&other) }
+  /// Records the numbers of the delivered messages. Call it before the application sees them.
+  func willHandOver() { keeper?.taken.willHandOver(effects.deliveries) }
+
+  /// Takes the delivered messages for the application, and leaves an empty buffer.
+  func exchangeDeliveries(_ other: inout DeliveryBuffer) {
+    willHandOver()
+    effects.exchangeDeliveries(&other)
+  }
 }

@@ -100,7 +100,7 @@ struct FileReplacement: Sendable {
   }
 
   /// Flushes the written bytes to the disk.
-  private static func synchronize(_ file: Int32) throws(FileFault) {
+  static func synchronize(_ file: Int32) throws(FileFault) {
     #if canImport(Darwin)
       // There `fsync` stops at the drive's own memory; where this is not known, it is all there is.
       if fcntl(file, F_FULLFSYNC) == 0 { return }

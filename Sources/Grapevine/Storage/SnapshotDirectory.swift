@@ -128,10 +128,10 @@ final class SnapshotDirectory: Sendable {
     return (whole, .damaged(reason: reason, setAside: name))
   }
 
-  /// Replaces the note of the messages that were taken. The last one of a run survives a power failure, too.
+  /// Replaces the note of the messages that were taken.
   func write(_ stored: StoredMessages) throws(FileFault) {
     var replacement = FileReplacement(directory: directory.raw, name: Self.messagesName)
-    replacement.isDurable = stored.isComplete
+    replacement.isDurable = stored.isDurable
     try replacement.replace(with: TakenFormat.encode(stored))
   }
 
@@ -153,6 +153,18 @@ final class SnapshotDirectory: Sendable {
     }
     return (nil, try setAside(Self.messagesName))
   }
+
+  /// Returns the bytes of the marks of an earlier run: nil when there are none, and empty when they cannot be read.
+  func loadMarks() throws(SnapshotError) -> [UInt8]? {
+    switch try read(MarksFile.name) {
+    case .absent: nil
+    case .unreadable: []
+    case .bytes(let bytes): bytes
+    }
+  }
+
+  /// Replaces the marks, and opens their file; nil when that fails.
+  func replaceMarks(with bytes: [UInt8]) -> MarksFile? { MarksFile(bytes, in: directory.raw) }
 
   private enum Content {
     case absent

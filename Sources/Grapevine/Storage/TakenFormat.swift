@@ -18,10 +18,11 @@
 //           for each of them:
 //   8         its id
 //   8         since when, in milliseconds since 1970
-//   8       milliseconds since the last write of an earlier run that was killed; missing when none was
+//   8       milliseconds since the end of a run whose last deliveries are unknown; 100 years or missing when there was none
+//   8       the number that ties it to `DIR/marks`; missing in the files of 0.4.0 and earlier
 //   8       FNV-1a of all bytes before, as in `SnapshotFormat`
 //
-// Earlier programs ignore what follows the origins.
+// Programs up to 0.3.0 ignore what follows the origins, and 0.4.0 the last number.
 
 import GrapevineCore
 import GrapevineTransport
@@ -41,6 +42,8 @@ enum TakenFormat {
   /// The ranges in a file: as many as the format holds for one origin, in 1 MiB. A file that omits some counts as
   /// incomplete, so the messages that come again are marked.
   static let rangeLimit = Int(UInt16.max)
+  /// Stands for no kill, where a number follows: 0.4.0 marks no message for one that was so long ago.
+  private static let century: UInt64 = 100 * 365 * 86_400_000
 
   static func encode(_ stored: StoredMessages) -> [UInt8] {
     var writer = SnapshotBytes()
@@ -69,7 +72,8 @@ enum TakenFormat {
       writer.append(member.id)
       writer.append(member.since)
     }
-    if let killedFor: UInt64 = stored.killedFor { writer.append(killedFor) }
+    if stored.killedFor != nil || stored.run != 0 { writer.append(stored.killedFor ?? century) }
+    if stored.run != 0 { writer.append(stored.run) }
     writer.append(SnapshotFormat.checksum(writer.bytes[...]))
     return writer.bytes
   }
@@ -100,7 +104,9 @@ enum TakenFormat {
     for _ in 0..<goneCount {
       stored.gone.append(GoneMember(id: try reader.number(), since: try reader.number()))
     }
-    if !reader.bytes.isEmpty { stored.killedFor = try reader.number() as UInt64 }
+    let killedFor: UInt64 = reader.bytes.isEmpty ? century : try reader.number()
+    stored.killedFor = killedFor < century ? killedFor : nil
+    if !reader.bytes.isEmpty { stored.run = try reader.number() }
     return stored
   }
 

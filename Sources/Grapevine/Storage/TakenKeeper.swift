@@ -9,6 +9,7 @@ final class TakenKeeper {
   /// The name that a damaged file was given; nil when it was whole.
   let setAside: String?
   private var recorder: MessageRecorder
+  private let marks: MarksFile?
 
   /// Begins with the messages of an earlier run.
   ///
@@ -17,29 +18,60 @@ final class TakenKeeper {
     let (stored, setAside) = try directory.loadMessages()
     self.setAside = setAside
     writer = SnapshotWriter(place) { directory, stored throws(FileFault) in try directory.write(stored) }
-    recorder = MessageRecorder(stored, hadRun: hadMembers || setAside != nil, at: .now)
-    writer.writeNow(recorder.record)
+    recorder = MessageRecorder(
+      stored, marks: try directory.loadMarks(), hadRun: hadMembers || setAside != nil,
+      run: .random(in: 0..<1 << 63),
+      boot: MarksFile.boot, at: .now)
+    let first: (marks: [UInt8], record: StoredMessages) = recorder.takeFirstFiles()
+    marks = directory.replaceMarks(with: first.marks)
+    writer.writeNow(first.record)
   }
 
   /// Loads the earlier run's messages into a node, so that it delivers none of them again.
-  func recall(into node: inout Node, now: Instant) { recorder.recall(into: &node, at: .now, now: now) }
+  func recall(into node: inout Node, now: Instant) {
+    recorder.recall(into: &node, at: .now, now: now)
+    writeMarks()
+  }
 
   /// Notes that members came or went.
   func didChangeMembers() { recorder.didChangeMembers() }
 
   /// Notes that the node became a member.
-  func didJoin() { recorder.didJoin(at: .now) }
+  func didJoin() {
+    recorder.didJoin(at: .now)
+    writeMarks()
+  }
+
+  /// Writes the numbers of messages before the application gets them.
+  func willHandOver(_ deliveries: borrowing DeliveryBuffer) {
+    recorder.willHandOver(deliveries)
+    writeMarks()
+  }
+
+  /// Marks messages for the next run, which delivers them again. It waits for the disk.
+  func markRepeated(_ messages: [MessageID]) {
+    recorder.markRepeated(messages)
+    writeMarks()
+    marks?.synchronize()
+  }
+
+  private func writeMarks() {
+    if !recorder.writeMarks({ marks?.write($0, at: $1) ?? false }) { marks?.clear() }
+  }
 
   /// Writes which messages were taken when that has changed, and it is time.
-  func advance(_ node: borrowing Node, now: Instant, unread: () -> [MessageID]) {
-    if let stored = recorder.advance(node, now: now, time: { .now }, unread: unread) { writer.submit(stored) }
+  func advance(_ node: inout Node, now: Instant, unhandled: () -> Unhandled) {
+    let stored: StoredMessages? = recorder.advance(
+      &node, now: now, time: { .now }, isStored: { writer.isSettled == true }, unhandled: unhandled)
+    writeMarks()
+    if let stored { writer.submit(stored) }
   }
 
   /// When `advance` must be called at the latest.
   var deadline: Instant { recorder.deadline }
 
   /// The messages to write when the node has left and its readers have ended.
-  func last(_ node: borrowing Node, unread: [MessageID]) -> StoredMessages {
-    recorder.last(node, unread: unread, at: .now, now: MonotonicClock.now())
+  func last(_ node: inout Node, unread: [MessageID]) -> StoredMessages {
+    recorder.last(&node, unread: unread, at: .now, now: MonotonicClock.now())
   }
 }

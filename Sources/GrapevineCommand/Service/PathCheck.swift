@@ -11,7 +11,7 @@ struct PathCheck {
 
   /// The files that an agent opens in its data directory when it starts, with the access that it needs.
   private static let dataFiles =
-    ["members", "messages", "tags"].map { ($0, R_OK) }
+    ["members", "messages", "marks", "tags"].map { ($0, R_OK) }
     + ["lock", "tuples.sqlite", "tuples.sqlite.lock", "tuples.sqlite-wal", "tuples.sqlite-shm", "commands"]
     .map { ($0, R_OK | W_OK) }
 

@@ -47,8 +47,11 @@ struct GossipRun: ~Copyable {
   var volume: UInt64
   /// Whether it is a message that passes by others.
   let isUrgent: Bool
-  /// When the messages were sent, and whether they are history.
-  var arrival: Arrival
+  /// When the messages were sent, and the marks of the one that is being read.
+  private(set) var arrival: Arrival
+  /// The numbers up to which messages are history, and may be repetitions.
+  var historyEnd: UInt64
+  var repeatedEnd: UInt64 = 0
 
   @inline(__always)
   init(
@@ -62,6 +65,15 @@ struct GossipRun: ~Copyable {
     sequence = header.first
     last = header.last
     volume = header.count
+    historyEnd = stream.settled.start
+  }
+
+  /// Sets the marks of the message that is being read.
+  @inline(__always)
+  mutating func mark() {
+    let history: UInt8 = sequence <= historyEnd ? DeliveryTraits.history.rawValue : 0
+    let repeated: UInt8 = sequence <= repeatedEnd ? DeliveryTraits.repeated.rawValue : 0
+    arrival.traits = DeliveryTraits(rawValue: history | repeated)
   }
 }
 
@@ -81,7 +93,8 @@ extension Broadcasts {
     // An urgent message proves nothing about those that it has overtaken: they are not missing.
     if !prefix.isUrgent { show(header, at: place, from: slot) }
     return GossipRun(
-      header, from: slot, place: place, isUrgent: prefix.isUrgent, arrival(age: prefix.age, now: now),
+      header, from: slot, place: place, isUrgent: prefix.isUrgent,
+      Arrival(sentAt: CoarseTime(now, age: prefix.age)),
       stream: streams[place])
   }
 
@@ -176,7 +189,7 @@ extension Broadcasts {
       hops: run.hops,
       isTagged: header.isTagged,
       isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
-    streams.windows.insert(run.sequence, in: &streams[place], at: place)
+    streams.didDeliver(run.sequence, at: place)
     streams[place].didLog(bytes: payload.count)
     if streams[place].hasRecalled { absorbRecalled(place) }
     run.hasNew = true
@@ -198,16 +211,6 @@ extension Broadcasts {
     } else {
       didBringDuplicate(run.slot, run.header, parent: run.parent, links, now: now)
     }
-  }
-
-  /// Returns the arrival data of messages of an age.
-  @inline(__always)
-  private func arrival(age: UInt32, now: Instant) -> Arrival {
-    var arrival = Arrival(sentAt: CoarseTime(now, age: age))
-    // After a kill a message may be repeated however young it is.
-    guard age > 0 || past.killedFor != nil else { return arrival }
-    arrival.traits = past.traits(age: Nanoseconds(age) << CoarseTime.shift, now: now)
-    return arrival
   }
 
   /// Whether the application accepts messages as old as this one.

@@ -2,11 +2,13 @@
 //
 // A message is safe when a member that stays has it. Neighbours of a node that is only there for a moment are often such
 // nodes too, and a full member drops its youngest neighbours for newcomers. So a leaving node looks for other neighbours
-// until one that stays has the latest messages, its own and those of others.
+// until one that stays has the messages of its log, its own and those of others.
 
 extension Broadcasts {
   /// Messages of a stream that a new neighbour gets unasked. Chosen here: it requests any others.
   private static var handoverCount: UInt64 { 8 }
+  /// The time after which it requests those of other senders too. Chosen here: by then it most likely has them.
+  private static var handoverAge: Nanoseconds { 5_000_000_000 }
 
   /// Asks neighbours that have not confirmed our own messages to do that now.
   func askForConfirmation(_ links: borrowing Links, now: Instant) {
@@ -22,28 +24,27 @@ extension Broadcasts {
     return true
   }
 
-  /// Whether neighbours that stay have received the latest messages of this node and of others.
-  func isInherited(by heirs: SlotSet, since: Instant) -> Bool {
+  /// Whether neighbours that stay have passed the last message of each stream in the log.
+  ///
+  /// - Parameter needsMessages: Whether they must have received it, and not skipped it.
+  func isInherited(by heirs: SlotSet, needsMessages: Bool = true) -> Bool {
     (0..<streams.placesUsed).allSatisfy { place in
-      let floor = streams[place].floor
-      return !isActive(place, since: since) || heirs.contains { streams[place, on: $0].floor >= floor }
+      guard streams[place].level == .reliable, streams[place].logged > 0 else { return true }
+      let floor: UInt64 = streams[place].floor
+      let mayBeSkipped: Bool = !needsMessages || floor <= streams[place].evictedHigh
+      return heirs.contains {
+        mayBeSkipped ? streams[place, on: $0].floor >= floor : streams[place, on: $0].has(floor)
+      }
     }
   }
 
   /// Sends a new neighbour the latest messages at once: it may close the link again before it has requested them.
-  func handOver(to slot: Int, since: Instant) {
-    for place in 0..<streams.placesUsed where isActive(place, since: since) {
+  func handOver(to slot: Int, now: Instant) {
+    for place in 0..<streams.placesUsed where streams[place].level == .reliable {
       let last = streams[place].floor
       let first = max(streams[place].evictedHigh &+ 1, last &- min(last, Self.handoverCount) &+ 1)
-      guard first <= last else { continue }
+      guard first <= last, place == 0 || now < streams[place].lastActive + Self.handoverAge else { continue }
       queueRepair(Repair(stream: UInt32(place), next: first, last: last), on: slot)
     }
-  }
-
-  /// Whether a stream has had reliable messages since a time, which others may lack.
-  func isActive(_ place: Int, since: Instant) -> Bool {
-    let lastActive = place == 0 ? pace.lastMessage : streams[place].lastActive
-    return streams[place].level == .reliable && streams[place].logged > 0
-      && lastActive >= since
   }
 }

@@ -1,192 +1,8 @@
-// Anti-entropy: announcing the messages held, finding missing ones, requesting them, and reporting them lost.
+// Anti-entropy: finding missing messages, requesting them, and reporting them lost.
 
-// Digests.
-extension Broadcasts {
-  /// Writes the entries of a digest that are due on a link, as many as fit.
-  mutating func writeDigest(_ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant) {
-    let start = writer.count
-    guard writer.remaining >= 2 + DigestEntry.headLimit + DigestEntry.rangeLimit else { return }
-    writer.write(states[slot].asks ? MessageKind.digestAsking : MessageKind.digest)
-    writer.write(UInt8(0))
-    var count: UInt8 = 0
-    var next = digests.first(.dirty, on: slot, below: streams.placesUsed)
-    while let place = next, count < .max, writer.remaining >= DigestEntry.headLimit + DigestEntry.rangeLimit {
-      digests.remove(place, .dirty, on: slot)
-      writeEntry(
-        place, below: firstUnannounced(of: place, on: slot, links, now: now), to: &writer,
-        isSpared: uplink.spares(slot, now: now) && !tree.isEager(slot))
-      count += 1
-      let isConfirmed = streams[place, on: slot].floor >= streams[place].floor || isPast(place, now: now)
-      if !isConfirmed { digests.insert(place, .unsettled, on: slot) }
-      next = digests.first(.dirty, on: slot, from: place + 1, below: streams.placesUsed)
-    }
-    if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
-    didWriteDigest(slot, isComplete: next == nil, links[slot].path, now: now)
-  }
-
-  private mutating func didWriteDigest(_ slot: Int, isComplete: Bool, _ path: Path, now: Instant) {
-    marked = -1
-    guard isComplete else {
-      hasten(slot, to: now)
-      return
-    }
-    states[slot].asks = false
-    (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
-    if states[slot].resendAt == .never, hasUnsettled(slot) {
-      let delay = states[slot].confirmationDelay
-      let timeout = delay + max(delay, path.roundTrip.timeout)
-      states[slot].resendAt = now + states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
-      resendAt = min(resendAt, states[slot].resendAt)
-    }
-  }
-
-  private func hasUnsettled(_ slot: Int) -> Bool {
-    digests.first(.unsettled, on: slot, below: streams.placesUsed) != nil
-  }
-
-  /// Returns the first message of a stream that a digest leaves out: one that is withheld, or still to be pushed. The
-  /// other end would request messages that are on their way.
-  private mutating func firstUnannounced(of place: Int, on slot: Int, _ links: borrowing Links, now: Instant)
-    -> UInt64?
-  {
-    let withheld = place == 0 ? firstUnsent(links) : firstWithheld(of: place, links, now: now)
-    if withheld != nil, place != 0 { releaseAt = pace.floodUntil }
-    return firstPending(of: place, on: slot, links).map { min($0, withheld ?? .max) } ?? withheld
-  }
-
-  /// Returns the first message of a stream that waits to be pushed on a link.
-  ///
-  /// Messages behind one that the other end has no room for do not count: they may wait long, so they can be requested.
-  private mutating func firstPending(of place: Int, on slot: Int, _ links: borrowing Links) -> UInt64? {
-    let isMoving = hasPush(slot, links)
-    guard states[slot].cursor < log.head else { return nil }
-    let next = log[states[slot].cursor]
-    return Int(next.stream) == place ? next.sequence : isMoving ? searchPending(of: place, on: slot) : nil
-  }
-
-  /// Finds the first pending message of a stream by bisection.
-  private func searchPending(of place: Int, on slot: Int) -> UInt64? {
-    var (sent, pending) = (streams[place, on: slot].floor, streams[place].floor)
-    guard sent < pending, isPending(pending, of: place, on: slot) else { return nil }
-    while pending - sent > 1 {
-      let middle = sent + (pending - sent) / 2
-      if isPending(middle, of: place, on: slot) { pending = middle } else { sent = middle }
-    }
-    return pending
-  }
-
-  func isPending(_ sequence: UInt64, of place: Int, on slot: Int) -> Bool {
-    log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
-  }
-
-  /// Writes the entry of a stream, without the messages from `pending` on.
-  private func writeEntry(_ place: Int, below pending: UInt64?, to writer: inout Writer, isSpared: Bool) {
-    let stream = streams[place]
-    let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
-    let low = min(stream.evictedHigh, floor)
-    // Others are asked first for the messages of a sender with a thin uplink.
-    let hops = place == 0 && isSpared ? GossipHeader.hopsLimit : hops(of: floor, place)
-    DigestEntry(
-      origin: stream.origin, floor: floor, available: floor - low, hops: hops, ranges: 0
-    ).write(to: &writer)
-    let rangesAt = writer.count - 1
-    guard stream.ahead > 0, pending == nil else { return }
-    var position = stream.floor
-    var ranges: UInt8 = 0
-    while ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit {
-      // The other end asks for no message beyond the last range, so that is always the highest.
-      let isLast: Bool =
-        ranges + 1 == DigestEntry.rangesLimit || writer.remaining < 2 * DigestEntry.rangeLimit
-      let after: UInt64 =
-        isLast ? max(position, streams.windows.highest(in: stream, at: place) &- 1) : position
-      guard
-        let range = streams.windows.nextRange(
-          held: true, after: after, through: stream.knownHigh, in: stream, at: place)
-      else { break }
-      range.write(after: &position, to: &writer)
-      ranges += 1
-    }
-    writer.overwrite(at: rangesAt, with: ranges)
-  }
-
-  /// The hops with which a message would be pushed from here; the most when it is not in the log.
-  private func hops(of sequence: UInt64, _ place: Int) -> UInt8 {
-    log.find(stream: place, sequence: sequence).map { log[$0].hops } ?? GossipHeader.hopsLimit
-  }
-
-  /// Whether a stream has been idle for long, and its messages have left the log: they are announced once on a link,
-  /// and not until the other end has them.
-  private func isPast(_ place: Int, now: Instant) -> Bool {
-    streams[place].logged == 0 && now >= streams[place].lastActive + StreamTable.retention
-  }
-
-  /// Announces again the messages that the other end has not confirmed in time, and asks it to confirm.
-  mutating func resend(_ slot: Int, now: Instant) {
-    states[slot].resendAt = .never
-    guard hasUnsettled(slot) else { return }
-    digests.retryUnsettled(on: slot, below: streams.placesUsed)
-    states[slot].asks = true
-    hasten(slot, to: now)
-    states[slot].resends.fail()
-  }
-
-  /// Handles a neighbour's digest.
-  mutating func onDigest(
-    asking: Bool, from slot: Int, entries cursor: inout Cursor, _ links: borrowing Links, now: Instant,
-    counters: inout Counters
-  ) throws(DecodeError) {
-    let count = try cursor.read(UInt8.self)
-    for _ in 0..<count {
-      let entry = try DigestEntry(from: &cursor)
-      var high = entry.floor
-      for _ in 0..<entry.ranges { high = try SequenceRange(after: &high, from: &cursor).last }
-      onEntry(entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
-    }
-    spareUplink(links, now: now)
-  }
-
-  private mutating func onEntry(
-    _ entry: DigestEntry, high: UInt64, asking: Bool, from slot: Int, _ links: borrowing Links, now: Instant,
-    counters: inout Counters
-  ) {
-    guard streams.find(entry.origin, .reliable) != nil || high > 0,
-      let place = place(entry.origin, .reliable, links, now: now, counters: &counters)
-    else { return }
-    if place == 0, entry.floor > streams[0].floor { isOvertaken = true }
-    let hasRisen = entry.floor > streams[place, on: slot].floor
-    if hasRisen {
-      raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
-      states[slot].blockingSince = Instant()
-      if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
-    }
-    reconsiderWaiting(for: slot, in: place, hasRisen: hasRisen, links, now: now)
-    streams[place, on: slot].high = max(streams[place, on: slot].high, high)
-    streams[place, on: slot].low = entry.floor - entry.available + 1
-    states[slot].hops = entry.hops
-    considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, links, now: now)
-    let isOwn = place < 2
-    if !isOwn { streams[place].show(high) }
-    if streams[place, on: slot].floor >= streams[place].floor {
-      digests.remove(place, .unsettled, on: slot)
-    } else {
-      markDirty(place, on: slot)
-      // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.
-      hasten(slot, to: now + pace.usual)
-    }
-    if asking { tell(place, slot, links, now: now) }
-    if !isOwn, streams[place].floor < streams[place].knownHigh {
-      becomeIncomplete(place, seenBy: slot, links, now: now)
-    }
-  }
-}
-
-// Asking.
 extension Broadcasts {
   /// Requests in a row without success after which hope for a mere chance ends.
   private static var fruitlessLimit: UInt8 { 4 }
-  /// How many times longer a message is waited for that most neighbours lack too. Chosen here: the two sides of a healed
-  /// partition exchange their messages in that time.
-  private static var partitionFactor: Nanoseconds { 4 }
 
   /// Gaps in a row after which a member continues at the latest message: the oldest ones leave the logs before its requests
   /// arrive. Chosen here: the digests of more than a second in a steady flow.
@@ -196,11 +12,12 @@ extension Broadcasts {
   ///
   /// - Parameters:
   ///   - position: Its index among these streams; updated to that of the next one.
-  ///   - isNewcomer: Whether messages that are forgotten everywhere were sent before this node joined, and are no
-  ///     loss.
+  ///   - isHasty: Whether messages that neighbours have forgotten are skipped without waiting for others.
+  ///   - events: Receives the gap.
   /// - Returns: The messages that were skipped.
   mutating func repair(
-    _ position: inout Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant
+    _ position: inout Int, isHasty: Bool = false, _ links: borrowing Links, now: Instant,
+    into events: inout [Event]
   ) -> GivenUpMessages? {
     let place = Int(streams.incomplete[position])
     guard streams[place].floor < streams[place].knownHigh else {
@@ -210,7 +27,7 @@ extension Broadcasts {
       return nil
     }
     let isDue = now >= streams[place].requestAt
-    let lost = isDue ? seek(place, isNewcomer: isNewcomer, links, now: now) : nil
+    let lost = isDue ? seek(place, isHasty: isHasty, links, now: now, into: &events) : nil
     // After a gap, the stream's next hole is checked at once.
     if let lost, lost.range.upperBound <= streams[place].floor { return lost }
     position += 1
@@ -229,11 +46,9 @@ extension Broadcasts {
     var forgetful = 0
     var others: SlotSet = []
     var lowest = UInt64.max
-    /// Whether the origin itself is a neighbour, and has forgotten the message or not sent it yet.
-    var isForgottenByOrigin = false
-    /// How many show messages so far ahead that they cannot be accepted, and whether the origin does.
-    var ahead = 0
-    var isOriginAhead = false
+    /// Whether one shows messages so far ahead that they cannot be accepted.
+    var isFarAhead: Bool = false
+    /// Whether the origin itself is a neighbour, and has not sent the message yet.
     var isUnsent = false
   }
 
@@ -242,13 +57,9 @@ extension Broadcasts {
     var supply = Supply()
     for slot in links.up {
       let theirs = streams[place, on: slot]
-      let isOrigin = links[slot].peer == streams[place].origin
-      if theirs.high >= streams[place].floor &+ streams.windows.width {
-        supply.ahead += 1
-        if isOrigin { supply.isOriginAhead = true }
-      }
+      if theirs.high >= streams[place].floor &+ streams.windows.width { supply.isFarAhead = true }
       if theirs.high < wanted {
-        if isOrigin { supply.isUnsent = true }
+        if links[slot].peer == streams[place].origin { supply.isUnsent = true }
       } else if theirs.floor < wanted {
         supply.hopefuls.insert(slot)
       } else if theirs.low <= wanted {
@@ -256,7 +67,6 @@ extension Broadcasts {
       } else {
         supply.forgetful += 1
         supply.lowest = min(supply.lowest, theirs.low)
-        if isOrigin { supply.isForgottenByOrigin = true }
         let isUseful =
           streams.windows.nextRange(
             held: false, after: theirs.low &- 1, through: theirs.floor, in: streams[place], at: place) != nil
@@ -267,7 +77,7 @@ extension Broadcasts {
   }
 
   private mutating func seek(
-    _ place: Int, isNewcomer: Bool, _ links: borrowing Links, now: Instant
+    _ place: Int, isHasty: Bool, _ links: borrowing Links, now: Instant, into events: inout [Event]
   ) -> GivenUpMessages? {
     let supply = supply(of: place, links)
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
@@ -293,13 +103,15 @@ extension Broadcasts {
       }
       return nil
     }
-    if supply.forgetful == 0, supply.hopefuls.isEmpty, streams[place].ahead == 0 {
-      // The neighbour that showed more has disconnected, so nothing is known to be missing.
+    if supply.isUnsent || supply.forgetful == 0 && supply.hopefuls.isEmpty, streams[place].ahead == 0 {
+      // The origin contradicts the neighbour that showed more, or that one has disconnected. The floor stays, and whoever has
+      // passed it announces that again.
       streams[place].knownHigh = streams[place].floor
       return nil
     }
-    let mayBeHistory = isNewcomer && streams[place].floor < streams[place].firstHigh
-    let lost = giveUp(place, supply, isNewcomer: mayBeHistory, links, now: now)
+    streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
+    let isLost: Bool = isLost(place, supply, isHasty: isHasty, links, now: now)
+    let lost: GivenUpMessages? = isLost ? skipMissing(place, supply, links, now: now, into: &events) : nil
     let others = supply.hopefuls | supply.others
     if lost == nil, !others.isEmpty { ask(others, place, isTreeAlive: false, links, now: now) }
     return lost
@@ -351,60 +163,54 @@ extension Broadcasts {
     states[slot].askedAt = now
   }
 
-  /// No neighbour offers the first missing message: waits for one that does, then skips it.
-  private mutating func giveUp(
-    _ place: Int, _ supply: Supply, isNewcomer: Bool, _ links: borrowing Links, now: Instant
-  ) -> GivenUpMessages? {
-    streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
-    // One neighbour alone cannot make us believe that messages existed and are lost, unless they are its own.
-    let isForgotten = supply.isForgottenByOrigin || supply.forgetful * 2 > links.up.count
-    let isBlocked = supply.isOriginAhead || supply.ahead * 2 > links.up.count
-    let isCrowded = streams.isFull && now >= streams[place].lastActive + StreamTable.retention
-    let isCertain = isForgotten || isBlocked || isCrowded
-    // Where most neighbours merely lack it too, it may still arrive from the other side of a partition. They would wait for
-    // each other for ever.
-    let isLackedByMost =
-      supply.forgetful > 0 && (supply.forgetful + supply.hopefuls.count) * 2 > links.up.count
-    guard !supply.isUnsent, isCertain || isLackedByMost else {
-      disbelieve(place, links, now: now)
-      return nil
+  /// Returns whether the wait is over for a stream's first missing message, which no neighbour offers.
+  ///
+  /// Any neighbour that has passed its number is believed, unless the origin contradicts it.
+  private mutating func isLost(
+    _ place: Int, _ supply: Supply, isHasty: Bool, _ links: borrowing Links, now: Instant
+  )
+    -> Bool
+  {
+    guard !supply.isUnsent, supply.forgetful > 0 || supply.isFarAhead else {
+      streams[place].unsuppliedSince = Instant()
+      // All neighbours lack it too. It may still arrive from the other side of a partition, or its sender has crashed.
+      let linkedSince: Instant = links.up.reduce(.never) { min($0, links[$1].upSince) }
+      return !supply.isUnsent
+        && now.since(max(linkedSince, streams[place].missingSince)) >= StreamTable.retention
     }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
-    let usual = links.configuration.gapPatience.asNanoseconds
-    // A newcomer skips at once what most neighbours have forgotten, and so does a member that skipped too little because the
-    // logs move on. Otherwise their digests may still be on their way.
-    let brief = supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
-    let timeout =
-      !isCertain ? Self.partitionFactor * usual : isNewcomer || streams[place].skips > 0 ? brief : usual
-    guard now >= streams[place].unsuppliedSince + timeout else { return nil }
-    let first = streams[place].floor &+ 1
+    // History is skipped soon, and so are further messages at a member that skipped too little because the logs move on. It only
+    // waits while the digests of most neighbours may be on their way.
+    let isBrief: Bool =
+      isHasty || streams[place].floor < streams[place].settled.start || streams[place].skips > 0
+    let brief: Nanoseconds =
+      supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
+    return now >= streams[place].unsuppliedSince
+      + (isBrief ? brief : links.configuration.gapPatience.asNanoseconds)
+  }
+
+  /// Skips a stream's first missing messages, up to one that is here or on offer.
+  private mutating func skipMissing(
+    _ place: Int, _ supply: Supply, _ links: borrowing Links, now: Instant, into events: inout [Event]
+  ) -> GivenUpMessages? {
+    let stream: Stream = streams[place]
     let held = streams.windows.nextRange(
-      held: true, after: streams[place].floor, through: streams[place].knownHigh, in: streams[place],
-      at: place)
-    let offered = streams[place].skips < Self.skipLimit ? supply.lowest : streams[place].knownHigh &+ 1
-    let resume = min(held?.first ?? .max, offered, recalled.first(of: streams[place].origin) ?? .max)
-    guard resume != .max else { return nil }
-    let last = min(resume &- 1, isNewcomer ? streams[place].firstHigh : streams[place].knownHigh)
-    let missing = streams.windows.skip(to: last, in: &streams[place], at: place)
-    streams[place].evictedHigh = max(streams[place].evictedHigh, last)
+      held: true, after: stream.floor, through: stream.knownHigh, in: stream, at: place)
+    let offered = stream.skips < Self.skipLimit ? supply.lowest : stream.knownHigh &+ 1
+    let resume = min(held?.first ?? .max, offered, recalled.first(of: stream.origin) ?? .max)
+    // A neighbour that is far ahead says in its next digest where its log begins.
+    guard resume != .max || !supply.isFarAhead else { return nil }
+    let lost: GivenUpMessages = streams[place].settled.skip(
+      through: min(resume &- 1, stream.knownHigh), of: stream.origin, streams.windows, at: place,
+      reportingTo: &events)
+    let sentAt: Instant = lost.isHistory && past.metAt == .never ? min(now, past.joinedAt) : now
+    streams[place].didEvict(through: lost.range.upperBound, sentAt: CoarseTime(sentAt))
     if streams[place].hasRecalled { absorbRecalled(place) }
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
     streams[place].requestAt = now
-    streams[place].skips = held == nil ? min(streams[place].skips + 1, Self.skipLimit) : 1
+    streams[place].skips = held == nil ? min(stream.skips + 1, Self.skipLimit) : 1
     announce(place, links, now: now)
-    return GivenUpMessages(
-      place: place, range: first...max(first, last), missing: missing, isHistory: isNewcomer)
-  }
-
-  /// Stops waiting for messages that only few neighbours have heard of, and none has. That raises no floor, so the origin's
-  /// messages are accepted if they arrive after all.
-  private mutating func disbelieve(_ place: Int, _ links: borrowing Links, now: Instant) {
-    guard streams[place].ahead == 0 else { return }
-    if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
-    let timeout = Self.partitionFactor * links.configuration.gapPatience.asNanoseconds
-    guard now >= streams[place].unsuppliedSince + timeout else { return }
-    streams[place].knownHigh = streams[place].floor
-    streams[place].unsuppliedSince = Instant()
+    return lost
   }
 
   /// Asks at once for all that is missing: the application has room again.

@@ -82,7 +82,7 @@ extension Broadcasts {
     return nil
   }
 
-  /// Handles a digest, a request, a PRUNE or a GRAFT.
+  /// Handles a request, a PRUNE or a GRAFT.
   ///
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onControl(
@@ -90,10 +90,6 @@ extension Broadcasts {
     counters: inout Counters
   ) throws(DecodeError) -> Bool {
     switch kind {
-    case MessageKind.digest, MessageKind.digestAsking:
-      try onDigest(
-        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, links, now: now,
-        counters: &counters)
     case MessageKind.request: try onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
     case MessageKind.prune: onPrune(slot, now: now)
     case MessageKind.graft: onGraft(slot, now: now)
@@ -126,7 +122,7 @@ extension Broadcasts {
   ) -> Int? {
     didMiss(on: slot, links, now: now)
     if let place = streams.find(origin, .reliable) { return place }
-    guard origin != identity, streams.rememberedFloor(origin, .reliable) > 0 else { return nil }
+    guard origin != identity, streams.record(of: origin) != nil else { return nil }
     return place(origin, .reliable, links, now: now, counters: &counters)
   }
 

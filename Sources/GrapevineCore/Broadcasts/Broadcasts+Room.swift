@@ -142,10 +142,11 @@ extension Broadcasts {
     var moves = 0
     while !hasRoom(for: length, of: place, part) {
       if makeSomeRoom(for: length, links, now: now) { continue }
-      while log.tail < log.needed { evictOldest() }
-      guard moves < Self.movesPerMessage, isPushedToAll(log.tail, links),
+      guard moves < Self.movesPerMessage, log.needed < log.head, isPushedToAll(log.needed, links),
         moves > 0 || hasMessageToForget(links, now: now)
       else { return false }
+      // Only now that it helps: members that are away need these messages.
+      while log.tail < log.needed { evictOldest() }
       log.moveOldestToEnd()
       moves += 1
     }
@@ -205,7 +206,7 @@ extension Broadcasts {
     let entry = log[log.tail]
     let place = Int(entry.stream)
     streams[place].logged &-= 1
-    streams[place].evictedHigh = max(streams[place].evictedHigh, entry.sequence)
+    streams[place].didEvict(through: entry.sequence, sentAt: entry.sentAt)
     log.evict()
   }
 
@@ -270,17 +271,17 @@ extension Broadcasts {
     links.up.allSatisfy { states[$0].isLagging || !isPending(index, on: $0) }
   }
 
-  /// Whether the oldest message only stands in the way of others that can be evicted: those that are the first of their
-  /// stream.
+  /// Whether the oldest needed message only stands in the way of others that can be released: those that are the first
+  /// needed ones of their stream.
   ///
   /// Messages are logged as they arrive. One received before others that were lost is needed for longer than those. Two
   /// members that each have such a one first, and lack the other's, would wait until one of them is skipped.
   private mutating func hasMessageToForget(_ links: borrowing Links, now: Instant) -> Bool {
     guard now >= searchRoomAt else { return false }
-    for place in 0..<streams.placesUsed where streams[place].logged > 0 {
-      let first = streams[place].evictedHigh &+ 1
+    for place in 0..<streams.placesUsed where streams[place].needed > 0 {
+      let first = streams[place].evictedHigh &+ 1 &+ UInt64(streams[place].logged &- streams[place].needed)
       guard first <= streams[place].floor, let index = log.find(stream: place, sequence: first),
-        index > log.tail
+        index > log.needed
       else { continue }
       if isHeldByAll(index, links, now: now) { return true }
     }

@@ -8,10 +8,17 @@ extension Broadcasts {
   /// Messages that are sent before the window is computed again. Chosen here: computing costs less than one of them.
   private static var windowStep: UInt64 { 256 }
 
-  /// The smallest share of a window, in messages. Chosen here: about a datagram of short ones; of long ones, as many as fill
-  /// that number of datagrams.
-  private func leastWindow(_ links: borrowing Links) -> UInt64 {
-    max(1, min(16, 16 * UInt64(links.configuration.datagramLimit) / log.meanSize))
+  /// Returns a stream's share of the log, in messages as long as its own.
+  ///
+  /// The least share is chosen here: about a datagram of short messages; of long ones, as many as fill that number of datagrams.
+  ///
+  /// - Parameter length: That of its next message, if known.
+  private func share(of place: Int, length: Int? = nil, parts: UInt64, _ links: borrowing Links) -> UInt64 {
+    let needed: UInt64 = UInt64(streams[place].needed) + (length == nil ? 0 : 1)
+    let size: UInt64 =
+      needed == 0 ? log.meanSize : max(1, (UInt64(streams[place].neededBytes) + UInt64(length ?? 0)) / needed)
+    let least: UInt64 = max(1, min(16, 16 * UInt64(links.configuration.datagramLimit) / size))
+    return max(least, min(UInt64(log.messageCount), UInt64(log.byteCount) / size) / parts)
   }
 
   /// Whether the slowest neighbour can accept another reliable message of ours.
@@ -28,7 +35,9 @@ extension Broadcasts {
 
   @inline(never)
   private mutating func findWindow(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    let (sent, width) = (streams[0].floor, min(streams.windows.width, windowShare(links, now: now)))
+    let (sent, width) = (
+      streams[0].floor, min(streams.windows.width, windowShare(for: length, links, now: now))
+    )
     windowEnd = sent &+ Self.windowStep
     for slot in links.up where isWaitedFor(slot, in: 0) {
       let end = ownFloor(on: slot) &+ width
@@ -66,9 +75,9 @@ extension Broadcasts {
   /// Returns this node's share of a log while others flood too; `max` otherwise.
   ///
   /// Two senders have a sixth of a log together, and many an eighth. Chosen here: the rest is for the lead of each hop.
-  private mutating func windowShare(_ links: borrowing Links, now: Instant) -> UInt64 {
+  private mutating func windowShare(for length: Int, _ links: borrowing Links, now: Instant) -> UInt64 {
     let others = senders.competitors(now: now)
-    return others == 0 ? .max : max(leastWindow(links), log.capacityAtMeanSize / 4 / (2 * others + 1))
+    return others == 0 ? .max : share(of: 0, length: length, parts: 4 * (2 * others + 1), links)
   }
 }
 
@@ -81,7 +90,7 @@ extension Broadcasts {
   mutating func firstWithheld(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64? {
     guard pace.isFlooded(now: now), streams[place].origin != identity else { return nil }
     let slowest = slowestFloor(of: place, links)
-    let lead = max(leastWindow(links), log.capacityAtMeanSize / 8 / max(1, senders.competitors(now: now)))
+    let lead = share(of: place, parts: 8 * max(1, senders.competitors(now: now)), links)
     return streams[place].floor - slowest > lead ? slowest + lead + 1 : nil
   }
 

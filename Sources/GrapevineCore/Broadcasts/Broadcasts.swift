@@ -249,6 +249,7 @@ extension Broadcasts {
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
     slowness.linkDown(slot)
+    past.linkDown(slot)
     uplink.set(slot, isUnserved: false)
     unsent.didCancel(slot)
     resendAt = firstResend(on: others)
@@ -388,7 +389,7 @@ extension Broadcasts {
         refused.refuse(origin, now: now)
         return nil
       }
-      forget(victim)
+      forget(victim, links, now: now)
       counters.streamsForgotten &+= 1
     }
     guard let place = streams.add(origin, level, now: now) else { return nil }
@@ -417,7 +418,8 @@ extension Broadcasts {
     return links.up.contains { digests.contains(place, .dirty, on: $0) }
   }
 
-  private mutating func forget(_ place: Int) {
+  private mutating func forget(_ place: Int, _ links: borrowing Links, now: Instant) {
+    dropFloor(of: place, links, now: now)
     marked = -1
     recalled.remove(streams[place].origin)
     digests.remove(place)

@@ -3,13 +3,8 @@
 /// The deadline of leaving, which moves on while neighbours receive more.
 struct HandoverTimer {
   private(set) var deadline = Instant.never
-  /// The node answers for messages from this time on. It stands still meanwhile: waiting makes no message safe.
-  private(set) var recentSince: Instant = .never
   private var latest = Instant.never
   private var progress: UInt64 = 0
-
-  /// The time for which a member answers for messages that others may not have yet. Chosen here: longer than they travel.
-  private static var period: Nanoseconds { 5_000_000_000 }
 
   /// Returns the wait for progress. Chosen here: on a long path, the last losses take six round trips to find and repair.
   private static func timeout(_ links: borrowing Links) -> Nanoseconds {
@@ -23,7 +18,6 @@ struct HandoverTimer {
   mutating func start(_ links: borrowing Links, progress: UInt64, now: Instant) {
     let timeout = Self.timeout(links)
     latest = max(now + timeout, min(latest, now + links.configuration.leaveLimit.asNanoseconds))
-    recentSince = min(recentSince, Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, Self.period)))
     (deadline, self.progress) = (now + timeout, progress)
   }
 

@@ -62,9 +62,6 @@ struct MessageLog: ~Copyable {
   /// The mean length of the present messages; at least 1.
   var meanSize: UInt64 { isEmpty ? 1 : max(1, (bytesHead &- bytesTail) / (head &- tail)) }
 
-  /// The number of messages that fit, if they are as long as the present ones on average.
-  var capacityAtMeanSize: UInt64 { min(UInt64(messageCount), UInt64(byteCount) / meanSize) }
-
   subscript(index: UInt64) -> Entry {
     @inline(__always) _read { yield entries[Int(truncatingIfNeeded: index & mask)] }
     @inline(__always) nonmutating _modify { yield &entries[Int(truncatingIfNeeded: index & mask)] }

@@ -14,8 +14,9 @@ extension Node {
       return try broadcasts.skip(header, from: slot, payloads: &cursor, links, now: now, counters: &counters)
     }
     defer { broadcasts.settle(run, links, now: now) }
-    if prefix.age > 0 { markForeign(&run, isEarly: prefix.isEarly, now: now) }
+    if prefix.age > 0 || !broadcasts.past.repetitions.isEmpty { findMarks(&run, prefix, now: now) }
     while run.sequence <= run.last {
+      run.mark()
       let payload = try cursor.readBytes(try cursor.readVariable())
       if broadcasts.isNew(payload, run, links, now: now, counters: &counters) {
         if handOn(payload, run, now: now, into: &effects) {
@@ -29,6 +30,21 @@ extension Node {
       run.sequence &+= 1
     }
     broadcasts.finish(run, links, now: now)
+  }
+
+  /// Finds out which messages of a run are history by their age, and which may be repetitions.
+  @inline(never)
+  private mutating func findMarks(_ run: inout GossipRun, _ prefix: GossipPrefix, now: Instant) {
+    let age: Nanoseconds = Nanoseconds(prefix.age) << CoarseTime.shift
+    run.repeatedEnd = broadcasts.past.repetitions.limit(for: run.header, age: age, now: now)
+    guard age > 0 else { return }
+    if isForeign(run.header.origin, age: age, isEarly: prefix.isEarly, now: now) {
+      broadcasts.past.didMeet(ago: age, now: now)
+      run.historyEnd = run.last
+    }
+    guard isHistory(of: run.header.origin, age: prefix.age, now: now) else { return }
+    broadcasts.streams.raiseStart(of: run.place, to: run.last)
+    run.historyEnd = run.last
   }
 
   /// Releases messages that waited for the one received. Kept apart, so that messages without an order stay fast.
@@ -69,19 +85,10 @@ extension Node {
   /// Requests missing messages. Ordered messages no longer wait for those that are skipped.
   private mutating func repair(now: Instant, into effects: inout Effects) {
     broadcasts.repairAt = .never
-    // A member that returns was one when the messages were sent, whether it knows their origin or not.
-    let isNewcomer = now < newcomerUntil && !broadcasts.past.isReturning
     var position = 0
     while position < broadcasts.streams.incompleteCount {
-      let origin = broadcasts.streams[Int(broadcasts.streams.incomplete[position])].origin
-      let isNew = isNewcomer || hasJustMet(origin, now: now)
-      guard let lost = broadcasts.repair(&position, isNewcomer: isNew, links, now: now) else { continue }
-      if !lost.isHistory, lost.missing > 0 {
-        let (origin, range) = (MemberID(origin), lost.range)
-        counters.messagesLost &+= lost.missing
-        effects.events.append(
-          .gap(origin: origin, first: range.lowerBound, last: range.upperBound, missing: lost.missing))
-      }
+      guard let lost = broadcasts.repair(&position, links, now: now, into: &effects.events) else { continue }
+      if !lost.isHistory { counters.messagesLost &+= lost.missing }
       order.didGiveUp(lost, broadcasts.streams, counters: &counters, into: &effects)
     }
   }

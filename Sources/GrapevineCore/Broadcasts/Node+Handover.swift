@@ -7,9 +7,43 @@ extension Node {
 
   /// Whether other members may be running. A node that only met newcomers lists none, and none of its contacts either.
   func mayHaveOthers(now: Instant) -> Bool {
+    guard membership.isEnabled else { return links.passive.count + links.lost.count > 0 }
     guard !membership.knowsOthers else { return true }
-    let isNew = membership.isEnabled && now.since(broadcasts.past.joinedAt) < Self.contactPeriod
+    let isNew = now.since(broadcasts.past.joinedAt) < Self.contactPeriod
     return isNew && links.contacts.all.contains { !membership.hasMember(at: $0) }
+  }
+
+  /// The links to members that stay. Released members do not say so; those that are listed count.
+  var heirLinks: SlotSet {
+    var slots: SlotSet = heirs.staying
+    for slot in links.up where links[slot].level < .floors && membership.isListed(run: links[slot].peer) {
+      slots.insert(slot)
+    }
+    return slots
+  }
+
+  /// The links whose other end can say whether it stays.
+  private var askedLinks: SlotSet {
+    links.up.reduce([]) { links[$1].level >= .floors ? $0 | SlotSet($1) : $0 }
+  }
+
+  /// Asks the neighbours of a leaving node whether they stay.
+  mutating func askHeirs(now: Instant) {
+    heirs.ask(
+      askedLinks, timeout: configuration.repairTimeout.asNanoseconds + 2 * links.longestRoundTrip, now: now)
+  }
+
+  /// Whether members that stay have the messages of the log, if there is anybody.
+  ///
+  /// Neighbours that leave too may disconnect before they have forwarded a message, and a full member drops its youngest
+  /// neighbours for newcomers. Then another neighbour is looked for.
+  func isInherited(now: Instant) -> Bool {
+    guard mayHaveHeirs(now: now) else { return isLaneHandedOver(heirs: nil) }
+    return broadcasts.isInherited(by: heirLinks) && isLaneHandedOver(heirs: heirLinks)
+  }
+
+  private func mayHaveHeirs(now: Instant) -> Bool {
+    !(heirLinks | askedLinks - heirs.leaving).isEmpty || mayHaveOthers(now: now)
   }
 
   /// A number that rises when neighbours receive more of the messages that depend on this node.
@@ -28,20 +62,16 @@ extension Node {
   }
 
   /// Adds a notice if no member that stays is known to hold some messages.
-  ///
-  /// - Parameter heirs: The links to members that stay.
-  func reportUnsafeMessages(heirs: SlotSet, now: Instant, into effects: inout Effects) {
-    let counts = membership.table.counts
-    guard mayHaveOthers(now: now) || counts.failed > 0 || broadcasts.hasHadNeighbours else { return }
+  func reportUnsafeMessages(now: Instant, into effects: inout Effects) {
+    let mayRemain: Bool = mayHaveHeirs(now: now) || membership.table.counts.failed > 0
+    guard mayRemain || broadcasts.hasHadNeighbours else { return }
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
-    let heirs = counts.alive > 0 ? heirs : nil
-    let recent = handover.recentSince
-    let large = transfers.unsafe(heirs: heirs, confirmedSince: recent)
+    let heirs: SlotSet? = mayRemain ? heirLinks : nil
+    let large = transfers.unsafe(heirs: heirs, confirmedSince: Instant())
       .filter { !broadcasts.isConfirmedInSlices($0, by: heirs ?? links.up, links) }
     var notice = Notice(.messagesNotHandedOver)
     notice.count =
-      unsentMessages + large.count
-      + broadcasts.unsafeCount(heirs: heirs, up: links.up, besides: large, since: recent, now: now)
+      unsentMessages + large.count + broadcasts.unsafeCount(heirs: heirs, up: links.up, besides: large)
     if notice.count != 0 { effects.add(notice) }
   }
 }
@@ -53,17 +83,15 @@ extension Broadcasts {
   {
     guard let index = log.find(stream: 0, sequence: sequence) else { return false }
     return slots.contains {
-      form(of: index, on: $0, links) == .sliced && streams[0, on: $0].floor >= sequence
+      form(of: index, on: $0, links) == .sliced && streams[0, on: $0].has(sequence)
     }
   }
 
-  /// Counts the application's messages that no neighbour has confirmed, and the recent ones that no heir has.
+  /// Counts the application's messages that no neighbour has confirmed, and those that no heir has.
   ///
   /// - Parameter counted: Numbers of our own messages to omit.
-  fileprivate func unsafeCount(
-    heirs: SlotSet?, up: SlotSet, besides counted: [UInt64], since: Instant, now: Instant
-  ) -> Int {
-    let confirmed = up.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].floor) }
+  fileprivate func unsafeCount(heirs: SlotSet?, up: SlotSet, besides counted: [UInt64]) -> Int {
+    let confirmed = up.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].receivedFloor) }
     // Without neighbours, the log has dropped messages that nobody received.
     let dropped = Int(clamping: streams[0].evictedHigh - min(confirmed, streams[0].evictedHigh))
     return dropped
@@ -71,9 +99,8 @@ extension Broadcasts {
         let (place, sequence) = (Int(log[index].stream), log[index].sequence)
         guard isFromApplication(index), place != 0 || !counted.contains(sequence) else { return false }
         guard place != 0 || sequence <= confirmed else { return true }
-        let isNew = log[index].sentAt.age(at: now) < now.since(since)
-        guard let heirs, isNew, isActive(place, since: since) else { return false }
-        return !heirs.contains { streams[place, on: $0].floor >= sequence }
+        guard let heirs, streams[place].level == .reliable else { return false }
+        return !heirs.contains { streams[place, on: $0].has(sequence) }
       }
   }
 

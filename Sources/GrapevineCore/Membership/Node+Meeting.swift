@@ -27,43 +27,24 @@ extension Node {
     withUnsafeBytes(of: (UInt8(0), SystemMessage.met)) { try? broadcast(system: $0, now: now) }
   }
 
-  /// Marks a run of messages as history if it was sent in another cluster, before the two met.
-  @inline(never)
-  mutating func markForeign(_ run: inout GossipRun, isEarly: Bool, now: Instant) {
-    let age = run.arrival.sentAt.age(at: now)
-    guard isEarly || broadcasts.past.isBeforeMeeting(age: age, now: now),
-      !wasListed(run.header.origin, ago: age, now: now)
-    else { return }
-    run.arrival.traits.insert(.history)
-    broadcasts.past.didMeet(ago: age, now: now)
+  /// Whether a message was sent in another cluster, before the two met.
+  func isForeign(_ origin: UInt64, age: Nanoseconds, isEarly: Bool = false, now: Instant) -> Bool {
+    (isEarly || broadcasts.past.isBeforeMeeting(age: age, now: now)) && !wasListed(origin, ago: age, now: now)
   }
 
-  /// Whether this node has just met the cluster of an origin. Its members may have been listed before MET arrived.
-  func hasJustMet(_ origin: UInt64, now: Instant) -> Bool {
-    let metAt = broadcasts.past.metAt
-    return metAt != .never && now < metAt + Self.newcomerPeriod
-      && !wasListed(origin, ago: now.since(metAt) + Self.newcomerPeriod, now: now)
+  /// Whether a message is foreign, and this node has seen the meeting. One that hears of it later cannot tell a foreign sender
+  /// from one of its own cluster that it has missed, so it reports the messages of both.
+  func isFromClusterJustMet(_ origin: UInt64, age: Nanoseconds, now: Instant) -> Bool {
+    let metAt: Instant = broadcasts.past.metAt
+    return metAt != .never && now < metAt + configuration.gapPatience.asNanoseconds
+      && isForeign(origin, age: age, now: now)
   }
 
   /// Whether a run was a member some time ago, or when this node joined.
   private func wasListed(_ run: UInt64, ago: Nanoseconds, now: Instant) -> Bool {
-    guard membership.isEnabled, lifecycle == .connected, now >= newcomerUntil else { return true }
+    guard membership.isEnabled, lifecycle == .connected, !isJustConnected(now: now) else { return true }
     guard let place = membership.table.place(ofAnyRun: run) else { return false }
     let since = membership.table[place].since
-    return since <= newcomerUntil || since + ago <= now
-  }
-}
-
-extension MemberPast {
-  /// Records that two clusters met, no earlier than some time ago.
-  mutating func didMeet(ago: Nanoseconds, now: Instant) {
-    let time = Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, ago))
-    metAt = metAt == .never ? time : max(metAt, time)
-  }
-
-  /// Whether a message was sent before the last meeting. Ages are accurate to one unit.
-  @inline(__always)
-  func isBeforeMeeting(age: Nanoseconds, now: Instant) -> Bool {
-    metAt != .never && age + (1 << CoarseTime.shift) > now.since(metAt)
+    return since <= order.history.newcomerUntil || since + ago <= now
   }
 }

@@ -57,7 +57,9 @@ extension OrderKeeper {
     }
     guard !message.isLarge else {
       // An unwanted large message does not block later ones.
-      if isPassedOver(message, source) { counters.messagesUnwanted &+= 1 }
+      guard isPassedOver(message, source) else { return true }
+      counters.messagesUnwanted &+= 1
+      passed.add(source.name, after: counters.deliveries)
       return true
     }
     return deliver(message, source, isWanted, streams, counters: &counters, into: &effects)
@@ -86,6 +88,7 @@ extension OrderKeeper {
   ) -> Bool {
     guard isWanted else {
       if !message.isBarrier { counters.messagesUnwanted &+= 1 }
+      if message.order != .unordered { passed.add(source.name, after: counters.deliveries) }
       if message.order == .causal { didGoOn(source.name, streams) }
       return true
     }

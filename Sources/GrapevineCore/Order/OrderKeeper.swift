@@ -39,6 +39,7 @@ struct OrderKeeper: ~Copyable {
   var held: HoldBack
   var past: CausalPast
   var tails = TopicTails()
+  var passed: PassedMessages = PassedMessages()
   /// By stream index: the origin that the other tables describe, the highest abandoned sequence number, and the messages
   /// that gap events named.
   private let origins: FixedTable<UInt64>

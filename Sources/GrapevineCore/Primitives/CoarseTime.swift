@@ -17,6 +17,9 @@ public struct CoarseTime: Equatable, Sendable, BitwiseCopyable {
   @inline(__always)
   func units(until instant: Instant) -> UInt32 { CoarseTime(instant).units &- units }
 
+  /// Returns the whole units that have passed at least, so that the ages that several members add up are never too long.
+  func leastUnits(until instant: Instant) -> UInt32 { max(1, units(until: instant)) &- 1 }
+
   /// Returns the duration from this time to an instant, accurate to one unit.
   public func age(at instant: Instant) -> Nanoseconds { Nanoseconds(units(until: instant)) << Self.shift }
 }

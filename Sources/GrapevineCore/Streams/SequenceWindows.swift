@@ -3,6 +3,7 @@
 // For a reliable stream a node keeps the floor, the number up to which nothing is missing, and one bit for
 // each of the next numbers. Messages beyond these are not accepted yet. For a best-effort stream it keeps the
 // highest number and one bit for each of the last ones. Older messages count as duplicates.
+// `StreamFloor` sets the bits.
 
 /// The bits of all streams: one window of `width` numbers each.
 struct SequenceWindows: ~Copyable {
@@ -27,18 +28,19 @@ struct SequenceWindows: ~Copyable {
     return words[word] & bit != 0
   }
 
-  private func set(_ sequence: UInt64, at place: Int) {
+  func set(_ sequence: UInt64, at place: Int) {
     let (word, bit) = position(place, sequence)
     words[word] |= bit
   }
 
-  private func unset(_ sequence: UInt64, at place: Int) {
+  func unset(_ sequence: UInt64, at place: Int) {
     let (word, bit) = position(place, sequence)
     words[word] &= ~bit
   }
 
   /// Clears the numbers in `first..<end`, whole words at a time where possible.
-  private func unset(_ first: UInt64, upTo end: UInt64, at place: Int) {
+  func unset(_ first: UInt64, upTo end: UInt64, at place: Int) {
+    guard end &- first < width &- 1 else { return clear(place) }
     var sequence = first
     while sequence < end {
       if sequence & 63 == 0, end &- sequence >= 64 {
@@ -76,60 +78,6 @@ struct SequenceWindows: ~Copyable {
   private func judgeBestEffort(_ sequence: UInt64, in stream: borrowing Stream, at place: Int) -> Verdict {
     if sequence > stream.floor { return .new }
     return stream.floor &- sequence >= width || contains(sequence, at: place) ? .duplicate : .new
-  }
-
-  /// Marks a number that was judged new.
-  @inline(__always)
-  func insert(_ sequence: UInt64, in stream: inout Stream, at place: Int) {
-    if stream.level == .bestEffort { return insertBestEffort(sequence, in: &stream, at: place) }
-    if sequence == stream.floor &+ 1 {
-      stream.floor = sequence
-      if stream.ahead > 0 { raiseFloor(of: &stream, at: place) }
-    } else {
-      set(sequence, at: place)
-      stream.ahead &+= 1
-    }
-  }
-
-  private func insertBestEffort(_ sequence: UInt64, in stream: inout Stream, at place: Int) {
-    if sequence > stream.floor {
-      if sequence &- stream.floor >= width {
-        clear(place)
-      } else {
-        unset(stream.floor &+ 1, upTo: sequence, at: place)
-      }
-      stream.floor = sequence
-    }
-    set(sequence, at: place)
-  }
-
-  private func raiseFloor(of stream: inout Stream, at place: Int) {
-    while stream.ahead > 0, contains(stream.floor &+ 1, at: place) {
-      stream.floor &+= 1
-      stream.ahead &-= 1
-      unset(stream.floor, at: place)
-    }
-  }
-
-  /// Skips all missing numbers up to `newFloor`.
-  ///
-  /// - Returns: How many numbers were missing.
-  func skip(to newFloor: UInt64, in stream: inout Stream, at place: Int) -> UInt64 {
-    guard newFloor > stream.floor else { return 0 }
-    var missing = newFloor &- stream.floor
-    let last = min(newFloor, stream.floor &+ width)
-    var sequence = stream.floor &+ 1
-    while sequence <= last, stream.ahead > 0 {
-      if contains(sequence, at: place) {
-        unset(sequence, at: place)
-        stream.ahead &-= 1
-        missing &-= 1
-      }
-      sequence &+= 1
-    }
-    stream.floor = newFloor
-    raiseFloor(of: &stream, at: place)
-    return missing
   }
 
   /// Returns the highest received number of a reliable stream, up to the highest that it knows of.

@@ -22,21 +22,18 @@ struct Stream: BitwiseCopyable {
   var requestSlot: UInt8 = 0
   var requests = Retry()
 
-  /// Reliable: every message up to here was delivered or skipped. Best effort: the highest number delivered.
-  var floor: UInt64 = 0
-  /// Numbers delivered above `floor`.
-  var ahead: UInt32 = 0
+  /// The numbers that are delivered, reported or history.
+  var settled: StreamFloor = StreamFloor()
   /// Messages of the stream in the log; of these, the ones that may be needed, and their bytes.
   var logged: UInt32 = 0
   var needed: UInt32 = 0
   var neededBytes: UInt32 = 0
   /// The highest number that somebody is known to hold.
   var knownHigh: UInt64 = 0
-  /// The first value of `knownHigh`. A newcomer's neighbours may have evicted messages up to here before it
-  /// joined.
-  var firstHigh: UInt64 = 0
+  /// The messages up to this number, which is `evictedHigh` at least, were sent by that time.
+  private(set) var dated: (high: UInt64, sentAt: CoarseTime) = (0, CoarseTime())
   /// The highest number evicted from the log.
-  var evictedHigh: UInt64 = 0
+  private(set) var evictedHigh: UInt64 = 0
   /// Every neighbour has the messages up to this number.
   var heldThrough: UInt64 = 0
   /// The value of `knownHigh` when lags were last checked.
@@ -49,16 +46,28 @@ struct Stream: BitwiseCopyable {
   /// Since when nobody offers the first missing message; zero when somebody does.
   var unsuppliedSince = Instant()
 
-  /// Records that somebody holds the messages up to a number.
-  @inline(__always)
-  mutating func show(_ last: UInt64) {
-    guard knownHigh < last else { return }
-    if knownHigh == 0 { firstHigh = last }
-    knownHigh = last
-  }
   var lastActive = Instant()
 
   init() {}
+
+  /// See `StreamFloor`.
+  var floor: UInt64 { @inline(__always) get { settled.value } }
+  var ahead: UInt32 { @inline(__always) get { settled.ahead } }
+
+  /// Records that somebody holds the messages up to a number.
+  @inline(__always)
+  mutating func show(_ last: UInt64) { knownHigh = max(knownHigh, last) }
+
+  /// Records that the messages up to a number were sent by a time.
+  @inline(__always)
+  mutating func date(_ high: UInt64, _ sentAt: CoarseTime) { if high > dated.high { dated = (high, sentAt) } }
+
+  /// Records that the log supplies no message up to a number, which was sent by a time.
+  @inline(__always)
+  mutating func didEvict(through high: UInt64, sentAt: CoarseTime) {
+    evictedHigh = max(evictedHigh, high)
+    date(high, sentAt)
+  }
 
   /// Records that a message of the stream was added to the log.
   @inline(__always)
@@ -71,7 +80,8 @@ struct Stream: BitwiseCopyable {
   /// Records that the next message of one of this node's streams was added to the log.
   @inline(__always)
   mutating func didSend(_ sequence: UInt64, bytes: Int) {
-    (floor, knownHigh) = (sequence, sequence)
+    settled.didSend()
+    knownHigh = sequence
     didLog(bytes: bytes)
   }
 }
@@ -83,20 +93,32 @@ struct LinkProgress: BitwiseCopyable {
   private(set) var floor: UInt64 = 0
   /// How far above the floor it is known to hold messages, and how many up to the floor it can supply.
   private var ahead: UInt32 = 0
-  private var availableAndFlag: UInt32 = 0
+  private var availableAndFlags: UInt32 = 0
 
   init() {}
 
   private var available: UInt32 {
-    @inline(__always) get { availableAndFlag >> 1 }
-    @inline(__always) set { availableAndFlag = min(newValue, .max >> 1) << 1 | availableAndFlag & 1 }
+    @inline(__always) get { availableAndFlags >> 2 }
+    @inline(__always) set { availableAndFlags = min(newValue, .max >> 2) << 2 | availableAndFlags & 3 }
   }
 
   /// Whether its last digest showed that it lacks messages that have left this node's log.
   var isBehindLog: Bool {
-    @inline(__always) get { availableAndFlag & 1 != 0 }
-    set { availableAndFlag = availableAndFlag & ~1 | (newValue ? 1 : 0) }
+    @inline(__always) get { availableAndFlags & 1 != 0 }
+    set { availableAndFlags = availableAndFlags & ~1 | (newValue ? 1 : 0) }
   }
+
+  /// Whether it has skipped the number below `low`.
+  var isSkipped: Bool {
+    get { availableAndFlags & 2 != 0 }
+    set { availableAndFlags = availableAndFlags & ~2 | (newValue ? 2 : 0) }
+  }
+
+  /// Whether it has received a message, and not only passed its number.
+  func has(_ sequence: UInt64) -> Bool { floor >= sequence && (!isSkipped || sequence >= low) }
+
+  /// Its floor, unless it has skipped that message; otherwise 0.
+  var receivedFloor: UInt64 { has(floor) ? floor : 0 }
 
   /// The highest number that it is known to hold.
   var high: UInt64 {

@@ -7,6 +7,8 @@ struct ForgottenStream: BitwiseCopyable {
   var origin: UInt64 = 0
   var floor: UInt64 = 0
   var level: DeliveryLevel = .reliable
+  /// Whether the message at the floor was skipped, and not received.
+  var isSkipped: Bool = false
   /// Counts evictions: a later one has a greater number.
   var number: UInt32 = 0
 }
@@ -39,6 +41,11 @@ struct StreamTable: ~Copyable {
   /// The number of streams beyond which idle ones are evicted. It grows up to the capacity on demand, so that
   /// senders that left long ago do not fill a large table.
   private(set) var limit: Int
+  private(set) var starts: LinkStarts = LinkStarts()
+  /// Rises whenever the start of a reliable stream does.
+  private(set) var startChanges: UInt64 = 0
+  var dropped: DroppedFloors = DroppedFloors()
+  var answers: FloorAnswers = FloorAnswers()
 
   /// The initial `limit`, unless a quarter of the capacity is more. Chosen here: 2 MiB of idle streams.
   private static var firstLimit: Int { 8_192 }
@@ -79,9 +86,12 @@ struct StreamTable: ~Copyable {
     @inline(__always) nonmutating _modify { yield &progress[place &* slots &+ slot] }
   }
 
-  /// Resets the record of which messages a neighbour has.
+  /// Resets all that concerns a neighbour.
   mutating func forget(_ slot: Int) {
-    ownConfirmed = max(ownConfirmed, self[0, on: slot].floor)
+    ownConfirmed = max(ownConfirmed, self[0, on: slot].receivedFloor)
+    starts.release(slot)
+    dropped.linkDown(slot)
+    answers.linkDown(slot)
     for place in 0..<placesUsed { self[place, on: slot] = LinkProgress() }
   }
 
@@ -119,18 +129,26 @@ struct StreamTable: ~Copyable {
       .map { memories[$0] }.sorted { $0.number < $1.number }
   }
 
-  /// Records the floor of a stream that is not in the table.
-  mutating func remember(_ origin: UInt64, _ level: DeliveryLevel = .reliable, floor: UInt64) {
-    let places = memoryPlaces(origin, level)
-    let known = places.first { isMemory($0, of: origin, level) }
-    guard let place = known ?? places.min(by: { memories[$0].number < memories[$1].number }) else { return }
+  /// Keeps the record of a stream that is not in the table.
+  mutating func remember(_ record: ForgottenStream) {
+    let places = memoryPlaces(record.origin, record.level)
+    let known = places.first { isMemory($0, of: record.origin, record.level) }
+    guard record.floor > 0, let place = known ?? places.min(by: { memories[$0].number < memories[$1].number })
+    else { return }
     forgottenCount &+= 1
-    memories[place] = ForgottenStream(origin: origin, floor: floor, level: level, number: forgottenCount)
+    memories[place] = record
+    memories[place].number = forgottenCount
+  }
+
+  /// Returns the record of an evicted stream.
+  func record(of origin: UInt64, _ level: DeliveryLevel = .reliable) -> ForgottenStream? {
+    guard forgottenCount > 0 else { return nil }
+    return memoryPlaces(origin, level).first { isMemory($0, of: origin, level) }.map { memories[$0] }
   }
 
   /// Returns the floor of an evicted stream; 0 when there is no record of it.
   func rememberedFloor(_ origin: UInt64, _ level: DeliveryLevel) -> UInt64 {
-    memoryPlaces(origin, level).first { isMemory($0, of: origin, level) }.map { memories[$0].floor } ?? 0
+    record(of: origin, level)?.floor ?? 0
   }
 
   /// Returns the index of a stream, or nil. Caches it for the next lookup.
@@ -176,8 +194,12 @@ struct StreamTable: ~Copyable {
 
   /// Adds a stream that is not in the table.
   ///
+  /// - Parameter recalled: The record of an earlier run, and when that was written.
   /// - Returns: Its index, or nil when the table is full.
-  mutating func add(_ origin: UInt64, _ level: DeliveryLevel, now: Instant) -> Int? {
+  mutating func add(
+    _ origin: UInt64, _ level: DeliveryLevel, recalled: (record: ForgottenStream, at: CoarseTime)? = nil,
+    now: Instant
+  ) -> Int? {
     guard !isFull else { return nil }
     let free = count < placesUsed ? (0..<placesUsed).first { streams[$0].origin == 0 } : nil
     let place = free ?? placesUsed
@@ -187,8 +209,10 @@ struct StreamTable: ~Copyable {
     stream.level = level
     stream.lastActive = now
     // Messages that were delivered before the stream was evicted must not be delivered again.
-    let floor = rememberedFloor(origin, level)
-    (stream.floor, stream.knownHigh, stream.evictedHigh) = (floor, floor, floor)
+    if let record = recalled?.record ?? record(of: origin, level) {
+      (stream.settled, stream.knownHigh) = (StreamFloor(resuming: record), record.floor)
+      stream.didEvict(through: record.floor, sentAt: recalled?.at ?? dropped.youngest ?? CoarseTime(now))
+    }
     streams[place] = stream
     index.enter(place, count: count) { hash(streams[$0].origin, streams[$0].level) }
     count += 1
@@ -232,14 +256,60 @@ struct StreamTable: ~Copyable {
 
   /// Removes the stream at `place` but keeps its floor, and closes the gap in the hash table.
   mutating func remove(_ place: Int) {
-    let (origin, level, floor) = (streams[place].origin, streams[place].level, streams[place].floor)
-    if floor > 0 { remember(origin, level, floor: floor) }
+    remember(streams[place].settled.record(of: streams[place].origin, streams[place].level))
+    starts.forget(place)
     index.leave(place, hashOf: { hash(at: $0) })
     windows.clear(place)
     for slot in 0..<slots { self[place, on: slot] = LinkProgress() }
     streams[place] = Stream()
     count -= 1
   }
+}
+
+// Floors and starts.
+extension StreamTable {
+  /// Records the delivery of a message that was judged new.
+  @inline(__always)
+  func didDeliver(_ sequence: UInt64, at place: Int) {
+    if streams[place].level == .reliable {
+      streams[place].settled.didDeliver(sequence, windows, at: place)
+    } else {
+      streams[place].settled.didDeliverBestEffort(sequence, windows, at: place)
+    }
+  }
+
+  /// Records that a stream's messages up to a number were sent before this member first joined.
+  @inline(__always)
+  mutating func raiseStart(of place: Int, to number: UInt64) {
+    guard number > streams[place].settled.start else { return }
+    streams[place].settled.raiseStart(to: number)
+    if streams[place].level == .reliable { startChanges &+= 1 }
+  }
+
+  /// The same for a stream that neighbours have evicted. It takes no index, unless it has one.
+  mutating func raiseStart(ofEvicted origin: UInt64, to number: UInt64) {
+    if let place = find(origin, .reliable) { return raiseStart(of: place, to: number) }
+    var floor: StreamFloor = record(of: origin).map { StreamFloor(resuming: $0) } ?? StreamFloor()
+    floor.raiseStart(to: number)
+    remember(floor.record(of: origin, .reliable))
+  }
+
+  /// Returns the highest number of an origin that this node has heard of.
+  func highestKnown(of origin: UInt64) -> UInt64 {
+    place(of: origin, .reliable).map { highestKnown($0) } ?? rememberedFloor(origin, .reliable)
+  }
+
+  private func highestKnown(_ place: Int) -> UInt64 {
+    max(streams[place].knownHigh, streams[place].settled.start)
+  }
+
+  /// Keeps the start numbers for a link that this node has just accepted.
+  mutating func keepStarts(for slot: Int) {
+    starts.keep((0..<placesUsed).map { highestKnown($0) }, for: slot)
+  }
+
+  /// Releases the start numbers of a link that has confirmed all streams.
+  mutating func releaseStarts(of slot: Int) { starts.release(slot) }
 }
 
 // Queries about single messages of the reliable level.

@@ -8,6 +8,7 @@ extension Node {
   /// - Parameter milliseconds: Since 1970 (UTC).
   public mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
     tuples.clock.set(milliseconds: milliseconds, now: now)
+    broadcasts.past.follow(timeOfDay: milliseconds, now: now)
   }
 
   /// Returns the time of day that tuples go by, in milliseconds since 1970.

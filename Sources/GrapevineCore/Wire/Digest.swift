@@ -1,11 +1,14 @@
 // The messages of a stream that a member holds, and those that it lacks, in a compact form.
 //
-//   DIGEST   count(v)  then per stream: origin(8)  floor(v)  available(v)  hops(1)  ranges(v) x [skip(v) length(v)]
+//   DIGEST   count(v)  then per stream: origin(8)  floor(v)  available(v)  hops(1)  [age(v)]  [start(v)]  ranges(v) x [skip(v) length(v)]
 //   REQUEST  origin(8)  first(v)  ranges(v) x [skip(v) length(v)]
 //
 // Up to `floor` the stream is complete; of that, the last `available` are still in the log. A push of `floor`
 // would carry `hops`: with it the entry is Plumtree's IHAVE. Each range is a number of missing messages and
 // then a number of messages held (DIGEST) or requested (REQUEST). Only reliable streams appear.
+//
+// From `ProtocolLevel.floors` on, `hops` has three flags: 0x80, the number below the available ones was skipped; 0x40, its age
+// follows; 0x20, a start follows.
 
 /// The fixed part of a stream's entry in a digest.
 struct DigestEntry: Equatable {
@@ -15,11 +18,17 @@ struct DigestEntry: Equatable {
   /// The hops that a push of `floor` would carry.
   var hops: UInt8
   var ranges: UInt64
+  /// Whether the message `low` was skipped, and not received.
+  var isSkipped: Bool = false
+  /// How long ago the message `low` was sent at least, in units of `CoarseTime`; 0 when that is not stated.
+  var age: UInt32 = 0
+  /// The highest number that the sender knew when it accepted the link; 0 when that is not stated.
+  var start: UInt64 = 0
 
   /// Ranges read or written for one stream at most. Chosen here: further holes are sent next time.
   static let rangesLimit: UInt64 = 32
   /// The maximum size of an entry in bytes, without its ranges.
-  static let headLimit = 8 + 10 + 10 + 1 + 1
+  static let headLimit = 8 + 10 + 10 + 1 + 5 + 10 + 1
   /// The maximum size of a range in bytes: both its numbers stay below the sequence window.
   static let rangeLimit = 6
 
@@ -31,12 +40,32 @@ struct DigestEntry: Equatable {
     self.ranges = ranges
   }
 
+  /// Creates the entry of a stream of which no message is available.
+  init(evicted origin: UInt64, floor: UInt64) {
+    self.init(origin: origin, floor: floor, available: 0, hops: GossipHeader.hopsLimit, ranges: 0)
+  }
+
+  /// The number below the available messages.
+  var low: UInt64 { floor &- available }
+
+  /// Reads an entry with its ranges, and returns the highest number that it shows too.
+  @_lifetime(cursor: copy cursor)
+  static func read(from cursor: inout Cursor) throws(DecodeError) -> (entry: DigestEntry, high: UInt64) {
+    let entry: DigestEntry = try DigestEntry(from: &cursor)
+    var high: UInt64 = entry.floor
+    for _ in 0..<entry.ranges { high = try SequenceRange(after: &high, from: &cursor).last }
+    return (entry, high)
+  }
+
   init(from cursor: inout Cursor) throws(DecodeError) {
     origin = try cursor.read(UInt64.self)
     floor = try cursor.readVariable(in: 0...UInt64.max / 2)
     available = try cursor.readVariable(in: 0...floor)
-    hops = try cursor.read(UInt8.self)
+    let flags: UInt8 = try cursor.read(UInt8.self)
+    (hops, isSkipped) = (flags & 0x1f, flags & 0x80 != 0)
     guard hops <= GossipHeader.hopsLimit else { throw .outOfRange }
+    if flags & 0x40 != 0 { age = UInt32(try cursor.readVariable(in: 1...UInt64(UInt32.max))) }
+    if flags & 0x20 != 0 { start = try cursor.readVariable(in: 1...UInt64.max / 2) }
     ranges = try cursor.readVariable(in: 0...Self.rangesLimit)
     guard origin != 0 else { throw .outOfRange }
   }
@@ -45,7 +74,9 @@ struct DigestEntry: Equatable {
     writer.write(origin)
     writer.writeVariable(floor)
     writer.writeVariable(available)
-    writer.write(hops)
+    writer.write(hops | (isSkipped ? 0x80 : 0) | (age > 0 ? 0x40 : 0) | (start > 0 ? 0x20 : 0))
+    if age > 0 { writer.writeVariable(UInt64(age)) }
+    if start > 0 { writer.writeVariable(start) }
     writer.writeVariable(ranges)
   }
 }

@@ -101,7 +101,7 @@ enum MessageKind {
   static let rumourFeedback: UInt8 = 0x20
   /// A request for rumours.
   static let rumourPull: UInt8 = 0x21
-  // 0x2f: `earlyAge`, defined with its feature.
+  // 0x2b: `dropped`, 0x2c: `droppedSeen`, 0x2d: `leaving`, 0x2e: `staying`, 0x2f: `earlyAge`; each is defined with its feature.
 
   static let gossip: UInt8 = 0x80
 }

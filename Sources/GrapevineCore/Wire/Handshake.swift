@@ -2,8 +2,8 @@
 //
 //   HELLO      version(1)  nonce(8)  sender(8)
 //   CHALLENGE  nonce(8)  sender(8)  cookie(8)
-//   CONNECT    version(1)  nonce(8)  cookie(8)  sender(8)  need(1)  window(v)  [extensions(1)]  [longest(v)]
-//   ACCEPT     nonce(8)  sender(8)  window(v)  records  [extensions(1)]  [longest(v)]
+//   CONNECT    version(1)  nonce(8)  cookie(8)  sender(8)  need(1)  window(v)  [extensions(1)]  [longest(v)]  [level(1)]
+//   ACCEPT     nonce(8)  sender(8)  window(v)  records  [extensions(1)]  [longest(v)]  [level(1)]
 //   REFUSE     nonce(8)  sender(8)  reason(v)  records
 //
 // A HELLO leaves no state behind and its reply is hardly larger than it is, so a forged source gains nothing.
@@ -97,12 +97,13 @@ struct Connect: Equatable {
   var extensions: Extensions = []
   /// The longest payload that the sender accepts in slices.
   var slicedLimit: UInt32 = 0
+  var level: ProtocolLevel = .released
 
   init(
     nonce: UInt64, cookie: UInt64, sender: UInt64, need: LinkNeed, window: UInt64,
-    extensions: Extensions = [], slicedLimit: UInt32 = 0
+    extensions: Extensions = [], slicedLimit: UInt32 = 0, level: ProtocolLevel = .released
   ) {
-    (self.extensions, self.slicedLimit) = (extensions, slicedLimit)
+    (self.extensions, self.slicedLimit, self.level) = (extensions, slicedLimit, level)
     version = Frame.version
     self.nonce = nonce
     self.cookie = cookie
@@ -121,6 +122,7 @@ struct Connect: Equatable {
     window = try cursor.readVariable()
     extensions = try Extensions(atEndOf: &cursor)
     slicedLimit = try extensions.readSlicedLimit(from: &cursor)
+    level = try ProtocolLevel(atEndOf: &cursor)
     guard sender != 0 else { throw .outOfRange }
   }
 
@@ -132,7 +134,7 @@ struct Connect: Equatable {
     writer.write(sender)
     writer.write(need.rawValue)
     writer.writeVariable(window)
-    extensions.write(slicedLimit: slicedLimit, to: &writer)
+    extensions.write(slicedLimit: slicedLimit, level: level, to: &writer)
   }
 }
 

@@ -24,10 +24,12 @@ extension Extensions {
     contains(.slices) ? UInt32(clamping: try cursor.readVariable()) : 0
   }
 
-  /// Writes the extensions at the end of a handshake message.
-  func write(slicedLimit: UInt32, to writer: inout Writer) {
-    if !isEmpty { writer.write(rawValue) }
+  /// Writes the extensions at the end of a handshake message, and what follows them.
+  func write(slicedLimit: UInt32, level: ProtocolLevel, to writer: inout Writer) {
+    guard !isEmpty else { return }
+    writer.write(rawValue)
     if contains(.slices) { writer.writeVariable(UInt64(slicedLimit)) }
+    level.write(to: &writer)
   }
 }
 

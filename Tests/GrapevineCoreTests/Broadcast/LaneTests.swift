@@ -13,6 +13,13 @@ extension World {
     return count
   }
 
+  /// The configuration of a member that acts as one of 0.3.0.
+  static var withoutLane: Configuration {
+    var configuration = small
+    configuration.ablations = .lanes
+    return configuration
+  }
+
   func ask(from member: Member, seconds: Int = 1, isInquiry: Bool = false) throws {
     _ = try Array("who?".utf8).withUnsafeBytes {
       isInquiry
@@ -86,11 +93,34 @@ struct LaneTests {
     #expect(world.run(3_000) { members[1].node.tupleCount == 100 })
   }
 
+  @Test func `a node without members and tuples forwards the lane`() throws {
+    let members = try world.cluster(2, configuration: World.tuples)
+    #expect(try world.admit(3, World.small).node.neighbourCount == 2)
+    world.cut((1, 2))
+    world.run(10_000)
+    try world.publish("k", [1], by: members[0])
+    world.run(1_000)
+    #expect(members[1].node.tupleCount == 1 && members.allSatisfy { !$0.node.lane.sharing.isShared })
+  }
+
+  @Test func `beside a node without members and tuples, a renewal undoes no later write`() throws {
+    let members = try world.cluster(2, configuration: World.tuples)
+    _ = try world.admit(3, World.small)
+    try world.publish("primary", [1], by: members[0], lifetime: .renewed(every: .seconds(1)))
+    world.run(2_000)
+    world.cut((2, 1), (2, 3))
+    try world.publish("primary", [2], by: members[1])
+    world.run(4_000)
+    world.cut()
+    world.run(20_000)
+    for member in members { #expect(member.node.tuples().map(\.value) == [[2]]) }
+  }
+
   @Test func `while a member has no system lane, all use that of the application, and newcomers at once`()
     throws
   {
     let members = try world.cluster(2, configuration: World.tuples)
-    let plain = try world.admit(3, World.small)
+    let plain = try world.admit(3, World.withoutLane)
     let newcomer = try world.add(4, configuration: World.tuples)
     world.join(newcomer, [World.endpoint(1)])
     #expect(world.run(100) { newcomer.node.lifecycle == .connected } && newcomer.node.lane.sharing.isShared)
@@ -111,7 +141,7 @@ struct EndedQuestionTests {
   @Test(arguments: [false, true])
   func `a newcomer gets only those that are still open`(isShared: Bool) throws {
     let members = try world.cluster(2, configuration: World.tuples)
-    if isShared { _ = try world.admit(9, World.small) }
+    if isShared { _ = try world.admit(9, World.withoutLane) }
     for seconds in [1, 1, 60] { try world.ask(from: members[0], seconds: seconds) }
     world.run(50_000)
     let newcomer = try world.admit(3, World.tuples)

@@ -86,7 +86,11 @@ struct SequenceWindowTests {
         model.insert(sequence)
       } else if level == .reliable, generator.chance(0.002) {
         let newFloor = stream.floor + UInt64(generator.below(width * 2))
-        #expect(windows.skip(to: newFloor, in: &stream, at: 1) == model.skip(to: newFloor))
+        var gaps: [Event] = []
+        let missing =
+          newFloor == stream.floor
+          ? 0 : stream.settled.skip(through: newFloor, of: 1, windows, at: 1, reportingTo: &gaps).missing
+        #expect(missing == model.skip(to: newFloor) && gaps.count == min(1, missing))
       }
       guard stream.floor == model.floor else {
         Issue.record("step \(step): the floor is \(stream.floor), the model's \(model.floor)")
@@ -143,7 +147,7 @@ struct SequenceWindowTests {
     let last = UInt64.max / 2
     var stream = Stream()
     stream.level = level
-    stream.floor = last - 3
+    stream.settled = StreamFloor(resuming: ForgottenStream(floor: last - 3))
     for sequence in [last, last - 2, last - 1] {
       #expect(windows.judge(sequence, in: stream, at: 0) == .new)
       windows.insert(sequence, in: &stream, at: 0)
@@ -164,5 +168,15 @@ struct SequenceWindowTests {
     // The window jumped: its old bits must not count for the new numbers.
     #expect(windows.judge(1_000 - 63, in: stream, at: 0) == .new)
     #expect(windows.judge(1_000, in: stream, at: 0) == .duplicate)
+  }
+}
+
+extension SequenceWindows {
+  fileprivate func insert(_ sequence: UInt64, in stream: inout Stream, at place: Int) {
+    if stream.level == .reliable {
+      stream.settled.didDeliver(sequence, self, at: place)
+    } else {
+      stream.settled.didDeliverBestEffort(sequence, self, at: place)
+    }
   }
 }

@@ -103,7 +103,7 @@ struct ForgottenStreamTests {
     var table = StreamTable(capacity: 8, seed: 1)
     let added = table.add(5, .reliable, now: Instant())
     let place = try #require(added)
-    table[place].floor = 17
+    for sequence in 1...17 as ClosedRange<UInt64> { table.didDeliver(sequence, at: place) }
     table.remove(place)
     let found = table.find(5, .reliable)
     #expect(found == nil)
@@ -139,7 +139,7 @@ struct ForgottenStreamTests {
     let windows = SequenceWindows(streams: 1, width: 64)
     var stream = Stream()
     stream.level = .bestEffort
-    stream.floor = 100
+    stream.settled = StreamFloor(resuming: ForgottenStream(floor: 100))
     windows.fill(0)
     for sequence in UInt64(1)...100 {
       let verdict = windows.judge(sequence, in: stream, at: 0)

@@ -97,7 +97,7 @@ struct CompressionTests {
       }
     }
     let (without, with) = (try told(World.small), try told(World.small.compressing()))
-    #expect(Set(without) == [0x27] && Set(with) == [0x37])
+    #expect(Set(without) == [0x67] && Set(with) == [0x77])
     let stage = try Stage()
     var neighbour = try Intruder(
       100, id: 100, linksWith: stage.member, extensions: Extensions(rawValue: 0xff), in: stage.world)

@@ -62,15 +62,15 @@ struct RestartTests {
     #expect(deliveries(member).count == 7)
   }
 
-  @Test(
-    "after a quick restart, a message from a log is marked although it seems young, and a fresh one is not")
+  @Test("where a run's numbers are unknown, a message is marked unless it is 5 s younger than the run's end")
   func shortAge() {
-    var past = MemberPast()
-    (past.recalledAt, past.memberFor, past.killedFor) = (Instant(), 60 * Self.second, Self.second / 2)
+    var repetitions = Repetitions()
+    repetitions.markAll(before: Self.second / 2, now: Instant())
+    let header = GossipHeader(origin: 1, level: .reliable, isTagged: false, hops: 0, first: 7, count: 1)
     let now = Instant(nanoseconds: 4 * Self.second)
-    #expect(past.traits(age: Self.second, now: now) == .repeated)
-    #expect(past.traits(age: 0, now: now) == [])
-    #expect(past.traits(age: Self.second, now: now + 2 * Self.second) == [])
+    #expect(repetitions.limit(for: header, age: Self.second, now: now) == 7)
+    #expect(repetitions.limit(for: header, age: 0, now: now) == 7)
+    #expect(repetitions.limit(for: header, age: Self.second, now: now + 2 * Self.second) == 0)
   }
 
   @Test("what all have forgotten since the last run is a gap, and not history", arguments: [true, false])
@@ -80,7 +80,7 @@ struct RestartTests {
     try world.broadcast("taken", from: members[0])
     world.run(1_000)
     var taken = members[2].node.takenMessages(without: [])
-    if !wasRead { for index in taken.origins.indices { taken.origins[index].remove([1]) } }
+    if !wasRead { for index in taken.origins.indices { taken.origins[index].remove([1...1]) } }
     world.crash(members[2])
     world.run(10_000)
     let payload = String(repeating: "x", count: 900)
@@ -102,12 +102,14 @@ struct RestartTests {
   @Test("numbers that are taken out of ranges leave the others")
   func ranges() {
     var origin = TakenMessages.Origin(member: MemberID(1), floor: 10, ranges: [12...15, 20...20])
-    origin.remove([14, 20, 30])
+    origin.remove([14...14, 20...20, 30...30])
     #expect(origin == .init(member: MemberID(1), floor: 10, ranges: [12...13, 15...15]))
-    origin.remove([5, 6, 8])
+    origin.remove([8...8, 5...6, 6...6])
     #expect(origin == .init(member: MemberID(1), floor: 4, ranges: [7...7, 9...10, 12...13, 15...15]))
-    origin.remove([1])
+    origin.remove([1...1])
     #expect(origin == .init(member: MemberID(1), floor: 0, ranges: [2...4, 7...7, 9...10, 12...13, 15...15]))
+    origin.remove([3...12, 4...5])
+    #expect(origin == .init(member: MemberID(1), floor: 0, ranges: [2...2, 13...13, 15...15]))
   }
 }
 
@@ -177,8 +179,8 @@ struct MessageAgeTests {
     #expect(CoarseTime(start, age: 3).age(at: start) == 3 << 25)
     #expect(CoarseTime(start).units(until: start + (UInt64(1) << 25) * 1_000) == 1_000)
     var past = MemberPast()
-    past.joinedAt = start
-    #expect(past.traits(age: 10, now: start + 10) == [])
-    #expect(past.traits(age: 11, now: start + 10) == .history)
+    past.didJoin(now: start)
+    #expect(!past.isBeforeJoining(age: 10, now: start + 10))
+    #expect(past.isBeforeJoining(age: 11, now: start + 10))
   }
 }

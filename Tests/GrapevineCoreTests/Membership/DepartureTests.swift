@@ -10,7 +10,7 @@ struct DepartureTests {
     member.notices.filter { $0.kind == .messagesNotHandedOver }.map(\.count)
   }
 
-  @Test("a member that is cut off reports its unconfirmed messages when it leaves", arguments: [0, 60_000])
+  @Test("a member that is cut off reports all messages of its log when it leaves", arguments: [0, 60_000])
   func cutOff(milliseconds: UInt64) throws {
     let world = World()
     let members = try world.cluster(3, configuration: World.listing())
@@ -21,7 +21,7 @@ struct DepartureTests {
     for text in ["one", "two"] { try world.broadcast(text, from: members[0]) }
     world.leave(members[0])
     world.run(5_000)
-    #expect(losses(of: members[0]) == [2])
+    #expect(losses(of: members[0]) == [3])
   }
 
   @Test func `two that only reach each other report their messages, however long they have waited`() throws {

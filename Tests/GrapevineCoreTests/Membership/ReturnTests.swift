@@ -68,7 +68,8 @@ struct ReturnTests {
     var stored = StoredMessages(writtenAt: 10_000_000, uptime: 5_000_000)
     stored.gone = [GoneMember(id: gone.id.value, since: 10_000_000 - 2_400_000)]
     for time in times.dropLast() { stored.date(time) }
-    member.node.recall(stored, at: try #require(times.last), now: world.now)
+    EarlierRun(stored, marks: nil, boot: 1).recall(
+      into: &member.node, at: try #require(times.last), now: world.now)
     return member.node.memberCounts.failed == 1
   }
 

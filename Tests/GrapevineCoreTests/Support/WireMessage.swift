@@ -17,6 +17,10 @@ enum WireMessage: Equatable {
   case probe
   case prune
   case graft
+  case leaving
+  case staying
+  case dropped(origin: UInt64, floor: UInt64, age: UInt32)
+  case droppedSeen(UInt64)
   case age(UInt64)
   case urgent
   case forwardJoin(ForwardJoin)
@@ -107,6 +111,7 @@ extension WireMessage {
     case .prune: writer.write(MessageKind.prune)
     case .graft: writer.write(MessageKind.graft)
     case .urgent: writer.write(MessageKind.urgent)
+    case .leaving, .staying, .dropped, .droppedSeen: writeFloors(to: &writer)
     case .age(let units):
       writer.write(MessageKind.age)
       writer.writeVariable(units)
@@ -147,6 +152,18 @@ extension WireMessage {
     }
   }
 
+  private func writeFloors(to writer: inout Writer) {
+    switch self {
+    case .dropped(let origin, let floor, let age):
+      DroppedFloor(origin: origin, floor: floor, sentAt: CoarseTime(age: age + 1)).write(
+        to: &writer, now: Instant())
+    case .droppedSeen(let origin):
+      writer.write(MessageKind.droppedSeen)
+      writer.write(origin)
+    default: writer.write(self == .leaving ? MessageKind.leaving : MessageKind.staying)
+    }
+  }
+
   private static func write(_ list: [ToldCoordinate], to writer: inout Writer) {
     writer.write(MessageKind.coordinates)
     writer.write(UInt8(list.count))
@@ -178,6 +195,7 @@ extension WireMessage {
       self = .accept(try Answer(from: &cursor), try Self.records(from: &cursor))
       let extensions = try Extensions(atEndOf: &cursor)
       _ = try extensions.readSlicedLimit(from: &cursor)
+      _ = try ProtocolLevel(atEndOf: &cursor)
     case MessageKind.refuse: self = .refuse(try Answer(from: &cursor), try Self.records(from: &cursor))
     case MessageKind.acknowledge:
       self = .acknowledge(highest: try cursor.read(UInt16.self), count: try cursor.read(UInt16.self))
@@ -193,6 +211,13 @@ extension WireMessage {
     case MessageKind.prune: self = .prune
     case MessageKind.graft: self = .graft
     case MessageKind.urgent: self = .urgent
+    case MessageKind.leaving: self = .leaving
+    case MessageKind.staying: self = .staying
+    case MessageKind.dropped:
+      let dropped = try DroppedFloor(from: &cursor, now: Instant())
+      self = .dropped(
+        origin: dropped.origin, floor: dropped.floor, age: dropped.sentAt.units(until: Instant()))
+    case MessageKind.droppedSeen: self = .droppedSeen(try cursor.read(UInt64.self))
     case MessageKind.age, MessageKind.earlyAge: self = .age(try cursor.readVariable())
     case MessageKind.coordinates: self = .coordinates(try Self.positions(from: &cursor))
     case MessageKind.forwardJoin: self = .forwardJoin(try ForwardJoin(from: &cursor))
@@ -243,9 +268,9 @@ extension WireMessage {
     for _ in 0..<(try cursor.read(UInt8.self)) {
       let entry = try DigestEntry(from: &cursor)
       let ranges = try ranges(after: entry.floor, entry.ranges, from: &cursor)
-      states.append(
-        StreamState(
-          entry.origin, floor: entry.floor, available: entry.available, hops: entry.hops, ranges: ranges))
+      var state = StreamState(entry.origin, floor: entry.floor, ranges: ranges)
+      state.entry = entry
+      states.append(state)
     }
     return states
   }

@@ -39,6 +39,29 @@ struct MessageCampaignTests {
     #expect(try campaign.run() == campaign.run())
   }
 
+  /// In turn: a log that a waiting sender emptied, twice; short messages beside long ones; a minority that knew of a loss; a
+  /// paused newcomer; and order that a message of another topic carried across a restart.
+  @Test(
+    "every promise holds where numbers decide",
+    arguments: [141_911, 152_428, 142_128, 143_818, 145_539, 161_045])
+  func byNumbers(seed: UInt64) throws {
+    var campaign = MessageCampaign(seed: seed)
+    campaign.drawsHardships = false
+    let report = try campaign.run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
+  @Test("seeds draw quiet spells, relays, small views, wrong clocks and bare nodes")
+  func hardships() {
+    let plans = (1...60).map {
+      MessagePlan(seed: $0, isShort: true, access: DrawnNetwork(seed: $0, isUsed: false))
+    }
+    let members = plans.flatMap(\.members)
+    #expect(plans.contains { $0.relay != nil } && plans.contains { $0.neighbours == 3 })
+    #expect(plans.contains { $0.bursts.contains { $0.start > 80 } })
+    #expect(members.contains(where: \.isBare) && members.contains { $0.clockErrors.contains(-3_600) })
+  }
+
   @Test("seeds draw the lengths around each threshold, and floods beyond the logs")
   func conditions() {
     let bursts = (1...30).flatMap {

@@ -144,6 +144,69 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
+  @Test(
+    "after a quiet spell, the message that a killed run was handling is marked, and one that it missed is not"
+  )
+  func killedAfterQuiet() async throws {
+    let founder = try await GossipNode(on: network)
+    try await founder.join()
+    let node = try await returning(founder)
+    try await founder.broadcast("at work", order: .fifo)
+    var reader = node.messages.makeAsyncIterator()
+    #expect(await reader.next()?.payload.text == "at work")
+    // As a kill leaves the files, when the last record is an hour old.
+    var record = try TakenFormat.decode(temporary.read("messages"))
+    (record.writtenAt, record.uptime) = (record.writtenAt - 3_600_000, 0)
+    let marks = try temporary.read("marks")
+    await node.leave()
+    try temporary.write(TakenFormat.encode(record), to: "messages")
+    try temporary.write(marks, to: "marks")
+    try await founder.broadcast("missed", order: .fifo)
+    let next = try await returning(founder)
+    #expect(await read(2, from: next) == ["*at work", "missed"])
+    await next.leave()
+    await founder.leave()
+  }
+
+  @Test("messages that only the faster of two loops had are marked in the next run")
+  func twoLoops() async throws {
+    let founder = try await GossipNode(on: network)
+    try await founder.join()
+    let node = try await returning(founder)
+    let slow = node.allMessages.makeAsyncIterator()
+    async let fast = read(1, from: node)
+    #expect(await eventually { node.client.inbox.mailbox.wasRead })
+    try await founder.broadcast("seen by one")
+    #expect(await fast == ["seen by one"])
+    await node.leave()
+    withExtendedLifetime(slow) {}
+    let next = try await returning(founder)
+    #expect(await read(1, from: next) == ["*seen by one"])
+    await next.leave()
+    await founder.leave()
+  }
+
+  @Test("a gap counts as unhandled until its reader asks for the next event")
+  func gapAtWork() async {
+    let (feed, gap) = (EventFeed(), Event.gap(origin: MemberID(7), first: 2, last: 5, missing: 4))
+    var reader = feed.subscribe().makeAsyncIterator()
+    for event in [Event.joinFailed, gap, .joinFailed] { feed.send(event) }
+    for expected in [[gap], [gap], []] {
+      _ = await reader.next()
+      #expect(feed.unhandledGaps == expected)
+    }
+  }
+
+  @Test("a record without a kill ends with bytes that 0.4.0 reads as one that was a century ago")
+  func releasedReader() throws {
+    var stored = StoredMessages(isComplete: true)
+    stored.run = 7
+    let bytes = TakenFormat.encode(stored)
+    var last = SnapshotReader(bytes: bytes.suffix(24))
+    #expect(try last.number() as UInt64 == 100 * 365 * 86_400_000)
+    #expect(try TakenFormat.decode(bytes) == stored)
+  }
+
   @Test("the messages of a killed run are still marked when the next run has left without them")
   func killedAndLeft() async throws {
     let founder = try await GossipNode(on: network)

@@ -78,6 +78,10 @@ extension Node {
         (elicits, prefix) = (true, GossipPrefix())
       } else if kind == MessageKind.age {
         _ = try prefix.read(kind, from: &cursor)
+      } else if kind == MessageKind.digest || kind == MessageKind.digestAsking {
+        try lane.broadcasts.onDigest(
+          asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, links, now: now,
+          counters: &counters)
       } else if kind == MessageKind.probe {
         links[slot].received.acknowledgeProbe(now: now)
       } else if try lane.broadcasts.onControl(kind, from: slot, &cursor, links, now: now, counters: &counters)
@@ -136,20 +140,22 @@ extension Node {
 
   private mutating func repairLane(now: Instant) {
     lane.broadcasts.repairAt = .never
-    var position = 0
+    // The loss of these messages is no gap, and a node that has just joined does not wait for them.
+    var (position, gaps): (Int, [Event]) = (0, [])
     while position < lane.broadcasts.streams.incompleteCount {
-      let lost = lane.broadcasts.repair(&position, isNewcomer: now < newcomerUntil, links, now: now)
+      let lost = lane.broadcasts.repair(
+        &position, isHasty: isJustConnected(now: now), links, now: now, into: &gaps)
       if lost != nil, tuples.isEnabled { tuples.askOthers(except: nil, up: links.up, now: now) }
     }
   }
 
-  /// Whether the neighbours have this node's messages of the lane, and members that stay have the latest of all. While the
+  /// Whether the neighbours have this node's messages of the lane, and members that stay have those of all. While the
   /// lanes are shared, it has none that must outlast this node.
   ///
   /// - Parameter heirs: The links to members that stay; nil when there is nobody.
   func isLaneHandedOver(heirs: SlotSet?) -> Bool {
     lane.sharing.isShared
       || lane.broadcasts.isHandedOver(to: lane.links)
-        && heirs.map { lane.broadcasts.isInherited(by: $0, since: handover.recentSince) } ?? true
+        && heirs.map { lane.broadcasts.isInherited(by: $0, needsMessages: false) } ?? true
   }
 }

@@ -26,18 +26,18 @@ struct SystemLane: ~Copyable {
   private(set) var isAwake: Bool = false
   /// The links whose last payload was of this lane.
   private var yielding: SlotSet = []
-  private let isEnabled: Bool
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
-    isEnabled = configuration.hasLanes
     broadcasts = Broadcasts(identity: identity, configuration: configuration.ofSystemLane, seed: seed)
+    // No message of the lane is history.
+    broadcasts.past.didJoin(ago: .max, now: Instant())
   }
 
   /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int { Broadcasts.bytes(configuration.ofSystemLane) }
 
   /// Records that something may have changed.
-  mutating func wake() { isAwake = isEnabled }
+  mutating func wake() { isAwake = true }
 
   /// Ends the wakeful state if nothing is left to do.
   mutating func rest(_ all: borrowing Links) {
@@ -74,10 +74,10 @@ struct SystemLane: ~Copyable {
 // Links.
 extension SystemLane {
   mutating func linkUp(_ slot: Int, _ all: borrowing Links, isFirst: Bool, now: Instant) {
-    guard isEnabled else { return }
     wake()
-    sharing.linkUp(slot, all[slot].extensions, isFirst: isFirst, now: now)
-    guard all[slot].extensions.contains(.lanes) else {
+    let common: Extensions = all.extensions.contains(.lanes) ? all[slot].extensions : []
+    sharing.linkUp(slot, common, isFirst: isFirst, now: now)
+    guard common.contains(.lanes) else {
       broadcasts.states[slot].isLagging = true
       return
     }
@@ -87,7 +87,6 @@ extension SystemLane {
 
   /// - Parameter others: The remaining links.
   mutating func linkDown(_ slot: Int, others: SlotSet, _ all: borrowing Links, now: Instant) {
-    guard isEnabled else { return }
     wake()
     sharing.linkDown(slot)
     links.remove(slot)
@@ -96,17 +95,13 @@ extension SystemLane {
 }
 
 extension Configuration {
-  /// Whether the node has a system lane. Without members and tuples, it would only forward the broadcasts of others.
-  var hasLanes: Bool { membership != nil || tuples != nil }
-
   /// The configuration of the system lane's broadcasts. Chosen here: a quarter of the default log, since a comparison of the
   /// maps repairs the tuples that have left it.
   fileprivate var ofSystemLane: Configuration {
     var lane = self
-    lane.logBytes = min(logBytes, hasLanes ? 1 << 20 : 1 << 10)
-    lane.logMessages = min(logMessages, hasLanes ? 8_192 : 16)
-    lane.sequenceWindow = min(sequenceWindow, hasLanes ? 4_096 : 64)
-    if !hasLanes { lane.streamCapacity = 8 }
+    lane.logBytes = min(logBytes, 1 << 20)
+    lane.logMessages = min(logMessages, 8_192)
+    lane.sequenceWindow = min(sequenceWindow, 4_096)
     // No message is longer than a datagram, and none can wait for the cycles of rumours.
     (lane.transfers, lane.broadcast) = (nil, broadcast == .eager ? .eager : .plumtree)
     return lane

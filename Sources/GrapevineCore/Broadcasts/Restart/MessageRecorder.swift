@@ -1,18 +1,26 @@
 // Decides what a data directory records of the messages that the application took, and when. The library and the simulator
 // only add the disk.
+//
+// There are two files. The record has the messages that were handled, and is replaced twice a second at most. The marks have the
+// highest numbers that were handed over, and are changed before that; see `DeliveryMarks`.
 
-/// The record of one run's messages.
+/// The record and the marks of one run.
 package struct MessageRecorder {
-  /// The latest record. The driver writes the first one before the node starts: from then on, the run may be killed.
-  package private(set) var record: StoredMessages = StoredMessages()
-  /// The messages that the earlier run took; nil when there was none.
-  private let recalled: StoredMessages?
-  /// The sum of the node's counters when the messages were last examined.
+  /// The latest record.
+  private var record: StoredMessages
+  /// Nil once the file cannot be kept up to date.
+  private var marks: DeliveryMarks?
+  /// Nil for a new directory, and after `recall`.
+  private var earlier: EarlierRun?
+  /// The sum of the node's counters when the messages were last examined, and the changes of its starts.
   private var seen: UInt64 = 0
+  private var seenStarts: UInt64 = 0
   private var hasUnread: Bool = false
   private var hasOtherMembers: Bool = false
-  /// Whether the time of joining is not on the disk yet.
+  /// Whether a join is not on the disk yet.
   private var hasJoined: Bool = false
+  /// Whether the disk has a last record, although the node may join again.
+  private var hasEnded: Bool = false
   private var dueAt: Instant = .never
   private var earliest: Instant = Instant()
 
@@ -20,23 +28,45 @@ package struct MessageRecorder {
   /// all but its last second.
   private static var interval: Nanoseconds { 500_000_000 }
 
-  /// Begins with the record of an earlier run.
+  /// Begins with the files of an earlier run.
   ///
-  /// - Parameter hadRun: Whether there was an earlier run, which may have left no record that can be read.
-  package init(_ stored: StoredMessages?, hadRun: Bool, at time: MachineTime) {
-    // Its messages are unknown. A join long ago and a kill just now mean that any message may be a repetition.
-    recalled = stored ?? (hadRun ? StoredMessages(writtenAt: .max, joinedAt: 1) : nil)
-    record.joinedAt = recalled?.joinedAt ?? 0
-    record.taken = recalled?.taken ?? TakenMessages()
-    (record.gone, record.writtenAt, record.uptime) = (
-      stored?.gone ?? [], stored?.writtenAt ?? 0, stored?.uptime ?? 0
-    )
+  /// - Parameters:
+  ///   - hadRun: Whether there was an earlier run, which may have left no record that can be read.
+  ///   - run: A random number.
+  ///   - boot: A number that changes with each start of the machine; 0 when there is none.
+  package init(
+    _ stored: StoredMessages?, marks file: [UInt8]?, hadRun: Bool, run: UInt64, boot: UInt64,
+    at time: MachineTime
+  ) {
+    let earlier: EarlierRun? =
+      stored != nil || hadRun || file != nil ? EarlierRun(stored, marks: file, boot: boot) : nil
+    record = earlier?.record ?? StoredMessages()
+    if earlier?.isUnknown == false { record.killedFor = record.killedFor.map { $0 &+ record.age(at: time) } }
+    if earlier?.joinedAt != nil, record.joinedAt == 0 { record.joinedAt = max(1, time.timeOfDay) }
     record.date(time)
+    // Only the new record can say that the earlier run's numbers are unknown, so the old one no longer fits the marks.
+    let previous: UInt64 = earlier?.isUnknown == false ? record.run : 0
+    (record.run, record.isComplete) = (run | 1, false)
+    let header: DeliveryMarks.Header = DeliveryMarks.Header(
+      run: record.run, previous: previous, boot: boot, joinedAt: earlier?.joinedAt)
+    marks = DeliveryMarks(header, rows: earlier?.rows ?? [])
+    marks?.removeRows(below: record.taken)
+    self.earlier = earlier
+  }
+
+  /// Returns the two files to write before the node starts, the marks first. From then on, the run may be killed.
+  package mutating func takeFirstFiles() -> (marks: [UInt8], record: StoredMessages) {
+    var first: StoredMessages = record
+    first.isDurable = true
+    return (marks?.takeFile() ?? [], first)
   }
 
   /// Loads the earlier run's messages into a node, so that it delivers none of them again.
-  package func recall(into node: inout Node, at time: MachineTime, now: Instant) {
-    if let recalled { node.recall(recalled, at: time, now: now) }
+  package mutating func recall(into node: inout Node, at time: MachineTime, now: Instant) {
+    earlier.take()?.recall(into: &node, at: time, now: now)
+    node.order.passed.begin()
+    // The application knows all that it sends.
+    marks?.change(node.identity.value) { $0.handedOver = .max }
   }
 
   /// Schedules a record of the members that have failed.
@@ -44,51 +74,111 @@ package struct MessageRecorder {
 
   /// Records that the node became a member.
   package mutating func didJoin(at time: MachineTime) {
+    if hasEnded { reopen() }
     guard record.joinedAt == 0 else { return }
-    (record.joinedAt, hasJoined) = (time.timeOfDay, true)
+    (record.joinedAt, hasJoined) = (max(1, time.timeOfDay), true)
+    marks?.header.joinedAt = time.uptime
+  }
+
+  /// Continues under another number, so that the last record no longer counts as the end of the run.
+  private mutating func reopen() {
+    marks?.header.previous = record.run
+    record.run &+= 2
+    marks?.header.run = record.run
+    (hasEnded, hasJoined) = (false, true)
+  }
+
+  /// Adds messages to the marks. Call `writeMarks` before the application gets them.
+  package mutating func willHandOver(_ deliveries: borrowing DeliveryBuffer) {
+    if hasEnded { reopen() }
+    var (origin, highest): (UInt64, UInt64) = (0, 0)
+    for index in 0..<deliveries.count where deliveries.record(index).level == .reliable {
+      let message: MessageID = deliveries.record(index).id
+      if message.origin.value != origin {
+        raiseMark(of: origin, to: highest)
+        (origin, highest) = (message.origin.value, 0)
+      }
+      highest = max(highest, message.sequence)
+    }
+    raiseMark(of: origin, to: highest)
+  }
+
+  /// Marks messages for the next run, although this one ends in order. Call `writeMarks` afterwards.
+  package mutating func markRepeated(_ messages: [MessageID]) {
+    for message in messages {
+      marks?.change(message.origin.value) { $0.repeated = max($0.repeated, message.sequence) }
+    }
+  }
+
+  private mutating func raiseMark(of origin: UInt64, to number: UInt64) {
+    if number > 0 { marks?.change(origin) { $0.handedOver = max($0.handedOver, number) } }
+  }
+
+  /// Passes the changed bytes of the marks to `write`, which returns whether it has written them at the offset.
+  ///
+  /// - Returns: False when the file lacks numbers. The driver then empties it, so that the next run marks too many messages.
+  package mutating func writeMarks(_ write: (UnsafeRawBufferPointer, _ offset: Int) -> Bool) -> Bool {
+    guard marks?.writeChanges(write) == false else { return true }
+    marks = nil
+    return false
   }
 
   /// When `advance` must be called at the latest.
   package var deadline: Instant { hasUnread ? min(dueAt, earliest) : dueAt }
 
-  /// Returns the record to write, if it has changed and is due.
+  /// Returns the record to write, if it has changed and is due. Call `writeMarks` afterwards.
   ///
-  /// - Parameter unread: Returns the messages that were delivered and not handled.
+  /// - Parameters:
+  ///   - isStored: Returns whether the last record is on the disk.
+  ///   - unhandled: Returns the messages and gaps that the application has not handled. A run that is killed leaves both to the
+  ///     next one.
   package mutating func advance(
-    _ node: borrowing Node, now: Instant, time: () -> MachineTime, unread: () -> [MessageID]
+    _ node: inout Node, now: Instant, time: () -> MachineTime, isStored: () -> Bool,
+    unhandled: () -> Unhandled
   ) -> StoredMessages? {
+    if node.broadcasts.streams.startChanges != seenStarts { keepStarts(node.broadcasts.streams) }
     // Large messages, and those that wait for others, are delivered long after they came.
     let present: UInt64 =
       node.counters.copiesReceived &+ node.counters.broadcasts &+ node.counters.deliveries
-      &+ node.counters.messagesUnwanted
+      &+ node.counters.messagesUnwanted &+ node.counters.messagesLost
     if dueAt == .never, present != seen || hasUnread || hasJoined || hasOtherMembers {
       dueAt = max(now, earliest)
     }
     guard now >= dueAt else { return nil }
     (dueAt, earliest, seen, hasOtherMembers) = (.never, now + Self.interval, present, false)
-    return update(node, unread: unread(), at: time(), now: now) ? record : nil
+    if marks?.count ?? 0 > DeliveryMarks.firstRows / 2, isStored() { marks?.removeRows(below: record.taken) }
+    return update(&node, without: unhandled(), at: time(), now: now) ? record : nil
+  }
+
+  private mutating func keepStarts(_ streams: borrowing StreamTable) {
+    seenStarts = streams.startChanges
+    for place in 0..<streams.placesUsed where streams[place].level == .reliable {
+      let start: UInt64 = streams[place].settled.start
+      if start > 0 { marks?.change(streams[place].origin) { $0.start = max($0.start, start) } }
+    }
   }
 
   /// Returns the record to write when the node has left and its readers have ended.
-  package mutating func last(_ node: borrowing Node, unread: [MessageID], at time: MachineTime, now: Instant)
+  package mutating func last(_ node: inout Node, unread: [MessageID], at time: MachineTime, now: Instant)
     -> StoredMessages
   {
-    _ = update(node, unread: unread, at: time, now: now)
-    record.isComplete = true
-    return record
+    _ = update(&node, without: Unhandled(messages: unread), at: time, now: now)
+    var last: StoredMessages = record
+    (last.isComplete, last.isDurable, hasEnded) = (true, true, true)
+    return last
   }
 
   /// Brings the record up to date, and returns whether it has changed.
   private mutating func update(
-    _ node: borrowing Node, unread: [MessageID], at time: MachineTime, now: Instant
+    _ node: inout Node, without unhandled: Unhandled, at time: MachineTime, now: Instant
   )
     -> Bool
   {
-    hasUnread = !unread.isEmpty
-    let taken: TakenMessages = node.takenMessages(without: unread)
+    hasUnread = !unhandled.messages.isEmpty || !unhandled.gaps.isEmpty
+    let taken: TakenMessages = node.messagesToRecord(without: unhandled)
     let hasOtherGone: Bool = record.notePast(node, at: time, now: now)
     guard taken != record.taken || hasJoined || hasOtherGone else { return false }
-    (record.taken, hasJoined) = (taken, false)
+    (record.taken, record.isDurable, hasJoined) = (taken, hasJoined, false)
     return true
   }
 }

@@ -4,11 +4,16 @@
 extension Node {
   /// Returns the reliable messages that were received, by this run and those before it.
   ///
-  /// - Parameter unread: Messages that were delivered and not read.
-  package func takenMessages(without unread: [MessageID]) -> TakenMessages {
-    var waiting: [UInt64: [UInt64]] = [:]
+  /// - Parameters:
+  ///   - unread: Messages that were delivered and not read.
+  ///   - gaps: The same for reported ones.
+  package func takenMessages(
+    without unread: [MessageID], gaps: [(origin: MemberID, numbers: ClosedRange<UInt64>)] = []
+  ) -> TakenMessages {
+    var waiting: [UInt64: [ClosedRange<UInt64>]] = [:]
+    for gap in gaps { waiting[gap.origin.value, default: []].append(gap.numbers) }
     for message in unread + order.undelivered + transfers.undelivered {
-      waiting[message.origin.value, default: []].append(message.sequence)
+      waiting[message.origin.value, default: []].append(message.sequence...message.sequence)
     }
     var taken = broadcasts.taken
     for index in taken.origins.indices {
@@ -18,18 +23,26 @@ extension Node {
     return taken
   }
 
+  /// Returns the same for the next run. That needs the messages again that carry the order after unread ones.
+  mutating func messagesToRecord(without unhandled: Unhandled) -> TakenMessages {
+    let unread: [MessageID] = unhandled.messages
+    let read: UInt64 = counters.deliveries - min(counters.deliveries, UInt64(unread.count))
+    return takenMessages(without: unread + order.passed.following(read: read), gaps: unhandled.gaps)
+  }
+
   /// Marks the messages of an earlier run as received; call it before joining.
   ///
   /// - Parameters:
-  ///   - memberFor: How long ago the member first joined.
-  ///   - killedFor: How long ago a killed run last recorded its messages; nil when no run was killed.
+  ///   - age: How long ago they were recorded, at least.
+  ///   - memberFor: How long ago the member first joined, at most; 0 when it has not.
+  ///   - killedFor: How long ago a run ended whose last deliveries are unknown; nil when there was none.
   package mutating func recall(
-    _ taken: TakenMessages, memberFor: Nanoseconds, killedFor: Nanoseconds?, now: Instant
+    _ taken: TakenMessages, age: Nanoseconds = 0, memberFor: Nanoseconds, killedFor: Nanoseconds?,
+    now: Instant
   ) {
-    broadcasts.past.recalledAt = now
-    broadcasts.past.memberFor = memberFor
+    if memberFor > 0 { broadcasts.past.didJoin(ago: memberFor, now: now) }
     broadcasts.past.isReturning = memberFor > 0 || !taken.origins.isEmpty
-    broadcasts.past.killedFor = killedFor
-    broadcasts.recall(taken, now: now)
+    if let killedFor { broadcasts.past.repetitions.markAll(before: killedFor, now: now) }
+    broadcasts.recall(taken, at: CoarseTime(now, age: UInt32(clamping: age >> CoarseTime.shift)), now: now)
   }
 }

@@ -28,9 +28,13 @@ package struct StoredMessages: Sendable, Equatable {
   package var joinedAt: UInt64 = 0
   package var taken = TakenMessages()
   package var gone: [GoneMember] = []
-  /// Milliseconds from the last write of a killed run to this one; nil when none was killed. The runs after a kill may
-  /// end before they have received its last messages again.
+  /// Milliseconds from the end of a run whose last deliveries are unknown to this record; nil when there was none. The runs
+  /// after it may end before they have received those messages again.
   package var killedFor: UInt64?
+  /// The number that ties it to the marks of its run; 0 in the record of a released program.
+  package var run: UInt64 = 0
+  /// Whether it must outlast a power cut: it is the first or the last of a run, or the first after joining. Not stored.
+  package var isDurable: Bool = false
 
   package init(
     isComplete: Bool = false, writtenAt: UInt64 = 0, uptime: UInt64 = 0, joinedAt: UInt64 = 0,
@@ -51,20 +55,10 @@ package struct StoredMessages: Sendable, Equatable {
   }
 
   /// Milliseconds since it was written, or fewer: a time of day may have been set forward.
-  private func age(at time: MachineTime) -> UInt64 {
+  func age(at time: MachineTime) -> UInt64 {
     min(
       time.timeOfDay > writtenAt ? time.timeOfDay - writtenAt : 0,
       time.uptime >= uptime ? time.uptime - uptime : time.uptime)
-  }
-
-  /// How long ago a killed run wrote last, at least; nil when every run had noted all.
-  fileprivate func killedFor(at time: MachineTime) -> Nanoseconds? {
-    (isComplete ? killedFor : 0).map { ($0 &+ age(at: time)) &* 1_000_000 }
-  }
-
-  /// How long ago the member first joined.
-  fileprivate func memberFor(at time: MachineTime) -> Nanoseconds {
-    joinedAt == 0 ? 0 : (time.timeOfDay > joinedAt ? time.timeOfDay - joinedAt : 1) &* 1_000_000
   }
 }
 
@@ -74,7 +68,7 @@ extension StoredMessages {
   /// - Returns: Whether those members are others than before.
   package mutating func notePast(_ node: borrowing Node, at time: MachineTime, now: Instant) -> Bool {
     date(time)
-    killedFor = node.broadcasts.past.killedFor(now: now).map { $0 / 1_000_000 }
+    killedFor = node.broadcasts.past.repetitions.killedFor(now: now).map { $0 / 1_000_000 }
     let before = Dictionary(gone.map { ($0.id, $0.since) }) { first, _ in first }
     let present = node.membership.table.failed.map { member in
       let age = now.since(member.since) / 1_000_000
@@ -90,16 +84,5 @@ extension MemberTable {
   fileprivate var failed: [MemberEntry] {
     guard counts.failed > 0 else { return [] }
     return (1..<placesUsed).map { self[$0] }.filter { $0.hasFailed && !$0.isForgotten }
-  }
-}
-
-extension Node {
-  /// Marks the messages of the earlier run as received; call it before joining.
-  package mutating func recall(_ stored: StoredMessages, at time: MachineTime, now: Instant) {
-    var dated = stored
-    dated.date(time)
-    membership.recall(dated.gone, timeOfDay: time.timeOfDay, now: now)
-    recall(
-      stored.taken, memberFor: stored.memberFor(at: time), killedFor: stored.killedFor(at: time), now: now)
   }
 }

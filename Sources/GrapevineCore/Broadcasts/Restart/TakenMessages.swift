@@ -8,6 +8,32 @@ package struct MessageID: Hashable, Sendable {
   package init(origin: MemberID, sequence: UInt64) { (self.origin, self.sequence) = (origin, sequence) }
 }
 
+/// What a node has passed to its application, and that has not handled yet.
+package struct Unhandled {
+  package var messages: [MessageID]
+  /// Events, of which the gaps count.
+  package var events: [Event]
+
+  package init(messages: [MessageID] = [], events: [Event] = []) {
+    (self.messages, self.events) = (messages, events)
+  }
+
+  /// The messages that the gaps name, by origin.
+  var gaps: [(origin: MemberID, numbers: ClosedRange<UInt64>)] {
+    events.compactMap { event in
+      guard case .gap(let origin, let first, let last, _) = event else { return nil }
+      return (origin, first...max(first, last))
+    }
+  }
+}
+
+extension Effects {
+  /// Adds the messages and events that the driver has not passed on yet.
+  package func adding(to unhandled: Unhandled) -> Unhandled {
+    Unhandled(messages: unhandled.messages + deliveries.reliable, events: unhandled.events + events)
+  }
+}
+
 /// The reliable messages that a node has received.
 package struct TakenMessages: Sendable, Equatable {
   /// Those of one origin: all up to `floor`, and ranges beyond, ascending.
@@ -20,33 +46,33 @@ package struct TakenMessages: Sendable, Equatable {
       (self.member, self.floor, self.ranges) = (member, floor, ranges)
     }
 
-    /// Removes numbers, so that their messages are received again.
-    mutating func remove(_ sequences: [UInt64]) {
-      let sequences = sequences.filter { $0 > 0 }.sorted()
-      guard let first = sequences.first else { return }
+    /// Removes numbers, so that their messages are received or reported again.
+    mutating func remove(_ numbers: [ClosedRange<UInt64>]) {
+      let holes: [ClosedRange<UInt64>] = numbers.filter { $0.lowerBound > 0 }.sorted {
+        $0.lowerBound < $1.lowerBound
+      }
+      guard let first = holes.first?.lowerBound else { return }
       var taken = ranges
       if floor >= first {
         taken.insert(first...floor, at: 0)
         floor = first - 1
       }
-      ranges = Self.cut(taken, at: sequences)
+      ranges = Self.cut(taken, at: holes)
     }
 
-    /// Returns the ranges without some numbers, both ascending.
-    private static func cut(
-      _ ranges: [ClosedRange<UInt64>], at sequences: [UInt64]
-    ) -> [ClosedRange<UInt64>] {
-      var rest = sequences[...]
+    /// Returns the ranges without some holes, both ascending. Holes may overlap.
+    private static func cut(_ ranges: [ClosedRange<UInt64>], at holes: [ClosedRange<UInt64>]) -> [ClosedRange<
+      UInt64
+    >] {
+      var (rest, next): (ArraySlice<ClosedRange<UInt64>>, UInt64) = (holes[...], 0)
       var result: [ClosedRange<UInt64>] = []
       for range in ranges {
-        var start = range.lowerBound
-        rest = rest.drop { $0 < start }
-        while let next = rest.first, next <= range.upperBound {
-          if next > start { result.append(start...next - 1) }
-          start = next + 1
-          rest = rest.dropFirst()
+        next = max(next, range.lowerBound)
+        while let hole = rest.first, hole.lowerBound <= range.upperBound {
+          if hole.lowerBound > next { result.append(next...hole.lowerBound - 1) }
+          (next, rest) = (max(next, hole.upperBound + 1), rest.dropFirst())
         }
-        if start <= range.upperBound { result.append(start...range.upperBound) }
+        if next <= range.upperBound { result.append(next...range.upperBound) }
       }
       return result
     }
@@ -67,11 +93,19 @@ extension Broadcasts {
       streams[place].origin != 0 && streams[place].level == .reliable
         && (streams[place].floor > 0 || streams[place].ahead > 0)
     }
-    // The latest: all would make the file several times as long.
-    let forgotten = streams.forgotten.suffix(2 * streams.limit).map {
+    // The latest: all would make the file several times as long. Those that stand for all others come last, so that they do in
+    // the next run too.
+    let youngest: [UInt64] = streams.dropped.announced.reversed()
+    let records: [ForgottenStream] =
+      streams.forgotten.filter { !youngest.contains($0.origin) }
+      + youngest.compactMap { streams.record(of: $0) }
+    let forgotten = records.filter { streams.place(of: $0.origin, .reliable) == nil }.suffix(
+      2 * streams.limit
+    ).map {
       TakenMessages.Origin(member: MemberID($0.origin), floor: $0.floor)
     }
-    let present = places.sorted { streams[$0].lastActive < streams[$1].lastActive }.map { place in
+    func lastActive(_ place: Int) -> Instant { place == 0 ? .never : streams[place].lastActive }
+    let present = places.sorted { lastActive($0) < lastActive($1) }.map { place in
       TakenMessages.Origin(
         member: MemberID(streams[place].origin), floor: streams[place].floor,
         ranges: ranges(of: streams[place], at: place))
@@ -92,25 +126,40 @@ extension Broadcasts {
     return ranges + recalled.ranges(of: stream.origin)
   }
 
-  mutating func recall(_ taken: TakenMessages, now: Instant) {
-    for origin in taken.origins.dropLast(recallLimit) {
-      streams.remember(origin.member.value, floor: origin.floor)
+  /// Restores the floors of an earlier run.
+  ///
+  /// - Parameter recordedAt: When they were recorded at the latest.
+  mutating func recall(_ taken: TakenMessages, at recordedAt: CoarseTime, now: Instant) {
+    let earlier: ArraySlice<TakenMessages.Origin> = taken.origins.dropLast(recallLimit)
+    for origin in earlier {
+      streams.remember(ForgottenStream(origin: origin.member.value, floor: origin.floor))
+    }
+    for origin in earlier.suffix(DroppedFloors.batch) where origin.floor > 0 {
+      announce(
+        DroppedFloor(origin: origin.member.value, floor: origin.floor, sentAt: recordedAt), on: [], now: now)
     }
     for origin in taken.origins.suffix(recallLimit) where origin.member.value != identity {
-      guard streams.find(origin.member.value, .reliable) == nil,
-        let place = streams.add(origin.member.value, .reliable, now: now)
+      let record: ForgottenStream = ForgottenStream(origin: origin.member.value, floor: origin.floor)
+      guard streams.find(record.origin, .reliable) == nil,
+        let place = streams.add(record.origin, .reliable, recalled: (record, recordedAt), now: now)
       else { continue }
-      recall(origin, at: place)
+      // None of it is in the log.
+      let high: UInt64 = max(origin.floor, origin.ranges.last?.upperBound ?? 0)
+      streams[place].show(high)
+      streams[place].didEvict(through: high, sentAt: recordedAt)
+      recalled.add(origin.ranges, of: record.origin)
+      absorbRecalled(place)
     }
   }
 
-  private mutating func recall(_ origin: TakenMessages.Origin, at place: Int) {
-    let high = max(origin.floor, origin.ranges.last?.upperBound ?? 0)
-    streams[place].floor = origin.floor
-    // None of it is in the log.
-    (streams[place].knownHigh, streams[place].evictedHigh) = (high, high)
-    recalled.add(origin.ranges, of: origin.member.value)
-    absorbRecalled(place)
+  /// Restores the start and the marks of an origin.
+  mutating func recall(_ row: DeliveryMarks.Row, now: Instant) {
+    guard row.origin != identity else { return }
+    let floor: UInt64 = streams.floor(of: row.origin)
+    if row.repeated > floor { past.repetitions.mark(row.origin, through: row.repeated) }
+    guard row.start > floor else { return }
+    if streams.find(row.origin, .reliable) == nil { _ = streams.add(row.origin, .reliable, now: now) }
+    streams.raiseStart(ofEvicted: row.origin, to: row.start)
   }
 
   /// Marks the recalled messages of a stream as received, as far as its window reaches now.
@@ -119,15 +168,12 @@ extension Broadcasts {
     let origin = streams[place].origin
     while let range = recalled.removeFirst(of: origin, through: streams[place].floor &+ streams.windows.width)
     {
-      if range.lowerBound <= streams[place].floor &+ 1 {
-        // A range that the floor has reached counts as a whole, however long it is.
-        let rest =
-          recalled.first(of: origin) == range.upperBound &+ 1 ? recalled.removeFirst(of: origin) : nil
-        _ = streams.windows.skip(to: (rest ?? range).upperBound, in: &streams[place], at: place)
-      }
-      for sequence in range where streams.windows.judge(sequence, in: streams[place], at: place) == .new {
-        streams.windows.insert(sequence, in: &streams[place], at: place)
-      }
+      // A range that the floor has reached counts as a whole, however long it is.
+      let isContinued: Bool =
+        range.lowerBound <= streams[place].floor &+ 1 && recalled.first(of: origin) == range.upperBound &+ 1
+      let last: UInt64 =
+        (isContinued ? recalled.removeFirst(of: origin) : nil)?.upperBound ?? range.upperBound
+      streams[place].settled.didDeliver(earlier: range.lowerBound...last, streams.windows, at: place)
     }
     streams[place].hasRecalled = recalled.first(of: origin) != nil
   }

@@ -74,7 +74,6 @@ extension Node {
         run: MemberID(links[slot].peer), isLeftBehind: broadcasts.slowness.leftBehind.contains(slot))
       guard !hasEnded(member.run), slowReports.lacks(member, now: now) else { continue }
       record(member, age: 0, now: now, into: &effects)
-      guard configuration.hasLanes else { continue }
       withUnsafeTemporaryAllocation(byteCount: SystemMessage.header + 9, alignment: 8) { bytes in
         var writer = Writer(bytes)
         writer.write(UInt16(SystemMessage.slow))

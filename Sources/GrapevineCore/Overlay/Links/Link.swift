@@ -54,12 +54,19 @@ struct Link: BitwiseCopyable {
   var arc = Arc()
 
   init() {}
+
+  /// The level of the protocol that both ends have.
+  var level: ProtocolLevel { handshake.level }
 }
 
 /// The handshake that establishes a link.
 struct LinkHandshake: BitwiseCopyable {
   /// How much we need the link, when the handshake is ours.
   var need = LinkNeed.low
+  /// The lower of the two ends' levels.
+  var level: ProtocolLevel = .released
+  /// Whether we began it, and the other end accepted.
+  var isOurs: Bool = false
   /// Whether the endpoint is one of the configured contacts.
   var isContact = false
   /// Whether we began the handshake because a walk ended here.

@@ -187,6 +187,7 @@ extension Links {
     link.sendKey = keys.fromResponder
     link.receiveKey = keys.fromInitiator
     (link.extensions, link.slicedLimit) = (connect.extensions, connect.slicedLimit)
+    link.handshake.level = min(connect.level, configuration.level)
     // An upper bound: CONNECT may have been sent several times.
     link.path.bound(
       by: (Nanoseconds(Self.stamp(now) &- UInt16(truncatingIfNeeded: connect.cookie)) + 1) << 20)
@@ -239,7 +240,7 @@ extension Links {
     Frame.begin(Frame.open, in: &writer)
     answer.write(kind, to: &writer)
     writeSample(excluding: endpoint, to: &writer)
-    extensions.write(slicedLimit: slicedLimit, to: &writer)
+    extensions.write(slicedLimit: slicedLimit, level: configuration.level, to: &writer)
     Frame.finish(&writer, key: openKey)
     effects.datagrams.commit(length: writer.count, to: endpoint)
     counters.datagramsSent &+= 1
@@ -263,6 +264,7 @@ extension Links {
     let keys = Self.linkKeys(
       nonce: answer.nonce, cookie: links[slot].handshake.cookie, initiator: identity, responder: answer.sender
     )
+    links[slot].handshake.isOurs = true
     links[slot].sendKey = keys.fromInitiator
     links[slot].receiveKey = keys.fromResponder
     // The answer to one of several attempts does not show which one it is to, so its time is only an upper bound.
@@ -279,6 +281,7 @@ extension Links {
     try readSample(from: &cursor, now: now)
     links[slot].extensions = try Extensions(atEndOf: &cursor)
     links[slot].slicedLimit = try links[slot].extensions.readSlicedLimit(from: &cursor)
+    links[slot].handshake.level = min(try ProtocolLevel(atEndOf: &cursor), configuration.level)
     return slot
   }
 
@@ -384,7 +387,7 @@ extension Links {
         Connect(
           nonce: link.handshake.nonce, cookie: link.handshake.cookie, sender: identity,
           need: link.handshake.need, window: windowShare,
-          extensions: extensions, slicedLimit: slicedLimit
+          extensions: extensions, slicedLimit: slicedLimit, level: configuration.level
         ).write(to: &writer)
       }
     }

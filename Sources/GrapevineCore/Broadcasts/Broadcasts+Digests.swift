@@ -1,0 +1,228 @@
+// Anti-entropy: announcing the messages held until neighbours confirm them, and reading their announcements.
+
+extension Broadcasts {
+  /// Writes the entries of a digest that are due on a link, as many as fit.
+  mutating func writeDigest(_ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant) {
+    let (room, before): (Int, Int) = (
+      DigestEntry.headLimit + DigestEntry.rangeLimit, streams.dropped.room(on: slot)
+    )
+    guard writer.remaining >= before + 2 + room else { return }
+    if before > 0 { streams.dropped.write(slot, to: &writer, now: now) }
+    let start = writer.count
+    writer.write(states[slot].asks ? MessageKind.digestAsking : MessageKind.digest)
+    writer.write(UInt8(0))
+    var count: UInt8 = 0
+    var next = digests.first(.dirty, on: slot, below: streams.placesUsed)
+    while let place = next, count < .max, writer.remaining >= room {
+      digests.remove(place, .dirty, on: slot)
+      writeEntry(place, on: slot, to: &writer, links, now: now)
+      count += 1
+      if awaitsConfirmation(place, on: slot, links, now: now) { digests.insert(place, .unsettled, on: slot) }
+      next = digests.first(.dirty, on: slot, from: place + 1, below: streams.placesUsed)
+    }
+    while !streams.answers.isEmpty, count < .max, writer.remaining >= room,
+      let record = streams.answers.take(for: slot)
+    {
+      var entry: DigestEntry = DigestEntry(evicted: record.origin, floor: record.floor)
+      entry.isSkipped = record.isSkipped && links[slot].level >= .floors
+      entry.write(to: &writer)
+      count += 1
+    }
+    if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
+    didWriteDigest(
+      slot, isComplete: next == nil && !streams.answers.has(for: slot), links[slot].path, now: now)
+  }
+
+  private mutating func didWriteDigest(_ slot: Int, isComplete: Bool, _ path: Path, now: Instant) {
+    marked = -1
+    guard isComplete else {
+      hasten(slot, to: now)
+      return
+    }
+    states[slot].asks = false
+    (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
+    if states[slot].resendAt == .never {
+      guard hasUnsettled(slot) else { return streams.releaseStarts(of: slot) }
+      let delay = states[slot].confirmationDelay
+      let timeout = delay + max(delay, path.roundTrip.timeout)
+      states[slot].resendAt = now + states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
+      resendAt = min(resendAt, states[slot].resendAt)
+    }
+  }
+
+  private func hasUnsettled(_ slot: Int) -> Bool {
+    digests.first(.unsettled, on: slot, below: streams.placesUsed) != nil
+      || streams.dropped.hasUnconfirmed(on: slot)
+  }
+
+  /// Returns the first message of a stream that a digest leaves out: one that is withheld, or still to be pushed. The
+  /// other end would request messages that are on their way.
+  private mutating func firstUnannounced(of place: Int, on slot: Int, _ links: borrowing Links, now: Instant)
+    -> UInt64?
+  {
+    let withheld = place == 0 ? firstUnsent(links) : firstWithheld(of: place, links, now: now)
+    if withheld != nil, place != 0 { releaseAt = pace.floodUntil }
+    return firstPending(of: place, on: slot, links).map { min($0, withheld ?? .max) } ?? withheld
+  }
+
+  /// Returns the first message of a stream that waits to be pushed on a link.
+  ///
+  /// Messages behind one that the other end has no room for do not count: they may wait long, so they can be requested.
+  private mutating func firstPending(of place: Int, on slot: Int, _ links: borrowing Links) -> UInt64? {
+    let isMoving = hasPush(slot, links)
+    guard states[slot].cursor < log.head else { return nil }
+    let next = log[states[slot].cursor]
+    return Int(next.stream) == place ? next.sequence : isMoving ? searchPending(of: place, on: slot) : nil
+  }
+
+  /// Finds the first pending message of a stream by bisection.
+  private func searchPending(of place: Int, on slot: Int) -> UInt64? {
+    var (sent, pending) = (streams[place, on: slot].floor, streams[place].floor)
+    guard sent < pending, isPending(pending, of: place, on: slot) else { return nil }
+    while pending - sent > 1 {
+      let middle = sent + (pending - sent) / 2
+      if isPending(middle, of: place, on: slot) { pending = middle } else { sent = middle }
+    }
+    return pending
+  }
+
+  func isPending(_ sequence: UInt64, of place: Int, on slot: Int) -> Bool {
+    log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
+  }
+
+  /// Writes the entry of a stream, without the messages that the other end is not to request yet.
+  private mutating func writeEntry(
+    _ place: Int, on slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant
+  ) {
+    let pending: UInt64? = firstUnannounced(of: place, on: slot, links, now: now)
+    let stream = streams[place]
+    let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
+    let low = min(stream.evictedHigh, floor)
+    // Others are asked first for the messages of a sender with a thin uplink.
+    let isSpared: Bool = place == 0 && uplink.spares(slot, now: now) && !tree.isEager(slot)
+    var entry: DigestEntry = DigestEntry(
+      origin: stream.origin, floor: floor, available: floor - low,
+      hops: isSpared ? GossipHeader.hopsLimit : hops(of: floor, place), ranges: 0)
+    if links[slot].level >= .floors {
+      let (theirs, start): (UInt64, UInt64) = (
+        streams[place, on: slot].floor, streams.starts.number(of: place, on: slot)
+      )
+      entry.isSkipped = low > 0 && low <= stream.settled.skipped
+      if theirs < low { entry.age = stream.dated.sentAt.leastUnits(until: now) }
+      if theirs < start { entry.start = start }
+    }
+    entry.write(to: &writer)
+    let rangesAt = writer.count - 1
+    guard stream.ahead > 0, pending == nil else { return }
+    var position = stream.floor
+    var ranges: UInt8 = 0
+    while ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit {
+      // The other end asks for no message beyond the last range, so that is always the highest.
+      let isLast: Bool =
+        ranges + 1 == DigestEntry.rangesLimit || writer.remaining < 2 * DigestEntry.rangeLimit
+      let after: UInt64 =
+        isLast ? max(position, streams.windows.highest(in: stream, at: place) &- 1) : position
+      guard
+        let range = streams.windows.nextRange(
+          held: true, after: after, through: stream.knownHigh, in: stream, at: place)
+      else { break }
+      range.write(after: &position, to: &writer)
+      ranges += 1
+    }
+    writer.overwrite(at: rangesAt, with: ranges)
+  }
+
+  /// The hops with which a message would be pushed from here; the most when it is not in the log.
+  private func hops(of sequence: UInt64, _ place: Int) -> UInt8 {
+    log.find(stream: place, sequence: sequence).map { log[$0].hops } ?? GossipHeader.hopsLimit
+  }
+
+  /// Whether a stream is announced again, because the other end has not confirmed it.
+  ///
+  /// A released member may never confirm messages that have left the logs. It hears once of a stream that has long been idle.
+  private func awaitsConfirmation(_ place: Int, on slot: Int, _ links: borrowing Links, now: Instant) -> Bool
+  {
+    guard streams[place, on: slot].floor < streams[place].floor else { return false }
+    return links[slot].level >= .floors || streams[place].logged > 0
+      || now < streams[place].lastActive + StreamTable.retention
+  }
+
+  /// Announces again the messages that the other end has not confirmed in time, and asks it to confirm.
+  mutating func resend(_ slot: Int, now: Instant) {
+    states[slot].resendAt = .never
+    guard hasUnsettled(slot) else { return streams.releaseStarts(of: slot) }
+    digests.retryUnsettled(on: slot, below: streams.placesUsed)
+    states[slot].asks = true
+    hasten(slot, to: now)
+    states[slot].resends.fail()
+  }
+
+  /// Handles a neighbour's digest of the system lane, whose streams have no start.
+  mutating func onDigest(
+    asking: Bool, from slot: Int, entries cursor: inout Cursor, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
+  ) throws(DecodeError) {
+    for _ in 0..<(try cursor.read(UInt8.self)) {
+      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor)
+      _ = onEntry(entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
+    }
+    spareUplink(links, now: now)
+  }
+
+  /// Finds or adds the stream of a digest's entry, unless it has no news. An evicted stream is confirmed from its record.
+  private mutating func place(
+    of entry: DigestEntry, high: UInt64, asking: Bool, from slot: Int, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
+  ) -> Int? {
+    if let place = streams.find(entry.origin, .reliable) { return place }
+    guard high > 0 else { return nil }
+    guard let record = streams.record(of: entry.origin), record.floor == entry.floor, high == entry.floor
+    else {
+      return place(entry.origin, .reliable, links, now: now, counters: &counters)
+    }
+    if asking {
+      streams.answers.add(record, for: slot)
+      hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
+    }
+    return nil
+  }
+
+  /// Handles an entry of a neighbour's digest, and returns the index of its stream if that is in the table.
+  mutating func onEntry(
+    _ entry: DigestEntry, high: UInt64, asking: Bool, from slot: Int, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
+  ) -> Int? {
+    guard
+      let place = place(
+        of: entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
+    else { return nil }
+    if place == 0, entry.floor > streams[0].floor { isOvertaken = true }
+    let hasRisen = entry.floor > streams[place, on: slot].floor
+    if hasRisen {
+      raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
+      states[slot].blockingSince = Instant()
+      if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
+    }
+    reconsiderWaiting(for: slot, in: place, hasRisen: hasRisen, links, now: now)
+    streams[place, on: slot].high = max(streams[place, on: slot].high, high)
+    streams[place, on: slot].low = entry.low + 1
+    streams[place, on: slot].isSkipped = entry.isSkipped
+    states[slot].hops = entry.hops
+    considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, links, now: now)
+    let isOwn = place < 2
+    if !isOwn { streams[place].show(high) }
+    if !isOwn, entry.age > 0 { streams[place].date(entry.low, CoarseTime(now, age: entry.age)) }
+    if streams[place, on: slot].floor >= streams[place].floor {
+      digests.remove(place, .unsettled, on: slot)
+    } else {
+      markDirty(place, on: slot)
+      // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.
+      hasten(slot, to: now + pace.usual)
+    }
+    if asking { tell(place, slot, links, now: now) }
+    if !isOwn, streams[place].floor < streams[place].knownHigh {
+      becomeIncomplete(place, seenBy: slot, links, now: now)
+    }
+    return place
+  }
+}

@@ -1,0 +1,68 @@
+// What a member knows of its own past: when it joined, and which messages it may have delivered before.
+
+/// The times in this member's past by which old messages are recognised.
+struct MemberPast {
+  /// When this run became a member; `never` before.
+  private(set) var joinedAt: Instant = .never
+  /// How long the member had been one at an instant, at most; nil before it first joins.
+  private var membership: (duration: Nanoseconds, at: Instant)?
+  /// The difference between the time of day and the node's clock at the first join, and the most that it has grown since. The
+  /// node's clock stands still while the machine sleeps (clock_gettime(2), CLOCK_MONOTONIC).
+  private var clockOffset: Nanoseconds?
+  private var slept: Nanoseconds = 0
+  /// The links that this member opened before it first joined. Their start numbers count.
+  private(set) var firstLinks: SlotSet = []
+  /// When its cluster last became one with another, at the earliest; `never` when it has not.
+  private(set) var metAt: Instant = .never
+  /// Whether the member had joined before it did so last: in an earlier run, or earlier in this one.
+  var isReturning: Bool = false
+  var repetitions: Repetitions = Repetitions()
+
+  /// Whether the member has never joined, in this run or an earlier one.
+  var isNewcomer: Bool { membership == nil }
+
+  /// Records that an earlier run joined some time ago at most; `max` when that time is unknown.
+  mutating func didJoin(ago: Nanoseconds, now: Instant) { membership = (ago, now) }
+
+  /// Records that this run has become a member.
+  mutating func didJoin(now: Instant) {
+    joinedAt = min(joinedAt, now)
+    if isNewcomer { membership = (0, now) }
+  }
+
+  /// Records a link that this node has opened.
+  mutating func didLink(_ slot: Int) { if isNewcomer { firstLinks.insert(slot) } }
+
+  mutating func linkDown(_ slot: Int) { firstLinks.remove(slot) }
+
+  /// Follows the time of day, which shows the time that the node's clock has missed.
+  @inline(__always)
+  mutating func follow(timeOfDay milliseconds: UInt64, now: Instant) {
+    let offset: Nanoseconds = milliseconds &* 1_000_000 &- now.nanoseconds
+    guard !isNewcomer, let clockOffset else {
+      self.clockOffset = offset
+      return
+    }
+    slept = max(slept, Nanoseconds(clamping: Int64(bitPattern: offset &- clockOffset)))
+  }
+
+  /// Whether a message that is at least `age` old was sent before the member first joined.
+  func isBeforeJoining(age: Nanoseconds, now: Instant) -> Bool {
+    guard let membership else { return age > 0 }
+    // The clocks that counted the age may run fast. Chosen here: by a thousandth, ten times the error of a poor crystal.
+    let (age, since): (Nanoseconds, Nanoseconds) = (age - (age >> 10), now.since(membership.at))
+    return age > since && age - since > slept && age - since - slept > membership.duration
+  }
+
+  /// Records that two clusters met, no earlier than some time ago.
+  mutating func didMeet(ago: Nanoseconds, now: Instant) {
+    let time: Instant = Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, ago))
+    metAt = metAt == .never ? time : max(metAt, time)
+  }
+
+  /// Whether a message was sent before the last meeting. Ages are accurate to one unit.
+  @inline(__always)
+  func isBeforeMeeting(age: Nanoseconds, now: Instant) -> Bool {
+    metAt != .never && age + (1 << CoarseTime.shift) > now.since(metAt)
+  }
+}

@@ -1,0 +1,57 @@
+// Where a member's streams begin: the messages up to a stream's start are history, and all later ones are delivered or reported.
+//
+// A start rises to a number that a neighbour knew when it accepted this newcomer, to one that is known here on connecting, or to
+// one whose age proves that it was sent before the member first joined.
+
+extension Node {
+  /// Prepares the start numbers and the dropped floors of a new link.
+  mutating func beginFloors(on slot: Int) {
+    let isOurs: Bool = links[slot].handshake.isOurs
+    if isOurs { broadcasts.past.didLink(slot) }
+    guard links[slot].level >= .floors else { return }
+    broadcasts.streams.dropped.linkUp(slot)
+    if !isOurs { broadcasts.streams.keepStarts(for: slot) }
+  }
+
+  /// Records that the node has become a member. The first time, all messages that it knows of are history.
+  mutating func beginStreams(now: Instant) {
+    for place in 2..<broadcasts.streams.placesUsed where broadcasts.past.isNewcomer {
+      broadcasts.streams.raiseStart(of: place, to: broadcasts.streams[place].knownHigh)
+    }
+    broadcasts.past.didJoin(now: now)
+  }
+
+  /// Handles a neighbour's digest of the application's messages.
+  mutating func onDigest(asking: Bool, from slot: Int, entries cursor: inout Cursor, now: Instant)
+    throws(DecodeError)
+  {
+    for _ in 0..<(try cursor.read(UInt8.self)) {
+      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor)
+      let start: UInt64 = start(in: entry, high: high, from: slot, now: now)
+      guard
+        let place = broadcasts.onEntry(
+          entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters), place >= 2
+      else { continue }
+      broadcasts.streams.raiseStart(of: place, to: start)
+    }
+    broadcasts.spareUplink(links, now: now)
+  }
+
+  /// Returns the highest number that a digest's entry proves to be history; 0 for none.
+  private func start(in entry: DigestEntry, high: UInt64, from slot: Int, now: Instant) -> UInt64 {
+    let aged: UInt64 = entry.age > 0 && isHistory(of: entry.origin, age: entry.age, now: now) ? entry.low : 0
+    guard broadcasts.past.firstLinks.contains(slot) else { return aged }
+    guard links[slot].level < .floors else { return max(aged, entry.start) }
+    // A released member names no start. As for its own newcomers, the first number that it announces counts.
+    let isFirst: Bool = isJustConnected(now: now) && broadcasts.streams.highestKnown(of: entry.origin) == 0
+    return isFirst ? high : 0
+  }
+
+  /// Whether an age, in units of `CoarseTime`, proves that a message was sent before this member first joined, or in a cluster
+  /// that it has just met.
+  func isHistory(of origin: UInt64, age: UInt32, now: Instant) -> Bool {
+    let age: Nanoseconds = Nanoseconds(age) << CoarseTime.shift
+    return broadcasts.past.isBeforeJoining(age: age, now: now)
+      || isFromClusterJustMet(origin, age: age, now: now)
+  }
+}

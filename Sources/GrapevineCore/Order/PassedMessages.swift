@@ -1,0 +1,49 @@
+// Ordered messages that were passed over, because their topic has no subscription here.
+//
+// Such a message carries the order between those before and after it. While an earlier one is unread, the record for the next run
+// omits it too. Otherwise that run would deliver a later message without waiting for the unread one.
+
+/// The latest messages that were passed over, and the number of deliveries before each.
+struct PassedMessages {
+  private struct Run {
+    var origin: UInt64
+    var numbers: ClosedRange<UInt64>
+    var deliveries: UInt64
+  }
+
+  /// Nil while nothing records the node's messages.
+  private var runs: [Run]?
+
+  /// The runs that are kept; twice as many before the older half is dropped. Chosen here: one after each message that the queues
+  /// of readers hold.
+  private static var limit: Int { 65_536 }
+
+  /// Begins to keep them.
+  mutating func begin() { runs = [] }
+
+  @inline(__always)
+  mutating func add(_ name: MessageName, after deliveries: UInt64) {
+    if runs != nil { append(name, after: deliveries) }
+  }
+
+  private mutating func append(_ name: MessageName, after deliveries: UInt64) {
+    var run: Run = Run(origin: name.origin, numbers: name.sequence...name.sequence, deliveries: deliveries)
+    if let last = runs?.last, last.origin == run.origin, last.deliveries == deliveries,
+      last.numbers.upperBound &+ 1 == name.sequence
+    {
+      run.numbers = last.numbers.lowerBound...name.sequence
+      runs?.removeLast()
+    }
+    if runs?.count == 2 * Self.limit { runs?.removeFirst(Self.limit) }
+    runs?.append(run)
+  }
+
+  /// Drops those that follow only messages that were read, and returns the first of the others, as many as readers queue.
+  mutating func following(read deliveries: UInt64) -> [MessageID] {
+    runs?.removeAll { $0.deliveries <= deliveries }
+    let names = (runs ?? []).lazy.flatMap { run in
+      run.numbers.lazy.map { MessageID(origin: MemberID(run.origin), sequence: $0) }
+    }
+    return Array(names.prefix(Self.limit))
+  }
+}

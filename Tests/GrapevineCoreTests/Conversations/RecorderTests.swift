@@ -1,0 +1,221 @@
+import Testing
+
+@testable import GrapevineCore
+
+/// A member with a data directory, driven as the library drives it.
+private final class RecordedMember {
+  var record: StoredMessages?
+  var marks: [UInt8]?
+  var boot: UInt64 = 1
+  /// Whether records reach the disk.
+  var isWriting = true
+  var unread: [MessageID] = []
+  var readsEvents = true
+  /// The texts of this run, with `*` before those that may be repeated and `<` before history.
+  private(set) var texts: [String] = []
+  private(set) var member: Member?
+  private var recorder: MessageRecorder?
+  private let world: World
+  private var clockError: Int64 = 0
+
+  init(in world: World) { self.world = world }
+
+  private var time: MachineTime {
+    let uptime = world.now.nanoseconds / 1_000_000
+    return MachineTime(timeOfDay: UInt64(Int64(86_400_000 + uptime) + clockError), uptime: uptime)
+  }
+
+  func start(clockError: Int64 = 0, configuration: Configuration = World.small) throws {
+    let id = UInt64(100 + world.members.count)
+    let member = try world.add(9, id: id, configuration: configuration)
+    (self.member, self.clockError, member.clockError, texts) = (member, clockError, clockError, [])
+    member.takesDeliveries = false
+    var recorder = MessageRecorder(record, marks: marks, hadRun: false, run: 2 * id, boot: boot, at: time)
+    let first = recorder.takeFirstFiles()
+    (marks, record) = (first.marks, isWriting ? first.record : record)
+    recorder.recall(into: &member.node, at: time, now: world.now)
+    self.recorder = recorder
+    try world.subscribe("wanted", by: member)
+    world.join(member, [World.endpoint(1)])
+  }
+
+  func run(_ milliseconds: UInt64) {
+    for _ in 0..<milliseconds / 10 {
+      world.run(10)
+      step()
+    }
+  }
+
+  private func step() {
+    guard let member, var recorder else { return }
+    if member.node.lifecycle == .connected { recorder.didJoin(at: time) }
+    let next = recorder.advance(&member.node, now: world.now, time: { time }, isStored: { isWriting }) {
+      member.effects.adding(to: Unhandled(messages: unread, events: readsEvents ? [] : member.events))
+    }
+    if isWriting { record = next ?? record }
+    recorder.willHandOver(member.effects.deliveries)
+    _ = recorder.writeMarks { bytes, offset in
+      let end = min(marks?.count ?? 0, offset + bytes.count)
+      marks?.replaceSubrange(offset..<end, with: bytes)
+      return true
+    }
+    for index in 0..<member.effects.deliveries.count {
+      let traits = member.effects.deliveries.record(index).traits
+      let text = String(decoding: member.effects.deliveries.payload(index), as: UTF8.self)
+      texts.append((traits.contains(.repeated) ? "*" : "") + (traits.contains(.history) ? "<" : "") + text)
+    }
+    member.effects.removeDeliveries()
+    self.recorder = recorder
+  }
+
+  func stop(isKill: Bool) {
+    guard let member else { return }
+    if !isKill { record = recorder?.last(&member.node, unread: unread, at: time, now: world.now) }
+    world.crash(member)
+    (self.member, unread) = (nil, [])
+  }
+}
+
+@Suite("Repetitions are marked by number")
+struct RecorderTests {
+  private let world = World()
+  private let sender: Member
+  private let reader: RecordedMember
+
+  init() throws {
+    sender = try world.cluster(1)[0]
+    reader = RecordedMember(in: world)
+  }
+
+  /// Kills the reader just after a message that follows a quiet spell, and sends another while it is away.
+  private func killAfterQuiet() throws {
+    try reader.start()
+    reader.run(100)
+    try world.broadcast("first", from: sender)
+    reader.run(20_000)
+    try world.broadcast("crashes its reader", from: sender)
+    reader.run(20)
+    #expect(reader.texts == ["first", "crashes its reader"])
+    reader.stop(isKill: true)
+    try world.broadcast("missed", from: sender)
+  }
+
+  private func textsAfterRestart(clockError: Int64 = 0) throws -> [String] {
+    try reader.start(clockError: clockError)
+    reader.run(10_000)
+    try world.broadcast("new", from: sender)
+    reader.run(1_000)
+    return reader.texts
+  }
+
+  @Test(arguments: [0, -3_600_000, 3_600_000] as [Int64])
+  func `after a quiet spell and a kill, only the last message is marked, whatever the clock says`(
+    error: Int64
+  ) throws {
+    try killAfterQuiet()
+    #expect(try textsAfterRestart(clockError: error) == ["*crashes its reader", "missed", "new"])
+  }
+
+  @Test func `the mark outlasts a run that ends in order without the message`() throws {
+    try killAfterQuiet()
+    world.cut((1, 9))
+    try reader.start()
+    reader.run(1_000)
+    reader.stop(isKill: false)
+    (world.isLost, reader.boot) = ({ _ in false }, 2)
+    #expect(try textsAfterRestart() == ["*crashes its reader", "missed", "new"])
+  }
+
+  enum Damage: CaseIterable { case powerCut, unknownBoot, releasedRecord, missingMarks, changedBit, cutShort }
+
+  @Test(arguments: Damage.allCases)
+  func `without the numbers, all messages from before the start are marked`(damage: Damage) throws {
+    try killAfterQuiet()
+    switch damage {
+    case .powerCut: reader.boot = 2
+    case .unknownBoot: reader.boot = 0
+    case .releasedRecord: reader.record?.run = 0
+    case .missingMarks: reader.marks = nil
+    case .changedBit: reader.marks?[100] ^= 1
+    case .cutShort: reader.marks?.removeLast(3)
+    }
+    world.run(60_000)
+    #expect(try textsAfterRestart() == ["*crashes its reader", "*missed", "new"])
+  }
+
+  @Test func `a run that could write no record has its messages marked`() throws {
+    try reader.start()
+    reader.run(1_000)
+    reader.stop(isKill: false)
+    reader.isWriting = false
+    #expect(try textsAfterRestart() == ["new"])
+    reader.stop(isKill: true)
+    #expect(try textsAfterRestart() == ["*new", "new"])
+  }
+
+  @Test func `a clock that is behind turns no missed message into history`() throws {
+    var skipping = World.small
+    skipping.deliversHistory = false
+    try world.broadcast("old", from: sender)
+    try reader.start(configuration: skipping)
+    reader.run(2_000)
+    reader.stop(isKill: false)
+    try world.broadcast("missed", from: sender)
+    world.run(3_000)
+    try reader.start(clockError: -3_600_000, configuration: skipping)
+    reader.run(10_000)
+    #expect(reader.texts == ["missed"])
+  }
+
+  @Test func `the start outlasts a kill before the first record`() throws {
+    try world.broadcast("old", from: sender)
+    try reader.start()
+    reader.isWriting = false
+    reader.run(1_000)
+    reader.stop(isKill: true)
+    try world.broadcast("missed", from: sender)
+    #expect(try textsAfterRestart() == ["*<old", "missed", "new"])
+  }
+
+  @Test func `a message of another topic that follows an unread one is not recorded`() throws {
+    try reader.start()
+    reader.run(100)
+    try world.broadcast("unread", from: sender, topic: "wanted", order: .causal)
+    try world.broadcast("carries the order", from: sender, topic: "other", order: .causal)
+    reader.unread = [MessageID(origin: sender.id, sequence: 1)]
+    reader.run(1_000)
+    let origin = reader.record?.taken.origins.first { $0.member == sender.id }
+    #expect(origin == TakenMessages.Origin(member: sender.id, floor: 0))
+    reader.unread = []
+    reader.run(1_000)
+    #expect(reader.record?.taken.origins.first { $0.member == sender.id }?.floor == 2)
+  }
+
+  @Test(arguments: [false, true])
+  func `a gap is reported again after a kill, unless the program had handled it`(wasHandled: Bool) throws {
+    try reader.start()
+    reader.run(1_000)
+    world.cut((1, 9))
+    reader.run(10_000)
+    world.overrun(from: sender)
+    (world.isLost, reader.readsEvents) = ({ _ in false }, wasHandled)
+    reader.run(30_000)
+    let lost = try #require(reader.member).reported(of: sender)
+    reader.stop(isKill: true)
+    #expect(try lost > 0 && textsAfterRestart() == ["new"])
+    #expect(reader.member?.reported(of: sender) == (wasHandled ? 0 : lost))
+  }
+
+  @Test func `the marks stay small while senders come and go`() throws {
+    var roomy = World.small
+    roomy.streamCapacity = 1_024
+    try reader.start(configuration: roomy)
+    reader.run(100)
+    let size = reader.marks?.count
+    for job in 0..<150 {
+      try world.runJob(1_000 + job)
+      reader.run(300)
+    }
+    #expect(reader.texts.count == 150 && reader.marks?.count == size)
+  }
+}
