@@ -222,7 +222,7 @@ messages: toolchain  ## Check messages of every length and rate in 1,000 simulat
 	$(RELEASE) --product grapevine-simulate
 	$(SIMULATE) --messages --runs $(MESSAGE_RUNS)
 
-model:  ## Check the rules of tuples in all interleavings of a small model (spin)
+model:  ## Check the rules of tuples and messages in all interleavings of small models (spin)
 	@Scripts/need spin gcc
 	Scripts/model
 
