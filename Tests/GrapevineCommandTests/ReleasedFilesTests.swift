@@ -24,8 +24,8 @@ struct ReleasedFilesTests {
     let stoppedHistory, killedHistory: TupleHistory
     /// The members by their names, and the unnamed one.
     let greenfinch, unnamed, jackdaw: MemberID
-    /// The incarnation of `greenfinch` that the killed agent knew.
-    let incarnation: UInt32
+    /// The members that the killed agent knew, in order: the last number of each address, and the incarnation.
+    let incarnations: [(number: UInt32, incarnation: UInt32)]
     /// The messages that the stopped and the killed agent took; nil for an agent that keeps none.
     let messages: [String: TakenMessages]?
     /// The members that the stopped agent noted as failed.
@@ -34,6 +34,8 @@ struct ReleasedFilesTests {
     let identity: String
 
     var testDescription: String { commit }
+
+    func path(_ name: String) -> String { "\(commit)/\(name)" }
   }
 
   private static let releases = [
@@ -55,7 +57,8 @@ struct ReleasedFilesTests {
       ],
       stoppedHistory: TupleHistory(sharedAt: TupleClock(bits: 115_543_599_100_526_592)),
       killedHistory: TupleHistory(), greenfinch: MemberID(0x9f73_5ef1_62b4_17d1),
-      unnamed: MemberID(0xe720_9c32_fe18_5014), jackdaw: MemberID(0x9875_e17a_59bc_f519), incarnation: 1,
+      unnamed: MemberID(0xe720_9c32_fe18_5014), jackdaw: MemberID(0x9875_e17a_59bc_f519),
+      incarnations: [(2, 1), (3, 1)],
       messages: nil, keys: ["4382e1cb", "a7c9092a"],
       identity: "21ce43a8537fdef691107b45e4a3d70c5e907d3d8b67a370bfa8c012b184514e"),
     Release(
@@ -76,7 +79,8 @@ struct ReleasedFilesTests {
       ],
       stoppedHistory: TupleHistory(sharedAt: TupleClock(bits: 115_567_824_154_263_552)),
       killedHistory: TupleHistory(), greenfinch: MemberID(0x24f6_907d_d632_eb3b),
-      unnamed: MemberID(0xb460_9419_934e_7102), jackdaw: MemberID(0xa5ee_ca69_9073_aeab), incarnation: 2,
+      unnamed: MemberID(0xb460_9419_934e_7102), jackdaw: MemberID(0xa5ee_ca69_9073_aeab),
+      incarnations: [(2, 2), (3, 1)],
       messages: [
         "stopped": taken((0x714b_e380_912d_ee3b, 9), (0x24f6_907d_d632_eb3b, 5), (0xb460_9419_934e_7102, 1)),
         "killed": taken(
@@ -108,7 +112,7 @@ struct ReleasedFilesTests {
         sharedAt: TupleClock(bits: 115_587_180_463_194_112),
         sharedSince: TupleClock(bits: 115_587_176_397_930_496), doubt: 86_399_782),
       greenfinch: MemberID(0x9abd_274d_b569_a852), unnamed: MemberID(0x27bd_fc49_f916_58ed),
-      jackdaw: MemberID(0xe9fd_b9b0_d689_ae9d), incarnation: 2,
+      jackdaw: MemberID(0xe9fd_b9b0_d689_ae9d), incarnations: [(2, 2), (3, 1)],
       messages: [
         "stopped": taken((0x7d50_6f37_a92f_fd83, 9), (0x9abd_274d_b569_a852, 5), (0x27bd_fc49_f916_58ed, 1)),
         "killed": taken(
@@ -118,6 +122,33 @@ struct ReleasedFilesTests {
       gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_a5ed_9f0a)],
       keys: ["2fafa61c", "09eb58b1"],
       identity: "6561faa8ae7e60150fb022bc7c2a498844554956565b7f4e90712c318b36e72f"),
+    Release(
+      commit: "2a138f97", upgradedFrom: nil,
+      versions: [
+        "binary": "1763946562737.0@5e92f406ba8279da",
+        "empty": "1763946562697.0@5e92f406ba8279da",
+        "ephemeral": "1763946562745.0@f9e3809e59a7e213",
+        "expiring": "1763946562719.0@5e92f406ba8279da",
+        "first": "1763946624121.0@88d9ed7dfab8affc",
+        "long": "1763946562728.0@5e92f406ba8279da",
+        "removed": "1763946622831.0@5e92f406ba8279da",
+        "replaced": "1763946562714.0@5e92f406ba8279da",
+        "schlüssel": "1763946562752.0@f9e3809e59a7e213",
+        "second": "1763946624128.0@88d9ed7dfab8affc",
+        "text": "1763946562691.0@5e92f406ba8279da",
+        "third": "1763946624134.0@88d9ed7dfab8affc",
+      ],
+      stoppedHistory: .proven(at: 115_602_005_941_747_712, since: 115_602_001_895_948_288, doubt: 86_398_998),
+      killedHistory: .proven(at: 115_602_005_952_626_688, since: 115_602_001_895_948_288, doubt: 86_399_789),
+      greenfinch: MemberID(0xf9e3_809e_59a7_e213), unnamed: MemberID(0x3cfa_559a_1e22_a784),
+      jackdaw: MemberID(0xa5dd_e50f_d6f5_8b37), incarnations: [(3, 2), (2, 1)],
+      messages: [
+        "stopped": taken((0xf9e3_809e_59a7_e213, 3), (0x3cfa_559a_1e22_a784, 1)),
+        "killed": taken((0x3cfa_559a_1e22_a784, 1), (0xf9e3_809e_59a7_e213, 6)),
+      ],
+      gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_b369_7367)],
+      keys: ["924af34b", "8b7a82d2"],
+      identity: "0b46d09d59d601fb6c257d1df538500b4260a3f4598f8ad80a57e19bb542b9f4"),
   ]
 
   /// All messages of each run up to a number.
@@ -125,40 +156,9 @@ struct ReleasedFilesTests {
     TakenMessages(origins: origins.map { TakenMessages.Origin(member: MemberID($0.run), floor: $0.last) })
   }
 
-  /// A copy of the files, as private as the agents left them.
-  private struct Copy {
-    private let directory: TemporaryDirectory
+  private let copy: ReleasedCopy
 
-    init() throws {
-      directory = try TemporaryDirectory()
-      let files = FileManager.default
-      let released = Repository.root.appending(path: "Tests/Released").path
-      for name in try files.contentsOfDirectory(atPath: released) {
-        try files.copyItem(atPath: released + "/" + name, toPath: file(name))
-      }
-      for name in try files.subpathsOfDirectory(atPath: directory.path) {
-        var isDirectory: ObjCBool = false
-        _ = files.fileExists(atPath: file(name), isDirectory: &isDirectory)
-        try directory.setMode(isDirectory.boolValue ? 0o700 : 0o600, of: name)
-      }
-    }
-
-    func file(_ name: String) -> String { directory.file(name) }
-
-    func file(_ name: String, of release: Release) -> String { file("\(release.commit)/\(name)") }
-
-    func store(_ directory: String, of release: Release) throws -> LoadedTuples {
-      let storage = SQLiteTupleStorage(path: file(directory, of: release) + "/tuples.sqlite")
-      defer { storage.close() }
-      var loaded = try storage.load()
-      loaded.tuples.sort { $0.tuple.key.lexicographicallyPrecedes($1.tuple.key) }
-      return loaded
-    }
-  }
-
-  private let copy: Copy
-
-  init() throws { copy = try Copy() }
+  init() throws { copy = try ReleasedCopy() }
 
   private static let binary: [UInt8] = [0x00, 0xff, 0x0a, 0x80]
 
@@ -184,7 +184,7 @@ struct ReleasedFilesTests {
 
   @Test("the store of an agent that left has every tuple, removal and date", arguments: releases)
   func stoppedStore(release: Release) throws {
-    let loaded = try copy.store("stopped", of: release)
+    let loaded = try copy.store(release.path("stopped"))
     #expect(loaded.damage == nil && loaded.findings.damaged == 0)
     #expect(loaded.findings.upgradedFrom == release.upgradedFrom)
     #expect(loaded.history == release.stoppedHistory)
@@ -197,7 +197,7 @@ struct ReleasedFilesTests {
   @Test(
     "the store of an agent that was killed has the writes that were in its log alone", arguments: releases)
   func killedStore(release: Release) throws {
-    let loaded = try copy.store("killed", of: release)
+    let loaded = try copy.store(release.path("killed"))
     #expect(loaded.damage == nil && loaded.findings.damaged == 0)
     #expect(loaded.history == release.killedHistory)
     let names = [
@@ -221,25 +221,29 @@ struct ReleasedFilesTests {
     arguments: releases)
   func members(release: Release) throws {
     let unnamed = Self.member(3, nil, run: release.unnamed)
-    let stopped = try SnapshotDirectory(copy.file("stopped", of: release)).load()
+    let stopped = try SnapshotDirectory(copy.file(release.path("stopped"))).load()
     #expect(stopped.recovery == .loaded(members: 3))
     #expect(stopped.stored?.name == "Amsel")
     let greenfinch = Self.member(2, "Grünfink", run: release.greenfinch)
     let failed = Self.member(4, "Dohle", run: release.jackdaw)
     #expect(
       stopped.stored?.snapshot == MemberSnapshot(incarnation: 1, members: [greenfinch, unnamed, failed]))
-    let killed = try SnapshotDirectory(copy.file("killed", of: release)).load()
+    let killed = try SnapshotDirectory(copy.file(release.path("killed"))).load()
     #expect(killed.recovery == .loaded(members: 2))
     #expect(killed.stored?.name == "Kleiber")
-    let later = Self.member(2, "Grünfink", run: release.greenfinch, incarnation: release.incarnation)
-    #expect(killed.stored?.snapshot == MemberSnapshot(incarnation: 2, members: [later, unnamed]))
+    let later = release.incarnations.map { number, incarnation in
+      let (name, run): (String?, MemberID) =
+        number == 2 ? ("Grünfink", release.greenfinch) : (nil, release.unnamed)
+      return Self.member(number, name, run: run, incarnation: incarnation)
+    }
+    #expect(killed.stored?.snapshot == MemberSnapshot(incarnation: 2, members: later))
   }
 
   @Test(
     "the messages that an agent consumed are known, and whether it shut down cleanly", arguments: releases)
   func messages(release: Release) throws {
     for directory in ["stopped", "killed"] {
-      let loaded = try SnapshotDirectory(copy.file(directory, of: release)).loadMessages()
+      let loaded = try SnapshotDirectory(copy.file(release.path(directory))).loadMessages()
       #expect(loaded.setAside == nil)
       #expect(loaded.stored?.taken == release.messages?[directory])
       #expect(loaded.stored?.isComplete == release.messages.map { _ in directory == "stopped" })
@@ -250,7 +254,7 @@ struct ReleasedFilesTests {
 
   @Test("the key file has both keys, and the same one seals", arguments: releases)
   func keys(release: Release) throws {
-    let keyring = try KeyFile.read(copy.file("keys", of: release))
+    let keyring = try KeyFile.read(copy.file(release.path("keys")))
     let (ids, sealing) = (keyring.ids.map(\.description), keyring.sealing?.description)
     #expect(ids == release.keys)
     #expect(sealing == release.keys[0])
@@ -258,7 +262,7 @@ struct ReleasedFilesTests {
 
   @Test("the identity file is the same member's", arguments: releases)
   func identity(release: Release) throws {
-    let identity = try IdentityFile.read(copy.file("identity", of: release))
+    let identity = try IdentityFile.read(copy.file(release.path("identity")))
     let member = identity.publicKey.description
     #expect(member == release.identity)
   }
@@ -269,8 +273,8 @@ struct ReleasedFilesTests {
     let socket = copy.file("agent.sock")
     let agent = try WatchedAgent(
       [
-        "--data", copy.file(directory, of: release), "--keys", copy.file("keys", of: release), "--identity",
-        copy.file("identity", of: release), "--join-timeout", "1",
+        "--data", copy.file(release.path(directory)), "--keys", copy.file(release.path("keys")), "--identity",
+        copy.file(release.path("identity")), "--join-timeout", "1",
       ], control: socket)
     try #require(agent.wait { $0.contains { $0["state"]?.text == "connected" } })
     for event in ["snapshot", "tuples"] {
@@ -309,6 +313,15 @@ struct ReleasedFilesTests {
       "1 message jobs Grünfink 127.77.0.2:7946 9abd274db569a852 1763720405138 6a 6f 62 20 31",
       "1 message jobs Grünfink 127.77.0.2:7946 9abd274db569a852 1763720405143 6a 6f 62 20 32",
       "1 tuple third published 1763720405120 33",
+    ],
+    "2a138f97/queued": [
+      "1 message jobs Zeisig 127.77.0.7:7946 eac681b45ae7cfce 1798506660763 6a 6f 62 20 34",
+      "1 message jobs Zeisig 127.77.0.7:7946 eac681b45ae7cfce 1798506660778 00 ff 0a 80",
+    ],
+    "2a138f97/killed": [
+      "1 message jobs Grünfink 127.77.0.2:7946 f9e3809e59a7e213 1763946624155 6a 6f 62 20 31",
+      "1 message jobs Grünfink 127.77.0.2:7946 f9e3809e59a7e213 1763946624162 6a 6f 62 20 32",
+      "1 tuple third published 1763946624135 33",
     ],
   ]
 
