@@ -49,7 +49,7 @@ SHELL_SCRIPTS := .ci/run $(filter-out %.txt,$(wildcard Scripts/*)) $(wildcard Te
 
 # The released commits. Later ones take over their data and their clusters, and break nothing that uses their API.
 RELEASED := 1868684353912a036e7f7460942e318ab41eee3a 9acde2a045ec8af640fc720aac0634b44a479ca1 \
-  3072f1b5ac4cff5188d352dfb5b9a45b1e3a587e
+  3072f1b5ac4cff5188d352dfb5b9a45b1e3a587e 2a138f97934a529eabf208c72ba940b56a52bd3c
 RELEASED_AGENTS := $(RELEASED:%=.build/released-%/.build/release/grapevine)
 
 LIBRARY := swift build -c release --scratch-path .build/library --product Grapevine
