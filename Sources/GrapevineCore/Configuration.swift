@@ -38,7 +38,8 @@ public struct Configuration: Sendable, Equatable {
 
   /// The bytes that tuples and the large messages of others may use together, besides their own limits; at least 1 MiB.
   ///
-  /// Further tuples are refused, and large messages wait. A store of tuples opens whole in any case.
+  /// Further tuples are refused, and large messages wait. A store of tuples opens whole in any case. Ordered messages
+  /// beyond the defaults of `OrderRules` may use half of what is free.
   ///
   /// Default: nil for no such limit, chosen here: a library does not know the program's other needs.
   public var memoryBudget: Int?

@@ -1,4 +1,4 @@
-// Shares `Configuration.memoryBudget` between tuples, large messages and long direct messages.
+// Shares `Configuration.memoryBudget` between tuples, large messages, long direct messages and the growth of the hold-back buffer.
 
 extension Node {
   /// The memory of the tuples. With a store, each may also wait for the disk, and is read from it at the start.
@@ -9,15 +9,17 @@ extension Node {
   /// The bytes of the budget that nothing uses; nil without a budget.
   package var freeMemory: Int? {
     guard let budget = configuration.memoryBudget else { return nil }
-    return budget - tupleMemory - transfers.used - direct.long.used
+    return budget - tupleMemory - transfers.used - direct.long.used - order.growth
   }
 
-  /// Gives each of the three what the other two leave. Messages that are only kept give way.
+  /// Gives each of the four what the others leave. Messages that are only kept give way.
   mutating func shareMemory(_ budget: Int) {
-    let (map, long): (Int, Int) = (tupleMemory, direct.long.used)
-    transfers.room = budget - map - long
+    let (map, long, held): (Int, Int, Int) = (tupleMemory, direct.long.used, order.growth)
+    transfers.room = budget - map - long - held
     let large: Int = transfers.keepToRoom()
-    tuples.table.room = (budget - large - long) / (configuration.hasStore ? 2 : 1)
-    direct.long.room = budget - map - transfers.used
+    tuples.table.room = (budget - large - long - held) / (configuration.hasStore ? 2 : 1)
+    direct.long.room = budget - map - transfers.used - held
+    // Half, since the buffer exists twice while it grows. A flood then leaves room for tuples, too.
+    order.limits.room = (budget - map - large - long) / 2
   }
 }

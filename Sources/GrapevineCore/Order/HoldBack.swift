@@ -45,7 +45,9 @@ struct HeldMessage: BitwiseCopyable {
   var older: UInt32 = 0
   var newer: UInt32 = 0
   var next: UInt32 = 0
-  /// The slot of its origin's share, and the links to that origin's messages held before and after it.
+  /// The one before it in a chain of waiters.
+  var previous: UInt32 = 0
+  /// The slot of its origin's share, and the links to that origin's held messages with the next lower and higher number.
   var share: UInt32 = 0
   var olderOfOrigin: UInt32 = 0
   var newerOfOrigin: UInt32 = 0
@@ -94,21 +96,36 @@ struct HoldBack: ~Copyable {
   private var readyFirst: UInt32 = 0
   private var readyLast: UInt32 = 0
 
-  init(_ rules: OrderRules, key: SecretKey) {
+  init(_ size: HoldSize, key: SecretKey) {
     self.key = key
-    byteLimit = rules.holdBackBytes
-    messages = FixedTable(count: rules.holdBackMessages)
+    byteLimit = size.bytes
+    messages = FixedTable(count: size.messages)
     // Twice the limit, so that compaction runs at most once per turnover of the buffer.
-    bytes = FixedTable(count: 2 * rules.holdBackBytes)
-    byName = PlaceIndex(capacity: rules.holdBackMessages)
-    byAwaited = PlaceIndex(capacity: rules.holdBackMessages)
-    shares = HoldShares(messages: rules.holdBackMessages, key: key)
+    bytes = FixedTable(count: 2 * size.bytes)
+    byName = PlaceIndex(capacity: size.messages)
+    byAwaited = PlaceIndex(capacity: size.messages)
+    shares = HoldShares(messages: size.messages, key: key)
   }
 
-  static func bytes(_ rules: OrderRules) -> Int {
-    rules.holdBackMessages * MemoryLayout<HeldMessage>.stride + 2 * rules.holdBackBytes
-      + 2 * PlaceIndex.bytes(capacity: rules.holdBackMessages)
-      + HoldShares.bytes(messages: rules.holdBackMessages)
+  static func bytes(_ size: HoldSize) -> Int {
+    size.messages * MemoryLayout<HeldMessage>.stride + 2 * size.bytes
+      + 2 * PlaceIndex.bytes(capacity: size.messages) + HoldShares.bytes(messages: size.messages)
+  }
+
+  var size: HoldSize { HoldSize(messages: messages.count, bytes: byteLimit) }
+
+  /// Moves the messages to new slots in tables of another size; call only when they fit, and none is ready.
+  @inline(never)
+  mutating func resize(to size: HoldSize) {
+    precondition(ready == nil, "ready messages would lose their turn")
+    var other: HoldBack = HoldBack(size, key: key)
+    var next: Int? = oldest
+    while let place: Int = next {
+      let held: HeldMessage = messages[place]
+      other.hold(held, payload(place), awaiting: (held.awaitedOrigin, held.awaitedSequence), now: held.heldAt)
+      next = newer(than: place)
+    }
+    self = other
   }
 
   subscript(place: Int) -> HeldMessage { messages[place] }
@@ -130,16 +147,35 @@ struct HoldBack: ~Copyable {
     }
   }
 
-  /// Returns the number of a held message of `origin` before `sequence`; nil when there is none.
-  func earlier(of origin: UInt64, than sequence: UInt64) -> UInt64? {
-    guard let share = shares.find(origin) else { return nil }
-    var link = shares[share].oldest
-    while link != 0 {
-      let held = messages[Int(link) - 1]
-      if held.sequence < sequence { return held.sequence }
-      link = held.newerOfOrigin
+  /// Returns the last held message that the same origin sent before another one; nil when there is none.
+  ///
+  /// - Parameter looks: Counts the lookups.
+  func last(before name: MessageName, looks: inout UInt64) -> MessageName? {
+    guard count > 0, let share: Int = shares.find(name.origin) else { return nil }
+    let (link, steps): (UInt32, UInt64) = search(before: name, in: share)
+    looks &+= 1 &+ 2 &* steps
+    return link == 0 ? nil : messages[Int(link) - 1].name
+  }
+
+  /// Finds the link of a share's last message before `name`; 0 for none.
+  ///
+  /// It walks back from the end of the share, and at the same time looks up the numbers around `name`. New messages are
+  /// near the end, and repaired ones near a held number.
+  private func search(before name: MessageName, in share: Int) -> (link: UInt32, steps: UInt64) {
+    let first: UInt32 = shares[share].oldest
+    guard first != 0, messages[Int(first) - 1].sequence < name.sequence else { return (0, 0) }
+    var (link, steps): (UInt32, UInt64) = (shares[share].newest, 0)
+    while messages[Int(link) - 1].sequence >= name.sequence {
+      if let later: Int = place(of: (name.origin, name.sequence &+ steps)) {
+        return (messages[later].olderOfOrigin, steps)
+      }
+      steps += 1
+      if let earlier: Int = place(of: (name.origin, name.sequence &- steps)) {
+        return (UInt32(truncatingIfNeeded: earlier + 1), steps)
+      }
+      link = messages[Int(link) - 1].olderOfOrigin
     }
-    return nil
+    return (link, steps)
   }
 
   func hasRoom(for length: Int) -> Bool { count < messages.count && bytesHeld + length <= byteLimit }
@@ -184,7 +220,7 @@ struct HoldBack: ~Copyable {
     held.heldAt = now
     held.offset = UInt32(truncatingIfNeeded: bytesEnd)
     held.length = UInt32(truncatingIfNeeded: payload.count)
-    held.older = newestLink
+    (held.older, held.newer) = (newestLink, 0)
     messages[place] = held
     if let source = payload.baseAddress {
       UnsafeMutableRawPointer(bytes.pointer(at: bytesEnd)).copyMemory(from: source, byteCount: payload.count)
@@ -203,10 +239,11 @@ struct HoldBack: ~Copyable {
   private mutating func enterShare(_ place: Int, _ link: UInt32) {
     let share = shares.add(messages[place].origin, weight: weight(Int(messages[place].length)))
     messages[place].share = UInt32(truncatingIfNeeded: share)
-    let before = shares[share].newest
-    messages[place].olderOfOrigin = before
+    let before: UInt32 = search(before: messages[place].name, in: share).link
+    let after: UInt32 = before != 0 ? messages[Int(before) - 1].newerOfOrigin : shares[share].oldest
+    (messages[place].olderOfOrigin, messages[place].newerOfOrigin) = (before, after)
     if before != 0 { messages[Int(before) - 1].newerOfOrigin = link } else { shares[share].oldest = link }
-    shares[share].newest = link
+    if after != 0 { messages[Int(after) - 1].olderOfOrigin = link } else { shares[share].newest = link }
   }
 
   private mutating func leaveShare(_ held: HeldMessage) {
@@ -258,10 +295,12 @@ struct HoldBack: ~Copyable {
     let first = firstWaiting(for: awaited)
     (messages[place].awaitedOrigin, messages[place].awaitedSequence) = awaited
     if let first {
-      messages[place].next = messages[first].next
-      messages[first].next = UInt32(truncatingIfNeeded: place + 1)
+      let (link, next): (UInt32, UInt32) = (UInt32(truncatingIfNeeded: place + 1), messages[first].next)
+      (messages[place].previous, messages[place].next) = (UInt32(truncatingIfNeeded: first + 1), next)
+      if next != 0 { messages[Int(next) - 1].previous = link }
+      messages[first].next = link
     } else {
-      messages[place].next = 0
+      (messages[place].previous, messages[place].next) = (0, 0)
       byAwaited.enter(place, hash(awaited.origin, awaited.sequence))
     }
   }
@@ -278,13 +317,19 @@ struct HoldBack: ~Copyable {
     }
   }
 
-  /// Wakes the waiters for messages of `origin` up to `floor`, which were abandoned.
-  mutating func wake(origin: UInt64, through floor: UInt64) {
+  /// Wakes the waiters for messages of `origin` from `first` to `floor`, which were abandoned or received.
+  mutating func wake(origin: UInt64, from first: UInt64, through floor: UInt64) {
+    guard first <= floor else { return }
+    // Whichever are fewer are visited: the numbers, or the held messages.
+    guard floor - first >= UInt64(count) else {
+      for sequence in first...floor { wake((origin, sequence)) }
+      return
+    }
     var link = oldestLink
     while link != 0 {
       let held = messages[Int(link) - 1]
       link = held.newer
-      if held.awaitedOrigin == origin, held.awaitedSequence <= floor {
+      if held.awaitedOrigin == origin, first...floor ~= held.awaitedSequence {
         // This wakes the rest of its chain too.
         wake((origin, held.awaitedSequence))
       }
@@ -320,17 +365,13 @@ struct HoldBack: ~Copyable {
   mutating func force(_ place: Int) {
     guard messages[place].awaitedOrigin != 0 else { return }
     let awaited = (messages[place].awaitedOrigin, messages[place].awaitedSequence)
-    let link = UInt32(truncatingIfNeeded: place + 1)
-    if let first = firstWaiting(for: awaited), first != place {
-      var previous = first
-      while messages[previous].next != link, messages[previous].next != 0 {
-        previous = Int(messages[previous].next) - 1
-      }
-      messages[previous].next = messages[place].next
+    let (previous, next): (UInt32, UInt32) = (messages[place].previous, messages[place].next)
+    if next != 0 { messages[Int(next) - 1].previous = previous }
+    if previous != 0 {
+      messages[Int(previous) - 1].next = next
     } else {
       leaveAwaited(place)
-      let heir = messages[place].next
-      if heir != 0 { byAwaited.enter(Int(heir) - 1, hash(awaited.0, awaited.1)) }
+      if next != 0 { byAwaited.enter(Int(next) - 1, hash(awaited.0, awaited.1)) }
     }
     messages[place].isForced = true
     becomeReady(place)

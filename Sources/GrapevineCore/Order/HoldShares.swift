@@ -14,7 +14,7 @@ struct HoldShare: BitwiseCopyable {
   /// 0 when the slot is free.
   var origin: UInt64 = 0
   var weight: UInt32 = 0
-  /// Its first and its last message in order of arrival; each a slot plus one, 0 for none.
+  /// Its messages with the lowest and the highest number; each a slot plus one, 0 for none.
   var oldest: UInt32 = 0
   var newest: UInt32 = 0
   /// The origins before and after it in the list of its weight, or the next free slot; each a slot plus one.

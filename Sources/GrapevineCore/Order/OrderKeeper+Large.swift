@@ -24,8 +24,7 @@ extension OrderKeeper {
     let name = (announcement.origin, announcement.sequence)
     guard !announcement.isPassedOver else { return true }
     if holds(name) {
-      dropContent(name)
-      contents.append(SettledContent(name: name, content: content, isTagged: announcement.isTagged))
+      contents.insert(SettledContent(content: content, isTagged: announcement.isTagged), for: name)
       held.wake(Self.content(of: name))
       releaseReady(streams, counters: &counters, into: &effects)
       return true
@@ -50,38 +49,28 @@ extension OrderKeeper {
   }
 
   /// The index of the long message that has been held longest.
-  var oldestLong: Int? { contents.first { $0.longBytes > 0 }.flatMap { held.place(of: $0.name) } }
+  var oldestLong: Int? { contents.oldestLong.flatMap { held.place(of: $0) } }
 
   /// Keeps the body of a long message that is held back; returns whether there was room.
   mutating func holdBody(of message: OrderedMessage, _ name: MessageName) -> Bool {
     let count = message.body.count
-    guard longBytes + count <= longLimit else { return false }
-    contents.append(
-      SettledContent(
-        name: name, content: LargeContent(message.body), isTagged: message.isTagged, longBytes: count))
-    longBytes += count
+    guard limits.allows(longBytes: contents.longBytes + count, beside: held.size) else { return false }
+    contents.insert(
+      SettledContent(content: LargeContent(message.body), isTagged: message.isTagged, longBytes: count),
+      for: name)
     return true
   }
-
-  /// Returns the content of a message that is complete or lost; nil while it is pending.
-  private func settledContent(_ name: MessageName) -> SettledContent? { contents.first { $0.name == name } }
 
   /// Returns the content that a held message waits for after its dependencies; nil unless it is a large
   /// message with pending content.
   func missingContent(_ waiting: HeldMessage) -> MessageName? {
-    waiting.isLarge && settledContent(waiting.name) == nil ? Self.content(of: waiting.name) : nil
+    waiting.isLarge && contents[waiting.name] == nil ? Self.content(of: waiting.name) : nil
   }
 
   /// Whether the application has room for a large message, or there is nothing to deliver.
   func hasRoom(forLarge name: MessageName, in effects: borrowing Effects) -> Bool {
-    guard let content = settledContent(name)?.content else { return true }
+    guard let content = contents[name]?.content else { return true }
     return effects.deliveries.hasRoom(forLarge: content)
-  }
-
-  /// Removes the content of a message that was delivered or is unwanted.
-  private mutating func dropContent(_ name: MessageName) {
-    guard let index = contents.firstIndex(where: { $0.name == name }) else { return }
-    longBytes -= contents.remove(at: index).longBytes
   }
 
   /// Delivers a held large message, or reports a gap if its content is lost or still pending. Call only when
@@ -91,8 +80,7 @@ extension OrderKeeper {
     counters: inout Counters, into effects: inout Effects
   ) {
     let name = waiting.name
-    let settled = settledContent(name)
-    dropContent(name)
+    let settled: SettledContent? = contents.remove(name)
     guard isWanted(message) else {
       counters.messagesUnwanted &+= 1
       return

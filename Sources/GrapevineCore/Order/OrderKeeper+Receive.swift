@@ -45,10 +45,10 @@ extension OrderKeeper {
         if awaited.sequence != Self.content(of: source.name).sequence { counters.heldBack &+= 1 }
         return true
       }
-      let victim =
-        held.hasRoom(for: bytes.count)
-        ? oldestLong : held.victim(for: source.name.origin, length: bytes.count)
-      guard makeRoom(releasing: victim, streams, counters: &counters, into: &effects) else { return false }
+      guard
+        makeRoom(
+          for: bytes.count, of: source.name.origin, streams, now: now, counters: &counters, into: &effects)
+      else { return false }
     }
     if scan.namesMissing {
       guard hasRoom(for: message, isWanted, in: effects) else { return false }

@@ -26,7 +26,7 @@ extension OrderKeeper {
       (hasLost, losses[lost.place]) = (true, StreamLosses(first: first > 0 ? first : lost.range.lowerBound))
     }
     guard held.count > 0 else { return }
-    held.wake(origin: origin, through: streams[lost.place].floor)
+    held.wake(origin: origin, from: lost.range.lowerBound, through: streams[lost.place].floor)
     releaseReady(streams, counters: &counters, into: &effects)
   }
 
@@ -88,17 +88,27 @@ extension OrderKeeper {
     return true
   }
 
-  /// Makes room for a message: releases a held one, if there is any.
+  /// Makes room for a message that has `length` bytes in the buffer: enlarges the buffer, or else releases a held message.
   ///
-  /// - Returns: Whether it made progress, which needs room in the application's buffer.
+  /// - Returns: Whether it made progress; otherwise the message is deferred.
+  @inline(never)
   mutating func makeRoom(
-    releasing victim: Int?, _ streams: borrowing StreamTable, counters: inout Counters,
-    into effects: inout Effects
+    for length: Int, of origin: UInt64, _ streams: borrowing StreamTable, now: Instant,
+    counters: inout Counters, into effects: inout Effects
   ) -> Bool {
-    // Ready messages are delivered first.
-    guard retryAt == .never, held.ready == nil, let victim else {
-      return false
+    // Ready messages are delivered first, so a slow reader does not enlarge the buffer.
+    guard retryAt == .never, held.ready == nil else { return false }
+    let content: HoldSize = HoldSize(messages: held.count + 1, bytes: held.bytesHeld + length)
+    let isLong: Bool = held.hasRoom(for: length)
+    if !isLong,
+      let size: HoldSize = limits.grow(held.size, toFit: content, longBytes: contents.longBytes, now: now)
+    {
+      held.resize(to: size)
+      return true
     }
+    guard let victim: Int = isLong ? oldestLong : held.victim(for: origin, length: length),
+      !limits.defers(content, isLong: isLong, heldAt: held[victim].heldAt, now: now)
+    else { return false }
     return goOn(victim, streams, counters: &counters, into: &effects)
   }
 

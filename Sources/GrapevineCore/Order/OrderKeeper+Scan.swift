@@ -46,14 +46,7 @@ extension OrderKeeper {
     if !streams.hasTaken(name) || holds(name) { return name }
     guard held.count > 0, let place = place(of: name.origin, in: streams), name.sequence <= givenUp[place]
     else { return nil }
-    return heldBefore(name)
-  }
-
-  /// Returns a held message that the same origin sent earlier; nil when there is none.
-  private mutating func heldBefore(_ name: MessageName) -> MessageName? {
-    // A step through a list costs much less than an index lookup.
-    looks &+= UInt64(held.count / 16)
-    return held.earlier(of: name.origin, than: name.sequence).map { (name.origin, $0) }
+    return held.last(before: name, looks: &looks)
   }
 
   /// Returns the message of the same origin that a message with this predecessor waits for; nil when there is
@@ -66,9 +59,10 @@ extension OrderKeeper {
     case OrderedMessage.Predecessor.none: return nil
     case OrderedMessage.Predecessor.everything:
       looks &+= 1
+      // Each waits for the one before it. Otherwise every repair would wake them all.
+      if let before: MessageName = held.last(before: name, looks: &looks) { return before }
       let floor = streams.floor(of: name.origin)
-      if floor &+ 1 < name.sequence { return (name.origin, floor &+ 1) }
-      return heldBefore(name)
+      return floor &+ 1 < name.sequence ? (name.origin, floor &+ 1) : nil
     default:
       return pending((name.origin, name.sequence &- (predecessor &- 1)), streams)
     }

@@ -10,16 +10,6 @@
 // implies that all earlier messages of subscribed topics were delivered. This follows by induction along the
 // dependencies, which point to messages sent earlier.
 
-/// The body of a held long message, or the content of a held large one that is complete or lost.
-struct SettledContent {
-  var name: MessageName
-  /// The complete content; nil when it is lost.
-  var content: LargeContent?
-  var isTagged: Bool
-  /// Its bytes that count towards `OrderKeeper.longLimit`; transfers count those of large messages.
-  var longBytes: Int = 0
-}
-
 /// The messages of a stream that gap events named: those from `first` to the highest abandoned one, some of which arrived.
 struct StreamLosses: BitwiseCopyable {
   /// 0 for none.
@@ -50,10 +40,8 @@ struct OrderKeeper: ~Copyable {
   /// Messages that were discarded everywhere before this node joined.
   var history: OrderHistory
   /// The bodies of held messages that exceed a datagram.
-  var contents: [SettledContent] = []
-  /// The bytes of long messages among these, and their limit.
-  var longBytes: Int = 0
-  let longLimit: Int
+  var contents: HeldContents = HeldContents()
+  var limits: HoldLimits
   let patience: Nanoseconds
   /// The buffer for encoding an outgoing message.
   let scratch: FixedTable<UInt8>
@@ -75,25 +63,28 @@ struct OrderKeeper: ~Copyable {
     isIgnored = configuration.ablations.contains(.order)
     var generator = Generator(seed: seed)
     topics = TopicSet(limit: configuration.order.topics, key: SecretKey(using: &generator))
-    held = HoldBack(configuration.order, key: SecretKey(using: &generator))
+    limits = HoldLimits(configuration)
+    held = HoldBack(limits.least, key: SecretKey(using: &generator))
     past = CausalPast(streams: configuration.streamCapacity)
     origins = FixedTable(count: configuration.streamCapacity)
     givenUp = FixedTable(count: configuration.streamCapacity)
     losses = FixedTable(count: configuration.streamCapacity)
     history = OrderHistory(streams: configuration.streamCapacity)
     patience = configuration.order.patience.asNanoseconds
-    longLimit = configuration.partialBytes
     scratch = FixedTable(rarelyWritten: configuration.payloadLimit)
   }
 
   /// Returns the size of the full tables in bytes.
   static func bytes(_ configuration: Configuration) -> Int {
     let (rules, streams) = (configuration.order, configuration.streamCapacity)
-    return HoldBack.bytes(rules) + CausalPast.bytes(streams: streams)
+    return HoldLimits(configuration).bound + CausalPast.bytes(streams: streams)
       + (16 + MemoryLayout<StreamLosses>.stride) * streams
       + OrderHistory.bytes(streams: streams) + TopicTails.bytes + TopicSet.bytes(limit: rules.topics)
-      + configuration.payloadLimit + configuration.partialBytes
+      + configuration.payloadLimit
   }
+
+  /// The memory that held messages use beyond the buffer's size at the start.
+  var growth: Int { limits.growth(held.size, longBytes: contents.longBytes) }
 
   /// Returns the index of an origin's reliable stream, nil when there is none. Resets the index's state if it
   /// belonged to another stream.
@@ -148,22 +139,22 @@ extension OrderKeeper {
   /// Chosen here.
   private static var retryDelay: Nanoseconds { 100_000_000 }
 
-  /// Whether a step has work: messages are held back, or the newcomer period has ended.
+  /// Whether a step has work: messages are held back, the buffer may shrink, or the newcomer period has ended.
   @inline(__always)
   func isAwake(now: Instant) -> Bool {
-    held.count > 0 || history.isCatchingUp || looks != looksBefore
+    held.count > 0 || history.isCatchingUp || looks != looksBefore || now >= limits.shrinkAt
       || history.isNewcomer && now >= history.newcomerUntil
   }
 
   /// When held-back messages next need work.
   var nextDeadline: Instant {
-    guard let oldest = held.oldest else { return .never }
+    guard let oldest = held.oldest else { return limits.shrinkAt }
     // Ready messages are delivered first: while the application has no room, no message times out. Work that
     // exceeded one step continues at once.
     if retryAt == .never, held.ready != nil { return Instant() }
     if retryAt != .never { return retryAt }
-    let patienceEnd = held[oldest].heldAt + patience
-    return history.isNewcomer ? min(patienceEnd, history.newcomerUntil) : patienceEnd
+    let deadline: Instant = min(held[oldest].heldAt + patience, limits.shrinkAt)
+    return history.isNewcomer ? min(deadline, history.newcomerUntil) : deadline
   }
 
   /// Handles the retries and timeouts of held-back messages.
@@ -171,6 +162,7 @@ extension OrderKeeper {
     _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     looksBefore = looks
+    if now >= limits.shrinkAt, held.ready == nil { shrink(now: now) }
     advanceHistory(streams, now: now, counters: &counters, into: &effects)
     guard held.count > 0 else { return }
     if held.ready != nil || retryAt != .never {
@@ -183,6 +175,12 @@ extension OrderKeeper {
       guard goOn(oldest, streams, counters: &counters, into: &effects) else { break }
     }
     if retryAt != .never { retryAt = now + Self.retryDelay }
+  }
+
+  /// Frees the part of a grown buffer that its messages do not need.
+  private mutating func shrink(now: Instant) {
+    let size: HoldSize = limits.shrink(toFit: HoldSize(messages: held.count, bytes: held.bytesHeld), now: now)
+    if size != held.size { held.resize(to: size) }
   }
 
   /// Schedules an immediate retry, because the application has room again.

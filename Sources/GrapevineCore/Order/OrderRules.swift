@@ -15,15 +15,25 @@ public enum MessageOrder: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 public struct OrderRules: Sendable, Equatable {
   /// The maximum number of messages held back for their dependencies; 1 to 2^20.
   ///
-  /// When there are more, the oldest held message of the origin with the most is delivered, with an
-  /// `Event.orderGap`. So every origin is guaranteed an equal share. Default: 1,024, chosen here: a second's
-  /// messages of an origin that sends 1,000 a second, which is time for several repairs.
-  public var holdBackMessages = 1_024
+  /// Once a program has set it, one more message has the oldest held message of the origin with the most delivered, with an
+  /// `Event.orderGap`. So every origin is guaranteed an equal share. Otherwise the buffer first grows to eight times
+  /// `Configuration.sequenceWindow`, as far as `Configuration.memoryBudget` allows, and then makes senders wait for a fifth of
+  /// `Configuration.stallLimit`.
+  ///
+  /// Default: 1,024, chosen here: a second's messages of an origin that sends 1,000 a second, which is time for several
+  /// repairs.
+  public var holdBackMessages = 1_024 { didSet { isMessageLimitSet = true } }
 
   /// The maximum bytes of held-back messages; 4 KiB to 1 GiB.
   ///
+  /// Unless a program has set it, the buffer grows in the same way, to four times `Configuration.logBytes`.
+  ///
   /// Default: 1 MiB, chosen here: 1,024 messages of the longest.
-  public var holdBackBytes = 1 << 20
+  public var holdBackBytes = 1 << 20 { didSet { isByteLimitSet = true } }
+
+  /// Whether the program has set these limits.
+  private(set) var isMessageLimitSet: Bool = false
+  private(set) var isByteLimitSet: Bool = false
 
   /// The timeout for a message that is held back for its dependencies.
   ///

@@ -148,16 +148,19 @@ struct ConfigurationTests {
 
   /// Waiting messages, twice their bytes and two indexes; the shares of as many origins, two lists for each weight
   /// and an index; five tables and two numbers for each stream; topics heard, the last messages of topics sent in,
-  /// and one message that is being made.
+  /// and one message that is being made. A buffer that grows exists twice.
   private static func orderBytes(_ configuration: Configuration, streams: Int) -> Int {
     let rules = configuration.order
-    let held = rules.holdBackMessages * (MemoryLayout<HeldMessage>.stride + 2 * 2 * 4)
-    let shares = rules.holdBackMessages * (MemoryLayout<HoldShare>.stride + 2 * 2 * 4 + 2 * 4)
+    let messages = max(rules.holdBackMessages, rules.isMessageLimitSet ? 0 : 8 * configuration.sequenceWindow)
+    let bytes = max(rules.holdBackBytes, rules.isByteLimitSet ? 0 : 4 * configuration.logBytes)
+    let buffers = (messages, bytes) == (rules.holdBackMessages, rules.holdBackBytes) ? 1 : 2
+    let held = messages * (MemoryLayout<HeldMessage>.stride + 2 * 2 * 4)
+    let shares = messages * (MemoryLayout<HoldShare>.stride + 2 * 2 * 4 + 2 * 4)
     let topics = rules.topics * (255 + 40 + 2 * 4)
     let past =
       streams
       * (8 + 4 + 4 + 2 * 8 + MemoryLayout<StreamLosses>.stride + MemoryLayout<StreamHistory>.stride + 8)
-    return held + shares + 2 * rules.holdBackBytes + past + topics
+    return buffers * (held + shares + 2 * bytes) + past + topics
       + 1_024 * MemoryLayout<TopicTail>.stride + configuration.payloadLimit
   }
 
