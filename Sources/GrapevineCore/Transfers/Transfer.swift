@@ -177,6 +177,8 @@ final class Transfer {
   var damage = 0
   var startedAt = Instant()
   var lastNew = Instant()
+  /// When a fragment last arrived of a transfer that it may be queued behind.
+  var queuedAt: Instant = Instant()
   /// Nothing is asked for before this.
   var askAt = Instant()
   /// When it wants attention.
@@ -194,8 +196,7 @@ final class Transfer {
   /// When a neighbour last reported to have all of it.
   var confirmedAt: Instant?
   /// Hundredths of it that were reported to the application, and sixteenths reported to the parent.
-  var toldShare = 0
-  var toldParent = 0
+  var told: (hundredths: Int, sixteenths: Int) = (0, 0)
 
   init(_ head: TransferHead, isOwn: Bool, slots: Int) {
     self.head = head

@@ -24,8 +24,9 @@ public struct TransferRules: Sendable, Equatable {
   /// Default: 30 s, chosen here: longer than links need to notice a failure and to be replaced.
   public var linger = Duration.seconds(30)
 
-  /// Time without any new fragment after which a message is dropped and reported as failed. A neighbour that makes
-  /// no progress for so long is no longer waited for.
+  /// Time without any new fragment after which a message is dropped and reported as failed. It starts again with
+  /// each fragment of a message that this one may be queued behind. A neighbour that makes no progress for so long is no longer
+  /// waited for.
   ///
   /// Default: 30 s, chosen here: as long as neighbours keep a message.
   public var patience = Duration.seconds(30)

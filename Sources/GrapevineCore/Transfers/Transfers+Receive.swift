@@ -173,8 +173,8 @@ extension Transfers {
     }
     tellProgress(transfer, into: &effects)
     let sixteenths = transfer.received * 16 / transfer.count
-    if sixteenths > transfer.toldParent, let parent = transfer.parent {
-      transfer.toldParent = sixteenths
+    if sixteenths > transfer.told.sixteenths, let parent = transfer.parent {
+      transfer.told.sixteenths = sixteenths
       oweHave(transfer, SlotSet(parent), routes)
     }
     guard transfer.floor < transfer.highest else { return }
@@ -280,11 +280,12 @@ extension Transfers {
       let length = try cursor.readVariable(in: 1...UInt64(UInt32.max))
       guard first + length <= UInt64(head.count) else { throw .outOfRange }
       position = first + length
-      guard isPaid, let place else { continue }
+      guard isPaid, let place, let transfer else { continue }
       let range = WantedRange(
         place: UInt32(place), next: UInt32(truncatingIfNeeded: first),
         end: UInt32(truncatingIfNeeded: position))
-      wants.ranges.append(range, on: slot)
+      // The oldest transfer first, so that later ones cannot keep it waiting.
+      wants.ranges.insert(range, on: slot) { places[Int($0.place)]?.startedAt ?? .never > transfer.startedAt }
     }
     if let place, isPaid { markReady(place, on: bit, routes) }
   }

@@ -92,11 +92,12 @@ extension Transfers {
     let isComplete = transfer.received == transfer.count
     // A message that nobody announces is not held for long.
     let limit = transfer.announcement == nil ? min(patience, 10_000_000_000) : patience
-    guard now < transfer.lastNew + limit else {
+    if transfer.announcement != nil { noteQueue(before: transfer) }
+    let giveUpAt: Instant = max(transfer.lastNew, transfer.queuedAt) + limit
+    guard now < giveUpAt else {
       transfer.wasUnannounced = transfer.announcement == nil
       return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
     }
-    let giveUpAt = transfer.lastNew + limit
     guard !isComplete else { return schedule(transfer, at: giveUpAt) }
     let stallAt = transfer.lastNew + stallTime(transfer, routes)
     let hasLostParent = transfer.parent == nil && transfer.received > 0
@@ -131,6 +132,17 @@ extension Transfers {
       next = min(next, quietAt)
     }
     schedule(transfer, at: max(next, now + 1_000_000))
+  }
+
+  /// Restarts the timeout of a transfer when others that it may be queued behind have received fragments.
+  ///
+  /// Neighbours answer requests for their oldest transfer first. So those that began a whole timeout after its last fragment are
+  /// not ahead of it, and one that nobody supplies fails in a steady flow of others, too.
+  private func noteQueue(before transfer: Transfer) {
+    for case let other? in places where !other.isOwn && other.announcement != nil && other.received > 0 {
+      guard other.startedAt < transfer.lastNew + patience else { continue }
+      transfer.queuedAt = max(transfer.queuedAt, other.lastNew)
+    }
   }
 
   /// Asks a neighbour for all that is missing up to `end`.
@@ -168,7 +180,7 @@ extension Transfers {
     }
     transfer.parent = best
     transfer.tried.insert(best)
-    transfer.toldParent = 0
+    transfer.told.sixteenths = 0
     transfer.isPushed = false
     ask(transfer, best, end: transfer.count, routes, now: now)
   }
@@ -384,8 +396,8 @@ extension Transfers {
   /// Notifies the application of progress, in steps of a hundredth.
   func tellProgress(_ transfer: Transfer, into effects: inout Effects) {
     let share = transfer.received * 100 / transfer.count
-    guard share > transfer.toldShare, let id = transfer.id else { return }
-    transfer.toldShare = share
+    guard share > transfer.told.hundredths, let id = transfer.id else { return }
+    transfer.told.hundredths = share
     let total = Int(transfer.head.length)
     effects.transfers.append(
       .progress(id, held: min(total, transfer.received * transfer.head.size), total: total))
@@ -408,8 +420,8 @@ extension Transfers {
     }
     for slot in rest { least = min(least, transfer.links[slot].held) }
     let share = Int(least) * 100 / transfer.count
-    guard share > transfer.toldShare else { return }
-    transfer.toldShare = share
+    guard share > transfer.told.hundredths else { return }
+    transfer.told.hundredths = share
     effects.transfers.append(
       .progress(
         id, held: min(Int(transfer.head.length), Int(least) * transfer.head.size),
