@@ -54,6 +54,26 @@ struct DrivenNodeTests {
     #expect(received.sorted() == Array(1...1_000))
   }
 
+  @Test("long messages are followed and cancelled, without becoming transfers")
+  func followed() throws {
+    let network = MemoryNetwork()
+    let nodes = try (0..<2).map { _ in try DrivenNode(transport: network.bind()) }
+    var (updates, lengths): ([TransferUpdate], [Int]) = ([], [])
+    nodes[0].onTransfer = { updates.append($0) }
+    nodes[1].onMessage = { _, _, _, bytes in lengths.append(bytes.count) }
+    nodes[0].join([])
+    nodes[1].join([nodes[0].localEndpoint])
+    #expect(drive(nodes) { nodes.allSatisfy { $0.neighbourCount == 1 } })
+    let ids = try [5_000, 6_000].map { length in
+      let sequence = try [UInt8](repeating: 7, count: length).withUnsafeBytes { try nodes[0].broadcast($0) }
+      return TransferID(origin: nodes[0].identity, sequence: sequence)
+    }
+    #expect(nodes[0].cancelTransfer(ids[0]))
+    #expect(drive(nodes) { updates.count == 2 })
+    #expect(updates == [.cancelled(ids[0]), .completed(ids[1], bytes: 6_000)])
+    #expect(lengths == [6_000] && nodes[0].counters.transfersSent == 0)
+  }
+
   @Test("calls from within a callback do no harm")
   func reentrance() throws {
     let first = try DrivenNode(bind: "127.0.0.1:0")

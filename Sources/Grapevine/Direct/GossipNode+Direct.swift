@@ -182,7 +182,7 @@ extension CountedBroadcast {
   ) async throws -> CountedBroadcast {
     let message = try content.encodedMessage()
     let endCall = node.callEnder
-    guard message.bytes.count > node.payloadLimit, !node.logsLong(message.bytes.count) else {
+    guard message.bytes.count > node.payloadLimit, !node.outbox.stagesLong(message.bytes.count) else {
       return try await node.retry { try $0.broadcastCounted(message, lifetime: time, onEnd: endCall) }
     }
     let limit = node.largeLimit

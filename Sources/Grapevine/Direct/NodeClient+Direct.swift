@@ -73,6 +73,7 @@ extension NodeClient {
     guard driver.node.canCountReceipts(now: MonotonicClock.now()) else { return .mustWait(since: room.epoch) }
     do throws(BroadcastError) {
       let now = MonotonicClock.now()
+      updateLongReports()
       let sequence = try message.bytes.withRawBytes { bytes throws(BroadcastError) in
         try driver.broadcast(bytes, Outbox.Handling(isTagged: message.isTagged), now: now)
       }

@@ -2,7 +2,6 @@
 
 import GrapevineCore
 import GrapevineTransport
-import Synchronization
 
 extension GossipNode {
   /// Broadcasts bytes, text or a value to all other members, or to the subscribers of a topic. Waits while
@@ -58,7 +57,8 @@ extension GossipNode {
     _ message: EncodedMessage, topic: [UInt8], order: MessageOrder, level: DeliveryLevel
   ) async throws {
     let length = message.bytes.count
-    guard length <= outbox.shortLimit(topicLength: topic.count, order: order) || logsLong(length) else {
+    guard length <= outbox.shortLimit(topicLength: topic.count, order: order) || outbox.stagesLong(length)
+    else {
       guard level == .reliable || order == .unordered else { throw BroadcastError.unordered }
       let handling = LargeHandling(isTagged: message.isTagged, topic: topic, order: order)
       _ = try await broadcastLarge(message.bytes, handling)
@@ -68,11 +68,6 @@ extension GossipNode {
       await outbox.stage.waitForRoom()
       try Task.checkCancellation()
     }
-  }
-
-  /// Whether a message that exceeds a datagram is sent from the log, and not as a transfer.
-  nonisolated func logsLong(_ length: Int) -> Bool {
-    outbox.stagesLong(length) && !client.followsTransfers.load(ordering: .relaxed)
   }
 
   /// Stages a message that fits into a datagram with its topic, without a copy of the topic.

@@ -41,8 +41,11 @@ public final class DrivenNode {
   public var onDirect: ((DirectBuffer.Record, UnsafeRawBufferPointer) -> Void)?
   /// Called by `receive` and `tick` with the outcomes of this node's direct messages and questions.
   public var onOutcome: ((DirectOutcome) -> Void)?
-  /// Called by `receive`, `tick` and `broadcast` for every update of a large message.
-  public var onTransfer: ((TransferUpdate) -> Void)?
+  /// Called by `receive`, `tick` and `broadcast` for every update of a message that exceeds a datagram; see
+  /// `GossipNode.transfers`.
+  public var onTransfer: ((TransferUpdate) -> Void)? {
+    didSet { driver.effects.reportsLongMessages = onTransfer != nil }
+  }
   /// Called by `receive` and `tick` with notices for people, such as a clock that is wrong.
   public var onNotice: ((Notice) -> Void)?
 
@@ -178,15 +181,14 @@ public final class DrivenNode {
   @discardableResult
   public func receive() -> Int {
     guard !isReporting else { return 0 }
-    driver.effects.reportsLongMessages = onTransfer != nil
     let count = driver.receive()
     report()
     return count
   }
 
   /// Queues a message for all members or for a topic; the next `send` sends it. A message that exceeds a
-  /// datagram is sent by that and later calls of `send`, always at the reliable level. While `onTransfer` is set,
-  /// it is a transfer, which can be followed and cancelled; otherwise only one of more than 256 KiB is.
+  /// datagram is sent by that and later calls of `send`, always at the reliable level. `onTransfer` follows it, and
+  /// `cancelTransfer` cancels it.
   ///
   /// - Parameters:
   ///   - payload: Up to `largeLimit` bytes.
@@ -201,23 +203,16 @@ public final class DrivenNode {
     _ payload: UnsafeRawBufferPointer, topic: String = "", order: MessageOrder = .unordered,
     level: DeliveryLevel = .reliable
   ) throws(BroadcastError) -> UInt64 {
-    let isShort =
-      payload.count <= driver.node.configuration.shortLimit(topicLength: topic.utf8.count, order: order)
-    return try Array(topic.utf8).withRawBytes { topic throws(BroadcastError) in
-      let now = MonotonicClock.now()
-      guard !isShort, onTransfer != nil, level == .reliable || order == .unordered else {
-        return try driver.broadcast(
-          payload, Outbox.Handling(level: level, order: order, topic: topic), now: now)
-      }
-      return try driver.node.transfer(
-        payload, topic: topic, order: order, isTagged: false, now: now, into: &driver.effects)
+    try Array(topic.utf8).withRawBytes { topic throws(BroadcastError) in
+      try driver.broadcast(
+        payload, Outbox.Handling(level: level, order: order, topic: topic), now: MonotonicClock.now())
     }
   }
 
   /// Cancels a large message. This node's own is cancelled wherever it is incomplete; another member's only
-  /// here.
+  /// here. Members that receive all of it before the withdrawal deliver it.
   ///
-  /// - Returns: False when it is complete, or not known.
+  /// - Returns: False when it is complete or not known, or when it is in the log and that has no room for its withdrawal.
   @discardableResult
   public func cancelTransfer(_ id: TransferID) -> Bool {
     defer { report() }

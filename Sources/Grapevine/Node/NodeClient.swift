@@ -44,7 +44,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// The readers of updates about large messages.
   let transfers = Feed<TransferUpdate>()
   /// Whether the program has asked for the updates of all messages that exceed a datagram.
-  let followsTransfers = Atomic<Bool>(false)
+  let wantsLongReports = Atomic<Bool>(false)
   /// The free bytes of the memory budget after the last step.
   let freeMemory: Atomic<Int> = Atomic(.max)
   /// The readers of notices.
@@ -123,7 +123,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     // Whether writers that found no room may find some now. A step that only follows their own attempts makes none.
     var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue || hasYielded
     driver.wantChanges(tuples.isRead || !roles.isEmpty)
-    driver.effects.reportsLongMessages = followsTransfers.load(ordering: .relaxed)
+    updateLongReports()
     // Other steps find nothing to receive. Deadlines count because streams close old connections while they receive.
     if !mustHold, readable || isDue || driver.hasArrived, receiveBatches() { hasProgress = true }
     checkStanding(now: checkedAt)
@@ -242,6 +242,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     guard !isBlocked else { return false }
     while true {
       if staged.isRead, !outbox.stage.exchange(&staged) { return true }
+      updateLongReports()
       let wantsOwn: Bool = inbox.wantsOwn
       if wantsOwn, waitsForOwnReaders { return false }
       let now = MonotonicClock.now()

@@ -49,10 +49,10 @@ extension GossipNode {
   ///
   /// Each read returns a new sequence. A reader that falls 1,024 updates behind loses the oldest.
   ///
-  /// From the first read on, this node sends every message that exceeds a datagram as a transfer, so that it can be followed
-  /// and cancelled. That is slower for messages of up to 256 KiB. Those of other members report only their completion.
+  /// Every message that exceeds a datagram counts. One of up to 256 KiB travels in the log all the same: its sender gets one
+  /// progress when it begins, and a receiver's `total` includes its topic and order. Up to 16 KiB it reports only its outcome.
   public nonisolated var transfers: AsyncStream<TransferUpdate> {
-    client.followsTransfers.store(true, ordering: .relaxed)
+    client.wantsLongReports.store(true, ordering: .relaxed)
     return transferUpdates
   }
 
@@ -90,9 +90,9 @@ extension GossipNode {
   }
 
   /// Cancels a large message. This node's own is cancelled wherever it is incomplete; another member's only
-  /// here.
+  /// here. Members that receive all of it before the withdrawal deliver it.
   ///
-  /// - Returns: False when it is complete, or not known.
+  /// - Returns: False when it is complete or not known, or when it is in the log and that has no room for its withdrawal.
   @discardableResult
   public func cancelTransfer(_ id: TransferID) -> Bool { client.cancelTransfer(id) }
 
@@ -134,6 +134,9 @@ extension NodeClient {
     defer { reportTransfers() }
     return driver.cancelTransfer(id)
   }
+
+  /// Has the core report on long messages, once the program has read `transfers`. Call it before messages are broadcast.
+  func updateLongReports() { driver.effects.reportsLongMessages = wantsLongReports.load(ordering: .relaxed) }
 
   /// Sends updates about large messages to their readers.
   func reportTransfers() {

@@ -17,7 +17,7 @@ public struct Effects: ~Copyable {
   public internal(set) var outcomes: [DirectOutcome] = []
   /// Updates on large messages, in order.
   public internal(set) var transfers: [TransferUpdate] = []
-  /// Whether `transfers` also reports the completion of long messages, which are no transfers.
+  /// Whether `transfers` also reports on long messages, which are no transfers.
   package var reportsLongMessages = false
   /// Facts with unverified signatures. The driver verifies them and returns them to the node; see
   /// `Node.settleFacts`.

@@ -47,7 +47,7 @@ extension Node {
 
   /// Broadcasts a copy of a payload as a transfer; returns its number.
   @inline(never)
-  package mutating func transfer(
+  mutating func transfer(
     _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, order: MessageOrder, isTagged: Bool,
     now: Instant, into effects: inout Effects
   ) throws(BroadcastError) -> UInt64 {
@@ -68,19 +68,26 @@ extension Node {
   ///
   /// - Returns: False when it is complete (for one of this node: when all neighbours have it) or not known.
   public mutating func cancelTransfer(_ id: TransferID, now: Instant, into effects: inout Effects) -> Bool {
-    guard transfers.cancel(id, routes, now: now, counters: &counters, into: &effects) else { return false }
+    guard transfers.cancel(id, routes, now: now, counters: &counters, into: &effects) else {
+      return cancelLong(id, now: now, into: &effects)
+    }
     settleLarge(into: &effects, now: now)
-    guard id.origin == identity else { return true }
+    // When there is no room for it, the others time out in the end.
+    if id.origin == identity { _ = withdraw(id.sequence, isUrgent: false, now: now) }
+    return true
+  }
+
+  /// Broadcasts the withdrawal of a message of this node, and returns whether there was room for it.
+  mutating func withdraw(_ sequence: UInt64, isUrgent: Bool, now: Instant) -> Bool {
     var withdrawal = Announcement(
       head: TransferHead(origin: identity.value, number: 0, length: 0, unit: 0), isTagged: false, checksum: 0)
     withdrawal.isWithdrawal = true
-    withdrawal.sequence = id.sequence
-    // When there is no room for it, the others time out in the end.
-    withdrawal.withPayload { payload in
-      _ = try? broadcasts.broadcast(
-        payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
+    withdrawal.sequence = sequence
+    return withdrawal.withPayload { payload in
+      let number: UInt64? = try? broadcasts.broadcast(
+        payload, level: .reliable, isTagged: true, isUrgent: isUrgent, links, now: now, counters: &counters)
+      return number != nil
     }
-    return true
   }
 
   /// Bytes of large messages that are held now.
@@ -112,9 +119,11 @@ extension Node {
       kind, head, from: slot, &cursor, status: status, routes, now: now, counters: &counters, into: &effects)
   }
 
-  /// Delivers large messages with a topic or an order at their position among the others.
+  /// Delivers large messages with a topic or an order at their position among the others, and reports the outcomes of long
+  /// ones.
   @inline(__always)
   mutating func settleLarge(into effects: inout Effects, now: Instant) {
+    if transfers.followed.first != nil { reportFollowed(now: now, into: &effects) }
     guard !transfers.settled.isEmpty || !transfers.heldBack.isEmpty else { return }
     settleLargeContents(into: &effects, now: now)
   }
@@ -153,6 +162,7 @@ extension Node {
   mutating func takeAnnouncement(
     _ announcement: Announcement, now: Instant, into effects: inout Effects
   ) {
+    if announcement.isWithdrawal { noteEarly(withdrawal: announcement, into: &effects) }
     transfers.hear(announcement, routes, now: now, counters: &counters, into: &effects)
   }
 }

@@ -94,6 +94,10 @@ extension Transfers {
           transfer.id ?? id), routes, now: now, counters: &counters, into: &effects)
       return true
     }
+    guard !isLost(id) else {
+      lose(announcement)
+      return true
+    }
     guard Int(announcement.length) <= limit else {
       counters.transfersRefused &+= 1
       report(.noMemory, of: announcement, counters: &counters, into: &effects)
@@ -154,7 +158,7 @@ extension Transfers {
   /// Whether a large message of this number has been announced and is not complete here, or never will be.
   func isUnderWay(_ origin: UInt64, _ sequence: UInt64) -> Bool {
     let number = UInt32(truncatingIfNeeded: sequence)
-    if !lost.isEmpty, lost.contains(TransferID(origin: MemberID(origin), sequence: sequence)) { return true }
+    if isLost(TransferID(origin: MemberID(origin), sequence: sequence)) { return true }
     if isWaiting(origin, number) { return true }
     return !occupied.isEmpty
       && places.contains { transfer in

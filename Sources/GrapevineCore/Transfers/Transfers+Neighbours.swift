@@ -119,6 +119,14 @@ extension Transfers {
     return place
   }
 
+  /// Whether a neighbour that gets a message in this way still lacks some of it.
+  mutating func isOffered(_ id: TransferID) -> Bool {
+    guard let place: Int = place(of: id.origin.value, UInt32(truncatingIfNeeded: id.sequence)),
+      let transfer: Transfer = places[place]
+    else { return false }
+    return !((transfer.audience | transfer.wanting) - transfer.satisfied - transfer.gone).isEmpty
+  }
+
   /// Forgets the fragments of a message that was received in slices: its announcement counts as a duplicate.
   mutating func dropUnannounced(_ name: MessageName) {
     guard let place = place(of: name.origin, UInt32(truncatingIfNeeded: name.sequence)),

@@ -56,8 +56,8 @@ final class WantTable {
 struct Transfers: ~Copyable {
   private let inPlace = InPlace()
   let identity: UInt64
-  let isEnabled: Bool
   let deliversHistory: Bool
+  /// The longest message; 0 when transfers are off.
   let limit: Int
   let memory: Int
   let linger: Nanoseconds
@@ -101,9 +101,8 @@ struct Transfers: ~Copyable {
   init(identity: MemberID, configuration: Configuration) {
     self.identity = identity.value
     let rules = configuration.transfers ?? TransferRules()
-    isEnabled = configuration.transfers != nil
     deliversHistory = configuration.deliversHistory
-    limit = rules.limit
+    limit = configuration.transfers?.limit ?? 0
     memory = rules.memory
     linger = rules.linger.asNanoseconds
     patience = rules.patience.asNanoseconds
@@ -112,7 +111,10 @@ struct Transfers: ~Copyable {
     slots = configuration.linkSlots
     places = []
     peers = FixedTable(count: slots)
+    followed = FollowedMessages(timeout: max(linger, patience))
   }
+
+  var isEnabled: Bool { limit > 0 }
 
   /// Returns the bytes that the tables and the messages of a configuration use at most.
   static func bytes(_ configuration: Configuration) -> Int {
@@ -124,12 +126,15 @@ struct Transfers: ~Copyable {
     return peers + rules.memory + capacity * LargeContent.margin + configuration.linkSlots * link
   }
 
-  /// The last messages of others that ended without being delivered, so that they do not count as had.
+  /// The last messages that ended without being delivered. They do not count as had, and are not delivered later.
   var lost: [TransferID] = []
   /// How many of these are remembered, and of one origin, so that nobody has those of others forgotten soon. Chosen
   /// here: of each as many as messages at a time.
   private static var lostLimit: Int { 16 * capacity }
-  private static var lostOfOne: Int { capacity }
+  static var lostOfOne: Int { capacity }
+
+  /// Whether a message is one of these.
+  func isLost(_ id: TransferID) -> Bool { !lost.isEmpty && lost.contains(id) }
 
   /// Remembers one.
   mutating func noteLost(_ id: TransferID?) {
@@ -152,8 +157,10 @@ struct Transfers: ~Copyable {
   var waiting: [Announcement] = []
   var admitAt = Instant.never
 
+  var followed: FollowedMessages
+
   /// When work is due, apart from output that waits for a link.
-  var nextDeadline: Instant { min(nextCheck, admitAt) }
+  var nextDeadline: Instant { min(nextCheck, admitAt, followed.deadline) }
 }
 
 // The table.

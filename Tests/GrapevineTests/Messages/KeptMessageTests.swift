@@ -82,4 +82,20 @@ struct LongNodeTests {
     await first.leave()
     await second.leave()
   }
+
+  @Test("reading the updates of transfers turns no message into a transfer, and reports each")
+  func watched() async throws {
+    let (first, second) = try await pair()
+    let updates = first.transfers
+    for _ in 0..<300 { try await first.broadcast([UInt8](repeating: 7, count: 1_500)) }
+    _ = try await first.broadcastCounting([UInt8](repeating: 7, count: 1_500))
+    var completed: Set<UInt64> = []
+    for await case .completed(let id, 1_500) in updates {
+      completed.insert(id.sequence)
+      if completed.count == 301 { break }
+    }
+    #expect(await first.statistics.core.transfersSent == 0)
+    await first.leave()
+    await second.leave()
+  }
 }

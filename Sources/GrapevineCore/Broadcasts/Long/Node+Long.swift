@@ -21,12 +21,14 @@ extension Node {
     guard links.slicedLimit > 0, payload.count <= configuration.loggedLimit else {
       return try transfer(payload, topic: topic, order: order, isTagged: isTagged, now: now, into: &effects)
     }
-    guard topic.isEmpty, order == .unordered else {
-      return try send(payload, topic: topic, order, isTagged: isTagged, isLong: true, now: now)
-    }
-    return try broadcasts.broadcast(
-      UnsafeRawBufferPointer(start: nil, count: 0), level: .reliable, isTagged: isTagged, long: payload,
-      links, now: now, counters: &counters)
+    let sequence: UInt64 =
+      topic.isEmpty && order == .unordered
+      ? try broadcasts.broadcast(
+        UnsafeRawBufferPointer(start: nil, count: 0), level: .reliable, isTagged: isTagged, long: payload,
+        links, now: now, counters: &counters)
+      : try send(payload, topic: topic, order, isTagged: isTagged, isLong: true, now: now)
+    if effects.reportsLongMessages { follow(sequence, length: payload.count, now: now, into: &effects) }
+    return sequence
   }
 
   /// Receives a slice, and the message that it completes.
@@ -39,18 +41,24 @@ extension Node {
       counters.fragmentsUnwanted &+= 1
       return
     }
-    guard let index = broadcasts.store(slice, from: slot, links, now: now, counters: &counters),
-      let encoded = broadcasts.partials.encoded(index)
-    else { return }
-    var message = Cursor(RawSpan(_unsafeBytes: encoded))
-    try receiveGossip(
-      slice.header, prefix, from: slot, payloads: &message, now: now, into: &effects)
-    let name = (slice.header.origin, slice.header.first)
-    guard broadcasts.streams.hasTaken(name) else { return broadcasts.partials.reopen(index) }
-    if effects.reportsLongMessages {
-      reportCompletion(
-        slice.header, UnsafeRawBufferPointer(rebasing: encoded.suffix(slice.length)), into: &effects)
+    guard let index = broadcasts.store(slice, from: slot, links, now: now, counters: &counters) else {
+      return
     }
+    guard let encoded = broadcasts.partials.encoded(index) else {
+      if effects.reportsLongMessages { reportProgress(after: slice, in: index, into: &effects) }
+      return
+    }
+    let name = (slice.header.origin, slice.header.first)
+    let payload: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: encoded.suffix(slice.length))
+    let isCancelled: Bool = transfers.isLost(TransferID(origin: MemberID(name.0), sequence: name.1))
+    if isCancelled {
+      receiveCancelled(slice.header, prefix, payload, from: slot, now: now, into: &effects)
+    } else {
+      var message = Cursor(RawSpan(_unsafeBytes: encoded))
+      try receiveGossip(slice.header, prefix, from: slot, payloads: &message, now: now, into: &effects)
+    }
+    guard broadcasts.streams.hasTaken(name) else { return broadcasts.partials.reopen(index) }
+    if effects.reportsLongMessages, !isCancelled { reportCompletion(slice.header, payload, into: &effects) }
     broadcasts.partials.remove(index)
     if !transfers.occupied.isEmpty { transfers.dropUnannounced(name) }
   }
