@@ -37,8 +37,13 @@ struct PageScript {
         lines.append(line)
       }
     }
-    text += "const $\(name) = (() => {\n\(lines.joined(separator: "\n"))\n"
+    text += "const $\(name) = (() => {\n\(lines.map(Self.ended).joined())"
     text += "return {\(exported.joined(separator: ", "))};\n})();\n"
+  }
+
+  /// Returns a line with its end, which a statement without a comment behind it does not need.
+  private static func ended(_ line: Substring) -> String {
+    line.hasSuffix(";") && line.firstRange(of: "//") == nil ? String(line) : line + "\n"
   }
 
   /// Returns the lines without whole-line comments and without indentation.
