@@ -1,21 +1,38 @@
-// A copy of all deliveries, beside the node's readers.
+// A copy of all deliveries and losses, beside the node's readers.
 
 import GrapevineCore
 
-/// Something that a node delivered.
+/// Something that a node delivered or reported.
 package enum Overheard: Sendable {
-  /// A broadcast to all members, or to the subscribers of its topic.
-  case message(Message)
+  /// Broadcasts to all members, or to the subscribers of their topics.
+  case messages(OverheardMessages)
   /// To this member alone.
   case direct(DirectMessage)
   /// A question, whether or not it is answered.
   case question(MemberQuestion)
   /// The node has become a member; nothing was delivered.
   case joined
+  /// An event of the core. The gaps of readers that fell behind are not among them: those messages are overheard.
+  case event(Event)
+  /// A notice of the core.
+  case notice(Notice)
+}
+
+/// Messages that were delivered together. Counting them reads none; one that keeps a message keeps the batch.
+package struct OverheardMessages: RandomAccessCollection, Sendable {
+  fileprivate let batch: DeliveryBatch
+
+  package var startIndex: Int { 0 }
+  package var endIndex: Int { batch.buffer.count }
+
+  package subscript(index: Int) -> Message {
+    let (records, payloads) = batch.buffer.contents
+    return Message(records[index], payloads: payloads, in: batch)
+  }
 }
 
 extension GossipNode {
-  /// Calls `body` with everything that is delivered from now on, also with messages that readers miss.
+  /// Calls `body` with everything that is delivered or reported from now on, also with messages that readers miss.
   ///
   /// `body` runs on the node's thread and must not block. Nil removes the callback.
   package func overhear(_ body: (@Sendable (Overheard) -> Void)?) {
@@ -30,9 +47,6 @@ extension GossipNode {
 }
 
 extension DeliveryBatch {
-  /// Calls `body` with each message. One that keeps the message keeps the batch.
-  func tell(_ body: (Overheard) -> Void) {
-    let (records, payloads) = buffer.contents
-    for index in 0..<buffer.count { body(.message(Message(records[index], payloads: payloads, in: self))) }
-  }
+  /// Calls `body` with its messages.
+  func tell(_ body: (Overheard) -> Void) { body(.messages(OverheardMessages(batch: self))) }
 }

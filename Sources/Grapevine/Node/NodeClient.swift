@@ -319,6 +319,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       default: break
       }
       directInbox.note(event)
+      overhear?(.event(event))
       report(event)
     }
   }

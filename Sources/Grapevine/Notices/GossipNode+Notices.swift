@@ -23,6 +23,7 @@ extension NodeClient {
   func reportNotices() {
     for notice in driver.takeNotices() {
       if notice.isRefusal { refusals = refusals.filter { $0.name != notice.name }.suffix(15) + [notice] }
+      overhear?(.notice(notice))
       notices.send(notice)
     }
   }

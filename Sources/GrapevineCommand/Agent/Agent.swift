@@ -88,7 +88,7 @@ actor Agent {
       let node = try await GossipNode(configuration)
       self.node = node
       reachable.withLock { $0 = node }
-      let listeners = Listeners(node, handlers)
+      let listeners = await Listeners(node, handlers)
       self.listeners = listeners
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)

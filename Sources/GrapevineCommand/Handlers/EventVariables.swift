@@ -20,6 +20,8 @@ struct EventVariables: Sendable {
   var change: String?
   /// Whether the command may have run for this event before.
   var isRepeated = false
+  /// Whether the message was sent before this member first joined.
+  var isHistory: Bool = false
 
   init(event: String) { self.event = event }
 
@@ -31,6 +33,7 @@ struct EventVariables: Sendable {
     (topic, time) = (text("TOPIC"), text("TIME").flatMap { UInt64($0) })
     (key, change) = (text("KEY"), text("CHANGE"))
     (isDirect, isRepeated) = (text("DIRECT") != nil, text("REPEATED") != nil)
+    isHistory = text("HISTORY") != nil
   }
 
   /// The variables by name.
@@ -40,7 +43,7 @@ struct EventVariables: Sendable {
       "GRAPEVINE_ADDRESS": address ?? "", "GRAPEVINE_TOPIC": topic ?? "",
       "GRAPEVINE_DIRECT": isDirect ? "1" : "", "GRAPEVINE_TIME": "\(time ?? WallClock.milliseconds())",
       "GRAPEVINE_KEY": key.flatMap { $0.utf8.contains(0) ? nil : $0 } ?? "", "GRAPEVINE_CHANGE": change ?? "",
-      "GRAPEVINE_REPEATED": isRepeated ? "1" : "",
+      "GRAPEVINE_REPEATED": isRepeated ? "1" : "", "GRAPEVINE_HISTORY": isHistory ? "1" : "",
     ]
   }
 
@@ -54,6 +57,7 @@ struct EventVariables: Sendable {
     ("GRAPEVINE_DIRECT", "1 for a message to this agent alone"),
     ("GRAPEVINE_TIME", "when it was sent, in milliseconds since 1970"),
     ("GRAPEVINE_REPEATED", "1 when a command may have run for it before"),
+    ("GRAPEVINE_HISTORY", "1 when it was sent before the agent first joined"),
   ]
 
   /// The other variables of an agent's handlers.

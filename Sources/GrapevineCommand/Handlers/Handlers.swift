@@ -83,7 +83,7 @@ final class Handlers: Sendable {
       var variables = EventVariables(event: "message")
       (variables.sender, variables.topic) = (message.sender.description, message.topic)
       (variables.isDirect, variables.time) = (message.isDirect, message.sentAt)
-      variables.isRepeated = message.mayBeRepeated
+      (variables.isRepeated, variables.isHistory) = (message.mayBeRepeated, message.isHistory)
       handler.take(HandlerEvent(variables: variables, input: message.content, sender: message.sender))
     }
   }

@@ -35,7 +35,7 @@ struct HeardMessage: Sendable {
   }
 
   let sender: MemberID
-  let content: Content
+  var content: Content
   /// Whether it was sent to this agent alone.
   var isDirect = false
   /// Whether it was sent through this agent.
@@ -79,9 +79,11 @@ struct HeardMessage: Sendable {
   /// Writes it as `grapevine agent --json` prints deliveries, with the name of its sender.
   ///
   /// - Parameter limit: The most bytes of payload. A truncated payload has its full length in `length`.
-  func write(_ label: MemberLabel?, limit: Int = .max, to output: inout JSONWriter) {
+  func write(_ label: MemberLabel?, position: ListenPosition?, limit: Int = .max, to output: inout JSONWriter)
+  {
     output.object { object in
       object.field("event", isDirect ? "direct" : "delivery")
+      if let position { object.field("position", position.description) }
       object.field("sender", sender.description)
       if let name = label?.name { object.field("name", name) }
       if let address = label?.address { object.field("address", address) }

@@ -1,4 +1,4 @@
-// `grapevine listen`: its options, and how it receives an agent's messages.
+// `grapevine listen` and its options.
 
 import GrapevineConsole
 import GrapevineCore
@@ -24,8 +24,20 @@ enum ListenCommand {
         defaultText: "print"),
       Option(
         name: "--history", placeholder: "WHAT", value: .choice(["deliver", "skip"], default: "deliver"),
-        help: "What to do with messages that were sent before the agent joined: deliver or skip",
+        help:
+          "What to do with messages that were sent before the agent joined: deliver or skip. After --from or a "
+          + "reconnection, only those from before it first joined are skipped",
         defaultText: "deliver; with --exec skip"),
+      Option(
+        name: "--from", placeholder: "WHERE", value: .text(default: "now"),
+        help:
+          "Where to begin: now, start for the agent's start, or the \"position\" of the last line that was handled"
+      ),
+      Option(
+        name: "--reconnect", value: .flag,
+        help:
+          "Wait for an agent that has gone away, and continue with the messages that it has fetched meanwhile"
+      ),
       Option(
         name: "--events", placeholder: "LEVEL",
         value: .choice(LogLevel.allCases.map { "\($0)" }, default: "info"),
@@ -36,22 +48,28 @@ enum ListenCommand {
     ],
     notes: """
       Text: the sender's name or address, the topic in brackets, and the message in one line; control characters are shown
-      as \\xNN. "listening" on standard error says that nothing is missed from then on. Messages that are sent through the agent itself are printed too.
+      as \\xNN. "(history)" and "(may be repeated)" mark a message. "listening" on standard error says that every message from
+      then on is printed or reported. Messages that are sent through the agent itself are printed too.
 
       JSON: {"event": "delivery", "sender": ..., "name": ..., "payload": ..., ...}, or "direct" for a message to this agent
       alone. An agent waits for no listener: one that reads too slowly misses messages, and gets {"event": "missed",
-      "count": ...} in their place; as text, a line on standard error reports it.
+      "count": ...} in their place. {"event": "gap", "reason": ..., "text": ...} reports messages that the agent has lost, or
+      that came before listening began; they may be of any topic. As text, a line on standard error reports both.
+
+      An agent keeps the messages since its start for --from and --reconnect until they exceed 1 MiB, some 1,800 short ones.
+      It has those of a topic only while it is subscribed: give it --topic too.
 
       \(EventVariables.help(EventVariables.ofMessages))
       """,
     exitCodes: [
       (ExitCode.success, "SIGINT or SIGTERM was received, or nobody reads the output"),
-      (ExitCode.failure, "no agent, several agents, no answer, or the agent went away"),
+      (ExitCode.failure, "no agent, several agents, no answer, or the agent went away without --reconnect"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: """
       grapevine listen
       grapevine listen --topic deploy --exec 'deploy-web "$(cat)"'
+      grapevine listen --topic invalidate --reconnect --json
       grapevine listen --json --agent 7946 | jq -r .payload
       grapevine listen --events warning
       """)
@@ -67,7 +85,13 @@ enum ListenCommand {
     guard !arguments.has("--exec") || !arguments.text("--exec").isEmpty else {
       throw table.failure("--exec is empty; it must be a shell command")
     }
-    for name in ["--topic", "--exec", "--history"] where arguments.has("--events") && arguments.has(name) {
+    guard ListenWords.From(arguments.text("--from")) != nil else {
+      throw table.failure(
+        "--from is \(quoted(arguments.text("--from"))); it must be now, start or the \"position\" of a line of --json"
+      )
+    }
+    for name in ["--topic", "--exec", "--history", "--from", "--reconnect"]
+    where arguments.has("--events") && arguments.has(name) {
       throw table.failure("found --events and \(name), which applies to messages; one is allowed")
     }
     // Another thread reads and prints; this one waits for a signal.
@@ -83,31 +107,14 @@ enum ListenCommand {
     }
   }
 
-  /// The timeout for the agent's first response, in milliseconds. Chosen here: a running agent needs far
-  /// less.
-  private static let patience: Int32 = 10_000
-  /// The longest line: the longest message, with each byte in the longest way that JSON has.
-  private static let lineLimit = 1 << 30
-
   private static func listen(_ arguments: Arguments) -> Int32 {
-    let words =
-      arguments.has("--events")
-      ? ["events", arguments.text("--events")]
-      : ["listen"] + arguments.list("--topic").map { ControlLine.escaped("topic=" + $0) }
-    var output = ListenOutput(arguments)
     do throws(ControlFailure) {
-      let path = try MembersCommand.path(of: arguments.text("--agent"))
-      let connection = try ControlConnection(
-        path: path, request: words.joined(separator: " "), lineLimit: lineLimit)
-      while true {
-        guard let line = try connection.next(within: output.hasBegun ? nil : patience) else {
-          if connection.isUnread { return ExitCode.success }
-          throw ControlFailure("the agent at \(path) has disconnected")
-        }
-        guard try output.take(line) else { return ExitCode.success }
-      }
+      var client: ListenClient = ListenClient(
+        arguments, path: try MembersCommand.path(of: arguments.text("--agent")))
+      try client.run()
+      return ExitCode.success
     } catch {
-      Standard.error("grapevine listen: \(error)\n")
+      ListenOutput.warn("\(error)")
       return ExitCode.failure
     }
   }

@@ -4,11 +4,15 @@ import GrapevineConsole
 import GrapevineCore
 import GrapevineTransport
 
-/// Prints messages, or runs a command for each.
+/// Prints messages and losses, or runs a command for each message.
 struct ListenOutput {
   private let isJSON: Bool
   private let command: String?
   private let hasHistory: Bool
+  /// Whether it skips messages although the user has not asked for that, and has not reported it yet.
+  private var mustReportSkipping: Bool
+  /// Whether it continues from a position, so that it wants what a restarted agent has fetched.
+  private var isContinuing: Bool
   /// Whether the agent has confirmed that it sends all further messages.
   private(set) var hasBegun = false
 
@@ -16,7 +20,27 @@ struct ListenOutput {
     isJSON = arguments.has("--json")
     command = arguments.has("--exec") ? arguments.text("--exec") : nil
     hasHistory = arguments.has("--history") ? arguments.text("--history") == "deliver" : command == nil
+    mustReportSkipping = !arguments.has("--history")
+    isContinuing = arguments.text("--from") != "now"
   }
+
+  /// Notes that the connection has ended, and that another one follows.
+  mutating func disconnect() { (hasBegun, isContinuing) = (false, true) }
+
+  /// Reports that the agent is too old to report gaps and to continue from a position.
+  ///
+  /// - Returns: False when the output's reader has closed it.
+  func reportOldAgent() -> Bool {
+    Self.warn("the agent is older than this command, and reports no gaps")
+    guard isContinuing else { return true }
+    var writer: JSONWriter = JSONWriter()
+    HeardGap(reason: .earlier).write(nil, position: nil, knowsGaps: true, to: &writer)
+    if isJSON { return Standard.write(writer.bytes, to: 1) }
+    if let gap = try? JSONReader.read(writer.bytes.dropLast()) { Self.reportLoss(gap) }
+    return true
+  }
+
+  static func warn(_ text: String) { Standard.error("grapevine listen: \(text)\n") }
 
   /// Handles a line.
   ///
@@ -37,11 +61,9 @@ struct ListenOutput {
       // People see nothing else until the first message arrives, and scripts may wait for it.
       if !isJSON { Standard.error("listening\n") }
     }
-    guard hasHistory || value["old"] != .bool(true) else { return true }
+    guard !skips(value) else { return true }
     guard !isJSON else { return Standard.write(line + [UInt8(ascii: "\n")], to: 1) }
-    if value["event"]?.text == "missed", let count = value["count"]?.count {
-      Standard.error("grapevine listen: \(count) messages were missed: they were not read in time\n")
-    }
+    Self.reportLoss(value)
     if value["event"]?.text == "log", let text = value["text"]?.text {
       return Standard.write(Array("\(WallClock.text())  \(Terminal.printable(text))\n".utf8), to: 1)
     }
@@ -50,12 +72,29 @@ struct ListenOutput {
     return run(command, message)
   }
 
+  /// Returns whether a line is a message from before the agent joined that is not wanted, and reports the first one.
+  private mutating func skips(_ value: JSONValue) -> Bool {
+    guard !hasHistory, value[isContinuing ? "history" : "old"] == .bool(true) else { return false }
+    if mustReportSkipping { Self.warn("messages from before the agent joined are skipped: see --history") }
+    mustReportSkipping = false
+    return true
+  }
+
+  private static func reportLoss(_ value: JSONValue) {
+    if value["event"]?.text == "missed", let count = value["count"]?.count {
+      warn("\(count) messages were missed: they were not read in time")
+    }
+    if value["event"]?.text == "gap", let text = value["text"]?.text {
+      warn("gap: \(Terminal.printable(text))")
+    }
+  }
+
   private func run(_ command: String, _ message: ListenedMessage) -> Bool {
     var isRead = true
     let end = ShellRun(command: command, environment: message.variables).run(message.payload) {
       isRead = isRead && Standard.write($0, to: 1)
     }
-    if let fault = end.fault { Standard.error("grapevine listen: the command of --exec failed: \(fault)\n") }
+    if let fault = end.fault { Self.warn("the command of --exec failed: \(fault)") }
     return isRead
   }
 }
@@ -75,12 +114,15 @@ struct ListenedMessage {
   }
 
   private var isDirect: Bool { value["event"]?.text == "direct" }
+  private var isRepeated: Bool { value["repeated"] == .bool(true) }
+  private var isHistory: Bool { value["history"] == .bool(true) }
 
   /// The message in a line.
   var text: String {
     let sender = value["name"]?.text ?? value["address"]?.text ?? value["sender"]?.text ?? "?"
     let topic = value["topic"]?.text.map { " [\($0)]" } ?? (isDirect ? " (to this member)" : "")
-    return Terminal.printable("\(sender)\(topic): \(value["payload"]?.text ?? "")")
+    let marks: String = (isHistory ? " (history)" : "") + (isRepeated ? " (may be repeated)" : "")
+    return Terminal.printable("\(sender)\(topic)\(marks): \(value["payload"]?.text ?? "")")
   }
 
   /// The environment of its command.
@@ -92,7 +134,7 @@ struct ListenedMessage {
     variables.topic = value["topic"]?.text
     variables.isDirect = isDirect
     variables.time = value["sentAt"]?.count
-    variables.isRepeated = value["repeated"] == .bool(true)
+    (variables.isRepeated, variables.isHistory) = (isRepeated, isHistory)
     return variables.all
   }
 }

@@ -1,63 +1,51 @@
-// The latest messages of an agent, for listeners that each read at their own pace.
+// The latest messages and gaps of an agent, for listeners that each read at their own pace.
 //
 // All listeners share one bounded list. The node's thread appends to it and never waits. A listener that
-// falls behind the oldest entry is notified of how many messages it missed.
+// falls behind the oldest entry is notified of how many messages it missed, and of the gaps among them.
 
 import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// Messages that are kept for listeners, as long as there are any.
+/// Messages and gaps that are kept for listeners.
 final class MessageBoard: Sendable {
-  /// A message on the board, and its line once a listener has asked for that.
-  final class Entry: Sendable {
-    let message: HeardMessage
-    /// Whether brief listeners receive it too.
-    let isSample: Bool
-    private let written = Mutex<[UInt8]?>(nil)
-
-    init(_ message: HeardMessage, isSample: Bool = true) {
-      (self.message, self.isSample) = (message, isSample)
-    }
-
-    /// The line for all listeners; nil until the first of them has made it.
-    var line: [UInt8]? {
-      get { written.withLock { $0 } }
-      set { written.withLock { $0 = newValue } }
-    }
-
-    fileprivate var weight: Int { 2 * message.content.count + Self.overhead }
-    /// An entry's size in bytes besides its payload, which is stored a second time as a line. Chosen here.
-    private static let overhead = 512
-  }
-
   /// The next entries for a listener.
   struct News: Sendable {
     /// Messages that were dropped before these, because the listener had not read them for too long.
     var missed = 0
-    var entries: [Entry] = []
+    var entries: [BoardEntry] = []
   }
 
   fileprivate struct Listener {
     /// The number of the next entry to look at.
     var place: Int
+    /// Entries that precede those of the board.
+    var opening: ArraySlice<BoardEntry> = []
     var missed = 0
-    /// The count of skipped messages at the listener's last notification.
-    var skipped: Int
-    /// The subscribed topics; an empty one stands for messages without a topic.
+    /// The gaps that were dropped before it read them, as one.
+    var droppedGaps: HeardGap?
+    /// The subscribed topics; without any, those of the agent and messages without a topic.
     var topics: Set<String>
     /// Whether it receives only as much as people can read.
     var isBrief: Bool
 
-    func hears(_ message: HeardMessage) -> Bool { topics.contains(message.topic ?? "") }
+    /// Whether an entry is for it. Every gap is: nobody knows the topic of a lost message.
+    func hears(_ entry: BoardEntry, own: Set<String>) -> Bool {
+      guard let message = entry.message else { return true }
+      guard let topic = message.topic else { return topics.isEmpty }
+      return (topics.isEmpty ? own : topics).contains(topic)
+    }
   }
 
   fileprivate struct State: ~Copyable, WaitedFor {
-    var entries = FrontQueue<Entry>()
+    var entries = FrontQueue<BoardEntry>()
     /// The numbers of the first entry and of the next one.
     var first = 0
     var next = 0
     var weight = 0
+    var record: RunRecord
+    /// The topics of the agent itself.
+    var own: Set<String> = []
     var listeners: [Int: Listener] = [:]
     var lastListener = 0
     var isFinished = false
@@ -72,66 +60,67 @@ final class MessageBoard: Sendable {
   /// much as a socket accepts at once.
   private static let newsLimit = (entries: 256, bytes: 64 << 10)
 
-  private let state = Mutex(State())
+  private let state: Mutex<State>
   private let byteLimit: Int
-  /// The end of the pause for brief listeners, in nanoseconds; 0 while any listener wants more.
-  private let restsUntil = Atomic<UInt64>(0)
-  /// Messages that were skipped during such pauses.
-  private let skipped = Atomic<Int>(0)
-  /// The pause for brief listeners that have reached their rate. Chosen here: people see no difference, and
-  /// the node's thread only reads the clock.
-  private static let rest: Nanoseconds = 50_000_000
 
-  init(byteLimit: Int = MessageBoard.byteLimit) { self.byteLimit = byteLimit }
+  init(byteLimit: Int = MessageBoard.byteLimit, record: RunRecord = RunRecord()) {
+    self.byteLimit = byteLimit
+    state = Mutex(State(record: record))
+  }
 
-  /// Whether there is a listener for the next message. When all listeners are brief and have enough, it counts as missed.
-  var isRead: Bool {
-    let end = restsUntil.load(ordering: .relaxed)
-    guard end == 0 || MonotonicClock.now().nanoseconds >= end else { return skip() }
-    let (isRead, rests) = state.withLock { state in
-      guard !state.listeners.isEmpty, state.listeners.values.allSatisfy(\.isBrief), !state.samples.hasRoom()
-      else {
-        restsUntil.store(0, ordering: .relaxed)
-        return (!state.listeners.isEmpty, false)
-      }
-      restsUntil.store((MonotonicClock.now() + Self.rest).nanoseconds, ordering: .relaxed)
-      return (false, true)
+  /// The topics of the agent itself, which listeners without topics receive.
+  var ownTopics: Set<String> {
+    get { state.withLock { $0.own } }
+    set { state.withLock { $0.own = newValue } }
+  }
+
+  /// Adds messages, and returns at once. Those that nobody would read are only counted, and not made.
+  func post(count: Int, _ message: (_ index: Int) -> HeardMessage) {
+    for index in 0..<count {
+      guard change({ $0.admitsNext(orSkips: count - index) }, wakesIf: { !$0 }) else { return }
+      post(.message(message(index)))
     }
-    return rests ? skip() : isRead
   }
 
-  private func skip() -> Bool {
-    skipped.wrappingAdd(1, ordering: .relaxed)
-    return false
+  /// Adds a message or a gap, and returns at once.
+  func post(_ content: BoardEntry.Content) {
+    change({ $0.append(content, byteLimit: byteLimit) }, wakesIf: { true })
   }
 
-  /// Adds a message. Returns at once; without listeners nothing is kept.
-  func post(_ message: HeardMessage) {
-    let waiting = state.withLock { state -> [UnsafeContinuation<News?, Never>] in
-      guard !state.listeners.isEmpty else { return [] }
-      let entry = Entry(message, isSample: state.samples.take())
-      state.next = state.entries.append(entry) + 1
-      state.weight += entry.weight
-      while state.weight > byteLimit, state.next - state.first > 1 { state.dropFirst() }
-      return state.waiters.takeAll()
+  /// Changes the state, and wakes the waiting listeners if the result concerns them.
+  private func change<Result: Sendable>(
+    _ body: (inout State) -> Result, wakesIf isNews: (Result) -> Bool
+  ) -> Result {
+    let (result, waiting): (Result, [UnsafeContinuation<News?, Never>]) = state.withLock { state in
+      let result: Result = body(&state)
+      return (result, isNews(result) ? state.waiters.takeAll() : [])
     }
     // An empty result makes the waiters check again.
     for one in waiting { one.resume(returning: News()) }
+    return result
   }
 
-  /// Begins to listen: to messages from now on.
+  /// Begins to listen.
   ///
   /// - Parameters:
-  ///   - topics: The topics to receive; an empty one stands for messages without a topic.
+  ///   - topics: The topics to receive; without any, those of the agent and messages without a topic.
   ///   - isBrief: Whether the listener receives only as much as people can read.
-  /// - Returns: The listener's number.
-  func begin(_ topics: Set<String>, isBrief: Bool = false) -> Int {
+  ///   - start: Where it begins; nil for now, without a report of earlier messages.
+  /// - Returns: The listener's number, and its position unless its first entries are gaps.
+  func begin(
+    _ topics: Set<String> = [], isBrief: Bool = false, from start: ListenStart? = nil
+  ) -> (listener: Int, position: Int?) {
     state.withLock { state in
+      var listener: Listener = Listener(place: state.next, topics: topics, isBrief: isBrief)
+      var position: Int? = state.record.position
+      if let start {
+        let own: Set<String> = state.own
+        let opening = state.record.opening(from: start) { listener.hears($0, own: own) }
+        (listener.opening, position) = (opening.entries[...], opening.position)
+      }
       state.lastListener += 1
-      restsUntil.store(0, ordering: .relaxed)
-      state.listeners[state.lastListener] = Listener(
-        place: state.next, skipped: skipped.load(ordering: .relaxed), topics: topics, isBrief: isBrief)
-      return state.lastListener
+      state.listeners[state.lastListener] = listener
+      return (state.lastListener, position)
     }
   }
 
@@ -150,8 +139,7 @@ final class MessageBoard: Sendable {
   nonisolated(nonsending) func next(for listener: Int) async -> News? {
     while true {
       let news = await state.wait(cancelled: nil) { state -> News?? in
-        let skipped = skipped.load(ordering: .relaxed)
-        if let news = state.takeNews(for: listener, Self.newsLimit, skipped: skipped) { return news }
+        if let news = state.takeNews(for: listener, Self.newsLimit) { return news }
         return state.isFinished ? .some(nil) : nil
       }
       guard let news else { return nil }
@@ -160,51 +148,74 @@ final class MessageBoard: Sendable {
   }
 
   /// Marks the end of the messages, and wakes all waiting listeners.
-  func finish() {
-    let waiting = state.withLock { state in
-      state.isFinished = true
-      return state.waiters.takeAll()
-    }
-    for one in waiting { one.resume(returning: News()) }
-  }
+  func finish() { change({ $0.isFinished = true }, wakesIf: { true }) }
 }
 
 extension MessageBoard.State {
-  /// Drops the oldest entry, and counts it for each listener that had not received it.
+  /// Returns whether anybody may read the next message. If not, it counts that message and those behind it as missed.
+  fileprivate mutating func admitsNext(orSkips count: Int) -> Bool {
+    if record.isKeeping || listeners.values.contains(where: { !$0.isBrief }) { return true }
+    if !listeners.isEmpty, samples.hasRoom() { return true }
+    record.skip(count)
+    for id in Array(listeners.keys) { listeners[id]?.missed += count }
+    return false
+  }
+
+  fileprivate mutating func append(_ content: BoardEntry.Content, byteLimit: Int) {
+    let isSample: Bool = if case .message = content { samples.take() } else { true }
+    let entry: BoardEntry = record.add(content, isSample: isSample)
+    guard !listeners.isEmpty else { return }
+    next = entries.append(entry) + 1
+    weight += entry.weight
+    while weight > byteLimit, next - first > 1 { dropFirst() }
+  }
+
+  /// Drops the oldest entry, and records it for each listener that had not received it.
   fileprivate mutating func dropFirst() {
     guard let entry = entries.popFirst() else { return }
     weight -= entry.weight
     for (id, listener) in listeners where listener.place <= first {
       listeners[id]?.place = first + 1
-      if listener.hears(entry.message) { listeners[id]?.missed += 1 }
+      if let gap = entry.gap {
+        listeners[id]?.droppedGaps = listener.droppedGaps?.merged(with: gap) ?? gap
+      } else if listener.hears(entry, own: own) {
+        listeners[id]?.missed += 1
+      }
     }
     first += 1
   }
 
-  /// Returns the entries that a listener has not received yet; nil when there are none.
-  fileprivate mutating func takeNews(
-    for id: Int, _ limit: (entries: Int, bytes: Int), skipped: Int
-  ) -> MessageBoard.News? {
+  /// Returns the entries that a listener has not received yet; nil when there are none, and it has missed none.
+  fileprivate mutating func takeNews(for id: Int, _ limit: (entries: Int, bytes: Int)) -> MessageBoard.News? {
     guard var listener = listeners[id] else { return nil }
-    var (news, bytes) = (MessageBoard.News(missed: listener.missed + skipped - listener.skipped), 0)
-    (listener.missed, listener.skipped) = (0, skipped)
-    while listener.place < next, news.entries.count < limit.entries, bytes < limit.bytes {
-      defer { listener.place += 1 }
-      guard let entry = entries[listener.place], listener.hears(entry.message) else { continue }
+    var (news, bytes) = (MessageBoard.News(missed: listener.missed), 0)
+    listener.missed = 0
+    if let gap = listener.droppedGaps.take() { news.entries.append(BoardEntry(.gap(gap))) }
+    while news.entries.count < limit.entries, bytes < limit.bytes, let entry = takeEntry(for: &listener) {
       guard entry.isSample || !listener.isBrief else {
         news.missed += 1
         continue
       }
       news.entries.append(entry)
-      bytes += entry.message.content.count
+      bytes += entry.length
     }
-    // Brief listeners learn of missed messages with the next message; otherwise they would be notified
-    // constantly.
-    if news.entries.isEmpty, listener.isBrief { listener.missed = news.missed }
     listeners[id] = listener
     // The board drops messages that all listeners have.
     while first < next, listeners.values.allSatisfy({ $0.place > first }) { dropFirst() }
-    return news.entries.isEmpty && (listener.isBrief || news.missed == 0) ? nil : news
+    return news.entries.isEmpty && news.missed == 0 ? nil : news
+  }
+
+  private func takeEntry(for listener: inout MessageBoard.Listener) -> BoardEntry? {
+    if let entry = listener.opening.popFirst() {
+      // An empty slice still holds its array.
+      if listener.opening.isEmpty { listener.opening = [] }
+      return entry
+    }
+    while listener.place < next {
+      listener.place += 1
+      if let entry = entries[listener.place - 1], listener.hears(entry, own: own) { return entry }
+    }
+    return nil
   }
 }
 

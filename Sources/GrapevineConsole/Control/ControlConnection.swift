@@ -161,6 +161,12 @@ package final class ControlConnection {
     #endif
   }
 
+  /// Waits for some time; returns false at once when the reader of standard output is gone.
+  package static func wait(milliseconds: Int32) -> Bool {
+    var output: pollfd = pollfd(fd: watchedOutput, events: Int16(POLLHUP), revents: 0)
+    return poll(&output, 1, milliseconds) <= 0
+  }
+
   private func read(_ milliseconds: Int32?) throws(ControlFailure) -> Bool {
     // A watch also ends when the reader of its output is gone, before there is something to write.
     var wait = [

@@ -1,0 +1,76 @@
+// The reports of a node on their way to listeners, and the lines of older agents.
+
+import GrapevineConsole
+import TestSupport
+import Testing
+
+@testable import Grapevine
+@testable import GrapevineCommand
+@testable import GrapevineCore
+
+@Suite("Listeners of a node", .timeLimit(.minutes(5)))
+struct ListenersTests {
+  private func listeners() async throws -> Listeners {
+    var configuration = GossipNode.Configuration()
+    configuration.bind = "127.0.0.1:0"
+    return await Listeners(try await GossipNode(configuration), Handlers(data: nil) { _ in })
+  }
+
+  private func line(_ gap: HeardGap, knowsGaps: Bool) throws -> JSONValue {
+    var writer = JSONWriter()
+    gap.write(nil, position: nil, knowsGaps: knowsGaps, to: &writer)
+    return try JSONReader.read(writer.bytes.dropLast())
+  }
+
+  @Test func `forgotten senders are a gap without a number, and other notices are none`() async throws {
+    let listeners = try await listeners()
+    let listener = try await listeners.begin(ListenWords(["topic=news"])).listener
+    await listeners.node.addNotices([Notice(.wentBack), Notice(Notice.Kind("sendersForgotten") { _ in "" })])
+    let gap = try #require(await listeners.board.next(for: listener)?.entries.first?.gap)
+    #expect(gap == HeardGap(reason: .sendersForgotten))
+    #expect(try line(gap, knowsGaps: true)["event"]?.text == "gap")
+    let released = try line(gap, knowsGaps: false)
+    #expect(
+      released["event"]?.text == "missed" && released["count"]?.count == 1 && released["missing"] == nil)
+  }
+
+  @Test func `a large message that its sender cancels is a gap`() async throws {
+    let listeners = try await listeners()
+    let listener = try await listeners.begin(ListenWords([])).listener
+    listeners.node.client.transfers.send(.cancelled(TransferID(origin: MemberID(7), sequence: 3)))
+    let gap = await listeners.board.next(for: listener)?.entries.first?.gap
+    #expect(gap == HeardGap(reason: .cancelled, missing: 1, sender: MemberID(7), numbers: 3...3))
+  }
+
+  @Test func `topics that are equal as strings and differ in their bytes are both subscribed`() async throws {
+    let listeners = try await listeners()
+    for topic in ["\u{e9}", "e\u{301}"] { _ = try await listeners.begin(ListenWords(["topic=" + topic])) }
+    #expect(await listeners.node.subscribedCount == 2)
+  }
+
+  @Test func `a message that may be repeated is marked for people`() throws {
+    let line = #"{"event":"delivery","name":"a","repeated":true,"payload":"hi"}"#
+    #expect(ListenedMessage(try JSONReader.read(Array(line.utf8)[...]))?.text == "a (may be repeated): hi")
+  }
+
+  @Test func `a client omits its position for a released agent, and asks the next run again`() {
+    let refusal = #"{"error":"found \"from=now\" after listen; it is listen [brief] [topic=NAME]..."}"#
+    var cursor = ListenCursor(from: "now")
+    let isAccepted = cursor.accept(first: Array(refusal.utf8)[...])
+    #expect(!isAccepted && cursor.words == [])
+    cursor.disconnect()
+    #expect(cursor.words == ["from=0000000000000000:0"])
+    cursor.advance(to: Array(#"{"event":"delivery","position":"0123456789abcdef:5","sender":"1"}"#.utf8)[...])
+    #expect(cursor.words == ["from=0123456789abcdef:5"])
+  }
+}
+
+extension GossipNode {
+  /// Reports notices as if the core had made them.
+  fileprivate func addNotices(_ notices: [Notice]) {
+    for notice in notices { client.driver.effects.add(notice) }
+    client.report()
+  }
+
+  fileprivate var subscribedCount: Int { client.driver.node.topicCount }
+}
