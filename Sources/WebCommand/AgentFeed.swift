@@ -50,6 +50,8 @@ final class AgentFeed {
   private let hub: EventHub
   private var view = ClusterView()
   private var pulse = AgentPulse()
+  /// The progress in the agent's messages. From its start, since a page's server starts after its agent.
+  private var cursor: ListenCursor = ListenCursor(from: "start")
   private var calls: [Call] = []
   private var lists: [List] = []
   private var due: [AgentTopic: Instant] = [:]
@@ -160,7 +162,8 @@ extension AgentFeed {
 
   /// Sends a request; returns whether the agent accepted the connection.
   private func ask(_ topic: AgentTopic, _ now: Instant) -> Bool {
-    let connection = connect(topic.line, lineLimit: 1 << 20)
+    let words: [String] = [topic.line] + (topic == .messages ? cursor.words : [])
+    let connection = connect(words.joined(separator: " "), lineLimit: 1 << 20)
     if connection == nil || !topic.isLasting { pulse.ask(now) }
     guard let connection else { return false }
     let deadline = topic.isLasting ? .never : now + Self.patience
@@ -215,6 +218,7 @@ extension AgentFeed {
         take(line, of: &call)
       }
       if !isOpen { pulse.hearEnd(at: WallClock.milliseconds()) }
+      if !isOpen, call.topic == .messages, call.hasBegun { cursor.disconnect() }
       if isOpen { calls[index] = call } else { calls.remove(at: index) }
     } else if let index = lists.firstIndex(where: { $0.connection.descriptor == descriptor }) {
       var lines: [UInt8] = []
@@ -231,7 +235,9 @@ extension AgentFeed {
   }
 
   private func take(_ line: ArraySlice<UInt8>, of call: inout Call) {
+    if call.topic == .messages { cursor.advance(to: line) }
     if call.hasBegun { return tell(line, call.topic) }
+    if call.topic == .messages, !cursor.accept(first: line) { due[.messages] = Instant() }
     guard line.starts(with: #"{"end":true"#.utf8) else {
       if call.topic == .changes { view.list(line) } else { call.lines.append(line) }
       return
@@ -274,10 +280,7 @@ extension AgentFeed {
     case .changes:
       view.change(line)
       hub.tell("member", line)
-    case .messages:
-      let isMissed = line.starts(with: #"{"event":"missed""#.utf8)
-      if !isMissed { view.remember(message: line) }
-      hub.tell(isMissed ? "missed" : "message", line)
+    case .messages: hub.tell(view.remember(message: line), line)
     case .tuples: hub.tell("tuple", line)
     case .log: hub.tell("log", line)
     case .state, .counters, .links, .members: break

@@ -26,6 +26,9 @@ struct ClusterView {
   /// The last messages. Chosen here: some more than a page shows at once, and of the longest ones a few.
   private static let messageLimit = (count: 50, bytes: 64 << 10)
   private var messages: [[UInt8]] = []
+  /// How many messages and gaps were sent to pages, and how many messages came too fast. A page that was away learns from
+  /// these what it has missed.
+  private var passed: (lines: Int, missed: UInt64) = (0, 0)
   /// The latest state of the agent itself.
   var agent: [UInt8]?
   /// The links between members.
@@ -41,6 +44,11 @@ struct ClusterView {
       object.field("demo", isPlayground)
       object.field("control", path)
       object.field("since", begin)
+      object.field("messages") { counts in
+        counts.field("lines", passed.lines)
+        counts.field("listed", messages.count)
+        counts.field("missed", passed.missed)
+      }
       object.field("at", MonotonicClock.now().nanoseconds)
       object.field("time", WallClock.milliseconds())
     }
@@ -73,14 +81,24 @@ struct ClusterView {
 
 // Messages.
 extension ClusterView {
-  /// Remembers a message.
-  mutating func remember(message line: ArraySlice<UInt8>) {
+  /// Remembers a line of the agent's answer to `listen`.
+  ///
+  /// - Returns: The name of its event for pages.
+  @discardableResult
+  mutating func remember(message line: ArraySlice<UInt8>) -> String {
+    guard !line.starts(with: #"{"event":"missed""#.utf8) else {
+      passed.missed &+= (try? JSONReader.read(line))?["count"]?.count ?? 0
+      return "missed"
+    }
+    let name: String = line.starts(with: #"{"event":"gap""#.utf8) ? "gap" : "message"
+    passed.lines += 1
     messages.append(
-      EventHub.event("past", Array(#"{"event":"message","data":"#.utf8) + line + [UInt8(ascii: "}")]))
+      EventHub.event("past", Array(#"{"event":"\#(name)","data":"#.utf8) + line + [UInt8(ascii: "}")]))
     var bytes = messages.reduce(0) { $0 + $1.count }
     while messages.count > Self.messageLimit.count || bytes > Self.messageLimit.bytes {
       bytes -= messages.removeFirst().count
     }
+    return name
   }
 }
 

@@ -40,6 +40,8 @@ export class Cluster {
     Object.assign(this, { members: new Map(), runs: new Map(), agent: null, time: null });
     Object.assign(this, { skew: 0, numbers: 0, version: 0, links: null, shownLinks: null });
     Object.assign(this, { oldLinks: [], messages: [], logs: [], missed: 0, savedAt: null });
+    // Reports of lost messages, and the server's counts of messages as far as the page has followed them.
+    Object.assign(this, { gaps: [], passed: { lines: 0, missed: 0 }, watchedSince: null });
     // Of a playground: the states of processes, when they ended, and how the other side of a cut sees the members.
     Object.assign(this, { processes: {}, ended: new Map(), side: null });
     this.forget();
@@ -67,8 +69,21 @@ export class Cluster {
     this.savedAt = data.isSaved ? data.time : null;
     // When the clock of members' `since` was 0, which counts nanoseconds.
     this.boot = data.at ? data.time - data.at / 1e6 : null;
+    if (data.messages) this.catchUp(data);
     // The agent's control socket, and since when the server has seen changes.
     Object.assign(this, { control: data.control ?? "", watchedSince: data.since ?? null });
+  }
+
+  /** Counts the messages that the server has passed on while the page was away, and does not list any more. */
+  catchUp({ messages: { lines, listed, missed }, since, time }) {
+    if (this.watchedSince !== null && since !== this.watchedSince) {
+      this.gap({ time, text: "this page's server has restarted, so messages may be missing" });
+      this.passed = { lines: 0, missed: 0 };
+    }
+    if (this.watchedSince !== null) {
+      this.missed += Math.max(0, lines - listed - this.passed.lines) + Math.max(0, missed - this.passed.missed);
+    }
+    this.passed = { lines, missed };
   }
 
   present() {
@@ -130,6 +145,7 @@ export class Cluster {
   past({ event, data }) {
     if (event === "counters") return this.count(data);
     if (event === "message") return this.messages.some((one) => isSame(one, data)) ? undefined : this.message(data);
+    if (event === "gap") return this.gap(data);
     if (event !== "member" || !data.change) return undefined;
     const member = this.members.get(data.id) ?? this.newMember(data.id);
     member.name ??= data.name || data.address;
@@ -173,8 +189,15 @@ export class Cluster {
     const { time, sentAt, topic, sequence, sender: run, bytes, payload = "" } = data;
     const [isDirect, text] = [data.event === "direct", bytes ? `hexadecimal ${bytes}` : payload];
     const message = { time, sentAt, topic, text, member, isDirect, run, sequence, name: data.name || data.address };
+    Object.assign(message, { isHistory: Boolean(data.history), isRepeated: Boolean(data.repeated) });
     keep(this.messages, message, MOST_MESSAGES);
     return message;
+  }
+
+  /** Adds a report of lost messages, unless the page had it before it connected again. */
+  gap({ time, text, position }) {
+    const isKnown = (gap) => gap.text === text && gap.position === position && gap.time === time;
+    if (!this.gaps.some(isKnown)) keep(this.gaps, { time, text, position, name: "gap", isGap: true }, MOST_NEWS);
   }
 
   /** Takes the processes of a playground. One that has ended is told before other members notice. */

@@ -42,12 +42,13 @@ export class News {
   }
 
   refresh() {
-    const { time, news, messages, logs, watchedSince } = this.cluster;
+    const { time, news, messages, gaps, logs, watchedSince } = this.cluster;
     const begin = watchedSince ? ` since ${moment(watchedSince, this.cluster.now())}, when this page's server started` : " yet";
     this.events.empty = `No member has come or gone${begin}.`;
     const until = (list) => (time === null ? list : list.filter((entry) => entry.time <= time));
+    const heard = () => until(gaps.length > 0 ? [...messages, ...gaps].sort((one, other) => one.time - other.time) : messages);
     // All events stay, so that a click leads to any of them.
-    const lists = [[this.events, () => news], [this.messages, () => until(messages)], [this.logs, () => until(logs)]];
+    const lists = [[this.events, () => news], [this.messages, heard], [this.logs, () => until(logs)]];
     for (const [list, entries] of lists) if (list.element.offsetParent) list.show(entries().toReversed());
   }
 }
@@ -63,11 +64,13 @@ function fillEvent([time, state, name, text], event, row, cluster) {
   set(row, "title", `${oneLine(event.name)} ${text.textContent}${hint}`);
 }
 
-function fillMessage([time, name, topic, text], message) {
+function fillMessage([time, name, topic, text], message, row) {
+  const marks = `${message.isHistory ? "(history) " : ""}${message.isRepeated ? "(may be repeated) " : ""}`;
+  row.dataset.level = message.isGap ? "error" : "";
   write(time, clock(message.time));
   write(name, oneLine(message.name, 60));
   write(topic, message.isDirect ? "to this member" : oneLine(message.topic, 30));
-  write(text, oneLine(message.text));
+  write(text, marks + oneLine(message.text));
 }
 
 function fillLog([time, text], entry, row) {

@@ -141,10 +141,18 @@ const take = {
   },
   message(data) {
     const message = cluster.message(data);
+    cluster.passed.lines += 1;
     late.take(message);
     if (cluster.time === null) graph.message(message.member, playground.isOwn(message) ? "sent" : "message");
   },
-  missed: ({ count }) => (cluster.missed += count),
+  missed({ count }) {
+    cluster.missed += count;
+    cluster.passed.missed += count;
+  },
+  gap(data) {
+    cluster.gap(data);
+    cluster.passed.lines += 1;
+  },
   tuple: (data) => tuples.change(data),
   counters(data) {
     cluster.count(data);
@@ -229,7 +237,8 @@ function refresh() {
   write(find("summary"), summary(cluster));
   wrong.refresh();
   write(find("speed"), graph.speed());
-  write(find("missed"), cluster.missed > 0 ? `${number(cluster.missed)} more came too fast to be shown.` : "");
+  const missed = `${number(cluster.missed)} more are not shown: they came too fast, or while this page was away.`;
+  write(find("missed"), cluster.missed > 0 ? missed : "");
   members.refresh(graph.chosen);
   news.refresh();
   if (tabs.isOpen("tuples")) tuples.refresh();

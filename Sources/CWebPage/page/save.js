@@ -44,11 +44,12 @@ export function file(cluster) {
 
 /** What a server would tell a page that is opened now, and what this page remembers beyond that. */
 function events(cluster) {
-  const { agent, boot, control, messages, counters, oldLinks, logs, watchedSince: since } = cluster;
+  const { agent, boot, control, messages, gaps, counters, oldLinks, logs, watchedSince: since } = cluster;
   const [now, members] = [cluster.now(), [...cluster.members.values()]];
   const isRecent = ({ time }) => time > now - KEPT;
   const past = [
     ...members.flatMap(changes), ...messages.filter(isRecent).slice(-MOST_MESSAGES).map(message),
+    ...gaps.filter(isRecent).map((data) => ({ event: "gap", data })),
     ...counters.filter(isRecent).map((entry) => ({ event: "counters", data: grown(entry) })),
   ];
   const stale = cluster.staleSince();
@@ -73,9 +74,10 @@ const changes = ({ id, run, name, story, before: first }) => story.map(({ time, 
   return { event: "member", data: { id, member: run, name, time, change, status, before } };
 });
 
-function message({ run, name, time, sentAt, topic, sequence, text, isDirect }) {
+function message({ run, name, time, sentAt, topic, sequence, text, isDirect, isHistory, isRepeated }) {
   const event = isDirect ? "direct" : "delivery";
-  return { event: "message", data: { event, sender: run, name, time, sentAt, topic, sequence, payload: text } };
+  const marks = { history: isHistory || undefined, repeated: isRepeated || undefined };
+  return { event: "message", data: { event, sender: run, name, time, sentAt, topic, sequence, payload: text, ...marks } };
 }
 
 /** Most counters are 0, which is what a missing one means. */

@@ -1,8 +1,8 @@
 // The stream of server-sent events, which is opened again whenever it ends, and closed while nobody sees the page.
 
 const EVENTS = [
-  "reset", "agent", "member", "present", "past", "links", "message", "missed", "tuple", "counters", "log",
-  "silence", "processes", "sent", "side",
+  "reset", "agent", "member", "present", "past", "links", "message", "missed", "gap", "tuple", "counters",
+  "log", "silence", "processes", "sent", "side",
 ];
 
 /** The server tells something every two seconds: a stream that is silent for longer is dead even if the connection stands. */

@@ -63,6 +63,16 @@ struct ClusterViewTests {
     #expect(view.members["0e"] == nil)
   }
 
+  @Test func `a page that connects again gets the last gaps, and counts of what it may have missed`() throws {
+    var view = ClusterView()
+    for _ in 0..<60 { view.remember(message: Array(#"{"event":"delivery"}"#.utf8)[...]) }
+    #expect(view.remember(message: Array(#"{"event":"missed","count":7}"#.utf8)[...]) == "missed")
+    #expect(view.remember(message: Array(#"{"event":"gap","missing":3}"#.utf8)[...]) == "gap")
+    let told = try events(view)
+    #expect(["lines", "listed", "missed"].map { told[0].data["messages"]?[$0]?.count } == [61, 50, 7])
+    #expect(told.last?.data["event"]?.text == "gap")
+  }
+
   @Test func `a page that is opened later begins with the last messages, and few of long ones`() throws {
     var view = ClusterView()
     func payloads() throws -> [String] {

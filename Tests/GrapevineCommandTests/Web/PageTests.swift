@@ -81,6 +81,30 @@ struct PageTests {
     page.end()
   }
 
+  @Test func `gaps and marks are listed, and what the page has missed while it was away is counted`() throws {
+    let page = try PlayedPage("merlot")
+    try page.run("press('[role=tab]', 'Messages')")
+    try page.run(
+      """
+      window.again = (since, messages) => {
+        tell('reset', { time: now(), since, messages });
+        member('merlot', 'alive', { self: true });
+        tell('present');
+      },
+      again(1, { lines: 70, listed: 50, missed: 9 }),
+      tell('gap', { text: '3 messages of syrah are lost', time: now() }),
+      tell('message', { sender: 'merlot-run', payload: 'twice', repeated: true, time: now() }),
+      tell('missed', { count: 1 }),
+      again(1, { lines: 132, listed: 50, missed: 14 })
+      """)
+    #expect(try page.shows("3 messages of syrah are lost", in: "#message-list"))
+    #expect(try page.shows("(may be repeated) twice", in: "#message-list"))
+    #expect(try page.shows("15 more are not shown", in: "#missed"))
+    try page.run("again(2, { lines: 0, listed: 0, missed: 0 })")
+    #expect(try page.shows("server has restarted", in: "#message-list"))
+    page.end()
+  }
+
   @Test("messages that were fetched after a partition do not count as slow, and a link has one round trip")
   func times() throws {
     let page = try PlayedPage("merlot", "syrah")
