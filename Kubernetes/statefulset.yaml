@@ -20,7 +20,7 @@ spec:
       containers:
         - name: agent
           # Build it as Docs/service.md shows.
-          image: grapevine:0.4.0
+          image: grapevine:0.5.0
           command: [/usr/bin/grapevine, agent]
           args:
             - --bind=0.0.0.0:7946

@@ -243,6 +243,7 @@ public final class DrivenNode {
     isReporting = true
     defer { isReporting = false }
     let count = driver.effects.deliveries.count
+    if count > 0 { driver.willHandOver() }
     for index in 0..<count {
       let record = driver.effects.deliveries.record(index)
       if record.topicLength > 0, let onTopicMessage {

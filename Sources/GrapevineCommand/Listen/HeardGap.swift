@@ -84,7 +84,7 @@ extension HeardGap {
 
   /// Returns nil for a notice that reports no loss here.
   init?(_ notice: Notice) {
-    guard notice.kind.description == "sendersForgotten" else { return nil }
+    guard notice.kind == .sendersForgotten else { return nil }
     self.init(reason: .sendersForgotten)
   }
 

@@ -67,7 +67,7 @@ extension Node {
     guard mayRemain || broadcasts.hasHadNeighbours else { return }
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
     let heirs: SlotSet? = mayRemain ? heirLinks : nil
-    let large = transfers.unsafe(heirs: heirs, confirmedSince: Instant())
+    let large = transfers.unsafe(heirs: heirs)
       .filter { !broadcasts.isConfirmedInSlices($0, by: heirs ?? links.up, links) }
     var notice = Notice(.messagesNotHandedOver)
     notice.count =

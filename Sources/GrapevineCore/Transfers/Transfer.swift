@@ -193,8 +193,8 @@ final class Transfer {
   var wasUnannounced = false
   /// Own: every neighbour has it, and that was reported.
   var isHandedOver = false
-  /// When a neighbour last reported to have all of it.
-  var confirmedAt: Instant?
+  /// Whether a neighbour has reported to have all of it.
+  var wasConfirmed: Bool = false
   /// Hundredths of it that were reported to the application, and sixteenths reported to the parent.
   var told: (hundredths: Int, sixteenths: Int) = (0, 0)
 

@@ -42,13 +42,12 @@ extension Transfers {
     }
   }
 
-  /// Returns the numbers of this node's messages that no neighbour has confirmed, or of late only others than `heirs`.
-  func unsafe(heirs: SlotSet?, confirmedSince: Instant) -> [UInt64] {
+  /// Returns the numbers of this node's messages that no neighbour has confirmed, or only others than `heirs`.
+  func unsafe(heirs: SlotSet?) -> [UInt64] {
     places.compactMap { transfer in
       guard let transfer, transfer.head.origin == identity, transfer.phase == .complete else { return nil }
       let isInherited = heirs.map { !(transfer.satisfied & $0).isEmpty } ?? true
-      let isSafe = transfer.confirmedAt.map { $0 < confirmedSince || isInherited } ?? false
-      return isSafe ? nil : transfer.id?.sequence
+      return transfer.wasConfirmed && isInherited ? nil : transfer.id?.sequence
     }
   }
 }

@@ -331,7 +331,7 @@ extension Transfers {
         schedule(transfer, at: transfer.askAt)
       }
       if Int(held) == head.count {
-        if !transfer.satisfied.contains(slot) { transfer.confirmedAt = now }
+        transfer.wasConfirmed = true
         transfer.satisfied.insert(slot)
         if let place = place(of: transfer) { forgetWants(slot, of: place) }
       }

@@ -25,7 +25,7 @@ struct ListenersTests {
   @Test func `forgotten senders are a gap without a number, and other notices are none`() async throws {
     let listeners = try await listeners()
     let listener = try await listeners.begin(ListenWords(["topic=news"])).listener
-    await listeners.node.addNotices([Notice(.wentBack), Notice(Notice.Kind("sendersForgotten") { _ in "" })])
+    await listeners.node.addNotices([Notice(.wentBack), Notice(.sendersForgotten)])
     let gap = try #require(await listeners.board.next(for: listener)?.entries.first?.gap)
     #expect(gap == HeardGap(reason: .sendersForgotten))
     #expect(try line(gap, knowsGaps: true)["event"]?.text == "gap")
