@@ -168,7 +168,8 @@ upgrade: agent-packages $(RELEASED_AGENTS)  ## Replace clusters of released agen
 	@status=0; for commit in $(RELEASED); do \
 	  printf '\nAgents of the released commit %.7s:\n' $$commit; \
 	  Scripts/upgrade .build/released-$$commit/.build/release/grapevine $(RELEASE_BIN)/grapevine || status=1; \
-	done; exit $$status
+	done; \
+	Scripts/upgrade-killed $(lastword $(RELEASED_AGENTS)) $(RELEASE_BIN)/grapevine && exit $$status
 
 upgrade-newest:
 	$(MAKE) upgrade RELEASED=$(lastword $(RELEASED))
