@@ -21,6 +21,12 @@ struct PathScenarioTests {
     #expect(report.holds, "\(report.verdicts.filter { !$0.holds })")
   }
 
+  @Test func `a flood with an outage takes 45 s at most in the median`() throws {
+    let scenario = try Shipped.read(try Shipped.bytes("paths/outage.txt"))
+    let seconds = try (1...9).map { try #require(try scenario.run(seed: $0).load).seconds }
+    #expect(seconds.sorted()[4] <= 45, "\(seconds)")
+  }
+
   @Test(arguments: ["access 1 up", "access 1\naccess 1 down"])
   func `a rate limits either direction, and counts headers`(link: String) throws {
     let text = "nodes 2\nlatency fixed 1ms\n\(link) 1Mbit/s\nat 0s join 1\nat 1s join\nat 5s send 1000\n"
