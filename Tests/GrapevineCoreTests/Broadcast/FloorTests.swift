@@ -199,7 +199,10 @@ struct ForgottenSenderTests {
 
   @Test func `members that stay and a newcomer get no notice`() throws {
     let members = try world.cluster(2)
-    for job in 0..<80 { try world.runJob(10 + job) }
+    for job in 0..<80 {
+      try world.runJob(10 + job)
+      world.run(1_000)
+    }
     let newcomer = try world.admit(3, World.small)
     world.run(30_000)
     #expect((members + [newcomer]).map { $0.count(of: .sendersForgotten) + $0.gaps.count } == [0, 0, 0])
