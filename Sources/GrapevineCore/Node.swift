@@ -287,7 +287,7 @@ extension Node {
     case SystemMessage.forget: onForget(payload, now: now, into: &effects)
     case SystemMessage.shared: lane.sharing.didHear(age: age, now: now)
     case SystemMessage.conflict: onConflict(payload, into: &effects)
-    case SystemMessage.met: broadcasts.past.didMeet(ago: age, now: now)
+    case SystemMessage.met: onMet(age: age, now: now)
     case SystemMessage.slow: onSlow(payload, age: age, now: now, into: &effects)
     default:
       tuples.writers.fill(membership.table)

@@ -7,6 +7,8 @@ struct MemberEntry: BitwiseCopyable {
   var endpoint = Endpoint.zero
   /// When its status last changed.
   var since = Instant()
+  /// When its run was first listed here; zero for this node's own, and for those of an earlier run.
+  var listedAt: Instant = Instant()
   var incarnation: UInt32 = 0
   var status: UInt8 = 0
   var version: UInt8 = 0

@@ -195,8 +195,10 @@ extension Membership {
       return false
     }
     let change = change(of: entry, by: alive, place, &counters)
+    if entry.hasFailed, entry.run == alive.run { reconnects.returnedAt = now }
     table.update(place) {
       if !entry.isAlive || change != nil { $0.since = now }
+      if entry.run != alive.run { $0.listedAt = now }
       $0.run = alive.run
       $0.endpoint = alive.endpoint
       $0.incarnation = alive.incarnation
@@ -256,7 +258,7 @@ extension Membership {
     entry.run = alive.run
     entry.endpoint = alive.endpoint
     entry.incarnation = alive.incarnation
-    entry.since = now
+    (entry.since, entry.listedAt) = (now, now)
     entry.version = alive.version
     entry.status = MemberStatus.alive.rawValue
     guard let (place, forgotten) = table.add(entry) else {

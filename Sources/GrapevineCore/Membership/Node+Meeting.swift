@@ -19,32 +19,48 @@ extension MessageKind {
 extension Node {
   /// Tells both clusters if a new link joins them. A member that is listed, also as failed, is no stranger.
   mutating func announceMeeting(on slot: Int, now: Instant) {
-    guard !meetings.isEmpty, meetings.remove(links[slot].endpoint) != nil, membership.isEnabled,
-      lifecycle == .connected, membership.table.place(ofAnyRun: links[slot].peer) == nil,
-      !membership.hasMember(at: links[slot].endpoint)
-    else { return }
-    broadcasts.past.didMeet(ago: 0, now: now)
-    withUnsafeBytes(of: (UInt8(0), SystemMessage.met)) { try? broadcast(system: $0, now: now) }
+    let isWanted: Bool = !meetings.isEmpty && meetings.remove(links[slot].endpoint) != nil
+    guard membership.isEnabled, lifecycle == .connected else { return }
+    if let place = membership.table.place(ofAnyRun: links[slot].peer) {
+      if membership.table[place].hasFailed { membership.reconnects.returnedAt = now }
+    } else if isWanted, !membership.hasMember(at: links[slot].endpoint) {
+      broadcasts.past.didMeet(ago: 0, now: now)
+      withUnsafeBytes(of: (UInt8(0), SystemMessage.met)) { try? broadcast(system: $0, now: now) }
+    }
+  }
+
+  /// Handles MET. A member that gets it late was away at the meeting, unless it is new.
+  mutating func onMet(age: Nanoseconds, now: Instant) {
+    broadcasts.past.didMeet(ago: age, now: now)
+    let isLate: Bool = age > configuration.gapPatience.asNanoseconds
+    if isLate, now.since(broadcasts.past.joinedAt) > age { membership.reconnects.returnedAt = now }
   }
 
   /// Whether a message was sent in another cluster, before the two met.
   func isForeign(_ origin: UInt64, age: Nanoseconds, isEarly: Bool = false, now: Instant) -> Bool {
-    (isEarly || broadcasts.past.isBeforeMeeting(age: age, now: now)) && !wasListed(origin, ago: age, now: now)
+    (isEarly || broadcasts.past.isBeforeMeeting(age: age, now: now)) && knowsOwnSenders(now: now)
+      && !wasListed(origin, ago: age, now: now)
   }
 
-  /// Whether a message is foreign, and this node has seen the meeting. One that hears of it later cannot tell a foreign sender
-  /// from one of its own cluster that it has missed, so it reports the messages of both.
+  /// Whether a message is foreign, so surely that it need not be reported: the meeting is now, and no member is out of reach.
   func isFromClusterJustMet(_ origin: UInt64, age: Nanoseconds, now: Instant) -> Bool {
     let metAt: Instant = broadcasts.past.metAt
     return metAt != .never && now < metAt + configuration.gapPatience.asNanoseconds
-      && isForeign(origin, age: age, now: now)
+      && membership.table.counts.failed == 0 && isForeign(origin, age: age, now: now)
+  }
+
+  /// Whether a sender that is not listed is a stranger. After a partition it may be one of this cluster that joined on the other
+  /// side, so the messages of both kinds are delivered or reported as new.
+  private func knowsOwnSenders(now: Instant) -> Bool {
+    guard let returnedAt = membership.reconnects.returnedAt else { return true }
+    return returnedAt + StreamTable.retention < min(now, broadcasts.past.metAt)
   }
 
   /// Whether a run was a member some time ago, or when this node joined.
   private func wasListed(_ run: UInt64, ago: Nanoseconds, now: Instant) -> Bool {
     guard membership.isEnabled, lifecycle == .connected, !isJustConnected(now: now) else { return true }
     guard let place = membership.table.place(ofAnyRun: run) else { return false }
-    let since = membership.table[place].since
-    return since <= order.history.newcomerUntil || since + ago <= now
+    let listedAt: Instant = membership.table[place].listedAt
+    return listedAt <= order.history.newcomerUntil || listedAt + ago <= now
   }
 }

@@ -88,6 +88,41 @@ struct MeetingTests {
     #expect(ours[...1].allSatisfy { $0.texts == ["late"] })
   }
 
+  @Test(arguments: [false, true])
+  func `a member that was away at the meeting takes no message of its own cluster for history`(isJob: Bool)
+    throws
+  {
+    let (ours, theirs) = (try cluster(1...3), try cluster(11...12))
+    world.isLost = { $0.source == ours[2].endpoint || $0.destination == ours[2].endpoint }
+    world.run(20_000)
+    if isJob {
+      try world.runJob(50, configuration: ours[0].node.configuration)
+    } else {
+      try world.broadcast("job 50", from: ours[1])
+    }
+    world.run(2_000)
+    join(theirs[0], to: ours[0])
+    world.run(20_000)
+    world.isLost = { _ in false }
+    world.run(120_000)
+    #expect(ours[2].texts == ["job 50"])
+  }
+
+  @Test func `a member that meets another cluster as its partition heals reports what it has missed`() throws
+  {
+    let (ours, theirs) = (try cluster(1...3), try cluster(11...12))
+    world.isLost = { $0.source == ours[2].endpoint || $0.destination == ours[2].endpoint }
+    world.run(20_000)
+    let sent = world.overrun(from: ours[1])
+    world.run(2_000)
+    world.isLost = { _ in false }
+    join(ours[2], to: theirs[0])
+    world.run(100)
+    join(ours[2], to: ours[0])
+    world.run(120_000)
+    #expect(ours[2].deliveries.count + ours[2].reported(of: ours[1]) == sent)
+  }
+
   @Test func `a join that heals a partition makes no history`() throws {
     let members = try cluster(1...3)
     world.isLost = { ($0.source == members[0].endpoint) != ($0.destination == members[0].endpoint) }
