@@ -171,7 +171,7 @@ extension Node {
       if !changes.down.isEmpty { overlay.algorithm.linkLost(&links, now: now) }
       for slot in changes.up {
         broadcasts.linkUp(slot, links, now: now)
-        beginFloors(on: slot)
+        beginFloors(on: slot, now: now)
         lane.linkUp(slot, links, isFirst: lifecycle == .joining, now: now)
         if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
         if lifecycle == .leaving, lane.links.contains(slot) { lane.broadcasts.handOver(to: slot, now: now) }

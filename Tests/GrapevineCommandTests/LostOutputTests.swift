@@ -68,6 +68,33 @@ struct LostOutputTests {
     #expect(process.terminationStatus == 1)
   }
 
+  @Test("a message that finds the reader of an agent gone is printed by its next run")
+  func readerGone() throws {
+    let directory = try TemporaryDirectory()
+    let sender = try WatchedAgent(control: directory.file("sender"))
+    let words = [
+      "agent", "--control", "none", "--bind", "127.0.0.1:0", "--name", "reader", "--join",
+      try sender.address(),
+      "--data", directory.file("data"),
+    ]
+    let send = { (text: String) in
+      try RunningProgram(["send", "--agent", directory.file("sender"), text]).finish().code
+    }
+    try #require(sender.connects())
+    let first = try RunningProgram(words)
+    #expect(try send("printed") == 0)
+    #expect(first.nextLine()?.hasSuffix("printed") == true)
+    try first.output.fileHandleForReading.close()
+    #expect(try send("too late") == 0)
+    first.process.waitUntilExit()
+    let second = try RunningProgram(words)
+    #expect(second.nextLine()?.hasSuffix("too late") == true)
+    kill(second.process.processIdentifier, SIGTERM)
+    #expect(second.finish().output.isEmpty)
+    sender.signal(SIGTERM)
+    #expect(sender.finish().code == 0)
+  }
+
   @Test("an agent runs without standard output, and with --exit-at-end fails when its disk is full")
   func agents() throws {
     let directory = try TemporaryDirectory()

@@ -96,8 +96,10 @@ extension Simulation {
     }
     directory.commit(process, of: self)
     let time: MachineTime = machineTime(of: process, since: keeper.boot)
-    keeper.files.write(
-      keeper.recorder.last(&node.pointee, unread: keeper.unread(), at: time, now: clock(of: process)))
+    let record: StoredMessages = keeper.recorder.last(
+      &node.pointee, unhandled: Unhandled(messages: keeper.unread()), at: time, now: clock(of: process))
+    keeper.files.writeMarks(of: &keeper.recorder)
+    keeper.files.write(record)
   }
 
   /// Starts a node in a process as a driver does that has a data directory. Without contacts it returns to the members

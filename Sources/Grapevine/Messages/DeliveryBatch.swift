@@ -50,19 +50,24 @@ final class DeliveryBatch: @unchecked Sendable {
   /// - Parameter atWork: Whether to include messages that a reader has received and not handled yet.
   func forEachUnread(atWork: Bool = false, _ body: (DeliveryBuffer.Record) -> Void) {
     let next = progress.pointee.next.load(ordering: .relaxed)
-    forEachUnclaimed(from: atWork ? progress.pointee.handled.load(ordering: .relaxed) : next, body)
+    let first: Int = atWork ? progress.pointee.handled.load(ordering: .relaxed) : next
+    forEachUnclaimed(from: first) { body(buffer.record($0)) }
   }
 
   /// Withdraws the unread messages, and calls `body` with each.
-  func withdraw(_ body: (DeliveryBuffer.Record) -> Void) {
-    forEachUnclaimed(from: progress.pointee.next.exchange(buffer.count, ordering: .relaxed), body)
+  ///
+  /// - Parameter atWork: Whether to include messages that a reader has received and not handled yet.
+  func withdraw(atWork: Bool, _ body: (DeliveryBuffer.Record, _ wasRead: Bool) -> Void) {
+    let handled: Int = progress.pointee.handled.load(ordering: .relaxed)
+    let next: Int = progress.pointee.next.exchange(buffer.count, ordering: .relaxed)
+    forEachUnclaimed(from: atWork ? handled : next) { body(buffer.record($0), $0 < next) }
   }
 
-  private func forEachUnclaimed(from first: Int, _ body: (DeliveryBuffer.Record) -> Void) {
+  private func forEachUnclaimed(from first: Int, _ body: (Int) -> Void) {
     var claims = claimed[...]
     for index in min(first, buffer.count)..<buffer.count {
       claims = claims.drop { $0 < index }
-      if claims.first != index { body(buffer.record(index)) }
+      if claims.first != index { body(index) }
     }
   }
 

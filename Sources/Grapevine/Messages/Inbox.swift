@@ -31,6 +31,7 @@ final class Inbox: Sendable {
   private let failures = Atomic<UInt64>(0)
   private let claimCount = Atomic<Int>(0)
   private let ownCount: Atomic<Int> = Atomic(0)
+  private let confirms: Atomic<Bool> = Atomic(false)
   private let totals: ClaimTotals = ClaimTotals()
 
   /// Messages dropped because the application has never read any.
@@ -150,16 +151,26 @@ extension Inbox {
 extension Inbox {
   /// Withdraws the unread messages, so that readers cannot receive them any more.
   ///
-  /// - Returns: The reliable ones, and whether a faster reader may have had some of them.
-  func withdraw() -> (unread: [MessageID], mayBeSeen: Bool) {
+  /// - Returns: The reliable ones, and those of them that a reader may have had: a faster one, or one that has not confirmed them.
+  func withdraw() -> (unread: [MessageID], seen: [MessageID]) {
     state.withLock { state in
-      var names: [MessageID] = []
+      var (names, seen): ([MessageID], [MessageID]) = ([], [])
       for batch in state.open where isAwaited(batch) {
-        batch.withdraw { if $0.level == .reliable { names.append($0.id) } }
+        batch.withdraw(atWork: isConfirming) { record, wasRead in
+          guard record.level == .reliable else { return }
+          names.append(record.id)
+          if wasRead { seen.append(record.id) }
+        }
       }
       for queue in state.claims.all + state.left { names += queue.withdraw() }
-      return (names, state.hasShared)
+      return (names, state.hasShared ? names : seen)
     }
+  }
+
+  /// Whether the reader of `messages` confirms them. Otherwise its last one counts as handled when the node leaves.
+  var isConfirming: Bool {
+    get { confirms.load(ordering: .relaxed) }
+    set { confirms.store(newValue, ordering: .relaxed) }
   }
 }
 

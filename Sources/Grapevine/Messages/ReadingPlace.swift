@@ -19,7 +19,9 @@ final class ReadingPlace: @unchecked Sendable {
   @exclusivity(unchecked) @usableFromInline var end = 0
   @exclusivity(unchecked) private var claims = 0
   /// Whether messages count as handled only after `confirm`, and not when the next one is requested.
-  @exclusivity(unchecked) @usableFromInline var isConfirmed = false
+  @exclusivity(unchecked) @usableFromInline var isConfirmed = false {
+    didSet { inbox.isConfirming = isConfirmed }
+  }
 
   init(_ inbox: Inbox) {
     self.inbox = inbox

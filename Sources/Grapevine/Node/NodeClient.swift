@@ -472,10 +472,10 @@ extension NodeClient {
   /// Waits while readers keep reading messages, so that these are recorded as handled; up to `leaveTimeout`.
   func waitForReaders() async {
     let end = MonotonicClock.now() + driver.node.configuration.leaveTimeout.asNanoseconds
-    var (left, pauses) = (inbox.unread(atWork: false).count, 0)
+    var (left, pauses) = (inbox.unread(atWork: inbox.isConfirming).count, 0)
     while left > 0, pauses < Self.pausesOfReaders, MonotonicClock.now() < end {
       try? await Task.sleep(for: .milliseconds(10))
-      let now = inbox.unread(atWork: false).count
+      let now = inbox.unread(atWork: inbox.isConfirming).count
       pauses = now < left ? 0 : pauses + 1
       left = now
     }

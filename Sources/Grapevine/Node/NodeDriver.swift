@@ -30,7 +30,7 @@ final class NodeDriver {
   /// Returns the messages and gaps that are queued for readers.
   var unhandled: () -> Unhandled = { Unhandled() }
   /// Withdraws the queued messages, so that readers do not receive them any more.
-  var withdrawHandedOver: () -> (unread: [MessageID], mayBeSeen: Bool) = { ([], false) }
+  var withdrawHandedOver: () -> (unread: [MessageID], seen: [MessageID]) = { ([], []) }
 
   /// Creates a node that others reach at `advertised`, or else where the transport is bound if that is a
   /// single address.
@@ -223,9 +223,10 @@ final class NodeDriver {
   /// Returns the record of handled messages, to write after the node has left.
   func lastMessages() -> StoredMessages? {
     guard let keeper else { return nil }
-    let (unread, mayBeSeen): ([MessageID], Bool) = withdrawHandedOver()
-    if mayBeSeen, !unread.isEmpty { keeper.taken.markRepeated(unread) }
-    return keeper.taken.last(&node, unread: unread + effects.deliveries.reliable)
+    let (unread, seen): ([MessageID], [MessageID]) = withdrawHandedOver()
+    let left: Unhandled = Unhandled(
+      messages: unread + effects.deliveries.reliable, events: unhandled().events)
+    return keeper.taken.last(&node, unhandled: left, seen: seen)
   }
 
   func removeDeliveries() { effects.removeDeliveries() }

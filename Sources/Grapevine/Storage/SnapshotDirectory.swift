@@ -166,6 +166,9 @@ final class SnapshotDirectory: Sendable {
   /// Replaces the marks, and opens their file; nil when that fails.
   func replaceMarks(with bytes: [UInt8]) -> MarksFile? { MarksFile(bytes, in: directory.raw) }
 
+  /// Removes the marks, so that the next run marks too many messages.
+  func removeMarks() { unlinkat(directory.raw, MarksFile.name, 0) }
+
   private enum Content {
     case absent
     case unreadable(String)

@@ -179,7 +179,11 @@ final class DirectoryPlace: Sendable {
     try directory.withLock { directory in
       guard let opened = directory else { return false }
       let present = opened.isInPlace ? opened : try SnapshotDirectory(opened.path)
-      if present !== opened { wasRenewed.store(true, ordering: .relaxed) }
+      if present !== opened {
+        wasRenewed.store(true, ordering: .relaxed)
+        // This run still writes to the former file, so a copy of it lacks numbers.
+        present.removeMarks()
+      }
       directory = present
       try body(present)
       return true

@@ -48,13 +48,6 @@ final class TakenKeeper {
     writeMarks()
   }
 
-  /// Marks messages for the next run, which delivers them again. It waits for the disk.
-  func markRepeated(_ messages: [MessageID]) {
-    recorder.markRepeated(messages)
-    writeMarks()
-    marks?.synchronize()
-  }
-
   private func writeMarks() {
     if !recorder.writeMarks({ marks?.write($0, at: $1) ?? false }) { marks?.clear() }
   }
@@ -70,8 +63,14 @@ final class TakenKeeper {
   /// When `advance` must be called at the latest.
   var deadline: Instant { recorder.deadline }
 
-  /// The messages to write when the node has left and its readers have ended.
-  func last(_ node: inout Node, unread: [MessageID]) -> StoredMessages {
-    recorder.last(&node, unread: unread, at: .now, now: MonotonicClock.now())
+  /// The messages to write when the node has left and its readers have ended. It waits until the marks are on the disk.
+  ///
+  /// - Parameter seen: The unhandled messages that a reader may have had. The next run marks them.
+  func last(_ node: inout Node, unhandled: Unhandled, seen: [MessageID]) -> StoredMessages {
+    recorder.markRepeated(seen)
+    let last: StoredMessages = recorder.last(&node, unhandled: unhandled, at: .now, now: MonotonicClock.now())
+    writeMarks()
+    marks?.synchronize()
+    return last
   }
 }

@@ -40,6 +40,8 @@ actor Agent {
   var refusal: Notice?
   /// The member that was found to have this one's name.
   var nameHolder: Endpoint?
+  /// Whether a write to standard output has failed for good.
+  var isOutputClosed: Bool = false
   /// The state of a member for the service manager; nil before it has joined.
   private nonisolated let known = Mutex<String?>(nil)
   private nonisolated let parting = Mutex<Task<Farewell, Never>?>(nil)
@@ -276,6 +278,9 @@ actor Agent {
     isStopWanted.store(true, ordering: .relaxed)
     if let node = reachable.withLock({ $0 }) { _ = part(node) }
   }
+
+  /// Returns when the node has left.
+  func leave() async { if let node = reachable.withLock({ $0 }) { _ = await part(node).value } }
 
   /// Waits for running commands, sends the messages queued by rate limits, and leaves. Later calls wait for
   /// the first.

@@ -11,7 +11,7 @@ extension Agent {
 
   func printMessages(_ messages: Messages) async {
     var reader = messages.makeAsyncIterator()
-    // If the process is killed, messages that are not yet written are delivered again.
+    // Messages that are not written when the run ends are delivered again.
     reader.isConfirmed = true
     while let message = await reader.next(isolation: self) {
       if listeners?.isForAgent(message) != false {
@@ -20,6 +20,11 @@ extension Agent {
       }
       guard output.bytes.count >= Self.outputBytes || reader.isAtEndOfRun else { continue }
       flush()
+      guard !isOutputClosed else {
+        // The reader holds its unconfirmed messages until the node has left them to the next run.
+        await leave()
+        return withExtendedLifetime(reader) {}
+      }
       reader.confirm()
       await Task.yield()
     }
@@ -166,7 +171,9 @@ extension Agent {
     output.removeAll()
     if let news { complain(ofOutput: news) }
     // The output's reader has closed it, so the agent leaves.
-    if let code, !isEnding { Task(executorPreference: loop) { await self.end(code) } }
+    guard let code else { return }
+    isOutputClosed = true
+    if !isEnding { Task(executorPreference: loop) { await self.end(code) } }
   }
 
   /// Reports that lines are dropped, or were.

@@ -223,6 +223,10 @@ extension Broadcasts {
     if !isOwn, streams[place].floor < streams[place].knownHigh {
       becomeIncomplete(place, seenBy: slot, links, now: now)
     }
+    // The search began before this neighbour had named its messages.
+    if hasRisen, streams[place].floor < streams[place].recalledHigh, streams[place].requests.count == 0 {
+      scheduleRequest(place, at: now)
+    }
     return place
   }
 }

@@ -106,8 +106,8 @@ extension Broadcasts {
     if supply.isUnsent || supply.forgetful == 0 && supply.hopefuls.isEmpty, streams[place].ahead == 0 {
       // The origin contradicts the neighbour that showed more, or that one has disconnected. The floor stays, and whoever has
       // passed it announces that again.
-      streams[place].knownHigh = streams[place].floor
-      return nil
+      streams[place].knownHigh = max(streams[place].floor, streams[place].recalledHigh)
+      if streams[place].knownHigh == streams[place].floor { return nil }
     }
     streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
     let isLost: Bool = isLost(place, supply, isHasty: isHasty, links, now: now)

@@ -5,9 +5,10 @@
 
 extension Node {
   /// Prepares the start numbers and the dropped floors of a new link.
-  mutating func beginFloors(on slot: Int) {
+  mutating func beginFloors(on slot: Int, now: Instant) {
     let isOurs: Bool = links[slot].handshake.isOurs
     if isOurs { broadcasts.past.didLink(slot) }
+    if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
     guard links[slot].level >= .floors else { return }
     broadcasts.streams.dropped.linkUp(slot)
     if !isOurs { broadcasts.streams.keepStarts(for: slot) }

@@ -6,6 +6,9 @@
 // A member that was away while any evicted stream had its last message also lacks the youngest of them. So the youngest few stand
 // for all: they precede every digest on a new link until they are confirmed. So does a stream that is evicted before a neighbour
 // has confirmed it.
+//
+// The two sides of a partition drop different floors, and a member may have the youngest of one side only. So a witness of each side
+// is announced too.
 
 extension MessageKind {
   /// Only for members of `ProtocolLevel.floors`, as is `droppedSeen`.
@@ -56,17 +59,38 @@ struct DroppedFloors {
   private(set) var links: SlotSet = []
   /// When the application was last told that it may lack messages.
   private var noticedAt: Instant?
+  /// Origins: of the last notice, of the youngest floor before that, and of the last floor that came after a younger one.
+  private var witnesses: [UInt64] = [0, 0, 0]
 
   /// The floors that are kept. Chosen here: a neighbour that confirms none of so many gets a notice for one of them.
   private static var limit: Int { 32 }
-  /// The floors for a new link, and in one digest. Chosen here: ages are coarse, so the youngest may not be the first.
-  static var batch: Int { 4 }
+  /// The youngest floors for a new link. Chosen here: ages are coarse, so the youngest may not be the first.
+  private static var youngestCount: Int { 4 }
+  /// The floors in one digest: all for a new link, since its first digest would make their origins known without a notice.
+  private static var batch: Int { youngestCount + 3 }
 
   /// When the last message of any dropped floor was sent at the latest.
   var youngest: CoarseTime? { entries.first?.dropped.sentAt }
 
   /// The origins that a new link is told of, the youngest first.
-  var announced: [UInt64] { entries.prefix(Self.batch).map(\.dropped.origin) }
+  var announced: [UInt64] { entries.indices.filter(isAnnounced).map { entries[$0].dropped.origin } }
+
+  private func isAnnounced(_ index: Int) -> Bool {
+    index < Self.youngestCount || witnesses.contains(entries[index].dropped.origin)
+  }
+
+  /// Restores the floors of an earlier run, which end with those that it announced, the youngest last.
+  mutating func recall(_ origins: ArraySlice<TakenMessages.Origin>, sentAt: CoarseTime, now: Instant) {
+    let last: [TakenMessages.Origin] = origins.suffix(Self.batch).filter { $0.floor > 0 }
+    for origin in last {
+      let dropped: DroppedFloor = DroppedFloor(
+        origin: origin.member.value, floor: origin.floor, sentAt: sentAt)
+      add(dropped, for: [], starts: [], now: now)
+    }
+    for (index, origin) in last.dropLast(Self.youngestCount).enumerated() {
+      witnesses[index] = origin.member.value
+    }
+  }
 
   /// Adds a floor, to be announced on some links.
   ///
@@ -80,14 +104,15 @@ struct DroppedFloors {
     let age: UInt32 = dropped.sentAt.units(until: now)
     let position: Int = entries.firstIndex { $0.dropped.sentAt.units(until: now) >= age } ?? entries.count
     entries.insert((dropped, unconfirmed, starts), at: position)
+    if position > 0 { witnesses[2] = dropped.origin }
     guard entries.count > Self.limit else { return }
-    let spare: Int? = entries.indices.dropFirst(Self.batch).last { entries[$0].unconfirmed.isEmpty }
-    entries.remove(at: spare ?? Self.limit)
+    let confirmed: Int? = entries.indices.last { !isAnnounced($0) && entries[$0].unconfirmed.isEmpty }
+    entries.remove(at: confirmed ?? entries.indices.last { !isAnnounced($0) } ?? Self.limit)
   }
 
   mutating func linkUp(_ slot: Int) {
     links.insert(slot)
-    for index in entries.indices.prefix(Self.batch) {
+    for index in entries.indices where isAnnounced(index) {
       entries[index].unconfirmed.insert(slot)
       entries[index].starts.insert(slot)
     }
@@ -122,6 +147,8 @@ struct DroppedFloors {
       return false
     }
     noticedAt = now
+    witnesses[0] = dropped.origin
+    witnesses[1] = entries.first { $0.dropped.origin != dropped.origin }?.dropped.origin ?? 0
     return true
   }
 
@@ -129,7 +156,8 @@ struct DroppedFloors {
   @inline(__always)
   func room(on slot: Int) -> Int {
     guard !entries.isEmpty || !seen.isEmpty else { return 0 }
-    return (hasUnconfirmed(on: slot) ? Self.batch * DroppedFloor.lengthLimit : 0) + Self.batch * 9
+    let unconfirmed: Int = min(Self.batch, entries.count { $0.unconfirmed.contains(slot) })
+    return unconfirmed * DroppedFloor.lengthLimit + seen.count { $0.slot == slot } * 9
   }
 
   /// Writes the pending confirmations of a link, and its youngest unconfirmed floors.

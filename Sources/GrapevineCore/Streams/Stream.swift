@@ -30,6 +30,8 @@ struct Stream: BitwiseCopyable {
   var neededBytes: UInt32 = 0
   /// The highest number that somebody is known to hold.
   var knownHigh: UInt64 = 0
+  /// The highest number that an earlier run of this node received. It needs no neighbour to vouch for it.
+  var recalledHigh: UInt64 = 0
   /// The messages up to this number, which is `evictedHigh` at least, were sent by that time.
   private(set) var dated: (high: UInt64, sentAt: CoarseTime) = (0, CoarseTime())
   /// The highest number evicted from the log.

@@ -1,7 +1,7 @@
 // The promise "exactly once, or reported", for one stream.
 //
 // The floor passes a number in three ways: its message is delivered, a gap event names it, or it is at most the stream's
-// start. The state is private, so no other way compiles.
+// start. The state is private, so these methods alone move it.
 
 /// The number up to which a stream is settled, and the messages that were delivered beyond it.
 struct StreamFloor: BitwiseCopyable {

@@ -197,6 +197,28 @@ struct ForgottenSenderTests {
     #expect(member.gaps.isEmpty && member.notices.isEmpty)
   }
 
+  @Test(arguments: [1, 2])
+  func `a member that has the youngest senders of one side of a partition is told of the other's`(only: Int)
+    throws
+  {
+    let members = try world.cluster(3)
+    let side = Set(([1] + Array(100..<180)).map(World.endpoint))
+    world.isLost = { side.contains($0.source) != side.contains($0.destination) }
+    for (contact, first) in [(1, 100), (2, 300)] {
+      world.run(70_000)
+      for job in first..<first + 80 {
+        try world.runJob(job, at: contact)
+        world.run(1_000)
+      }
+    }
+    world.isLost = { $0.source == members[2].endpoint || $0.destination == members[2].endpoint }
+    world.run(150_000)
+    world.crash(members[2 - only])
+    world.isLost = { _ in false }
+    world.run(200_000)
+    #expect(members[2].count(of: .sendersForgotten) == 1)
+  }
+
   @Test func `members that stay and a newcomer get no notice`() throws {
     let members = try world.cluster(2)
     for job in 0..<80 {

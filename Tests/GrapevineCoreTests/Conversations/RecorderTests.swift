@@ -46,11 +46,15 @@ private final class RecordedMember {
     }
   }
 
+  private func unhandled(by member: Member) -> Unhandled {
+    member.effects.adding(to: Unhandled(messages: unread, events: readsEvents ? [] : member.events))
+  }
+
   private func step() {
     guard let member, var recorder else { return }
     if member.node.lifecycle == .connected { recorder.didJoin(at: time) }
     let next = recorder.advance(&member.node, now: world.now, time: { time }, isStored: { isWriting }) {
-      member.effects.adding(to: Unhandled(messages: unread, events: readsEvents ? [] : member.events))
+      unhandled(by: member)
     }
     if isWriting { record = next ?? record }
     recorder.willHandOver(member.effects.deliveries)
@@ -70,7 +74,10 @@ private final class RecordedMember {
 
   func stop(isKill: Bool) {
     guard let member else { return }
-    if !isKill { record = recorder?.last(&member.node, unread: unread, at: time, now: world.now) }
+    if !isKill {
+      record = recorder?.last(&member.node, unhandled: unhandled(by: member), at: time, now: world.now)
+      marks = recorder?.takeFirstFiles().marks
+    }
     world.crash(member)
     (self.member, unread) = (nil, [])
   }
@@ -191,8 +198,10 @@ struct RecorderTests {
     #expect(reader.record?.taken.origins.first { $0.member == sender.id }?.floor == 2)
   }
 
-  @Test(arguments: [false, true])
-  func `a gap is reported again after a kill, unless the program had handled it`(wasHandled: Bool) throws {
+  @Test(arguments: [false, true], [false, true])
+  func `a gap is reported again after a restart, unless the program had handled it`(
+    wasHandled: Bool, isKill: Bool
+  ) throws {
     try reader.start()
     reader.run(1_000)
     world.cut((1, 9))
@@ -201,9 +210,49 @@ struct RecorderTests {
     (world.isLost, reader.readsEvents) = ({ _ in false }, wasHandled)
     reader.run(30_000)
     let lost = try #require(reader.member).reported(of: sender)
-    reader.stop(isKill: true)
+    reader.stop(isKill: isKill)
     #expect(try lost > 0 && textsAfterRestart() == ["new"])
     #expect(reader.member?.reported(of: sender) == (wasHandled ? 0 : lost))
+  }
+
+  @Test(arguments: [1, 3] as [UInt64], [false, true])
+  func `unread messages that no other member has are reported by the next run`(first: UInt64, isKill: Bool)
+    throws
+  {
+    try reader.start()
+    reader.run(100)
+    for text in ["a", "b", "c"] { try world.broadcast(text, from: sender) }
+    reader.unread = (first...3).map { MessageID(origin: sender.id, sequence: $0) }
+    reader.run(1_000)
+    reader.stop(isKill: isKill)
+    world.crash(sender)
+    world.join(try world.add(1, id: 777), [])
+    try reader.start()
+    reader.run(70_000)
+    #expect(reader.member?.gaps == [.gap(origin: sender.id, first: first, last: 3, missing: 4 - first)])
+  }
+
+  @Test func `a loop of crashes leaves a bounded number of rows`() {
+    var (record, marks): (StoredMessages?, [UInt8]?)
+    let time = MachineTime(timeOfDay: 1, uptime: 1)
+    for run in 1...1_100 as ClosedRange<UInt64> {
+      var recorder = MessageRecorder(record, marks: marks, hadRun: false, run: 2 * run, boot: 1, at: time)
+      recorder.markRepeated([MessageID(origin: MemberID(run), sequence: .max)])
+      (marks, record) = recorder.takeFirstFiles()
+    }
+    #expect(marks.flatMap { DeliveryMarks($0) }?.count == 1_001)
+  }
+
+  @Test func `rows that lie far apart are written without those between them`() {
+    var marks = DeliveryMarks(.init(run: 1, boot: 1), rows: (1...5_000).map { .init(origin: $0, start: 1) })
+    var (file, written) = (marks.takeFile(), 0)
+    for origin in [5_000, 1, 2] as [UInt64] { marks.change(origin) { $0.handedOver = 7 } }
+    let isWhole = marks.writeChanges { bytes, offset in
+      file.replaceSubrange(offset..<offset + bytes.count, with: bytes)
+      written += bytes.count
+      return true
+    }
+    #expect(isWhole && written == 3 * 48 && file == marks.takeFile())
   }
 
   @Test func `the marks stay small while senders come and go`() throws {

@@ -22,9 +22,9 @@ extension World {
   }
 
   /// Lets a member join, send one message and leave.
-  func runJob(_ number: Int, configuration: Configuration = World.small) throws {
+  func runJob(_ number: Int, at contact: Int = 1, configuration: Configuration = World.small) throws {
     let job = try add(number, configuration: configuration)
-    join(job, [Self.endpoint(1)])
+    join(job, [Self.endpoint(contact)])
     _ = run(5_000) { job.node.lifecycle == .connected }
     try broadcast("job \(number)", from: job)
     leave(job)

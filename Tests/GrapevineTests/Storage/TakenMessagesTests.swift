@@ -186,6 +186,35 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
+  @Test("messages that a reader has not confirmed when the node leaves are marked in the next run")
+  func unconfirmed() async throws {
+    let founder = try await GossipNode(on: network)
+    try await founder.join()
+    let node = try await returning(founder)
+    var reader = node.messages.makeAsyncIterator()
+    reader.isConfirmed = true
+    for text in ["done", "at work", "unread"] { try await founder.broadcast(text, order: .fifo) }
+    _ = await reader.next()
+    reader.confirm()
+    #expect(await reader.next()?.payload.text == "at work")
+    await node.leave()
+    withExtendedLifetime(reader) {}
+    let next = try await returning(founder)
+    #expect(await read(2, from: next) == ["*at work", "unread"])
+    await next.leave()
+    await founder.leave()
+  }
+
+  @Test("a directory that is replaced by a copy loses its marks with the next write")
+  func replaced() throws {
+    let place = DirectoryPlace(try SnapshotDirectory(temporary.path))
+    temporary.remove()
+    _ = try SnapshotDirectory(temporary.path).replaceMarks(with: [1])
+    #expect(try temporary.read("marks") == [1])
+    #expect(try place.use { _ in })
+    #expect((try? temporary.read("marks")) == nil)
+  }
+
   @Test("a gap counts as unhandled until its reader asks for the next event")
   func gapAtWork() async {
     let (feed, gap) = (EventFeed(), Event.gap(origin: MemberID(7), first: 2, last: 5, missing: 4))

@@ -4,7 +4,7 @@
 // keeps them when the process is killed. All numbers have eight bytes, big-endian.
 //
 //   header   "GVMARKS1"  run  previous run  boot  joined  check
-//   rows     origin  handed over  repeated  start  check        all zero when unused
+//   rows     origin  handed over  repeated  start  received  check        all zero when unused
 
 /// The content of the file.
 struct DeliveryMarks {
@@ -25,6 +25,10 @@ struct DeliveryMarks {
     var handedOver: UInt64 = 0
     var repeated: UInt64 = 0
     var start: UInt64 = 0
+    /// The highest number that was received and left unhandled. The next run delivers or reports all up to it.
+    var received: UInt64 = 0
+
+    var highest: UInt64 { max(handedOver, repeated, start, received) }
   }
 
   var header: Header { didSet { isHeaderChanged = true } }
@@ -32,15 +36,15 @@ struct DeliveryMarks {
   private var indices: [UInt64: Int] = [:]
   private var unused: [Int] = []
   /// The rows that the file lacks.
-  private var changed: Range<Int> = 0..<0
+  private var changed: [Int] = []
   private var isHeaderChanged: Bool = false
   private var bytes: [UInt8] = []
 
   private static var magic: UInt64 { 0x4756_4d41_524b_5331 }
   private static var headerWords: Int { 6 }
-  private static var rowWords: Int { 5 }
+  private static var rowWords: Int { 6 }
   /// The rows that a new file has room for, so that a full disk does not keep it from growing. Chosen here: one page.
-  static var firstRows: Int { 101 }
+  static var firstRows: Int { 84 }
   /// The most rows. Chosen here: two for each stream of the default table.
   private static var rowLimit: Int { 65_536 }
 
@@ -57,7 +61,7 @@ struct DeliveryMarks {
     guard let index = indices[origin] ?? add(origin) else { return }
     let before: Row = rows[index]
     body(&rows[index])
-    if rows[index] != before { didChange(index) }
+    if rows[index] != before { changed.append(index) }
   }
 
   private mutating func add(_ origin: UInt64) -> Int? {
@@ -68,21 +72,14 @@ struct DeliveryMarks {
     return index
   }
 
-  private mutating func didChange(_ index: Int) {
-    changed =
-      changed.isEmpty
-      ? index..<index + 1 : min(changed.lowerBound, index)..<max(changed.upperBound, index + 1)
-  }
-
   /// Removes the rows whose numbers a record has passed.
   mutating func removeRows(below taken: TakenMessages) {
     for origin in taken.origins {
-      guard let index = indices[origin.member.value],
-        max(rows[index].handedOver, rows[index].repeated, rows[index].start) <= origin.floor
+      guard let index = indices[origin.member.value], rows[index].highest <= origin.floor
       else { continue }
       (indices[origin.member.value], rows[index]) = (nil, Row())
       unused.append(index)
-      didChange(index)
+      changed.append(index)
     }
   }
 }
@@ -101,7 +98,9 @@ extension DeliveryMarks {
     for at in stride(from: Self.headerWords, to: words.count, by: Self.rowWords) {
       guard Self.isIntact(words[at..<at + Self.rowWords]) else { return nil }
       rows.append(
-        Row(origin: words[at], handedOver: words[at + 1], repeated: words[at + 2], start: words[at + 3]))
+        Row(
+          origin: words[at], handedOver: words[at + 1], repeated: words[at + 2], start: words[at + 3],
+          received: words[at + 4]))
     }
     let joinedAt: UInt64? = words[4] == 0 ? nil : words[4] == .max ? .max : words[4] - 1
     self.init(Header(run: words[1], previous: words[2], boot: words[3], joinedAt: joinedAt), rows: rows)
@@ -112,7 +111,7 @@ extension DeliveryMarks {
     bytes.removeAll(keepingCapacity: true)
     appendHeader()
     for index in 0..<max(rows.count, Self.firstRows) { append(index < rows.count ? rows[index] : Row()) }
-    (changed, isHeaderChanged) = (0..<0, false)
+    (changed, isHeaderChanged) = ([], false)
     return bytes
   }
 
@@ -126,12 +125,19 @@ extension DeliveryMarks {
       guard bytes.withUnsafeBytes({ write($0, 0) }) else { return false }
       isHeaderChanged = false
     }
-    guard !changed.isEmpty else { return true }
-    bytes.removeAll(keepingCapacity: true)
-    for index in changed { append(rows[index]) }
-    let offset: Int = 8 * (Self.headerWords + changed.lowerBound * Self.rowWords)
-    changed = 0..<0
-    return rows.count <= Self.rowLimit && bytes.withUnsafeBytes { write($0, offset) }
+    defer { changed.removeAll(keepingCapacity: true) }
+    changed.sort()
+    var position: Int = 0
+    while position < changed.count {
+      // One write takes the changed rows within a page.
+      let first: Int = changed[position]
+      while position < changed.count, changed[position] < first + Self.firstRows { position += 1 }
+      bytes.removeAll(keepingCapacity: true)
+      for index in first...changed[position - 1] { append(rows[index]) }
+      let offset: Int = 8 * (Self.headerWords + first * Self.rowWords)
+      guard bytes.withUnsafeBytes({ write($0, offset) }) else { return false }
+    }
+    return rows.count <= Self.rowLimit
   }
 
   private mutating func appendHeader() {
@@ -141,12 +147,14 @@ extension DeliveryMarks {
   }
 
   private mutating func append(_ row: Row) {
-    append(row.origin)
-    append(row.handedOver)
-    append(row.repeated)
-    append(row.start)
-    append(
-      Self.check(Self.check(Self.check(Self.check(0, row.origin), row.handedOver), row.repeated), row.start))
+    var sum: UInt64 = 0
+    withUnsafeBytes(of: (row.origin, row.handedOver, row.repeated, row.start, row.received)) { words in
+      for word in words.bindMemory(to: UInt64.self) {
+        append(word)
+        sum = Self.check(sum, word)
+      }
+    }
+    append(sum)
   }
 
   private mutating func append(_ word: UInt64) { withUnsafeBytes(of: word.bigEndian) { bytes += $0 } }

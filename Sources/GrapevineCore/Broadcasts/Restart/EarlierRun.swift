@@ -30,10 +30,24 @@ struct EarlierRun {
     record = found
     if isUnknown { record.killedFor = 0 }
     for row in marks?.rows ?? [] where row.origin != 0 {
-      let repeated: UInt64 = max(row.repeated, hasEnded ? 0 : row.handedOver)
-      guard repeated > 0 || row.start > 0 else { continue }
-      rows.append(DeliveryMarks.Row(origin: row.origin, repeated: repeated, start: row.start))
+      let next: DeliveryMarks.Row = Self.carry(row, hasEnded: hasEnded)
+      if next.highest > 0 { rows.append(next) }
     }
+  }
+
+  /// The starts for which the own messages of a killed run stay marked. Chosen here: 48 KB of rows after a loop of crashes.
+  private static var ownRuns: UInt64 { 1_000 }
+
+  /// Returns a row for the new run. That of an own run covers all numbers, and counts the starts down from `max`.
+  private static func carry(_ row: DeliveryMarks.Row, hasEnded: Bool) -> DeliveryMarks.Row {
+    var next: DeliveryMarks.Row = row
+    (next.handedOver, next.repeated) = (0, max(row.repeated, hasEnded ? 0 : row.handedOver))
+    if next.repeated > .max / 2 {
+      next.repeated = next.repeated > .max - ownRuns ? next.repeated - 1 : 0
+    } else {
+      next.received = max(row.received, next.repeated)
+    }
+    return next
   }
 
   /// Returns how long ago the member first joined, at most: by the running time, which stands still while the machine sleeps,

@@ -158,11 +158,11 @@ package struct MessageRecorder {
     }
   }
 
-  /// Returns the record to write when the node has left and its readers have ended.
-  package mutating func last(_ node: inout Node, unread: [MessageID], at time: MachineTime, now: Instant)
+  /// Returns the record to write when the node has left and its readers have ended. Call `writeMarks` before it.
+  package mutating func last(_ node: inout Node, unhandled: Unhandled, at time: MachineTime, now: Instant)
     -> StoredMessages
   {
-    _ = update(&node, without: Unhandled(messages: unread), at: time, now: now)
+    _ = update(&node, without: unhandled, at: time, now: now)
     var last: StoredMessages = record
     (last.isComplete, last.isDurable, hasEnded) = (true, true, true)
     return last
@@ -176,6 +176,9 @@ package struct MessageRecorder {
   {
     hasUnread = !unhandled.messages.isEmpty || !unhandled.gaps.isEmpty
     let taken: TakenMessages = node.messagesToRecord(without: unhandled)
+    for (origin, number) in node.highestNumbers(of: unhandled).sorted(by: { $0.key.value < $1.key.value }) {
+      marks?.change(origin.value) { $0.received = max($0.received, number) }
+    }
     let hasOtherGone: Bool = record.notePast(node, at: time, now: now)
     guard taken != record.taken || hasJoined || hasOtherGone else { return false }
     (record.taken, record.isDurable, hasJoined) = (taken, hasJoined, false)

@@ -30,6 +30,14 @@ extension Node {
     return takenMessages(without: unread + order.passed.following(read: read), gaps: unhandled.gaps)
   }
 
+  /// Returns the highest number of each origin among the messages that are left to the next run.
+  func highestNumbers(of unhandled: Unhandled) -> [MemberID: UInt64] {
+    let messages: [MessageID] = unhandled.messages + order.undelivered + transfers.undelivered
+    return Dictionary(
+      messages.map { ($0.origin, $0.sequence) } + unhandled.gaps.map { ($0.origin, $0.numbers.upperBound) },
+      uniquingKeysWith: max)
+  }
+
   /// Marks the messages of an earlier run as received; call it before joining.
   ///
   /// - Parameters:

@@ -134,10 +134,7 @@ extension Broadcasts {
     for origin in earlier {
       streams.remember(ForgottenStream(origin: origin.member.value, floor: origin.floor))
     }
-    for origin in earlier.suffix(DroppedFloors.batch) where origin.floor > 0 {
-      announce(
-        DroppedFloor(origin: origin.member.value, floor: origin.floor, sentAt: recordedAt), on: [], now: now)
-    }
+    streams.dropped.recall(earlier, sentAt: recordedAt, now: now)
     for origin in taken.origins.suffix(recallLimit) where origin.member.value != identity {
       let record: ForgottenStream = ForgottenStream(origin: origin.member.value, floor: origin.floor)
       guard streams.find(record.origin, .reliable) == nil,
@@ -152,14 +149,24 @@ extension Broadcasts {
     }
   }
 
-  /// Restores the start and the marks of an origin.
+  /// Restores the start, the highest number and the marks of an origin.
   mutating func recall(_ row: DeliveryMarks.Row, now: Instant) {
     guard row.origin != identity else { return }
     let floor: UInt64 = streams.floor(of: row.origin)
     if row.repeated > floor { past.repetitions.mark(row.origin, through: row.repeated) }
-    guard row.start > floor else { return }
-    if streams.find(row.origin, .reliable) == nil { _ = streams.add(row.origin, .reliable, now: now) }
-    streams.raiseStart(ofEvicted: row.origin, to: row.start)
+    guard max(row.start, row.received) > floor else { return }
+    let found: Int? = streams.find(row.origin, .reliable) ?? streams.add(row.origin, .reliable, now: now)
+    if row.start > floor { streams.raiseStart(ofEvicted: row.origin, to: row.start) }
+    guard let place = found, row.received > floor else { return }
+    streams[place].recalledHigh = row.received
+    streams[place].show(row.received)
+  }
+
+  /// Begins to look for the messages that an earlier run received and left unhandled. Neighbours may know nothing of them.
+  mutating func seekUnhandled(on slot: Int, _ links: borrowing Links, now: Instant) {
+    for place in 2..<streams.placesUsed where streams[place].floor < streams[place].recalledHigh {
+      becomeIncomplete(place, seenBy: slot, links, now: now)
+    }
   }
 
   /// Marks the recalled messages of a stream as received, as far as its window reaches now.
