@@ -68,6 +68,14 @@ struct LostOutputTests {
     #expect(process.terminationStatus == 1)
   }
 
+  /// Skips the lines of the log, and returns the next message of the test below.
+  private func nextMessage(of agent: RunningProgram) -> String? {
+    while let line = agent.nextLine() {
+      if let text = ["printed", "too late"].first(where: line.contains) { return text }
+    }
+    return nil
+  }
+
   @Test("a message that finds the reader of an agent gone is printed by its next run")
   func readerGone() throws {
     let directory = try TemporaryDirectory()
@@ -83,14 +91,14 @@ struct LostOutputTests {
     try #require(sender.connects())
     let first = try RunningProgram(words)
     #expect(try send("printed") == 0)
-    #expect(first.nextLine()?.hasSuffix("printed") == true)
+    #expect(nextMessage(of: first) == "printed")
     try first.output.fileHandleForReading.close()
     #expect(try send("too late") == 0)
     first.process.waitUntilExit()
     let second = try RunningProgram(words)
-    #expect(second.nextLine()?.hasSuffix("too late") == true)
+    #expect(nextMessage(of: second) == "too late")
     kill(second.process.processIdentifier, SIGTERM)
-    #expect(second.finish().output.isEmpty)
+    #expect(!second.finish().output.contains("printed"))
     sender.signal(SIGTERM)
     #expect(sender.finish().code == 0)
   }

@@ -7,6 +7,8 @@ import Synchronization
 /// Sends each event to every reader. Any thread may send or subscribe.
 final class EventFeed: Sendable {
   private let readers = ReaderRegistry<EventQueue>()
+  /// The readers when the feed ended. They may still have events to read.
+  private let lastReaders: Mutex<[EventQueue]> = Mutex([])
   private let lost = Atomic<UInt64>(0)
 
   /// Events that readers lost by falling behind.
@@ -17,7 +19,7 @@ final class EventFeed: Sendable {
   }
 
   /// The gaps that wait for a reader that has begun to read, or that it is handling.
-  var unhandledGaps: [Event] { readers.all.flatMap(\.unhandledGaps) }
+  var unhandledGaps: [Event] { (readers.all + lastReaders.withLock { $0 }).flatMap(\.unhandledGaps) }
 
   /// Returns all later events. The sequence ends with the feed.
   func subscribe() -> AsyncStream<Event> {
@@ -28,7 +30,11 @@ final class EventFeed: Sendable {
   }
 
   /// Ends all sequences.
-  func finish() { for reader in readers.finish() { reader.finish() } }
+  func finish() {
+    let last: [EventQueue] = readers.finish()
+    lastReaders.withLock { $0 += last }
+    for reader in last { reader.finish() }
+  }
 }
 
 /// The events that wait for one reader.

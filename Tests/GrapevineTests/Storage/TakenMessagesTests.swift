@@ -215,11 +215,14 @@ struct TakenMessagesTests {
     #expect((try? temporary.read("marks")) == nil)
   }
 
-  @Test("a gap counts as unhandled until its reader asks for the next event")
-  func gapAtWork() async {
+  @Test(
+    "a gap counts as unhandled until its reader asks for the next event, also after the end",
+    arguments: [false, true])
+  func gapAtWork(hasEnded: Bool) async {
     let (feed, gap) = (EventFeed(), Event.gap(origin: MemberID(7), first: 2, last: 5, missing: 4))
     var reader = feed.subscribe().makeAsyncIterator()
     for event in [Event.joinFailed, gap, .joinFailed] { feed.send(event) }
+    if hasEnded { feed.finish() }
     for expected in [[gap], [gap], []] {
       _ = await reader.next()
       #expect(feed.unhandledGaps == expected)
