@@ -33,6 +33,12 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  @Test("four members with three neighbours each that a join closed off find the others again")
+  func closedGroup() throws {
+    let report = try MessageCampaign(seed: 24_641).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("a run is a function of its seed")
   func repeats() throws {
     let campaign = MessageCampaign(seed: 2, isShort: true)

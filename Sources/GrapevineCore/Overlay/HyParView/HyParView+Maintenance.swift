@@ -128,8 +128,8 @@ extension HyParView {
   /// Cliques happen where few know each other; many that trade would only shake the tree that messages
   /// travel on. Where nothing has happened for a while, members have mixed. Chosen here.
   private func tradeChance(_ links: borrowing Links, pause: Nanoseconds) -> Double {
-    // With two neighbours each, members easily stand in several rings.
-    let areFew = links.passive.count < 3 * target || target < 3
+    // With two neighbours each, members easily stand in several rings. With three, one join can close a group of four.
+    let areFew = links.passive.count < 3 * target || target < 4
     let usual = areFew && !isWhole(links) ? 1.0 / 6 : 1.0 / 2_400
     return usual * Double(exploreInterval) / Double(pause)
   }
