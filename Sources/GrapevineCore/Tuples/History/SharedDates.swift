@@ -1,4 +1,4 @@
-// The dates by which members of the releases up to 0.3.0 decide who yields.
+// The dates up to which maps were shared. The horizon is measured by them, and they decide who yields.
 
 /// Up to when others have this node's tuples, and since when its map reflects all removals.
 struct SharedDates {

@@ -1,6 +1,6 @@
 // How long a member's map has reflected what all members wrote and removed.
 //
-// Members of the releases up to 0.3.0 yield by these dates (`TupleMap+Yielding.swift`), and only to a map that has reflected all
+// The horizon is measured by these dates. Members that yield (`TupleMap+Yielding.swift`) do so only to a map that has reflected all
 // removals since they left. So this history survives restarts, and a newcomer inherits it together with the map.
 
 /// A member's knowledge of removals, which a store keeps together with its tuples.
