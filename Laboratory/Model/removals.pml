@@ -45,7 +45,7 @@
   (now > dated + 2 || hasSeen(0, entry(i, 0)) && hasSeen(1, entry(i, 0)) && hasSeen(2, entry(i, 0)))
 #else
 #define yields(i, j) 0
-// Marks, the horizon, `forget` and the need for room are all special cases of this.
+// The release by minutes, the horizon, `forget` and the need for room are all special cases of this.
 #define mayRelease(i) 1
 #endif
 

@@ -20,7 +20,7 @@
 // rules fail within the bounds in which the present rules hold.
 //
 // Left out, and what is assumed instead:
-// - marks: tombstones last for the horizon.
+// - the release by minutes: tombstones last for the horizon.
 // - wrong clocks, clockSkew: all clocks are right.
 // - a restart of all members at once: one that knows all removals keeps running. Otherwise tuples of a member that
 //   stays away return.

@@ -43,8 +43,6 @@ package struct Ablations: OptionSet, Sendable, Equatable {
 
   /// Tuples: a clock that is behind at the start counts for more than the time of the store.
   package static let storeTime = Ablations(rawValue: 1 << 19)
-  /// Tuples: removals that a member missed, or that happened before it joined, stay for the whole horizon.
-  package static let earlyRelease = Ablations(rawValue: 1 << 20)
   /// Broadcasts: the stream of a sender stays while the log has a message of it.
   package static let streamRelease = Ablations(rawValue: 1 << 21)
   /// Members: a returning node that reaches nobody discards the addresses that it remembered.

@@ -47,6 +47,10 @@ public struct Configuration: Sendable, Equatable {
   /// Whether the driver has a store of tuples, with which they count twice towards `memoryBudget`.
   package var hasStore: Bool = false
 
+  /// Whether the driver takes removed keys with `takeRemovedKeys`, or has no use for them. Otherwise they are among the changes
+  /// of tuples, where every store gets them.
+  package var pagesRemovedKeys: Bool = false
+
   /// The maximum size of a datagram, in bytes; 512 to 2,048, the limit of transports.
   ///
   /// Default: 1,200, chosen here: the size that QUIC requires every path to carry (RFC 9000 §14).

@@ -115,6 +115,7 @@ extension LifeCampaign {
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
     simulation.startsBurstsSlowly = true
+    simulation.hasOwnStores = seed % 4 == 3
     let run = LifeRun(plan, simulation, Generator(seed: seed))
     run.log = simulation.timed(log)
     simulation.observer = { [unowned run] observation, _ in run.observe(observation) }

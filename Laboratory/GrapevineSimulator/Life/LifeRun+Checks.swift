@@ -87,8 +87,8 @@ extension LifeRun {
     }
   }
 
-  /// Whether a node has no work and no stream in use, now or soon. It may just have sent a mark, and for a
-  /// minute after its start it announces the streams of its former run.
+  /// Whether a node has no work and no stream in use, now or soon. For a minute after its start it
+  /// announces the streams of its former run.
   private func becomesFree(_ process: Int) -> Bool {
     (0..<70).contains { attempt in
       if attempt > 0 { run(1) }

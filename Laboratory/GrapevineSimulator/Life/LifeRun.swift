@@ -215,7 +215,7 @@ extension LifeRun {
       let times = [history.sharedSince, history.sharedAt].map { clock in
         "\(Int64(clamping: clock.milliseconds) - Int64(clamping: simulation.epoch ?? 0))"
       }
-      return "\(index): \(times.joined(separator: "-"))\(history.doubt == 0 ? "" : "?") "
+      return "\(index): \(times.joined(separator: "-")) "
         + "\(simulation.tombstoneCount(at: members[index].process))"
     }.joined(separator: ", ")
   }
@@ -249,7 +249,7 @@ extension LifeRun {
   func observe(_ process: Int, _ change: TupleObservation) {
     guard let index = memberOf[process] else { return }
     log?("member \(index): \(text(of: change))")
-    if change.record.isTombstone {
+    if change.record.isTombstone, !change.record.isRemovedKey {
       members[index].removers[Array(change.key), default: []].insert(change.record.version.writer)
     }
     guard members[index].hasDirectory else { return }

@@ -107,6 +107,8 @@ public final class Simulation {
   public var changeObserver: ((Int, TupleObservation) -> Void)? {
     didSet { effects.wantChanges(changeObserver != nil) }
   }
+  /// Whether the stores know only records, as those of applications do. `changeObserver` then gets the removed keys too.
+  var hasOwnStores: Bool = false
   /// Called for direct messages that a node gets, and for outcomes of its own. To react, schedule an event with `at`.
   @exclusivity(unchecked) public var directObserver: ((Int, DirectObservation) -> Void)?
   /// Called for everything that becomes of a large message at a node.
@@ -202,9 +204,9 @@ extension Simulation {
 
   /// The configuration of the next node of a process.
   func configuration(of process: Int) -> Configuration {
-    guard let adjustment else { return configuration }
     var own = configuration
-    adjustment(process, &own)
+    own.pagesRemovedKeys = !hasOwnStores
+    adjustment?(process, &own)
     return own
   }
 

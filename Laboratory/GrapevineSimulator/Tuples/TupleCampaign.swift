@@ -138,6 +138,7 @@ extension TupleCampaign {
     simulation.use(DrawnNetwork(seed: seed, isUsed: drawsLinks), log: log)
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
+    simulation.hasOwnStores = seed % 4 == 3
     let run = TupleRun(schedule, simulation, generator)
     run.ledger.log = simulation.timed(log)
     simulation.changeObserver = { process, change in run.ledger.observe(process, change, in: simulation) }

@@ -71,10 +71,6 @@ final class TupleLedger {
   private(set) var changeCount = 0
   private(set) var yields = 0
   private(set) var lateReturns = 0
-  /// Whether a node was away for longer than tombstones are kept.
-  var hasLongAbsence: Bool = false
-  /// Milliseconds for which a tombstone waits for a process that has stopped.
-  var horizon: UInt64 = .max
   var hadWildClock = false
   /// Milliseconds by which clocks that are right differ at most.
   var slack: UInt64 = 0
@@ -96,6 +92,7 @@ extension TupleLedger {
   func observe(_ process: Int, _ change: TupleObservation, in simulation: Simulation) {
     changeCount += 1
     seats[process].store.note(change)
+    guard !change.record.isRemovedKey else { return }
     let (record, key) = (change.record, Array(change.key))
     log?(
       "\(process) \(record.kind) \(name(key)) \(record.version)\(record.isTombstone ? " tombstone" : "")"
@@ -277,32 +274,13 @@ extension TupleLedger {
     seats[process].givenUp[key] = record.version
     // One dated long ago by a wrong clock is forgotten at once.
     guard let removal = writes[key, record.version], !seats[process].isWild, !removal.isWild else { return }
-    // "It stays for up to `horizon`, unless the map is half full." A tombstone that was made anew was released before.
-    guard !hasLongAbsence, record.version.writer.value != .max,
-      simulation.processes[process].node?.pointee.hasMadeRoom != true
-    else { return }
-    let age = simulation.rightTime + slack - min(simulation.rightTime, record.version.clock.milliseconds)
-    for other in seats.indices where !seats[other].isWild && (seats[other].isRunning || age < horizon) {
-      guard let version = valueHeld(by: other, key), version < record.version,
-        let write = writes[key, version],
-        write.expiresAt == 0 || write.expiresAt > simulation.timeOfDay(of: other)
-      else { continue }
+    // "A released tombstone leaves a removed key." A tombstone that was made anew was released before.
+    guard removal.isRemoval, record.version.writer.value != .max else { return }
+    let date: TupleClock? = simulation.processes[process].node?.pointee.removalDate(of: key)
+    if date ?? TupleClock(bits: 0) < record.version.clock {
       fail(
-        "\(process) gave up the removal \(record.version) of \(name(key)), and \(other) has \(version)",
-        simulation)
+        "\(process) gave up the removal \(record.version) of \(name(key)) without a removed key", simulation)
     }
-  }
-
-  /// The version of a value that a process has, in memory or on its disk.
-  private func valueHeld(by process: Int, _ key: [UInt8]) -> TupleVersion? {
-    if seats[process].isRunning {
-      return seats[process].present[key].flatMap { $0.isTombstone ? nil : $0.version }
-    }
-    guard seats[process].hasDisk, let stored = seats[process].store.image.tuples[key], !stored.isTombstone
-    else {
-      return nil
-    }
-    return stored.tuple.version
   }
 }
 

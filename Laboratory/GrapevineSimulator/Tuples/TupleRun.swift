@@ -26,7 +26,6 @@ final class TupleRun {
     absence = schedule.absence
     returns = Array(repeating: nil, count: schedule.nodes)
     ledger.slack = UInt64(2 * schedule.skew + 200)
-    ledger.horizon = UInt64(schedule.horizon) * 1_000
     ledger.seats = Array(repeating: TupleSeat(), count: schedule.nodes)
   }
 
@@ -107,7 +106,6 @@ extension TupleRun {
   private func fail(_ tick: Int, of ticks: Int) {
     if schedule.hasLongAbsence, !hadLongAbsence, generator.chance(0.05) {
       hadLongAbsence = true
-      ledger.hasLongAbsence = true
       let seconds = schedule.horizon * (10 + generator.below(4)) / 10
       if generator.chance(0.5) {
         split(tick, seconds: seconds)

@@ -48,6 +48,7 @@ final class NodeDriver {
     var configuration = configuration
     configuration.membership?.identityKey = signer?.publicKey ?? []
     configuration.hasStore = tupleKeeper != nil
+    configuration.pagesRemovedKeys = tupleKeeper?.writer.keepsRemains ?? true
     configuration.leaveRoom(transport.overhead)
     var entropy = SystemRandomNumberGenerator()
     node = try Node(

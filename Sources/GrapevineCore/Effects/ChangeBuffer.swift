@@ -26,6 +26,8 @@ public struct ChangeBuffer: ~Copyable {
     package var replaced: UInt64 = 0
     /// Whether it is a tuple to set aside, with its value: the next change drops it for a removal of long ago.
     package var isDropped: Bool = false
+    /// Whether it stands for a removed key, and changes nothing in the map.
+    package var isRemovedKey: Bool = false
     var offset: Int
     var keyLength: Int
     var valueLength: Int

@@ -234,15 +234,6 @@ struct MemberTable: ~Copyable {
     }
   }
 
-  /// When the latest member left that has not returned; nil when there is none.
-  var lastLeft: Instant? {
-    guard counts.left > 0 else { return nil }
-    return (1..<placesUsed).filter {
-      entries[$0].status == MemberStatus.left.rawValue && !entries[$0].isHidden
-    }
-    .map { entries[$0].since }.max()
-  }
-
   /// The largest number of members that failed at about the same time, as in a partition. Members that failed one by
   /// one do not add up. Those that had just joined do not count, such as short-lived members that are killed.
   var failedAtOnce: Int {

@@ -154,7 +154,15 @@ extension Node {
   }
 
   /// All records of the map, removed ones included, in any order, for a store.
-  public var storedTuples: [StoredTuple] { tuples.table.allStored }
+  ///
+  /// Tombstones whose keys begin with `grapevine.removed.` keep tuples removed after their own tombstones are released. A store
+  /// keeps them as it does all others.
+  public var storedTuples: [StoredTuple] {
+    mapRecords + (tuples.removals.isPaged ? [] : tuples.removals.keys.records)
+  }
+
+  /// The records of tuples and their tombstones, without the removed keys.
+  package var mapRecords: [StoredTuple] { tuples.table.allStored }
 }
 
 extension Node {
@@ -193,15 +201,10 @@ extension Node {
     tuples.writers.note(membership.table)
     if tuples.table.count > 0 { tuples.writers.fill(membership.table) }
     if !tuples.writers.isInTouch { tuples.dates.didLoseTouch() }
-    tuples.noteMember(lifecycle == .connected, membership.table, now: now)
     // A node outside the cluster still renews its own tuples, and shares them when it rejoins.
     renewTuples(now: now, into: &effects)
-    if lifecycle == .connected {
-      broadcastMark(now: now)
-    } else {
-      tuples.postponeWrites(now: now)
-    }
-    tuples.settleMarks(membership.table, now: now)
+    if lifecycle != .connected { tuples.postponeWrites(now: now) }
+    tuples.releaseSettled(membership.table, isMember: lifecycle == .connected, now: now)
     if now >= tuples.readiness.decideAt { checkContacts(now: now, into: &effects) }
     tuples.advance(up: links.up, now: now, counters: &counters, into: &effects.changes)
     tuples.tellClocks(membership.table, now: now, into: &effects)
@@ -230,10 +233,5 @@ extension Node {
         tuples.askOthers(except: nil, up: links.up, now: now)
       }
     }
-  }
-
-  private mutating func broadcastMark(now: Instant) {
-    guard let mark = tuples.takeMark(membership.table, now: now) else { return }
-    try? broadcast(system: tuples.message(mark), now: now)
   }
 }

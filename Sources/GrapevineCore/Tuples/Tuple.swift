@@ -44,6 +44,9 @@ public struct StoredTuple: Sendable, Equatable {
   /// Whether this is the tombstone of a removal.
   public var isTombstone: Bool
 
+  /// Whether this stands for a removed key, and is no part of the map.
+  package var isRemovedKey: Bool { RemovedKeys.entry(in: self) != nil }
+
   /// Creates a record.
   public init(_ tuple: Tuple, isTombstone: Bool = false) {
     self.tuple = tuple

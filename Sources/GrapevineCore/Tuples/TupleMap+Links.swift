@@ -161,9 +161,6 @@ extension TupleMap {
           break
         }
         receive(record, apart, from: slot, now: now, counters: &counters, into: &changes)
-      case SystemMessage.mark:
-        let mark = try TupleMark(from: &cursor)
-        onMark(mark, of: origin, age: age, now: now)
       default: break
       }
     } catch {
@@ -171,6 +168,9 @@ extension TupleMap {
     }
     return true
   }
+
+  /// The time for which a broadcast may be in flight. Chosen here: several attempts of repair.
+  static var settleMilliseconds: UInt64 { 10_000 }
 
   /// Whether a broadcast with this timestamp is recent enough to apply.
   ///
@@ -280,7 +280,6 @@ extension TupleMap {
     let mayYield = takeRemovalSummary(from: slot, now: now).yields || !links[slot].provesRemovals
     readClock(of: theirs, from: slot, now: now)
     links[slot].takesValues = theirs.flags & TupleSummary.takesValues != 0
-    noteOlder(theirs, now: now)
     readReadiness(of: theirs, from: slot, now: now)
     let isAnswer = links[slot].isAsking && theirs.flags & TupleSummary.asks == 0
     if isAnswer {

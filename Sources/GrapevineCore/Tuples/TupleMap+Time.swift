@@ -53,12 +53,11 @@ extension TupleMap {
     }
     var deadline = min(
       min(syncAt, comparison.deadline),
-      min(valuesDeadline, min(marks.markAt, min(readiness.decideAt, handover.end))))
+      min(valuesDeadline, min(release.checkAt, min(readiness.decideAt, handover.end))))
     deadline = min(deadline, writers.deadline(rules.ephemeralGrace.asNanoseconds))
     deadline = min(deadline, sketch.deadline)
     if let due = timers.due { deadline = min(deadline, clock.instant(of: due)) }
     deadline = min(deadline, renewals.deadline, removals.deadline)
-    if marks.isDirty { deadline = min(deadline, marks.settleAt) }
     deadline = min(deadline, watch.deadline(clock))
     for slot in up {
       let link = links[slot]
@@ -147,8 +146,7 @@ extension TupleMap {
     let latest = clock.isResumed ? 0 : dates.latest.milliseconds
     // A removal from before the clock was set right is younger than its date suggests.
     let removed = clock.leap.contains(date.milliseconds) ? clock.leap.upperBound : date.milliseconds
-    return date.bits <= marks.stableThrough || ablations.contains(.tombstones)
-      || date.milliseconds / Self.markMilliseconds < removals.evictedMinute
+    return isReleased(date) || ablations.contains(.tombstones)
       || horizon < latest && removed < latest - horizon
   }
 
@@ -160,11 +158,10 @@ extension TupleMap {
       guard table.traits(place).contains(.tombstone), isForgotten(TupleClock(bits: table[place].clock)) else {
         continue
       }
-      guard changes.hasRoom(for: table[place].keyLength) else {
+      guard release(at: place, into: &changes) else {
         dropNext = place
         return
       }
-      release(place, into: &changes)
       counters.tombstonesDropped &+= 1
     }
     dropNext = end < table.placesUsed ? end : nil

@@ -128,6 +128,7 @@ extension TupleMap {
     _ stored: StoredTuple, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) -> Bool {
     touch()
+    guard !removals.recall(stored) else { return true }
     guard stored.hasPossibleEnd else {
       counters.tuplesRefusedSize &+= 1
       return false
@@ -147,7 +148,9 @@ extension TupleMap {
     guard record.value.count <= rules.valueLimit else { throw .valueTooLong(limit: rules.valueLimit) }
     guard stored.hasPossibleEnd else { throw .lifetimeOutOfRange }
     let place = table.find(record.key)
-    guard clock.accepts(record.clock, now), isNews(record, record.hash, at: place) else { return false }
+    guard clock.accepts(record.clock, now), isNews(record, record.hash, at: place),
+      RemovedKeys.entry(in: stored) == nil
+    else { return false }
     try checkRoom(for: record, at: place, changes)
     return true
   }
@@ -201,9 +204,7 @@ extension TupleMap {
 
   /// Postpones all pending broadcasts: there is nobody to receive them.
   mutating func postponeWrites(now: Instant) {
-    let later = now + 1_000_000_000
-    if marks.markAt <= now { marks.markAt = later }
-    if renewals.deadline <= now { renewals.postpone(to: later) }
+    if renewals.deadline <= now { renewals.postpone(to: now + 1_000_000_000) }
   }
 
   /// Returns a tuple that is due for renewal; nil when there is none.

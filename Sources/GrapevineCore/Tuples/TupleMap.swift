@@ -32,8 +32,7 @@ struct TupleMap: ~Copyable {
   /// The members, as far as ephemeral tuples and splits need them.
   var writers: TupleWriters
   var dates: SharedDates
-  /// The time up to which all members know the removals.
-  var marks: TupleMarks
+  var release: TombstoneRelease = TombstoneRelease()
   /// The index at which the search for tombstones to discard continues; nil while there is none.
   var dropNext: Int?
   var handover: TupleHandover = TupleHandover()
@@ -65,8 +64,8 @@ struct TupleMap: ~Copyable {
       identity: identity, rules: configuration.tuples, links: configuration.linkSlots,
       members: configuration.membership?.capacity ?? 0,
       recordLimit: configuration.payloadLimit - SystemMessage.header,
-      scratch: Self.keyLimit + configuration.datagramLimit, ablations: configuration.ablations,
-      seed: seed)
+      scratch: Self.keyLimit + configuration.datagramLimit, isPaged: configuration.pagesRemovedKeys,
+      ablations: configuration.ablations, seed: seed)
   }
 
   /// A map.
@@ -76,9 +75,10 @@ struct TupleMap: ~Copyable {
   ///   - members: The capacity of the list of members; 0 when there is none.
   ///   - scratch: Bytes for a record that is being broadcast.
   ///   - news: News remembered for slow links; 0 when they travel otherwise.
+  ///   - isPaged: Whether the driver takes the removed keys in pages.
   init(
     identity: MemberID, rules wanted: TupleRules?, links slots: Int, members: Int, recordLimit: Int,
-    scratch: Int, news: Int = 0, ablations: Ablations = [], seed: UInt64
+    scratch: Int, news: Int = 0, isPaged: Bool = true, ablations: Ablations = [], seed: UInt64
   ) {
     isEnabled = wanted != nil
     var rules = wanted ?? TupleRules()
@@ -96,10 +96,9 @@ struct TupleMap: ~Copyable {
     timers = TupleTimers(capacity: rules.capacity)
     renewals = TupleRenewals(capacity: rules.capacity)
     let used = isEnabled ? slots : 0
-    removals = Removals(capacity: rules.capacity, links: news == 0 ? used : 0)
+    removals = Removals(capacity: rules.capacity, links: news == 0 ? used : 0, isPaged: isPaged)
     let members = isEnabled ? members : 0
     writers = TupleWriters(capacity: members, seed: generator.next())
-    marks = TupleMarks(capacity: members)
     neighbourClocks = NeighbourClocks(links: used)
     links = FixedTable(count: slots)
     for slot in 0..<slots { links[slot] = TupleLink() }
@@ -165,7 +164,6 @@ struct TupleMap: ~Copyable {
     let values =
       IncomingValues.bytes(valueLimit: rules.valueLimit, links: links) + OutgoingValues.bytes(links: links)
     return tuples + comparisons + values + TupleWriters.bytes(capacity: members)
-      + TupleMarks.bytes(capacity: members)
       + keyLimit + configuration.datagramLimit
   }
 }
@@ -273,7 +271,7 @@ extension TupleMap {
   /// Enters a version into the table, the sketch and the timers.
   mutating func put(_ record: TupleRecord, _ hash: UInt64, _ keyHash: UInt64, at old: Int?) {
     let told = news.isKept ? readersTold(record, at: old) : []
-    let weight = removals.weight(of: record, replacing: old, in: table)
+    let weight = removals.weight(of: record, replacing: old, in: table, isReady: readiness.isReached)
     if let old {
       sketch.remove(table[old].hash, at: old)
       if table.traits(old).contains(.timed) { timers.remove(old, of: table) }
@@ -284,9 +282,7 @@ extension TupleMap {
     if record.lifetime > 0 { renewals[lifetime: place] = record.lifetime }
     if record.traits.contains(.timed) { timers.add(place, due: due(place), to: table) }
     if news.isKept { news.note(hash, at: place, unneeded: told) }
-    guard record.traits.contains(.tombstone) else { return }
-    marks.latestRemoval = max(marks.latestRemoval, record.clock)
-    if marks.markAt == .never, writers.isListed { marks.markAt = Instant() }
+    if record.traits.contains(.tombstone) { release.note(record.clock, isChecked: writers.isListed) }
   }
 
   /// When something is to be done about a timed tuple: it is written again a third into its time, or expires.

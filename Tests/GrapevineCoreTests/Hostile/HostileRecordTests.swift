@@ -125,7 +125,7 @@ struct HostileRecordTests {
     try siege.expectHonestMaps()
   }
 
-  @Test("marks of a liar, and those of a run that is nobody, drop no memory of a removal early")
+  @Test("marks of earlier releases drop no tombstone, and count as no fault")
   func marks() throws {
     var siege = try TupleSiege(3)
     let world = siege.world
@@ -143,8 +143,7 @@ struct HostileRecordTests {
     for _ in 0..<60 {
       for through in [TupleClock(bits: .max), TupleClock(milliseconds: siege.time / 60_000 * 60_000)] {
         sequence += 1
-        let mark = TupleMark(through: through, sum: sum)
-        let payload = [0, SystemMessage.mark] + written { mark.write(to: &$0) }
+        let payload = [0, 2] + written { $0.write(through.bits) } + written { $0.write(sum) }
         siege.liar.intruder.send(
           Self.broadcast(sequence, payload), Self.broadcast(sequence, payload, hops: 1, origin: 0xbad),
           in: world)
@@ -152,27 +151,9 @@ struct HostileRecordTests {
       siege.liar.linger(5_000, in: world)
     }
     #expect(siege.members[0].node.tombstoneCount == 1 && siege.members[1].node.tombstoneCount == 1)
+    #expect(siege.victim.counters.tuplesRefusedSize == 0)
     world.isLost = { _ in false }
     siege.liar.linger(120_000, in: world)
     #expect(siege.members.allSatisfy { $0.tuples.isEmpty })
-  }
-
-  @Test("a mark from the future does not keep a member's later ones from counting")
-  func futureMark() throws {
-    var siege = try TupleSiege(2)
-    let world = siege.world
-    let mark = TupleMark(through: TupleClock(bits: .max), sum: 5)
-    let payload = [0, SystemMessage.mark] + written { mark.write(to: &$0) }
-    try world.publish("k", [1], by: siege.members[1])
-    // In the other member's name, as its next message.
-    for sequence in 1...4 as ClosedRange<UInt64> {
-      siege.liar.intruder.send(
-        Self.broadcast(sequence, payload, hops: 1, origin: siege.members[1].id.value), in: world)
-    }
-    siege.liar.linger(500, in: world)
-    siege.liar.intruder.send(.disconnect([]), in: world)
-    try world.remove("k", by: siege.victim)
-    world.run(260_000)
-    #expect(siege.victim.node.tombstoneCount == 0)
   }
 }

@@ -211,19 +211,4 @@ struct TupleWritersTests {
     let writers = TupleWriters(capacity: 0, seed: 1)
     expect(!writers.isListed && writers.isLiving(1, own: 2))
   }
-
-  @Test("a mark that evicts another inherits nothing from it, and an older mark does not count")
-  func marks() {
-    var marks = TupleMarks(capacity: 2)
-    let old = TupleMark(through: TupleClock(bits: 5), sum: 1)
-    let new = TupleMark(through: TupleClock(bits: 9), sum: 2)
-    marks.note(new, of: 1)
-    marks.note(old, of: 1)
-    expect(marks.has(new, of: 1) && !marks.has(old, of: 1))
-    marks.note(new, of: 2)
-    // No place is left: the third has that of the first, and said something else.
-    marks.note(old, of: 3)
-    expect(marks.has(old, of: 3) && !marks.has(new, of: 3) && !marks.has(new, of: 1))
-    expect(marks.last(of: 3)?.sum == 1 && marks.last(of: 1) == nil && marks.last(of: 0) == nil)
-  }
 }

@@ -176,7 +176,7 @@ struct TupleHistoryTests {
   }
 
   @Test(
-    "a founder that was restarted without its store does not release removals that a departed member missed")
+    "a removal lasts that a departed member missed, though the founder was restarted without its store")
   func newFounder() throws {
     var members = try cluster(3)
     try world.publish("k", [1], by: members[0])
@@ -203,17 +203,14 @@ struct TupleHistoryTests {
     world.join(job, [World.endpoint(1)])
     world.run(2_000)
     _ = world.stop(job)
-    // The next runs do not know of the job, which may come back with old tuples.
     for round in 0..<3 {
       for index in members.indices {
         members[index] = try restart(members[index], index + 1, id: UInt64(100 + 10 * round + index))
         world.run(1_000)
       }
-      if round == 0 { #expect(members.allSatisfy { !$0.node.tuples.marks.knowsGone }) }
       if round == 1 { try world.publish("k", [1], by: members[0]) }
       world.run(UInt64(Self.horizon) * 600)
     }
-    #expect(members.contains { $0.node.tuples.marks.knowsGone })
     try world.remove("k", by: members[0])
     world.run(UInt64(Self.horizon) * 950)
     #expect(members.map { $0.node.tombstoneCount } == [0, 0, 0])

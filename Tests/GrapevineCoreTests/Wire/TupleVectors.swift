@@ -35,12 +35,8 @@ extension WireVector {
   }
 
   static var tuples: [WireVector] {
-    let mark = TupleMark(through: TupleClock(milliseconds: 1_764_547_140_000), sum: gone.hash)
-    return [
+    [
       link("broadcast-tuple", .initiator, 23, broadcast(5, WireRecord(timed).broadcast(origin: initiator))),
-      link(
-        "broadcast-mark", .initiator, 24,
-        broadcast(6, [0, SystemMessage.mark] + written { mark.write(to: &$0) })),
       link(
         "summary", .initiator, 18,
         .tuple(.summary(flags: 1, count: 300, fingerprint: 0x0123_4567_89ab_cdef, sharedAt: clock))),

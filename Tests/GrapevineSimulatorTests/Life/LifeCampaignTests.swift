@@ -25,7 +25,7 @@ struct LifeCampaignTests {
   @Test(
     "a rule that is left out breaks its promise",
     arguments: [
-      (Ablations.removedKeys, 112, .settings), (.storeTime, 73, .settings), (.earlyRelease, 8, .removals),
+      (Ablations.removedKeys, 112, .settings), (.storeTime, 73, .settings),
       (.streamRelease, 41, .messages), (.returning, 49, .oneCluster),
     ] as [(Ablations, UInt64, LifePromise)])
   func brokenRules(rule: (ablation: Ablations, seed: UInt64, promise: LifePromise)) throws {

@@ -222,6 +222,32 @@ struct TupleKeeperTests {
     #expect(await eventually { storage.now.closed == 1 })
   }
 
+  @Test("a store of the application keeps a tuple removed after its tombstone is released")
+  func removedKeys() async throws {
+    let (own, away, network) = (MemoryStorage(), MemoryStorage(), MemoryNetwork())
+    let date = TupleClock(milliseconds: WallClock.milliseconds() - 600_000).bits
+    let removals = (0..<8).map { StoredTuple(tuple("\($0)", "", clock: date), isTombstone: true) }
+    own.set { $0.records = Dictionary(uniqueKeysWithValues: removals.map { ($0.tuple.key, $0) }) }
+    away.set { $0.records = [Array("0".utf8): StoredTuple(tuple("0", clock: date - (1 << 32)))] }
+    // A map that is half full releases them at once.
+    var core = GrapevineCore.Configuration()
+    core.tuples?.capacity = 16
+    let first = try await GossipNode(on: network, core: core, tupleStorage: own)
+    try await first.join()
+    #expect(await eventually { own.now.records.values.count(where: \.isRemovedKey) == 8 })
+    await first.leave()
+    #expect(own.now.records.count == 8)
+    let second = try await GossipNode(on: network, port: 7946, tupleStorage: own)
+    let returned = try await GossipNode(on: network, tupleStorage: away)
+    #expect(second.tupleRecovery == .loaded(tuples: 0, refused: 0))
+    #expect(await returned.tuples.count == 1)
+    try await second.join()
+    try await returned.join("[100::]:7946")
+    #expect(await eventually { await returned.tuples.count == 0 })
+    #expect(await second.tuples.count == 0)
+    for node in [second, returned] { await node.leave() }
+  }
+
   @Test("a node reports that its store was damaged, and leaves it closed")
   func node() async throws {
     let storage = MemoryStorage()

@@ -50,7 +50,8 @@ final class TupleKeeper {
     if let damage = loaded.damage {
       recovery = .damaged(reason: damage.reason, setAside: damage.setAside)
     } else if !loaded.tuples.isEmpty {
-      recovery = .loaded(tuples: loaded.tuples.count - refused.count, refused: refused.count)
+      recovery = .loaded(
+        tuples: loaded.tuples.count { !$0.isRemovedKey } - refused.count, refused: refused.count)
     }
     loaded = LoadedTuples()
   }
@@ -75,7 +76,7 @@ final class TupleKeeper {
   }
 
   /// Records the pages of removed keys that have changed.
-  func note(_ pages: [RemovedKeysPage]) { if !isEnded, writer.keepsRemains { batch.note(pages) } }
+  func note(_ pages: [RemovedKeysPage]) { if !isEnded { batch.note(pages) } }
 
   /// Records a tuple that the node is about to drop.
   func setAside(_ tuple: Tuple) { if !isEnded, writer.keepsRemains { batch.setAside(tuple) } }
@@ -94,16 +95,10 @@ final class TupleKeeper {
   /// Whether a history is written even when nothing else is.
   private func mustShare(_ present: TupleHistory) -> Bool {
     let (sharedAt, stored) = (present.sharedAt, history.sharedAt)
-    return present.sharedSince != history.sharedSince || isMoreInDoubt(present)
+    return present.sharedSince != history.sharedSince
       || sharedAt < stored || sharedAt.milliseconds >= stored.milliseconds &+ Self.shareInterval
       // A member that is gone for long yields what it had shared. The latest tuples belong to that.
       || stored < uncovered && uncovered <= sharedAt
-  }
-
-  /// Whether members may return that the next run would not expect from the stored history.
-  private func isMoreInDoubt(_ present: TupleHistory) -> Bool {
-    present.doubt > 0 && history.doubt == 0
-      || present.doubt > history.doubt && present.doubt - history.doubt > Self.shareInterval
   }
 
   /// Schedules a write without changes, in case the store was deleted.

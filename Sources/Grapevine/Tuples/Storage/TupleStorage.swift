@@ -7,6 +7,9 @@ import GrapevineCore
 /// A node calls it on one thread of its own, one call at a time: first `load`, then any number of times
 /// `save`, last `close`. Calls may block on the disk.
 ///
+/// A store must keep tombstones as it does tuples, with their whole version. Those whose keys begin with `grapevine.removed.`
+/// keep tuples removed after their own tombstones are released; there are at most 262,144 of them.
+///
 /// ## Topics
 ///
 /// ### Content
@@ -43,7 +46,8 @@ public protocol TupleStorage: AnyObject, Sendable {
   /// Writes a batch as `save(_:forgetting:sharedAt:)` does, with all that `load` must return as
   /// `LoadedTuples.history`.
   ///
-  /// By default a store keeps `sharedAt` alone. Then tombstones are kept for longer after a restart.
+  /// By default a store keeps `sharedAt` alone. After an absence of three quarters of the horizon, its node then drops the tuples
+  /// that the others lack.
   func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
   ) throws(TupleStoreError)

@@ -54,8 +54,7 @@ extension TupleMap {
     if ablations.contains(.storeTime) { dateStoreAnew(now: now) }
     if clock.isInQuestion, watch.isRightlySetBack(clock, neighbourClocks, up: up, now: now) {
       watch.follow(&clock, neighbourClocks, now: now)
-      marks.restart(own: identity)
-      removals.forgetEviction()
+      release.forgetMinute()
       dates.distrustFuture(of: clock, now)
     }
     dateBack(up: up, now: now, counters: &counters, into: &changes)
@@ -63,8 +62,9 @@ extension TupleMap {
 
   /// Redates versions of the future ten seconds after the start, as if they were written then; for an ablation.
   private mutating func dateStoreAnew(now: Instant) {
-    guard let joined = marks.joinedAt, !clock.isInQuestion else { return }
-    if (10_000_000_000...20_000_000_000).contains(now.since(joined)) { watch.dateBackToPresent() }
+    // The doubt ends 30 s after the first link.
+    let isDue: Bool = now + 10_000_000_000 <= dates.doubtedUntil && dates.doubtedUntil <= now + 20_000_000_000
+    if isDue, !clock.isInQuestion { watch.dateBackToPresent() }
   }
 
   /// Backdates all tuples that are further ahead than others accept, as if the clock had been correct.

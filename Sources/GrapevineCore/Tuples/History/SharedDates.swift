@@ -47,11 +47,9 @@ struct SharedDates {
     if !history.isProven { releasedStoreAt = sharedAt }
   }
 
-  /// Begins the history of a new cluster, unless this node continues one; returns whether it did.
-  mutating func found(at reading: TupleClock) -> Bool {
-    guard sharedAt == .none, sharedSince == .none else { return false }
-    sharedSince = reading
-    return true
+  /// Begins the history of a new cluster, unless this node continues one.
+  mutating func found(at reading: TupleClock) {
+    if sharedAt == .none, sharedSince == .none { sharedSince = reading }
   }
 
   mutating func didFindFirstNeighbour(now: Instant) { doubtedUntil = now + Self.doubtTime }

@@ -9,8 +9,7 @@ public struct TupleHistory: Hashable, Sendable, BitwiseCopyable {
   public var sharedAt: TupleClock
   /// Since when its map reflects all removals; 0 when that is unknown.
   public var sharedSince: TupleClock
-  /// Milliseconds for which departed members that it does not know of may still return; 0 when it knows all
-  /// of them.
+  /// Unused. The releases up to 0.4.0 wait this many milliseconds for members that they do not know of.
   public var doubt: UInt64
   /// Whether the cluster has the removed keys of all removals that the store may have missed.
   package var isProven: Bool = false
@@ -27,16 +26,11 @@ public struct TupleHistory: Hashable, Sendable, BitwiseCopyable {
 }
 
 extension TupleMap {
-  /// The longest absence after which a member still learns who left meanwhile. Chosen here: for ten minutes,
-  /// neighbours notify newcomers of departed members.
-  private static var awayMilliseconds: UInt64 { 600_000 }
-
   /// The history to keep for the next run.
   var history: TupleHistory {
     // Without the clock's lead: the next run would not know for how long it was away.
     var history = TupleHistory(
-      sharedAt: watch.rightDate(of: dates.stored.at), sharedSince: watch.rightDate(of: dates.stored.since),
-      doubt: max(marks.doubt, marks.nextDoubt))
+      sharedAt: watch.rightDate(of: dates.stored.at), sharedSince: watch.rightDate(of: dates.stored.since))
     // The next run has to wait for its contacts too.
     if readiness.waitsForContacts, !readiness.isReached { history = TupleHistory() }
     history.isProven = !dates.hasReleasedStore
@@ -52,9 +46,6 @@ extension TupleMap {
     dates.recall(history, isWhole: isWhole)
     guard let now else { return }
     resumeClock(at: history.sharedAt.milliseconds, now: now)
-    let away = clock.milliseconds(now) - min(clock.milliseconds(now), history.sharedAt.milliseconds)
-    let isUpToDate = away < Self.awayMilliseconds && !clock.isResumed && !ablations.contains(.earlyRelease)
-    marks.doubt = isUpToDate ? history.doubt : .max
   }
 
   /// Whether a stored tuple has expired, or a removal is older than the horizon.
@@ -73,18 +64,7 @@ extension TupleMap {
 
   /// Begins the history of a new cluster, unless this node continues one.
   mutating func found(now: Instant) {
-    guard isEnabled, dates.found(at: clock.reading(now)) else { return }
-    (marks.doubt, marks.foundedAt) = (0, dates.sharedSince)
-  }
-
-  /// Detects a neighbour that was a member before this node founded the cluster: a restarted founder without
-  /// a store does not know who left.
-  mutating func noteOlder(_ theirs: TupleSummary, now: Instant) {
-    guard marks.foundedAt.bits != 0, theirs.sharedSince.bits != 0, theirs.sharedSince < marks.foundedAt else {
-      return
-    }
-    marks.foundedAt = TupleClock(bits: 0)
-    marks.beginDoubt(horizon: horizon, now: now)
+    if isEnabled { dates.found(at: clock.reading(now)) }
   }
 
   /// Records that a neighbour has the same map.

@@ -8,8 +8,8 @@ struct RemovalSummary: BitwiseCopyable, Equatable {
   var yields: Bool = false
   /// The checksum of its removed keys.
   var sum: UInt32 = 0
-  /// The minute since 1970 before which tombstones have made room.
-  var evictedMinute: UInt64 = 0
+  /// The minute since 1970 before which tombstones are released.
+  var releasedMinute: UInt64 = 0
 
   static var lengthLimit: Int { 1 + 1 + 4 + 5 }
 
@@ -18,7 +18,7 @@ struct RemovalSummary: BitwiseCopyable, Equatable {
     writer.write(MessageKind.removalSummary)
     writer.write(UInt8(yields ? 1 : 0))
     writer.write(sum)
-    writer.writeVariable(evictedMinute)
+    writer.writeVariable(releasedMinute)
   }
 }
 
@@ -26,7 +26,7 @@ extension RemovalSummary {
   init(from cursor: inout Cursor) throws(DecodeError) {
     yields = try cursor.read(UInt8.self) & 1 != 0
     sum = try cursor.read(UInt32.self)
-    evictedMinute = try cursor.readVariable(in: 0...TupleClock.lastMillisecond / TupleMap.markMilliseconds)
+    releasedMinute = try cursor.readVariable(in: 0...TupleClock.lastMillisecond / TombstoneRelease.step)
   }
 }
 
@@ -44,8 +44,8 @@ struct Removals: ~Copyable {
   private static var exchangeInterval: Nanoseconds { 600_000_000_000 }
 
   private(set) var keys: RemovedKeys
-  /// The minute before which tombstones have made room, here or at another member.
-  private(set) var evictedMinute: UInt64 = 0
+  /// Whether the driver takes the removed keys in pages. Otherwise they are among the records and the changes.
+  let isPaged: Bool
   private var exchange: RemovedKeysExchange
   /// The index at which the check of the own tuples against new removed keys continues; nil while there is none.
   private var checkNext: Int?
@@ -54,7 +54,8 @@ struct Removals: ~Copyable {
   private let links: FixedTable<Link>
 
   /// - Parameter links: 0 for a map that keeps no removed keys.
-  init(capacity: Int, links: Int) {
+  init(capacity: Int, links: Int, isPaged: Bool) {
+    self.isPaged = isPaged
     keys = RemovedKeys(isEnabled: links > 0)
     exchange = RemovedKeysExchange(links: links)
     weights = FixedTable(count: capacity)
@@ -69,7 +70,9 @@ struct Removals: ~Copyable {
   var isBusy: Bool { exchange.source != nil || checkNext != nil }
 
   /// When `advance` must be called.
-  var deadline: Instant { exchange.source == nil && checkNext != nil ? Instant() : exchange.deadline }
+  var deadline: Instant {
+    exchange.source == nil && checkNext != nil || !isPaged && keys.hasChanged ? Instant() : exchange.deadline
+  }
 
   /// Continues to fetch removed keys. After that, returns the index from which the table is to be checked against them.
   mutating func advance(now: Instant) -> Int? {
@@ -79,15 +82,6 @@ struct Removals: ~Copyable {
 
   /// Sets the index at which the check continues; nil at its end.
   mutating func continueCheck(at place: Int?) { checkNext = place }
-
-  /// Records that tombstones before a minute make room, and returns whether that is new.
-  mutating func evict(before minute: UInt64) -> Bool {
-    defer { evictedMinute = max(evictedMinute, minute) }
-    return minute > evictedMinute
-  }
-
-  /// Records that the clock was set back: the minute may be in the future.
-  mutating func forgetEviction() { evictedMinute = 0 }
 }
 
 // Keys.
@@ -104,7 +98,21 @@ extension Removals {
   }
 
   /// Returns the removed keys that have changed since the last call.
-  mutating func takeChanged() -> [RemovedKeysPage] { keys.takeChanged() }
+  mutating func takeChanged() -> [RemovedKeysPage] { isPaged ? keys.takeChanged() : [] }
+
+  /// Appends the removed keys that have changed, unless the driver takes pages. Returns whether all had room.
+  @discardableResult
+  mutating func report(into changes: inout ChangeBuffer) -> Bool {
+    isPaged || keys.reportChanged(into: &changes)
+  }
+
+  /// Restores a store's record if it is a removed key, and returns whether it is.
+  mutating func recall(_ stored: StoredTuple) -> Bool {
+    guard let (index, entry) = RemovedKeys.entry(in: stored) else { return false }
+    keys.recall(entry, at: index)
+    checkNext = 0
+    return true
+  }
 
   /// Restores the removed keys of a store.
   mutating func recall(_ pages: [RemovedKeysPage]) {
@@ -114,9 +122,13 @@ extension Removals {
   }
 
   /// Returns the weight of a version that replaces the one at an index; nil when the weight stays.
+  ///
+  /// - Parameter isReady: Whether this node has the tuples of its cluster. Until then it cannot know what a version has replaced.
   @inline(__always)
-  func weight(of record: TupleRecord, replacing old: Int?, in table: borrowing TupleTable) -> UInt8? {
-    guard let old else { return record.traits.contains(.tombstone) ? 1 : 0 }
+  func weight(of record: TupleRecord, replacing old: Int?, in table: borrowing TupleTable, isReady: Bool)
+    -> UInt8?
+  {
+    guard let old else { return record.traits.isDisjoint(with: isReady ? .tombstone : .shared) ? 0 : 1 }
     guard !record.traits.isDisjoint(with: .shared), record.version != table[old].version else { return nil }
     let traits = table.traits(old)
     let endsLater = traits.contains(.timed) ? table.expiresAt(old) <= record.expiresAt : false

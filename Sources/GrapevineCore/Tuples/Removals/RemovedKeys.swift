@@ -65,7 +65,7 @@ struct RemovedKeys: ~Copyable {
   private let entries: FixedTable<RemovedKey>
   private let sums: FixedTable<UInt32>
   private let pagesUsed: FixedTable<UInt8>
-  /// The pages that have changed since a store took them.
+  /// The entries that have changed since a store took them.
   private var changed: BitTable
   /// The checksum of all entries; 0 for none.
   private(set) var sum: UInt32 = 0
@@ -83,12 +83,12 @@ struct RemovedKeys: ~Copyable {
     entries = FixedTable(count: isEnabled ? Self.pages * Self.pageSize : 0)
     sums = FixedTable(count: isEnabled ? Self.buckets : 0)
     pagesUsed = FixedTable(count: isEnabled ? Self.buckets : 0)
-    changed = BitTable(limit: isEnabled ? Self.pages : 0)
+    changed = BitTable(limit: entries.count)
   }
 
   /// The bytes of a full table.
   static var bytes: Int {
-    pages * pageSize * MemoryLayout<RemovedKey>.stride + buckets * 5 + BitTable.bytes(limit: pages)
+    pages * pageSize * MemoryLayout<RemovedKey>.stride + buckets * 5 + BitTable.bytes(limit: pages * pageSize)
   }
 
   var isEnabled: Bool { entries.count > 0 }
@@ -137,7 +137,7 @@ struct RemovedKeys: ~Copyable {
     (sums[bucket], sum) = (sums[bucket] &+ change, sum &+ change)
     pagesUsed[bucket] = max(pagesUsed[bucket], UInt8(page / Self.buckets + 1))
     latest = max(latest, entry.date)
-    changed.insert(page)
+    changed.insert(index)
   }
 
   private static func bucket(of entry: RemovedKey) -> Int { Int(entry.word >> 32) % buckets }
@@ -158,32 +158,54 @@ extension RemovedKeys {
 
 // For stores.
 extension RemovedKeys {
+  /// Whether an entry may be at an index.
+  static func belongs(_ entry: RemovedKey, at index: Int) -> Bool {
+    !entry.isFree && 0..<pages * pageSize ~= index && bucket(of: entry) == index / pageSize % buckets
+  }
+
+  subscript(index: Int) -> RemovedKey { entries[index] }
+
+  var hasChanged: Bool { !changed.isEmpty }
+
+  /// Returns the index of an entry that has changed since a store took it.
+  mutating func takeFirstChanged() -> Int? { changed.takeFirst() }
+
   /// Returns the pages that have changed since the last call.
   mutating func takeChanged() -> [RemovedKeysPage] {
     var pages: [RemovedKeysPage] = []
-    while let number = changed.takeFirst() { pages.append(page(number)) }
+    while let index = changed.takeFirst() {
+      if pages.last?.number != index / Self.pageSize { pages.append(page(index / Self.pageSize)) }
+    }
     return pages
   }
 
   /// All pages in use.
-  var all: [RemovedKeysPage] {
-    (0..<pagesUsed.count).flatMap { bucket in
-      (0..<pagesUsed(in: bucket)).map { page($0 * Self.buckets + bucket) }
-    }
+  var all: [RemovedKeysPage] { usedPages.map { page($0) } }
+
+  var usedIndexes: [Int] {
+    usedPages.flatMap { $0 * Self.pageSize..<($0 + 1) * Self.pageSize }.filter { !entries[$0].isFree }
+  }
+
+  private var usedPages: [Int] {
+    (0..<pagesUsed.count).flatMap { bucket in (0..<pagesUsed(in: bucket)).map { $0 * Self.buckets + bucket } }
   }
 
   /// Restores a page, without the entries that do not belong there.
   mutating func recall(_ page: RemovedKeysPage) {
-    guard isEnabled, 0..<Self.pages ~= page.number else { return }
+    guard 0..<Self.pages ~= page.number else { return }
     for position in 0..<min(Self.pageSize, page.words.count / 2) {
       let entry = RemovedKey(
         word: page.words[2 * position], date: TupleClock(bits: page.words[2 * position + 1]))
-      guard !entry.isFree, Self.bucket(of: entry) == page.number % Self.buckets, find(entry) == nil else {
-        continue
-      }
-      replace(page.number * Self.pageSize + position, with: entry)
+      recall(entry, at: page.number * Self.pageSize + position)
     }
-    changed.remove(page.number)
+  }
+
+  /// Restores an entry, unless it does not belong there.
+  mutating func recall(_ entry: RemovedKey, at index: Int) {
+    guard isEnabled, Self.belongs(entry, at: index) else { return }
+    guard entries[index].isFree, find(entry) == nil else { return insert(entry) }
+    replace(index, with: entry)
+    changed.remove(index)
   }
 
   private func page(_ number: Int) -> RemovedKeysPage {

@@ -1,4 +1,4 @@
-// Keeps removed tuples removed after their tombstones are released, and lets tombstones make room.
+// Keeps removed tuples removed after their tombstones are released.
 //
 // A member that is offered an old version of a removed key makes the tombstone anew, and comparisons spread that. One that
 // has such a version, and learns of the removal, drops it.
@@ -50,21 +50,12 @@ extension TupleMap {
     return true
   }
 
-  /// Releases a tombstone.
-  mutating func release(_ place: Int, into changes: inout ChangeBuffer) {
+  /// Releases a tombstone, and returns whether there was room for the changes. A store gets the removed key first.
+  mutating func release(at place: Int, into changes: inout ChangeBuffer) -> Bool {
     if ablations.isDisjoint(with: [.removedKeys, .tombstones]) { removals.keepKey(at: place, in: table) }
+    guard removals.report(into: &changes), changes.hasRoom(for: table[place].keyLength) else { return false }
     forget(place, into: &changes)
-  }
-
-  /// Releases the settled tombstones of a map that is half full, without waiting for members that are away.
-  mutating func makeRoom(now: Instant) {
-    guard table.tombstoneCount > 0, table.isHalfFull else { return }
-    evict(before: settledMilliseconds(now) / Self.markMilliseconds)
-  }
-
-  private mutating func evict(before minute: UInt64) {
-    // Released members would keep the tombstones, and never have the same map as others.
-    if !hasReleasedMembers, removals.evict(before: minute) { dropNext = 0 }
+    return true
   }
 }
 
@@ -72,7 +63,7 @@ extension TupleMap {
 extension TupleMap {
   var removalSummary: RemovalSummary {
     RemovalSummary(
-      yields: dates.hasReleasedStore, sum: removals.keys.sum, evictedMinute: removals.evictedMinute)
+      yields: dates.hasReleasedStore, sum: removals.keys.sum, releasedMinute: release.minute)
   }
 
   /// Handles a message about removals.
@@ -91,6 +82,7 @@ extension TupleMap {
   mutating func advanceRemovals(
     up: SlotSet, now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) {
+    removals.report(into: &changes)
     guard let start = removals.advance(now: now) else { return }
     let (end, before) = (min(start + Self.slice, table.placesUsed), table.count)
     defer { if table.count != before { askOthers(except: nil, up: up, now: now) } }
@@ -108,16 +100,16 @@ extension TupleMap {
   /// Acts on what came before a neighbour's summary, and returns it.
   mutating func takeRemovalSummary(from slot: Int, now: Instant) -> RemovalSummary {
     let theirs = removals.takeSummary(from: slot, now: now)
-    // A later minute comes from a clock that is ahead.
-    let settled = (settledMilliseconds(now) &+ clock.skew) / Self.markMilliseconds
-    if theirs.evictedMinute <= settled { evict(before: theirs.evictedMinute) }
+    followRelease(before: theirs.releasedMinute, now: now)
     return theirs
   }
 }
 
 extension Node {
-  /// Whether tombstones have been released to make room.
-  package var hasMadeRoom: Bool { tuples.removals.evictedMinute > 0 }
+  /// Returns the date of a key's removal, if that has left a removed key.
+  package func removalDate(of key: [UInt8]) -> TupleClock? {
+    key.withUnsafeBytes { tuples.removals.keys.removal(of: $0, after: TupleClock(bits: 0)) }
+  }
 
   /// All removed keys, for a backup.
   package var removedKeys: [RemovedKeysPage] { tuples.removals.keys.all }
