@@ -7,6 +7,8 @@ final class DeliveryLedger {
   private(set) var history: MessageHistory = MessageHistory()
   private var failures: FailureList = FailureList()
   private(set) var deliveries: Int = 0
+  private var orderedDeliveries: Int = 0
+  private var longestDelay: Nanoseconds = 0
   /// Deliveries that were marked as possible repetitions and were none.
   private(set) var needlessMarks: Int = 0
   /// Messages from before a member's join that its gaps named.
@@ -21,9 +23,13 @@ final class DeliveryLedger {
 
   /// Judges the run once its faults have ended.
   ///
-  /// - Parameter leastRate: Bytes a second that the cluster carries at least; nil when delays are not judged.
+  /// - Parameters:
+  ///   - leastRate: Bytes a second that the cluster carries at least; nil when delays are not judged.
+  ///   - allowsReports: Whether every loss that is reported is excused.
   /// - Returns: The failures, and the number of messages that members lack and have reported.
-  func judge(leastRate: Double?, roundTrip: Double = 0) -> (failures: FailureList, reported: Int) {
+  func judge(leastRate: Double?, roundTrip: Double = 0, allowsReports: Bool = false) -> (
+    failures: FailureList, reported: Int
+  ) {
     var failures = failures
     for inversion in witness.unannounced {
       let member = history.lives[history.runs[inversion.run].life].member
@@ -32,7 +38,8 @@ final class DeliveryLedger {
         "member \(member) got \(history.name(inversion.late)) at \(inversion.time.text), "
           + "after \(history.name(inversion.early))")
     }
-    let reported = MessageVerdict(history, leastRate: leastRate, roundTrip: roundTrip).judge(into: &failures)
+    let reported = MessageVerdict(history, leastRate: leastRate, roundTrip: roundTrip).judge(
+      allowsReports: allowsReports, into: &failures)
     return (failures, reported)
   }
 
@@ -85,6 +92,14 @@ extension DeliveryLedger {
     for message in unread { history.lives[history.runs[run].life][message].isHad = false }
   }
 
+  /// Enters that a member's subscription to a topic begins or ends, and returns whether it begins.
+  func change(_ topic: Int, at member: Int, time: Instant) -> Bool {
+    guard let life = latest[member].map({ history.runs[$0].life }) else { return false }
+    let begins: Bool = history.lives[life].topics[topic] == nil
+    history.lives[life].topics[topic] = begins ? time : nil
+    return begins
+  }
+
   func note(_ outage: Outage) { history.outages.append(outage) }
 }
 
@@ -117,10 +132,12 @@ extension DeliveryLedger {
     var text: String { "member \(member) got \(history.name(message)) at \(time.text)" }
     let isMarked: Bool = traits.contains(.repeated)
     deliveries += 1
+    if history.messages[message].shape.order != .unordered { orderedDeliveries += 1 }
+    longestDelay = max(longestDelay, time.since(history.messages[message].sentAt))
     if isMarked, fate.run == nil, !fate.isHad { needlessMarks += 1 }
     if traits.contains(.history), history.isDue(message, to: life) { fail(.wrong, "\(text) as history") }
     if !isIntact { fail(.wrong, "\(text) with other bytes") }
-    if !history.lives[life].topics.contains(history.messages[message].shape.topic) {
+    if history.lives[life].topics[history.messages[message].shape.topic] == nil {
       fail(.wrong, "\(text) without a subscription")
     }
     if fate.isHad, !isMarked || !wasKilled(since: fate.run ?? history.messages[message].run, before: run) {
@@ -165,5 +182,28 @@ extension DeliveryLedger {
       return stream.dropFirst(stream.boundary { history.messages[$0].id.sequence >= id.sequence }).first
     }
     witness.didReportGap(passing: message(passing), missing: message(missing), at: run, time: time)
+  }
+}
+
+// Figures of order.
+extension DeliveryLedger {
+  /// Seconds after a join in which a late message counts as history in the figures.
+  private static let newcomerPeriod: Double = 5
+
+  /// Returns the bytes of a member's vector clock with the greatest entries: for each 8 and its number.
+  func vectorBytes(at member: Int, members: Int) -> UInt64 {
+    let numbers: [UInt64] = latest[member].map { witness.clock(of: $0).sorted(by: >) } ?? []
+    return numbers.prefix(members).reduce(9 * UInt64(members)) {
+      $0 + ($1 < 1 << 7 ? 0 : $1 < 1 << 14 ? 1 : 2)
+    }
+  }
+
+  func addOrderFigures(to figures: inout OrderCampaignReport) {
+    let late: [OrderWitness.Inversion] = witness.announced
+    (figures.announced, figures.judged) = (late.count, orderedDeliveries)
+    figures.historic = late.count {
+      history.messages[$0.late].sentAt < history.runs[$0.run].connectedAt.moved(by: Self.newcomerPeriod)
+    }
+    figures.longestDelay = Double(longestDelay) / 1e9
   }
 }

@@ -18,6 +18,8 @@ package struct MessageCampaign: Campaign {
   package var drawsHardships: Bool = true
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
+  /// Rules that are left out on purpose.
+  package var ablations: Ablations = []
 
   /// Creates the run of a seed.
   package init(seed: UInt64, isShort: Bool = false) {
@@ -29,23 +31,11 @@ package struct MessageCampaign: Campaign {
   ///
   /// - Parameter log: Told the conditions, the faults and all reports of the nodes, when it is wanted.
   package func run(log: ((String) -> Void)?) throws(ConfigurationError) -> MessageReport {
-    let plan = MessagePlan(
+    var plan = MessagePlan(
       seed: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks),
       hasHardships: drawsHardships)
-    var configuration: Configuration = Configuration()
-    (configuration.viewTarget, configuration.viewCapacity) = (plan.neighbours, plan.neighbours)
-    let simulation = try Simulation(seed: seed, configuration: configuration, model: plan.network)
-    simulation.relay = plan.relay
-    simulation.adjustment = { member, configuration in
-      configuration.deliversHistory = !plan.members[member].skipsHistory
-      if plan.members[member].isBare { (configuration.membership, configuration.tuples) = (nil, nil) }
-    }
-    // The first of January 2025.
-    simulation.epoch = 1_735_689_600_000
-    simulation.startsBurstsSlowly = true
-    simulation.use(plan.access, log: log)
-    for line in plan.conditions { log?(line) }
-    return MessageRun(plan, simulation, log: simulation.timed(log)).play()
+    plan.configuration.ablations = ablations
+    return try MessageRun(plan, seed: seed, log: log).play()
   }
 }
 
@@ -82,6 +72,8 @@ package struct MessageReport: CampaignReport, Equatable {
   package var earlyLosses: Int = 0
   /// Restarts, leaves, crashes, newcomers, pauses and partitions that were planned.
   package var faults: Int = 0
+  /// The figures that `--order` reports.
+  var order: OrderCampaignReport = OrderCampaignReport()
   /// Events handled.
   package var events: UInt64 = 0
   /// The hash of the run.

@@ -49,13 +49,16 @@ struct Fate {
 /// The runs of a member that share a data directory; one run of a member without.
 struct MemberLife {
   var member: Int
-  var topics: Set<Int>
+  /// Its topics, each with the beginning of its subscription.
+  var topics: [Int: Instant]
   var runs: [Int] = []
   /// When it first became a member.
   var joinedAt: Instant = .never
   private var fates: [Fate] = []
 
-  init(member: Int, topics: Set<Int>) { (self.member, self.topics) = (member, topics) }
+  init(member: Int, topics: Set<Int>) {
+    (self.member, self.topics) = (member, Dictionary(uniqueKeysWithValues: topics.map { ($0, Instant()) }))
+  }
 
   /// The fate of a message, by its index in the history.
   subscript(message: Int) -> Fate {
@@ -81,10 +84,10 @@ struct MessageHistory {
   var lives: [MemberLife] = []
   var outages: [Outage] = []
 
-  /// Whether a message is promised to a life: it was a member when another one sent it, and hears its topic.
+  /// Whether a message is promised to a life: it was a member when another one sent it, and has heard its topic since.
   func isDue(_ message: Int, to life: Int) -> Bool {
     runs[messages[message].run].life != life && lives[life].joinedAt <= messages[message].sentAt
-      && lives[life].topics.contains(messages[message].shape.topic)
+      && lives[life].topics[messages[message].shape.topic] ?? .never <= messages[message].sentAt
   }
 
   /// Whether the last run of a life still runs.

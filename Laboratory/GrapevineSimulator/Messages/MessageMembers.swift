@@ -19,6 +19,8 @@ final class MessageMembers {
     var stop: Instant = .never
     var hasWarned: Bool = false
     var runs: Int = 0
+    /// The bytes that its messages have taken for their order.
+    var orderBytes: UInt64 = 0
     /// Seconds between its end and its next start; nil when it stays away.
     var absence: Double?
   }
@@ -35,6 +37,8 @@ final class MessageMembers {
   private var states: [State]
   /// Members that have ended and will start again.
   private var returning: Int = 0
+  /// The figures of order, with the counters of the runs that have ended.
+  private var figures: OrderCampaignReport = OrderCampaignReport()
 
   init(_ plan: MessagePlan, _ simulation: Simulation, _ ledger: DeliveryLedger, log: ((String) -> Void)?) {
     (self.plan, self.simulation, self.ledger, self.log) = (plan, simulation, ledger, log)
@@ -58,6 +62,32 @@ final class MessageMembers {
   func didDeliver(_ message: Int?, to member: Int) {
     states[member].reader?.add(message, now: simulation.now)
     if states[member].reader?.isBehind == true { simulation.setReadersBehind(true, at: member) }
+  }
+
+  func didSend(_ order: MessageOrder, from member: Int) {
+    guard order != .unordered else { return }
+    let bytes: UInt64 = simulation.counters(of: member).orderBytesSent
+    defer { states[member].orderBytes = bytes }
+    guard order == .causal else { return }
+    figures.causal += 1
+    figures.causalBytes += bytes - states[member].orderBytes
+    figures.vectorBytes += ledger.vectorBytes(at: member, members: states.count { $0.phase != .down })
+  }
+
+  /// The figures of order that the nodes have counted.
+  var orderFigures: OrderCampaignReport {
+    states.indices.reduce(into: figures) {
+      if states[$1].phase != .down { $0.add(simulation.counters(of: $1)) }
+    }
+  }
+
+  /// Subscribes a member to a topic, or ends its subscription.
+  func change(_ topic: Int, at member: Int) {
+    if ledger.change(topic, at: member, time: simulation.now) {
+      simulation.subscribe(MessagePlan.topics[topic], at: member)
+    } else {
+      simulation.unsubscribe(MessagePlan.topics[topic], at: member)
+    }
   }
 
   func didWarn(_ member: Int) { states[member].hasWarned = true }
@@ -146,6 +176,7 @@ extension MessageMembers {
     ledger.didEnd(member, ending, during: state.stop...simulation.now, unread: state.reader?.unread ?? []) {
       simulation.holds($0, at: member)
     }
+    figures.add(simulation.counters(of: member))
     simulation.crash(member)
     states[member].phase = .down
     guard let absence = state.absence else { return }

@@ -41,7 +41,17 @@ struct PlannedFault {
     case stop(member: Int, isKill: Bool)
     case join(member: Int)
     case pause(member: Int, seconds: Double)
-    case partition(apart: [Int], seconds: Double)
+    /// Members beyond `groups` are in group 0.
+    case partition(groups: [Int], isOneWay: Bool, seconds: Double)
+    /// A member subscribes to a topic, or ends its subscription.
+    case changeTopic(member: Int, topic: Int)
+
+    /// Some members are cut off from the others.
+    static func partition(apart: [Int], seconds: Double) -> Kind {
+      .partition(
+        groups: (0...(apart.max() ?? 0)).map { apart.contains($0) ? 1 : 0 }, isOneWay: false, seconds: seconds
+      )
+    }
   }
 
   var start: Double
@@ -61,28 +71,42 @@ struct MessagePlan {
   /// The members that are there from the start; newcomers follow them in `members`.
   let founders: Int
   var members: [PlannedMember] = []
-  private(set) var network: NetworkModel = NetworkModel()
+  var network: NetworkModel = NetworkModel()
   let access: DrawnNetwork
   var bursts: [Burst] = []
   var faults: [PlannedFault] = []
+  /// The configuration of all members.
+  var configuration: Configuration = Configuration()
+  /// Whether the conditions are so hard that delays and reported losses are no faults.
+  var isHostile: Bool = false
+  /// The probability that a member answers a message.
+  var answers: Double = 0
   /// The neighbours of a member at most.
   var neighbours: Int = Configuration().viewCapacity
   /// A member that reaches only one other.
   var relay: (sender: Int, through: Int)?
 
   var generator: Generator
-  private let topicCount: Int
+  let topicCount: Int
   private let orders: [MessageOrder]
   /// The bytes and messages that further bursts may have. They bound the processor time of a run.
-  private var bytesLeft: Int
-  private var messagesLeft: Int
+  private var bytesLeft: Int = 0
+  private var messagesLeft: Int = 0
+
+  /// Creates a plan without members and traffic.
+  init(founders: Int, topicCount: Int, orders: [MessageOrder], _ access: DrawnNetwork, _ generator: Generator)
+  {
+    (self.founders, self.topicCount, self.orders) = (founders, topicCount, orders)
+    (self.access, self.generator) = (access, generator)
+  }
 
   init(seed: UInt64, isShort: Bool, access: DrawnNetwork, hasHardships: Bool = true) {
-    self.access = access
-    generator = Generator(seed: seed ^ 0x6d65_7373_6167_6573)
-    founders = 3 + generator.below(isShort ? 3 : generator.chance(0.5) ? 4 : 10)
-    topicCount = generator.chance(0.5) ? 1 : 2 + generator.below(3)
-    orders = generator.pick([[.unordered], [.unordered], [.fifo], [.causal], [.unordered, .fifo, .causal]])
+    var first: Generator = Generator(seed: seed ^ 0x6d65_7373_6167_6573)
+    self.init(
+      founders: 3 + first.below(isShort ? 3 : first.chance(0.5) ? 4 : 10),
+      topicCount: first.chance(0.5) ? 1 : 2 + first.below(3),
+      orders: first.pick([[.unordered], [.unordered], [.fifo], [.causal], [.unordered, .fifo, .causal]]),
+      access, first)
     bytesLeft = (isShort ? 4 << 20 : 64 << 20) / (founders - 1)
     messagesLeft = (isShort ? 4_000 : 200_000) / (founders - 1)
     // No more than the slowest link carries to all in a minute.

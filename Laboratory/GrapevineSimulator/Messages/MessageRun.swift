@@ -17,7 +17,7 @@ final class MessageRun {
     return (0..<MessagePlan.longest + offsets).map { _ in UInt8(truncatingIfNeeded: generator.next()) }
   }()
 
-  private let plan: MessagePlan
+  private var plan: MessagePlan
   private let simulation: Simulation
   private let ledger: DeliveryLedger = DeliveryLedger()
   private let members: MessageMembers
@@ -25,6 +25,8 @@ final class MessageRun {
   /// The payload of each message of the history.
   private var payloads: [ArraySlice<UInt8>] = []
   private var queued: Int = 0
+  /// Answers cause further answers, so a run limits them. Chosen here: most runs have far fewer.
+  private var answersLeft: Int = 5_000
   /// When the last planned message is queued and the last outage ends.
   private var end: Instant = Instant()
   private var partitionEnd: Instant = Instant()
@@ -33,9 +35,22 @@ final class MessageRun {
   /// The messages before this one are owed to nobody.
   private var settled: Int = 0
 
-  init(_ plan: MessagePlan, _ simulation: Simulation, log: ((String) -> Void)?) {
-    (self.plan, self.simulation, self.log) = (plan, simulation, log)
-    members = MessageMembers(plan, simulation, ledger, log: log)
+  init(_ plan: MessagePlan, seed: UInt64, log: ((String) -> Void)?) throws(ConfigurationError) {
+    var configuration: Configuration = plan.configuration
+    (configuration.viewTarget, configuration.viewCapacity) = (plan.neighbours, plan.neighbours)
+    simulation = try Simulation(seed: seed, configuration: configuration, model: plan.network)
+    simulation.relay = plan.relay
+    simulation.adjustment = { member, configuration in
+      configuration.deliversHistory = !plan.members[member].skipsHistory
+      if plan.members[member].isBare { (configuration.membership, configuration.tuples) = (nil, nil) }
+    }
+    // The first of January 2025.
+    simulation.epoch = 1_735_689_600_000
+    simulation.startsBurstsSlowly = true
+    simulation.use(plan.access, log: log)
+    for line in plan.conditions { log?(line) }
+    (self.plan, self.log) = (plan, simulation.timed(log))
+    members = MessageMembers(plan, simulation, ledger, log: self.log)
   }
 
   /// Runs until every message is delivered or reported, or the time for that is over.
@@ -46,6 +61,8 @@ final class MessageRun {
     for fault in plan.faults { at(fault.start) { $0.inflict(fault.kind) } }
     let bytes = plan.bursts.joinedMessages.reduce(0) { $0 + $1.length }
     let limit = Self.patience + Double(bytes) / plan.leastRate + readingTime
+    // Repair gets a chance in the end.
+    if plan.isHostile { simulation.at(end) { $0.model = .hostile(loss: 0.02) } }
     while simulation.now <= end || !isComplete && simulation.now < end.moved(by: limit) { run(for: 1) }
     run(for: Self.epilogue)
     return report()
@@ -112,11 +129,15 @@ final class MessageRun {
     var report = MessageReport()
     let hasSlowReader = plan.members.contains { $0.readRate != nil }
     let (failures, reported) = ledger.judge(
-      leastRate: hasSlowReader ? nil : plan.leastRate, roundTrip: plan.access.longestRoundTrip)
+      leastRate: hasSlowReader || plan.isHostile ? nil : plan.leastRate,
+      roundTrip: plan.access.longestRoundTrip,
+      allowsReports: plan.isHostile)
     (report.failures, report.broken, report.reportedLosses) = (failures.lines, failures.kinds, reported)
     (report.messages, report.bytes) = (payloads.count, payloads.reduce(0) { $0 + $1.count })
     (report.deliveries, report.faults) = (ledger.deliveries, plan.faults.count)
     (report.needlessMarks, report.earlyLosses) = (ledger.needlessMarks, ledger.earlyLosses)
+    report.order = members.orderFigures
+    ledger.addOrderFigures(to: &report.order)
     (report.events, report.trace) = (simulation.eventCount, simulation.trace)
     return report
   }
@@ -144,6 +165,7 @@ extension MessageRun {
     return OutgoingMessage(payload, topic: topic, order: shape.order) { [unowned self] id in
       payloads.append(payload)
       ledger.didSend(id, shape, from: member, waiting: time...simulation.now)
+      members.didSend(shape.order, from: member)
     }
   }
 
@@ -159,8 +181,9 @@ extension MessageRun {
     case .pause(let member, let seconds) where isFree(member):
       simulation.pause(member, for: .nanoseconds(Int(seconds * 1e9)))
       noteOutage(of: member, seconds: seconds)
-    case .partition(let apart, let seconds) where simulation.now > partitionEnd:
-      simulation.partition { apart.contains($0) ? 1 : 0 }
+    case .changeTopic(let member, let topic) where isFree(member): members.change(topic, at: member)
+    case .partition(let groups, let isOneWay, let seconds) where simulation.now > partitionEnd:
+      simulation.partition(isOneWay: isOneWay) { $0 < groups.count ? groups[$0] : 0 }
       partitionEnd = simulation.now.moved(by: seconds)
       simulation.at(partitionEnd) { $0.heal() }
       noteOutage(of: nil, seconds: seconds)
@@ -208,6 +231,17 @@ extension MessageRun {
     let isNew = ledger.didDeliver(
       message, to: member, isIntact: isIntact, traits: record.traits, at: simulation.now)
     members.didDeliver(isNew ? message : nil, to: member)
+    if plan.answers > 0, answersLeft > 0, simulation.now < end, plan.generator.chance(plan.answers) {
+      answer(from: member)
+    }
+  }
+
+  private func answer(from member: Int) {
+    answersLeft -= 1
+    let message: Burst.Message = plan.drawRemark(.causal)
+    simulation.at(simulation.now.moved(by: plan.generator.seconds(0, 0.02))) { [unowned self] _ in
+      send([message], from: member)
+    }
   }
 
   private func didReport(_ event: Event, at member: Int) {

@@ -44,8 +44,9 @@ struct MessageVerdict {
 
   /// Adds the failures.
   ///
+  /// - Parameter allowsReports: Whether every loss that is reported is excused.
   /// - Returns: The number of messages that members lack and have reported.
-  func judge(into failures: inout FailureList) -> Int {
+  func judge(allowsReports: Bool, into failures: inout FailureList) -> Int {
     var reported = 0
     for message in history.messages.indices {
       let (isAtLeave, deadline) = (isLostAtLeave(message), deadline(of: message))
@@ -59,7 +60,7 @@ struct MessageVerdict {
         guard !fate.isHad, !isAtLeave else { continue }
         if fate.reportedAt != .never {
           reported += 1
-          judgeReport(message, life, into: &failures)
+          if !allowsReports { judgeReport(message, life, into: &failures) }
         } else if history.isOwed(message, to: life) {
           failures.add(
             isMissedAtRestart(message, life) ? .silentLossAtRestart : .silentLoss,

@@ -40,6 +40,10 @@ struct OrderWitness {
   /// The inversions that no `orderGap` announced. The events of a step follow its deliveries, so ask after the step.
   var unannounced: [Inversion] { inversions.filter { !isAnnounced($0) } }
 
+  var announced: [Inversion] { inversions.filter(isAnnounced) }
+
+  func clock(of run: Int) -> [UInt64] { runs[run].clock }
+
   /// Adds a run. What an earlier run with the same data announced may arrive late in this one.
   mutating func addRun(after earlier: Int?) { runs.append(Run(gaps: earlier.map { runs[$0].gaps } ?? [])) }
 

@@ -1,8 +1,7 @@
 // Is order kept under all faults?
 //
-// A few nodes talk in a few topics, in every order there is, and answer each other, while the network loses, doubles
-// and splits and processes crash, come back and leave. Full vector clocks, which the nodes do not have, judge every
-// delivery.
+// A preset of the campaign of messages, with a report of its own: a few nodes talk in a few topics, in every order there is, and
+// answer each other, while the network loses, doubles and splits and processes crash, come back and leave.
 
 import GrapevineCore
 
@@ -92,78 +91,29 @@ public struct OrderCampaignReport: CampaignReport, Equatable {
   }
 }
 
-/// The parameters of a run, drawn from a seed.
-struct OrderSchedule {
-  var nodes: Int
-  var topics: Int
-  /// Seconds before anybody talks and anything fails, and seconds of that.
-  var quiet: Int
-  var duration: Int
-  var loss: Double
-  /// The probability that a node sends in a tick, and that one answers a delivery.
-  var sends: Double
-  var answers: Double
-  var crashes: Double
-  var partitions: Double
-  var changes: Double
-  var rules = OrderRules()
-  /// Logs so small that repair gives up, in some runs.
-  var isForgetful: Bool
-
-  init(_ campaign: OrderCampaign, _ generator: inout Generator) {
-    let isShort = campaign.isShort
-    nodes = 3 + generator.below(isShort ? 4 : 14)
-    topics = 1 + generator.below(4)
-    // In a run as short as that, all would be sent while the nodes are newcomers.
-    quiet = isShort ? 6 : 0
-    duration = isShort ? 5 + generator.below(4) : 10 + generator.below(15)
-    loss = generator.chance(0.2) ? 0 : Double(generator.below(41)) / 100
-    sends = [0.1, 0.4, isShort ? 0.6 : 0.75][generator.below(3)]
-    answers = Double(generator.below(4)) / Double(2 * nodes)
-    crashes = generator.chance(0.6) ? 0.03 : 0
-    partitions = generator.chance(0.6) ? 0.03 : 0
-    changes = generator.chance(0.5) ? 0.05 : 0
-    isForgetful = generator.chance(0.1)
-    if generator.chance(0.1) { rules.holdBackMessages = 4 + generator.below(12) }
-    rules.patience = .seconds(generator.chance(0.2) ? 1 + generator.below(3) : 30)
-  }
-
-  func configuration(_ ablations: Ablations) -> Configuration {
-    var configuration = Configuration.simulated
-    configuration.ablations = ablations
-    configuration.membership = nil
-    configuration.tuples = nil
-    configuration.order = rules
-    if isForgetful {
-      configuration.logMessages = 64
-      configuration.stallLimit = .seconds(1)
-      configuration.gapPatience = .seconds(1)
-    }
-    return configuration
+extension OrderCampaignReport {
+  /// Adds the counters of a node.
+  mutating func add(_ counters: Counters) {
+    heldBack += counters.heldBack
+    orderGaps += counters.orderGaps
+    forgotten += counters.orderForgotten
+    lost += counters.messagesLost
   }
 }
 
 extension OrderCampaign {
   /// Runs it.
   ///
-  /// - Parameter log: Told everything that happens, when it is wanted.
+  /// - Parameter log: Told the conditions, the faults and all reports of the nodes, when it is wanted.
   public func run(log: ((String) -> Void)?) throws(ConfigurationError) -> OrderCampaignReport {
-    var generator = Generator(seed: seed ^ 0x6f72_6465_72)
-    let schedule = OrderSchedule(self, &generator)
-    var model = NetworkModel.hostile(loss: schedule.loss)
-    model.reordering = generator.chance(0.5) ? 0.2 : 0.02
-    let simulation = try Simulation(
-      seed: seed, configuration: schedule.configuration(ablations), model: model)
-    simulation.use(DrawnNetwork(seed: seed, isUsed: drawsLinks), log: log)
-    let run = OrderRun(schedule, simulation, generator)
-    run.ledger.log = simulation.timed(log)
-    simulation.observer = { observation, payload in run.observe(observation, payload) }
-    defer {
-      simulation.observer = nil
-      run.ledger.log = nil
-    }
-    run.talk()
-    run.heal()
-    return run.report()
+    var plan: MessagePlan = MessagePlan(
+      conversation: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks))
+    plan.configuration.ablations = ablations
+    let result: MessageReport = try MessageRun(plan, seed: seed, log: log).play()
+    var report: OrderCampaignReport = result.order
+    (report.failures, report.nodes, report.messages) = (result.failures, plan.founders, result.messages)
+    (report.deliveries, report.events, report.trace) = (result.deliveries, result.events, result.trace)
+    report.faults = plan.faults.count { if case .changeTopic = $0.kind { false } else { true } }
+    return report
   }
 }

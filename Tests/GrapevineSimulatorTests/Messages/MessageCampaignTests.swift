@@ -39,6 +39,16 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  @Test("nodes that deliver messages in order of arrival are detected")
+  func ablation() throws {
+    let isCaught = try (1...12).contains { seed in
+      var campaign = MessageCampaign(seed: seed, isShort: true)
+      campaign.ablations = .order
+      return try campaign.run().broken.contains(.disorder)
+    }
+    #expect(isCaught)
+  }
+
   @Test("a run is a function of its seed")
   func repeats() throws {
     let campaign = MessageCampaign(seed: 2, isShort: true)
