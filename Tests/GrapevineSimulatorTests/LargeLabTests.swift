@@ -30,4 +30,15 @@ struct LargeLabTests {
     #expect(outcome.delivered == outcome.expected && outcome.repeated == 0)
     #expect(outcome.parity > 0)
   }
+
+  @Test("parity halves the time of 64 MiB on a fast and far path that loses 5 %")
+  func parity() throws {
+    var lab = LargeLab(seed: 1)
+    (lab.nodes, lab.degree, lab.bytes, lab.loss) = (2, 1, 64 << 20, 0.05)
+    (lab.slowest, lab.fastest, lab.farthest) = (100_000_000, 100_000_000, lab.nearest)
+    let with = try lab.run().last
+    lab.ablations = .parity
+    let without = try lab.run().last
+    #expect(with <= 0.5 * without, "\(with) s with parity, \(without) s without")
+  }
 }

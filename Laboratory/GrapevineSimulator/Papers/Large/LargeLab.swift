@@ -28,6 +28,8 @@ public struct LargeLab: Sendable {
   public var loss = 0.0
   /// Whether nodes pass a message on only when they have all of it.
   public var storesAndForwards = false
+  /// Rules that are left out on purpose.
+  package var ablations: Ablations = []
   /// Whether a small message goes before, which shapes the tree.
   public var isShaped = true
   /// The seed of everything.
@@ -117,7 +119,7 @@ public struct LargeLab: Sendable {
     configuration.sequenceWindow = 64
     configuration.shuffleInterval = .seconds(1_000)
     configuration.exploreInterval = .seconds(1_000)
-    if storesAndForwards { configuration.ablations = [.pipelining] }
+    configuration.ablations = ablations.union(storesAndForwards ? .pipelining : [])
     var model = NetworkModel()
     model.latency = .uniform(low: nearest, high: farthest)
     model.loss = loss
