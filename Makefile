@@ -29,7 +29,9 @@ PREFIX ?= /usr/local
 # One set of flags for every release build of the command, so that no target undoes another's build.
 # On Linux the Swift runtime goes into the executable, which then starts faster and needs no Swift to run.
 LINUX := $(filter Linux,$(shell uname -s))
-RELEASE := swift build -c release $(if $(LINUX),--static-swift-stdlib) $(shell Scripts/linker-flags)
+# DEBUG_INFO=dwarf adds line numbers for debuggers and backtraces, which name functions without it too.
+DEBUG_INFO ?= none
+RELEASE := Scripts/swift build -c release -debug-info-format $(DEBUG_INFO) $(if $(LINUX),--static-swift-stdlib) $(shell Scripts/linker-flags)
 RELEASE_BIN := .build/release
 COMMANDS := grapevine grapevine-web grapevine-simulate grapevine-zgossip $(if $(LINUX),grapevine-bench)
 
@@ -52,13 +54,13 @@ RELEASED := 1868684353912a036e7f7460942e318ab41eee3a 9acde2a045ec8af640fc720aac0
   3072f1b5ac4cff5188d352dfb5b9a45b1e3a587e 2a138f97934a529eabf208c72ba940b56a52bd3c
 RELEASED_AGENTS := $(RELEASED:%=.build/released-%/.build/release/grapevine)
 
-LIBRARY := swift build -c release --scratch-path .build/library --product Grapevine
+LIBRARY := Scripts/swift build -c release --scratch-path .build/library --product Grapevine
 LIBRARY_BIN := .build/library/release
 LIBRARY_MODULES := GrapevinePlatform GrapevineCore GrapevineTransport Grapevine GrapevineServer
 
 # The fuzz program's modules are built for it once more, with what libFuzzer and AddressSanitizer need.
 FUZZ_TARGETS := node members dialects pittacus zgossip sealed cbor actors
-FUZZ_BUILD := GRAPEVINE_FUZZ=1 swift build --scratch-path .build/fuzz --sanitize address --product GrapevineFuzz \
+FUZZ_BUILD := GRAPEVINE_FUZZ=1 Scripts/swift build --scratch-path .build/fuzz --sanitize address --product GrapevineFuzz \
   -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
 
 help:  ## Say what there is

@@ -364,14 +364,22 @@ if Context.environment["GRAPEVINE_RACE"] != nil {
 }
 
 /// `make test` makes building and running the tests quick.
-if Context.environment["GRAPEVINE_TEST"] != nil {
+if let edited = Context.environment["GRAPEVINE_TEST"]?.split(whereSeparator: \.isWhitespace) {
+  let whole = ["-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
   // The code that simulates clusters is optimized: its tests then need a tenth of the time.
-  let optimized = ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
   for target in package.targets where ["GrapevineCore", "GrapevineSimulator"].contains(target.name) {
-    target.swiftSettings = settings + [.unsafeFlags(optimized)]
+    target.swiftSettings = settings + [.unsafeFlags(["-O"] + whole)]
   }
-  // Each batch of files expands the macros of all suites of its module, so few batches are faster.
+  // Each job of the compiler expands the macros of all suites of its module, so one job is fastest. The variable names the
+  // folders that were edited since the first build. Their tests are compiled in a few batches, so that an edit costs little.
+  let changed = package.targets.filter { target in
+    edited.contains { $0 == target.path ?? "\(target.isTest ? "Tests" : "Sources")/\(target.name)" }
+  }.map(\.name)
   for target in package.targets where target.isTest {
-    target.swiftSettings = settings + [.unsafeFlags(["-driver-batch-size-limit", "200"])]
+    let isEdited = (target.dependencies + [.byName(name: target.name)]).contains {
+      if case .byNameItem(let name, _) = $0 { changed.contains(name) } else { false }
+    }
+    let flags = isEdited ? ["-driver-batch-size-limit", "200"] : whole + ["-no-emit-module-separately-wmo"]
+    target.swiftSettings = settings + [.unsafeFlags(flags)]
   }
 }
