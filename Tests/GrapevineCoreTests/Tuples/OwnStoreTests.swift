@@ -125,6 +125,16 @@ struct OwnStoreTests {
     #expect(fresh.node.storedTuples.isEmpty)
   }
 
+  @Test func `a member whose clock is ahead releases no tombstone early`() throws {
+    let members = try (1...3).map { try start($0, joining: $0 == 1 ? [] : [1]) }
+    world.run(5_000)
+    members[0].clockError = 3_600_000
+    try world.publish("k", [1], by: members[1])
+    try world.remove("k", by: members[1])
+    world.run(125_000)
+    #expect(members.map { $0.node.tombstoneCount } == [1, 1, 1])
+  }
+
   @Test func `tombstones are released within 250 s when all members started together`() throws {
     let members = try (1...2).map { try start($0, joining: [3 - $0]) }
     world.run(5_000)

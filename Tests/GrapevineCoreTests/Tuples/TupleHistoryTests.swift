@@ -158,7 +158,8 @@ struct TupleHistoryTests {
     "a removal by a clock that is set right later lasts, though all members were off for longer than the horizon"
   )
   func longOutage() throws {
-    var members = try cluster(2)
+    // The third member stays away, so the tombstone waits for the horizon.
+    var members = try cluster(3)
     try world.publish("k", [1], by: members[0])
     world.run(60_000)
     let disks = members.map { world.stop($0, isKill: true) }
@@ -172,7 +173,7 @@ struct TupleHistoryTests {
     world.run(1_000)
     for member in members { member.clockError = 0 }
     world.run(60_000)
-    #expect(members.map { $0.node.tombstoneCount } == [1, 1])
+    #expect(members[..<2].map { $0.node.tombstoneCount } == [1, 1])
   }
 
   @Test(

@@ -21,7 +21,7 @@ struct TupleLateTests {
     let newcomer = try world.add(9, configuration: configuration)
     world.join(newcomer, [members[0].endpoint])
     world.run(20_000)
-    #expect(newcomer.changes.isEmpty)
+    #expect(newcomer.changes.allSatisfy { $0.record.isRemovedKey })
     #expect((members + [newcomer]).allSatisfy { $0.node.tupleCount == 0 })
   }
 
@@ -88,13 +88,14 @@ struct TupleLateTests {
     #expect(members[0].node.tuples().map(\.key) == [Array("long".utf8), Array("short".utf8)])
   }
 
-  @Test("A newcomer that does not know of a departed member still keeps the tombstones")
+  @Test(
+    "A newcomer that does not know of a departed member ends the wait for it, and the tuple stays removed")
   func goneMember() throws {
     let world = World()
     let members = try world.cluster(3, configuration: World.tuples)
     try world.publish("k", [1], by: members[0])
     world.run(1_000)
-    world.crash(members[2])
+    let away = world.stop(members[2], isKill: true)
     world.run(60_000)
     try world.remove("k", by: members[1])
     world.run(60_000)
@@ -102,7 +103,10 @@ struct TupleLateTests {
     world.join(newcomer, [members[1].endpoint])
     world.run(600_000)
     #expect(newcomer.node.memberCounts.alive == 3)
-    #expect([members[0], members[1], newcomer].allSatisfy { $0.node.tombstoneCount == 1 })
+    #expect([members[0], members[1], newcomer].allSatisfy { $0.node.tombstoneCount == 0 })
+    let returned = try world.start(3, id: 13, with: away, World.tuples)
+    world.run(60_000)
+    #expect([members[0], members[1], newcomer, returned].allSatisfy { $0.text("k") == nil })
   }
 
   @Test("Tuples that an earlier run dated in the future are the node's own again, and reach the others")

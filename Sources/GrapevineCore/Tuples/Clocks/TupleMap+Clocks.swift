@@ -49,6 +49,7 @@ extension TupleMap {
       neighbourClocks.forget()
       for slot in neighbourClocks.slots { askSummary(slot, at: now) }
       clockNotices.forgetRefused()
+      release.didSetClock()
     }
     if let time = neighbourClocks.timeOfStores(up, clock, now: now) { resumeClock(at: time, now: now) }
     if ablations.contains(.storeTime) { dateStoreAnew(now: now) }

@@ -41,19 +41,24 @@ struct TombstoneRelease {
     return later > minute
   }
 
+  /// Records that the clock was set. Neighbours have to confirm it before it decides.
+  mutating func didSetClock() { quietSince = .never }
+
   /// Records that the clock was set back: the minute may be in the future.
   mutating func forgetMinute() { minute = 0 }
 }
 
 extension TupleMap {
-  /// Releases the settled tombstones once a minute, unless a member is away.
+  /// Releases the settled tombstones once a minute, unless a member is away or this node's clock is ahead.
   ///
   /// - Parameter isMember: Whether this node is connected, and so learns who is away.
   mutating func releaseSettled(_ members: borrowing MemberTable, isMember: Bool, now: Instant) {
     guard now >= release.checkAt else { return }
     let next: Instant = clock.instant(
       of: (clock.milliseconds(now) / TombstoneRelease.step + 1) * TombstoneRelease.step)
-    let isWaiting: Bool = !isMember || members.isAnyMissed(within: rules.horizon.asNanoseconds, now: now)
+    let isAhead: Bool = watch.lead > 0 || clock.isInQuestion
+    let isWaiting: Bool =
+      !isMember || isAhead || members.isAnyMissed(within: rules.horizon.asNanoseconds, now: now)
     let hasTombstones: Bool = table.tombstoneCount > 0
     if release.check(isWaiting: isWaiting, next: hasTombstones ? next : .never, now: now), hasTombstones {
       releaseAll(before: settledMilliseconds(now) / TombstoneRelease.step)
