@@ -10,8 +10,9 @@ extension Node {
     if isOurs { broadcasts.past.didLink(slot) }
     if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
     guard links[slot].level >= .floors else { return }
-    broadcasts.streams.dropped.linkUp(slot)
-    if !isOurs { broadcasts.streams.keepStarts(for: slot) }
+    let hasStarts: Bool =
+      !isOurs && broadcasts.streams.keepStarts(for: slot, cookie: links[slot].handshake.cookie, now: now)
+    broadcasts.streams.dropped.linkUp(slot, areStarts: hasStarts)
   }
 
   /// Records that the node has become a member. The first time, all messages that it knows of are history.

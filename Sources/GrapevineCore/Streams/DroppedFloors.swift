@@ -110,11 +110,12 @@ struct DroppedFloors {
     entries.remove(at: confirmed ?? entries.indices.last { !isAnnounced($0) } ?? Self.limit)
   }
 
-  mutating func linkUp(_ slot: Int) {
+  /// - Parameter areStarts: Whether the present floors may be start numbers of the other end.
+  mutating func linkUp(_ slot: Int, areStarts: Bool) {
     links.insert(slot)
     for index in entries.indices where isAnnounced(index) {
       entries[index].unconfirmed.insert(slot)
-      entries[index].starts.insert(slot)
+      if areStarts { entries[index].starts.insert(slot) }
     }
   }
 

@@ -1,13 +1,28 @@
 // The start numbers that a newcomer gets from its first neighbour.
 //
 // A member accepts a link before the other end can be connected through it. So the messages that it knows of at that moment were
-// sent before the other end joined, however late a digest names them.
+// sent before the other end joined, however late a digest names them. That holds for the first time that it accepts a CONNECT. A
+// copy may arrive after the link was closed here, while the other end has long been connected through it.
 
 /// For each link that this node has just accepted, the highest number that it knew of each stream at that moment.
 struct LinkStarts {
   /// By slot, and by the index of the stream.
   private var numbers: [Int: [UInt64]] = [:]
   private var slots: SlotSet = []
+
+  /// A bit for each CONNECT that was accepted in this period of cookies, and in the one before. Some share a bit.
+  private var accepted: (period: UInt64, now: SIMD16<UInt64>, before: SIMD16<UInt64>) = (0, .zero, .zero)
+
+  /// Records that a CONNECT is accepted, and returns whether that is surely the first time.
+  mutating func isFirst(cookie: UInt64, now: Instant) -> Bool {
+    let period: UInt64 = now.nanoseconds / Links.cookiePeriod
+    if period != accepted.period {
+      accepted = (period, .zero, period == accepted.period &+ 1 ? accepted.now : .zero)
+    }
+    let (word, bit): (Int, UInt64) = (Int(cookie >> 60), 1 << (cookie >> 54 & 63))
+    defer { accepted.now[word] |= bit }
+    return (accepted.now[word] | accepted.before[word]) & bit == 0
+  }
 
   /// Keeps the numbers for a new link.
   mutating func keep(_ highest: [UInt64], for slot: Int) {

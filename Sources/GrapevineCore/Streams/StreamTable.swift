@@ -303,9 +303,11 @@ extension StreamTable {
     max(streams[place].knownHigh, streams[place].settled.start)
   }
 
-  /// Keeps the start numbers for a link that this node has just accepted.
-  mutating func keepStarts(for slot: Int) {
+  /// Keeps the start numbers for a link that this node has just accepted, and returns whether they are valid.
+  mutating func keepStarts(for slot: Int, cookie: UInt64, now: Instant) -> Bool {
+    guard starts.isFirst(cookie: cookie, now: now) else { return false }
     starts.keep((0..<placesUsed).map { highestKnown($0) }, for: slot)
+    return true
   }
 
   /// Releases the start numbers of a link that has confirmed all streams.

@@ -20,6 +20,13 @@ struct OrderCampaignTests {
     #expect(total.causalBytes < total.vectorBytes)
   }
 
+  @Test(
+    "a copy of CONNECT that is accepted again turns no message into history", arguments: [600_048, 600_060])
+  func repeatedConnect(seed: UInt64) throws {
+    let report = try OrderCampaign(seed: seed).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("nodes that deliver messages in order of arrival are detected")
   func ablation() throws {
     var failed = 0
