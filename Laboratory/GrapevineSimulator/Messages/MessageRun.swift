@@ -239,7 +239,7 @@ extension MessageRun {
   private func answer(from member: Int) {
     answersLeft -= 1
     let message: Burst.Message = plan.drawRemark(.causal)
-    simulation.at(simulation.now.moved(by: plan.generator.seconds(0, 0.02))) { [unowned self] _ in
+    simulation.at(simulation.now.moved(by: plan.generator.seconds(0, 1) / 50)) { [unowned self] _ in
       send([message], from: member)
     }
   }

@@ -58,6 +58,12 @@ struct OrderWitness {
 
   mutating func didReportGap(passing: Int?, missing: Int?, at run: Int, time: Instant) {
     runs[run].gaps.append((passing, missing, time))
+    // It stands for the earlier messages of its sender, whatever its own order.
+    guard let missing, messages[missing].order != .causal else { return }
+    let causal: Int? = (0..<missing).last {
+      messages[$0].run == messages[missing].run && messages[$0].order == .causal
+    }
+    if let causal { runs[run].gaps.append((nil, causal, time)) }
   }
 
   /// Enters a delivery.

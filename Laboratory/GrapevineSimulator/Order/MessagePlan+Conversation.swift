@@ -79,7 +79,7 @@ extension MessagePlan {
         let count: Int = 2 + generator.below(2)
         let groups: [Int] = (0..<founders).map { _ in generator.below(count) }
         kinds.append(
-          .partition(groups: groups, isOneWay: generator.chance(0.2), seconds: generator.seconds(0.5, 6.5)))
+          .partition(groups: groups, isOneWay: generator.chance(0.2), seconds: 0.5 + generator.seconds(0, 6)))
       }
       if generator.chance(changes) {
         kinds.append(

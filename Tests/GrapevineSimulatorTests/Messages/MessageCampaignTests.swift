@@ -41,7 +41,7 @@ struct MessageCampaignTests {
 
   @Test("nodes that deliver messages in order of arrival are detected")
   func ablation() throws {
-    let isCaught = try (1...12).contains { seed in
+    let isCaught = try (1...12 as ClosedRange<UInt64>).contains { seed in
       var campaign = MessageCampaign(seed: seed, isShort: true)
       campaign.ablations = .order
       return try campaign.run().broken.contains(.disorder)
