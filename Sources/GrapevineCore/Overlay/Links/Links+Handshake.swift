@@ -2,7 +2,7 @@
 
 extension Links {
   /// The lifetime of a cookie: it is honoured for one to two of these.
-  private static var cookiePeriod: Nanoseconds { 16_000_000_000 }
+  static var cookiePeriod: Nanoseconds { 16_000_000_000 }
 
   /// Derives the keys of both directions from numbers that only the two ends and observers on the path know.
   static func linkKeys(nonce: UInt64, cookie: UInt64, initiator: UInt64, responder: UInt64) -> (
@@ -373,11 +373,10 @@ extension Links {
     guard Int(link.handshake.attempts.count) < limit else {
       links.free(slot)
       passive.remove(link.endpoint)
-      if !link.handshake.isContact, link.peer != 0 {
-        let record = PeerRecord(id: link.peer, endpoint: link.endpoint)
-        lost.insert(record, notBefore: now, using: &generator)
-        lost.fail(link.endpoint, now: now)
-      }
+      guard link.peer != 0 else { return }
+      let record = PeerRecord(id: link.peer, endpoint: link.endpoint)
+      if !link.handshake.isContact { lost.insert(record, notBefore: now, using: &generator) }
+      lost.fail(link.endpoint, now: now)
       return
     }
     let sent = sendOpen(to: link.endpoint, counters: &counters, into: &effects) { writer in
