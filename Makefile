@@ -276,6 +276,7 @@ deb: linux agent-packages  ## Build Debian packages into out (BUILT=1 takes the 
 	$(if $(BUILT),,-@Scripts/need valgrind binutils)
 	$(if $(BUILT),,$(MAKE) functions)
 	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
+	$(if $(BUILT),,$(RELEASE) --product grapevine-simulate)
 	Scripts/deb $(RELEASE_BIN)/grapevine out
 	lintian --fail-on error,warning out/*.deb
 
