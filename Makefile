@@ -271,14 +271,18 @@ lib: toolchain  ## Build the libraries, for Swift with their modules and libpitt
 	cp -R Sources/CLinux/include out/lib/modules/CLinux
 	printf 'module CGrapevineLinux {\n  header "CLinux.h"\n  export *\n}\n' >out/lib/modules/CLinux/module.modulemap
 
-deb: linux agent-packages  ## Build Debian packages into out (BUILT=1 takes the program that is there)
-	@Scripts/need dpkg-dev lintian $(WEB_PACKAGES)
+# The packages of this version: `out` may still have those of others.
+DEBS = out/*_$(or $(DEB_VERSION),$(shell Scripts/version))_*.deb
+
+deb: linux agent-packages  ## Build Debian packages into out, and test them (Debian; BUILT=1 uses the programs in .build)
+	@Scripts/need dpkg-dev lintian curl pkgconf $(WEB_PACKAGES)
 	$(if $(BUILT),,-@Scripts/need valgrind binutils)
 	$(if $(BUILT),,$(MAKE) functions)
 	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
 	$(if $(BUILT),,$(RELEASE) --product grapevine-simulate)
 	Scripts/deb $(RELEASE_BIN)/grapevine out
-	lintian --fail-on error,warning out/*.deb
+	lintian --fail-on error,warning $(DEBS)
+	Scripts/check-deb $(DEBS)
 
 release:  ## Tag the commit with its version, once code and changelog agree on it
 	@Scripts/release
