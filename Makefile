@@ -3,12 +3,16 @@
 # Debian packages with development files. A build of one product needs those of its modules alone, so each target
 # installs what it builds with: what Swift links all programs with; for the agent SQLite, which keeps tuples, libsodium,
 # which keeps keys and signs, OpenSSL, which seals, and Zstandard, which compresses; for the rest libmicrohttpd, which
-# serves the web page, ZeroMQ, and CZMQ, whose nodes of zgossip tests meet.
+# serves the web page, and ZeroMQ.
 PACKAGES := libc6-dev g++
 AGENT_PACKAGES := $(PACKAGES) libsqlite3-dev libsodium-dev libssl-dev libzstd1
 WEB_PACKAGES := libmicrohttpd-dev
 ZGOSSIP_PACKAGES := libsodium-dev libssl-dev libzmq3-dev
-ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES) libczmq-dev
+ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES)
+
+# Programs that tests start. Only root can run the tests that need nftables and curl.
+TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure openssl python3 \
+  $(if $(filter 0,$(shell id -u)),curl nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
 BENCH_ARGUMENTS ?=
@@ -86,7 +90,15 @@ test: all-packages  ## Run all tests (ONLY=pattern: some; JOBS=1: one at a time)
 test-build:
 	Scripts/run-tests 0
 
-test-programs: web-readers libpittacus zgossip-peers
+test-programs: test-tools libpittacus
+
+# Without one of these, its tests are skipped. The packages of Prometheus, for its checker, and of the proxies would start
+# servers, so they are only unpacked, with the libraries that HAProxy needs.
+test-tools: all-packages
+	-@Scripts/need $(TEST_PACKAGES)
+	-@Scripts/unpack .build/prometheus prometheus
+	-@Scripts/unpack .build/proxies nginx caddy haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
+	@$(MAKE) --no-print-directory zgossip-peers
 
 # The library for C, and programs that `test` runs: one drives all of it, with either of its files, and one is in Swift.
 libpittacus: linux toolchain
@@ -99,20 +111,18 @@ libpittacus: linux toolchain
 	@# Swift is published for systems with glibc 2.34, which lacks this function.
 	! nm -u out/lib/libpittacus_static.a | grep arc4random
 
-# Real nodes of zgossip, which `test` lets ours meet and `bench` measures beside them.
+# Real nodes of zgossip, which `test` lets ours meet and `bench` measures beside them. The headers of CZMQ are only
+# unpacked: their package needs libsystemd-dev, whose installation upgrades systemd.
 zgossip-peers: all-packages
 	@mkdir -p .build/zgossip
-	$(CC) -std=gnu11 -Wall -Wextra -Werror -O2 Tests/ZGossipPeers/peer.c -o .build/zgossip/peer -lczmq -lzmq
+	if Scripts/need libczmq4 && { test -e /usr/include/czmq.h || Scripts/unpack .build/czmq libczmq-dev; }; then \
+	  $(CC) -std=gnu11 -Wall -Wextra -Werror -O2 -isystem .build/czmq/usr/include Tests/ZGossipPeers/peer.c \
+	    -o .build/zgossip/peer -l:libczmq.so.4 -lzmq; \
+	else echo "CZMQ is missing, so there are no real nodes of zgossip." >&2; fi
 
-picture: all-packages web-readers  ## Take the picture of the playground for README
+picture: all-packages  ## Take the picture of the playground for README (with Debian's Chromium)
+	@Scripts/need chromium
 	GRAPEVINE_PICTURE=$(CURDIR)/Docs/playground.png swift test --filter BrowserTests.picture
-
-# A browser, the checker of Prometheus, and proxies. The packages of these would start servers, so they are only unpacked,
-# with the libraries that HAProxy needs. Without them, their tests are skipped.
-web-readers:
-	-@Scripts/need chromium openssl iproute2
-	-@Scripts/unpack .build/prometheus prometheus
-	-@Scripts/unpack .build/proxies nginx caddy haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
 
 bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure, beside C programs and brokers (Linux; BENCH_ARGUMENTS="...")
 	$(RELEASE)
@@ -141,7 +151,7 @@ brokers:
 	@mkdir -p $(@D)
 	$(CC) -std=gnu11 -O2 -Wall -Wextra -Werror -I Dialects/CPittacus/include $< -o $@ -ldl
 
-check: all-packages lint $(if $(LINUX),zgossip-peers fuzz-short)  ## Lint, build with warnings as errors, fuzz, run all tests
+check: all-packages lint $(if $(LINUX),test-tools fuzz-short)  ## Lint, build with warnings as errors, fuzz, run all tests
 	Scripts/run-tests $(TEST_SECONDS) $(STRICT)
 
 check-long:  ## Check all releases, races, the model, campaigns with new seeds, and fuzz: for hours
@@ -328,4 +338,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages model life wall limits compression functions format docs lib libpittacus zgossip-peers web-readers brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages

@@ -94,7 +94,7 @@ struct PackageTests {
   func libraries(target: String) throws {
     let needs = try needs(target)
     #expect(needs.contains("libsodium-dev"))
-    for library in ["libmicrohttpd-dev", "libzmq3-dev", "libczmq-dev"] {
+    for library in ["libmicrohttpd-dev", "libzmq3-dev", "libczmq4", "chromium", "clojure"] {
       #expect(needs.contains(library) == (target == "test"), "\(library)")
     }
   }

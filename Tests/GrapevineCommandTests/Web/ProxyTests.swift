@@ -91,7 +91,8 @@ struct ProxyTests {
 
   @Test(
     "the page and the probes work at the name of a proxy that has the lines of the manual",
-    .enabled(if: isComplete, "`make web-readers` gets Chromium and the proxies"), arguments: names)
+    .enabled(if: isComplete, "Chromium, nginx, Caddy or HAProxy is missing: make test-tools"),
+    arguments: names)
   func works(name: String) throws {
     let directory = try TemporaryDirectory()
     let token = try directory.write(Self.secret, to: "token")
