@@ -10,7 +10,11 @@ permissions:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    container: swift:6.3-bookworm
+    container:
+      image: swift:6.3-bookworm
+      # Tests create network, mount, process and user namespaces, which Docker forbids by default. --init reaps the
+      # orphans of programs that tests kill.
+      options: --privileged --init
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
