@@ -68,7 +68,7 @@ FUZZ_BUILD := GRAPEVINE_FUZZ=1 Scripts/swift build --scratch-path .build/fuzz --
   -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
 
 help:  ## Say what there is
-	@sed -n 's/^\([a-z-]*\):.*##/  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 20
+	@sed -n 's/^\([a-z0-9-]*\):.*##/  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 20
 
 run: agent-packages  ## Run a demo: 8 nodes, 100 messages (RUN_ARGUMENTS="...")
 	$(RELEASE) --product grapevine
@@ -154,8 +154,10 @@ brokers:
 check: all-packages lint $(if $(LINUX),test-tools fuzz-short)  ## Lint, build with warnings as errors, fuzz, run all tests
 	Scripts/run-tests $(TEST_SECONDS) $(STRICT)
 
-check-long:  ## Check all releases, races, the model, campaigns with new seeds, and fuzz: for hours
-	Scripts/make-each upgrade race model "campaigns FACTOR=10 SEED=$$(date +%s)" fuzz
+# It reads what a target needs from its line of help: "(Linux", "(Debian", "as root" or "Chromium".
+check-long:  ## Run every other target of this list in a copy of the checkout, with new seeds: for hours
+	@Scripts/need git
+	@Scripts/check-long
 
 lint:  ## Lint the Swift, shell, Python, JavaScript and C files
 	@Scripts/toolchain
@@ -201,7 +203,7 @@ race: all-packages  ## Run the tests of nodes, transport and agent with ThreadSa
 	Scripts/race $(TEST_SECONDS)
 
 # An input that takes seconds is a finding. By default, libFuzzer waits 20 minutes (llvm.org/docs/LibFuzzer.html#options).
-fuzz: linux agent-packages  ## Fuzz what nodes and peers of other systems read (RUNS=10000000)
+fuzz: linux agent-packages  ## Fuzz what nodes and peers of other systems read (Linux; RUNS=10000000)
 	$(FUZZ_BUILD) -c release
 	for target in $(FUZZ_TARGETS); do \
 	  mkdir -p .build/fuzz/corpus-$$target && \
