@@ -123,7 +123,7 @@ zgossip-peers: all-packages
 
 picture: all-packages  ## Take the picture of the playground for README (with Debian's Chromium)
 	@Scripts/need chromium
-	GRAPEVINE_PICTURE=$(CURDIR)/Docs/playground.png swift test --filter BrowserTests.picture
+	GRAPEVINE_PICTURE=$(CURDIR)/Docs/playground.png ONLY=BrowserTests/picture Scripts/run-tests $(TEST_SECONDS)
 
 bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure, beside C programs and brokers (Linux; BENCH_ARGUMENTS="...")
 	$(RELEASE)

@@ -43,7 +43,9 @@ struct BrowserTests {
   /// Where `make picture` wants the picture for README; nil in other runs.
   private static let pictureFile = ProcessInfo.processInfo.environment["GRAPEVINE_PICTURE"]
 
-  @Test("a screenshot of the playground is saved", .enabled(if: pictureFile != nil, "make picture does that"))
+  @Test(
+    "a screenshot of the playground is taken",
+    .enabled(if: Chromium.path != nil, "there is no Chromium: apt-get install chromium"))
   func picture() throws {
     let demo = try RunningProgram(["demo", "--http", "127.0.0.1:0", "--nodes", "16", "--rate", "2"])
     let line = try #require(demo.line(with: "http://"))
@@ -54,7 +56,8 @@ struct BrowserTests {
     _ = try page.text(
       "[...document.querySelectorAll('button')].find((button) => button.innerText === 'Cut in half').click()")
     let picture = try page.picture(width: 1_280, height: 800)
-    try picture.write(to: URL(filePath: try #require(Self.pictureFile)))
+    #expect(picture.starts(with: [0x89] + "PNG".utf8))
+    if let file = Self.pictureFile { try picture.write(to: URL(filePath: file)) }
     page.close()
     demo.send(SIGINT)
     #expect(demo.finish().code == 130)

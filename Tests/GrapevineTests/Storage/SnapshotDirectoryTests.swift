@@ -191,11 +191,34 @@ struct SnapshotDirectoryTests {
     _ = try SnapshotDirectory(temporary.path)
   }
 
-  @Test("a directory that must not be written to is an error", .enabled(if: geteuid() != 0))
+  /// Runs code without this thread's capabilities, so that permissions of files also bind root: see capset(2).
+  private func withoutCapabilities(_ body: () throws -> Void) throws {
+    guard geteuid() == 0 else { return try body() }
+    typealias Call = @convention(c) (UnsafeMutablePointer<UInt32>, UnsafeMutablePointer<UInt32>) -> Int32
+    func function(_ name: String) throws -> Call {
+      unsafeBitCast(try #require(dlsym(dlopen(nil, RTLD_NOW), name)), to: Call.self)
+    }
+    let (get, set) = (try function("capget"), try function("capset"))
+    // Version 3 and the calling thread. Its sets come in two halves, each effective, permitted and inheritable.
+    var header: [UInt32] = [0x2008_0522, 0]
+    var sets = [UInt32](repeating: 0, count: 6)
+    try #require(get(&header, &sets) == 0)
+    var reduced = [0, sets[1], sets[2], 0, sets[4], sets[5]]
+    try #require(set(&header, &reduced) == 0)
+    defer { #expect(set(&header, &sets) == 0) }
+    try body()
+  }
+
+  @Test(
+    "a directory that must not be written to is an error",
+    .enabled(
+      if: geteuid() != 0 || dlsym(dlopen(nil, RTLD_NOW), "capset") != nil,
+      "root may write to any directory here"))
   func readOnly() throws {
     #expect(chmod(temporary.path, 0o500) == 0)
-    #expect(throws: SnapshotError.unusable(directory: temporary.path, call: "open of lock", error: EACCES)) {
-      try SnapshotDirectory(temporary.path)
+    let refusal = SnapshotError.unusable(directory: temporary.path, call: "open of lock", error: EACCES)
+    try withoutCapabilities {
+      #expect(throws: refusal) { try SnapshotDirectory(temporary.path) }
     }
     chmod(temporary.path, 0o700)
   }
