@@ -37,10 +37,16 @@ import Testing
       #expect(page.text.contains(try String(contentsOfFile: "\(Self.folder)/\(name)", encoding: .utf8)))
     }
 
-    @Test("a program in Python sends and receives", .enabled(if: exist(["/usr/bin/python3"])))
+    @Test(
+      "a program in Python sends and receives",
+      .enabled(if: exist(["/usr/bin/python3"]), "there is no Python: apt-get install python3"))
     func python() throws { try exchange("Python", "python3", "\(Self.folder)/node.py") }
 
-    @Test("a program in Clojure sends and receives", .enabled(if: exist(jars + ["/usr/bin/java"])))
+    @Test(
+      "a program in Clojure sends and receives",
+      .enabled(
+        if: exist(jars + ["/usr/bin/java"]),
+        "there is no Clojure: apt-get install clojure libdata-json-clojure"))
     func clojure() throws {
       try exchange(
         "Clojure", "java", "-cp", Self.jars.joined(separator: ":"), "clojure.main", "\(Self.folder)/node.clj")

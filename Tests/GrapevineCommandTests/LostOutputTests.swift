@@ -32,14 +32,17 @@ struct LostOutputTests {
   private static let simulation = ["simulate", "--nodes", "8", "--messages", "4", "--runs", "1"]
 
   @Test(
-    "commands that need no agent", .enabled(if: access("/dev/full", W_OK) == 0, "no full device here"),
+    "commands that need no agent",
+    .enabled(if: access("/dev/full", W_OK) == 0, "this system has no /dev/full"),
     arguments: [
       ["--help"], ["--version"], ["members", "--help"], ["tuples", "get", "--help"], simulation,
       simulation + ["--json"], ["simulate", "--papers", "--list"], ["zgossip", "--version"],
     ])
   func alone(command: [String]) throws { try expectFailure(command) }
 
-  @Test("commands that ask an agent", .enabled(if: access("/dev/full", W_OK) == 0, "no full device here"))
+  @Test(
+    "commands that ask an agent", .enabled(if: access("/dev/full", W_OK) == 0, "this system has no /dev/full")
+  )
   func asking() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("agent.sock")

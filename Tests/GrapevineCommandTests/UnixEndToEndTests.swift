@@ -128,7 +128,8 @@ struct UnixEndToEndTests {
 
   @Test(
     "in a container, a directory of a user that the container does not know is refused as that",
-    .enabled(if: mayUnshare("--user", "--map-root-user"), "it takes root and unshare(1)"))
+    .enabled(
+      if: mayUnshare("--user", "--map-root-user"), "it needs root, and the right to create user namespaces"))
   func container() throws {
     let place = try Place()
     try place.directory.setMode(0o1777)

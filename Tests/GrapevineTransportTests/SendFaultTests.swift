@@ -90,7 +90,8 @@ struct SendFaultTests {
 
   @Test(
     "a route that refuses trains receives single datagrams from then on, and nothing is lost",
-    .enabled(if: SystemCalls.segmentSpace > 0), arguments: [EINVAL, EIO, EMSGSIZE])
+    .enabled(if: SystemCalls.segmentSpace > 0, "this system has no UDP_SEGMENT"),
+    arguments: [EINVAL, EIO, EMSGSIZE])
   func refusedTrain(error: Int32) throws {
     let kernel = ScriptedKernel(refusesTrains: error)
     let transport = try transport(kernel)
@@ -110,7 +111,7 @@ struct SendFaultTests {
 
   @Test(
     "a route that refuses trains does not disable them for other routes",
-    .enabled(if: SystemCalls.segmentSpace > 0))
+    .enabled(if: SystemCalls.segmentSpace > 0, "this system has no UDP_SEGMENT"))
   func narrowRoute() throws {
     let kernel = ScriptedKernel(refusesTrains: EINVAL, refusingPort: 8)
     let transport = try transport(kernel)
@@ -127,7 +128,7 @@ struct SendFaultTests {
 
   @Test(
     "trains end where the destination, the length or the limits do",
-    .enabled(if: SystemCalls.segmentSpace > 0))
+    .enabled(if: SystemCalls.segmentSpace > 0, "this system has no UDP_SEGMENT"))
   func trains() throws {
     let kernel = ScriptedKernel()
     let transport = try transport(kernel)

@@ -83,7 +83,7 @@ struct UnixHostileTests {
 
   @Test(
     "a peer that greets as another user's node is refused, and that node's connection stays",
-    .enabled(if: geteuid() == 0))
+    .enabled(if: geteuid() == 0, "only root can give files away"))
   func greeting() throws {
     let place = try StreamPlace(.unix)
     let target = try place.transport()
@@ -112,7 +112,9 @@ struct UnixHostileTests {
     #expect(OverflowID.read(folder.file("map"), folder.file("none")) == 65_534)
   }
 
-  @Test("a directory that everybody may write to is root's or this user's", .enabled(if: geteuid() == 0))
+  @Test(
+    "a directory that everybody may write to is root's or this user's",
+    .enabled(if: geteuid() == 0, "only root can give files away"))
   func sticky() throws {
     let place = try StreamPlace(.unix, mode: 0o1777)
     chown(place.directory, 12_345, 12_345)

@@ -13,7 +13,8 @@ public final class PrivateNetwork {
       _ = try PrivateNetwork()
       return nil
     } catch {
-      return "\(error)"
+      let cause = "\(error)".split(separator: "]: ").last?.split(separator: "\n").first ?? ""
+      return "it needs iproute2, nftables and the right to create network namespaces: \(cause)"
     }
   }()
 

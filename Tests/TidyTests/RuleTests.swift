@@ -213,4 +213,17 @@ struct RuleTests {
     #expect(found("GrapevineCommandTests", 3) == [])
     #expect(found("GrapevineTests", 1) == [])
   }
+
+  @Test("a condition of a test needs a reason")
+  func skipReason() {
+    func found(_ trait: String) -> [Int] {
+      skipReasons(File(path: "Tests/A/A.swift", text: "import Testing\n@Test(\"a\", \(trait), .b)\n")).map(
+        \.line)
+    }
+    #expect(found(".enabled(if: has(1, [2, 3]))") == [2])
+    #expect(found(".disabled(\n  if: isRoot)") == [2])
+    #expect(found(".disabled()") == [2])
+    #expect(found(".enabled(if: has(1), \"why\")") == [])
+    #expect(found(".disabled(\"why\")") == [])
+  }
 }

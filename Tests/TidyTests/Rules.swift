@@ -67,6 +67,7 @@ let swiftRules = [
   SwiftRule(description: "defaults name their source", check: sourcedDefaults),
   SwiftRule(description: "parts of public types are documented", check: documentedParts),
   SwiftRule(description: "tests beside programs have time", check: patientTests),
+  SwiftRule(description: "skipped tests have a reason", check: skipReasons),
 ]
 
 // MARK: Length
@@ -268,6 +269,23 @@ func patientTests(_ file: File) -> [Finding] {
     file.finding(
       line(of: $0.range.lowerBound, in: file.code), "a test has \($0.output.1) min",
       "tests of commands get at least 3, as they wait for each other")
+  }
+}
+
+/// Finds conditions of tests without a comment, which `make test` prints as the reason of a skip.
+func skipReasons(_ file: File) -> [Finding] {
+  guard file.isTest else { return [] }
+  return file.code.matches(of: #/\.(?:en|dis)abled\((?=if:|\s+if:|\))/#).compactMap { match in
+    var depth = 0
+    for character in file.code[match.range.upperBound...] {
+      if character == "," && depth == 0 { return nil }
+      if "([{".contains(character) { depth += 1 }
+      if ")]}".contains(character) { depth -= 1 }
+      if depth < 0 { break }
+    }
+    return file.finding(
+      line(of: match.range.lowerBound, in: file.code), "a test may be skipped without a reason",
+      "add a comment that names what is missing")
   }
 }
 

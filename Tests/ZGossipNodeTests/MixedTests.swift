@@ -8,7 +8,7 @@ import ZGossipNode
 /// One after the other: they wait for processes, and each other's load is no part of them.
 @Suite(
   "zgossip: ours among real nodes", .serialized,
-  .enabled(if: RealPeer.isBuilt, "make zgossip-peers"))
+  .enabled(if: RealPeer.isBuilt, "there are no nodes of CZMQ: make zgossip-peers"))
 struct MixedTests {
   /// Three real nodes and three of ours.
   struct Six {

@@ -6,7 +6,7 @@ import ZGossipNode
 
 @Suite(
   "zgossip: trouble with real nodes", .serialized,
-  .enabled(if: RealPeer.isBuilt, "make zgossip-peers"))
+  .enabled(if: RealPeer.isBuilt, "there are no nodes of CZMQ: make zgossip-peers"))
 struct MixedTroubleTests {
   /// A real node and one of ours, with a link between them.
   struct Pair {

@@ -8,7 +8,8 @@ import ZeroMQ
 
 /// Our nodes and real ones, over TCP.
 @Suite(
-  "zgossip: real nodes and ours", .enabled(if: RealPeer.isBuilt, "make zgossip-peers"),
+  "zgossip: real nodes and ours",
+  .enabled(if: RealPeer.isBuilt, "there are no nodes of CZMQ: make zgossip-peers"),
   .timeLimit(.minutes(5)))
 struct RealNodeTests {
   private func dump(_ node: ZGossipNode) async -> String {

@@ -149,7 +149,7 @@ struct SignalEndToEndTests {
 
   @Test(
     "as the first process of a container it leaves no zombies of others' children",
-    .enabled(if: mayUnshare(), "only root may make containers"))
+    .enabled(if: mayUnshare(), "it needs root, and the right to create namespaces"))
   func orphans() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("a")

@@ -67,7 +67,7 @@ import Testing
 
   @Suite(
     "Keys from platforms", .timeLimit(.minutes(5)),
-    .enabled(if: mayUnshare(), "only root may mount"))
+    .enabled(if: mayUnshare(), "it needs root, and the right to create mount namespaces"))
   struct SecretMountTests {
     /// Runs `--check` as a user, and returns its exit code and errors.
     private func check(_ handover: Handover, user: Int) throws -> (error: String, code: Int32) {

@@ -144,9 +144,8 @@ struct ServiceLimitTests {
 
   @Test(
     "the mail command of the manual reaches a mail server",
-    .enabled(
-      if: PrivateNetwork.obstacle == nil && access("/usr/bin/curl", X_OK) == 0,
-      "it takes curl and a network of its own"))
+    .enabled(if: PrivateNetwork.obstacle == nil, "\(PrivateNetwork.obstacle ?? "")"),
+    .enabled(if: access("/usr/bin/curl", X_OK) == 0, "there is no curl: apt-get install curl"))
   func mail() throws {
     let page = try String(contentsOf: Repository.root.appending(path: "Docs/service.md"), encoding: .utf8)
     let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("on failed=") })

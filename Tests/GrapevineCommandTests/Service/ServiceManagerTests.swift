@@ -102,7 +102,7 @@ struct ServiceManagerTests {
   #if os(Linux)
     @Test(
       "with the variables of the unit, nothing but the agent itself writes to the log",
-      .enabled(if: mayUnshare(), "only root may mount"))
+      .enabled(if: mayUnshare(), "it needs root, and the right to create mount namespaces"))
     func systemLog() throws {
       let unit = try String(
         contentsOf: Repository.root.appending(path: "Debian/grapevine.service"), encoding: .utf8)

@@ -167,7 +167,7 @@ struct SettingsFileTests {
   #if os(Linux)
     @Test(
       "a key that was mounted for the agent may be readable to others there, another file may not",
-      .enabled(if: mayUnshare(), "only root may mount"),
+      .enabled(if: mayUnshare(), "it needs root, and the right to create mount namespaces"),
       arguments: [true, false])
     func mounted(isReadOnly: Bool) throws {
       #expect(try RunningProgram(["keygen", directory.file("keys")]).finish().code == 0)
