@@ -69,7 +69,7 @@ FUZZ_BUILD := GRAPEVINE_FUZZ=1 Scripts/swift build --scratch-path .build/fuzz --
   -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
 
 help:  ## Say what there is
-	@sed -n 's/^\([a-z0-9-]*\):.*##/  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 20
+	@sed -n 's/^\([a-z0-9-]*\):.*##/  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 24
 
 run: agent-packages  ## Run a demo: 8 nodes, 100 messages (RUN_ARGUMENTS="...")
 	$(RELEASE) --product grapevine
@@ -185,6 +185,13 @@ upgrade: agent-packages $(RELEASED_AGENTS)  ## Replace clusters of released agen
 	  Scripts/upgrade .build/released-$$commit/.build/release/grapevine $(RELEASE_BIN)/grapevine || status=1; \
 	done; \
 	Scripts/upgrade-killed $(lastword $(RELEASED_AGENTS)) $(RELEASE_BIN)/grapevine && exit $$status
+
+# The agents of 0.3.0 and 0.4.0.
+REMOVING_AGENTS := $(wordlist 3,4,$(RELEASED_AGENTS))
+
+upgrade-removed: agent-packages $(REMOVING_AGENTS)  ## Check that removed tuples stay removed beside released agents: 10 minutes
+	$(RELEASE) --product grapevine
+	for agent in $(REMOVING_AGENTS); do Scripts/upgrade-removed $$agent $(RELEASE_BIN)/grapevine || exit 1; done
 
 upgrade-newest:
 	$(MAKE) upgrade RELEASED=$(lastword $(RELEASED))
@@ -345,4 +352,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages
