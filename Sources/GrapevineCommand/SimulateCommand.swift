@@ -9,7 +9,7 @@ enum SimulateCommand {
     SiblingProgram(
       command: "simulate", name: "grapevine-simulate",
       remedy:
-        "build it with 'swift build -c release --product grapevine-simulate', or install it with 'make install'"
+        "build it with 'swift build -c release --product grapevine-simulate', or install it with 'make install' or as the package grapevine-simulate"
     ).run(arguments)
   }
 }
