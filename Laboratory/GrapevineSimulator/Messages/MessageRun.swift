@@ -166,6 +166,7 @@ extension MessageRun {
       payloads.append(payload)
       ledger.didSend(id, shape, from: member, waiting: time...simulation.now)
       members.didSend(shape.order, from: member)
+      if plan.isHostile { log?("\(ledger.history.name(payloads.count - 1)) has left") }
     }
   }
 
@@ -225,6 +226,7 @@ extension MessageRun {
       return ledger.fail(
         .wrong, "member \(member) got \(record.sequence) of \(record.origin), which nobody sent")
     }
+    if plan.isHostile { log?("member \(member) delivers \(record.sequence) of \(record.origin)") }
     let isIntact =
       payloads[message].withUnsafeBytes { $0.hasSameBytes(as: payload) }
       && topic.elementsEqual(MessagePlan.topics[ledger.history.messages[message].shape.topic])
