@@ -257,7 +257,7 @@ extension TupleLedger {
       && seat.present[key].map { $0.isTombstone && $0.version <= record.version } ?? true
   }
 
-  /// "A tuple that expires or departs leaves none: an older write that it has not replaced, or that is still renewed, may count
+  /// "A tuple that expires or departs may leave none: an older write that it has not replaced, or that is still renewed, may count
   /// again."
   private func outlasts(_ write: TupleWrite, _ version: TupleVersion, _ ended: TupleWrite) -> Bool {
     !ended.isRemoval && (write.isRenewed || write.isEphemeral || write.isRemoval || ended.follows != version)

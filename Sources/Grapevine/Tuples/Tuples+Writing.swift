@@ -147,7 +147,7 @@ extension GossipNode {
   }
   func tuples(prefix: TupleKey) -> [Tuple] { client.driver.node.tuples(prefix: prefix.bytes) }
   var tupleRecords: LoadedTuples {
-    var records = LoadedTuples(tuples: client.driver.node.mapRecords)
+    var records = LoadedTuples(tuples: client.driver.node.storedTuples)
     (records.history, records.removedKeys) = (client.driver.node.tupleHistory, client.driver.node.removedKeys)
     return records
   }

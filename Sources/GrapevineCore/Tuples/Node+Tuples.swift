@@ -158,11 +158,8 @@ extension Node {
   /// Tombstones whose keys begin with `grapevine.removed.` keep tuples removed after their own tombstones are released. A store
   /// keeps them as it does all others.
   public var storedTuples: [StoredTuple] {
-    mapRecords + (tuples.removals.isPaged ? [] : tuples.removals.keys.records)
+    tuples.table.allStored + (tuples.removals.isPaged ? [] : tuples.removals.keys.records)
   }
-
-  /// The records of tuples and their tombstones, without the removed keys.
-  package var mapRecords: [StoredTuple] { tuples.table.allStored }
 }
 
 extension Node {

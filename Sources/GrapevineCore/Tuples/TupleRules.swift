@@ -25,7 +25,7 @@ public struct TupleRules: Sendable, Equatable {
   /// Default: 60 s, chosen here: a clock without any synchronisation drifts that far in weeks.
   public var clockSkew = Duration.seconds(60)
 
-  /// The maximum time that a tombstone is kept, when it is not known that all members have it.
+  /// The maximum time that a tombstone is kept for a member that is away.
   ///
   /// After that, only the hash of its key and its date remain. A member of 0.3.0 or earlier that was away for about as long
   /// adopts the map of the others. Default: 24 hours, chosen here: longer than the repair of a machine,

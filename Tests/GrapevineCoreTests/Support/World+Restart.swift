@@ -11,7 +11,7 @@ struct Disk {
 
   init(of member: Member) {
     (members, removedKeys) = (member.node.memberSnapshot, member.node.removedKeys)
-    (tuples, history) = (member.node.mapRecords, member.node.tupleHistory)
+    (tuples, history) = (member.node.storedTuples.filter { !$0.isRemovedKey }, member.node.tupleHistory)
   }
 }
 

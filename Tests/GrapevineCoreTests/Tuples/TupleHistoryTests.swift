@@ -126,6 +126,26 @@ struct TupleHistoryTests {
     #expect(members[0].node.removals == nil)
   }
 
+  /// In 0.4.0 each run then waited a whole horizon for a member that it might not know of, as in `--life --seed 81392`.
+  @Test
+  func `tombstones are dropped within 250 s after a deploy in which members stopped while another was away`()
+    throws
+  {
+    var configuration = configuration
+    configuration.tuples?.horizon = .seconds(86_400)
+    var members = try world.cluster(3, configuration: configuration)
+    try world.publish("k", [1], by: members[0])
+    world.run(60_000)
+    let disks = members.map { world.stop($0) }
+    members = try (0..<3).map { try world.start($0 + 1, id: UInt64(11 + $0), with: disks[$0], configuration) }
+    for member in members { world.join(member, members.map(\.endpoint)) }
+    world.run(30_000)
+    try world.remove("k", by: members[0])
+    world.run(250_000)
+    #expect(members.map { $0.node.memberCounts.alive } == [3, 3, 3])
+    #expect(members.map { $0.node.tombstoneCount } == [0, 0, 0])
+  }
+
   @Test("a newcomer whose clock is behind as well does not outvote the time of the stores")
   func newcomerAfterPowerCut() throws {
     var members = try cluster(3)

@@ -21,7 +21,7 @@ final class TupleKeeper {
   private var isEnded = false
 
   /// Milliseconds by which `sharedAt` must advance before the history is written without any record. Chosen
-  /// here: after a crash, tombstones are kept that much longer than necessary.
+  /// here: after a crash, an absence counts as that much longer than it was.
   static let shareInterval: UInt64 = 30_000
 
   init(_ writer: TupleWriter, loaded: LoadedTuples) {

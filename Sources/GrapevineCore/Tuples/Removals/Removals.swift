@@ -148,7 +148,7 @@ extension Removals {
     if let weight, weights[place] != weight { weights[place] = weight }
   }
 
-  /// Keeps the key of a tombstone that is released. A tuple that has merely ended leaves nothing, since every member ends it too.
+  /// Keeps the key of a tombstone that is released. A tuple that has merely ended needs none, since every member ends it too.
   mutating func keepKey(at place: Int, in table: borrowing TupleTable) {
     guard weights[place] > 0 else { return }
     insert(RemovedKey(key: table.key(place), weight: weights[place], date: table[place].version.clock))

@@ -56,9 +56,8 @@ extension TupleMap {
     guard now >= release.checkAt else { return }
     let next: Instant = clock.instant(
       of: (clock.milliseconds(now) / TombstoneRelease.step + 1) * TombstoneRelease.step)
-    let isAhead: Bool = watch.lead > 0 || clock.isInQuestion
     let isWaiting: Bool =
-      !isMember || isAhead || members.isAnyMissed(within: rules.horizon.asNanoseconds, now: now)
+      !isMember || isClockAhead || members.isAnyMissed(within: rules.horizon.asNanoseconds, now: now)
     let hasTombstones: Bool = table.tombstoneCount > 0
     if release.check(isWaiting: isWaiting, next: hasTombstones ? next : .never, now: now), hasTombstones {
       releaseAll(before: settledMilliseconds(now) / TombstoneRelease.step)
@@ -68,7 +67,7 @@ extension TupleMap {
 
   /// Releases the settled tombstones of a map that is half full, without waiting for members that are away.
   mutating func makeRoom(now: Instant) {
-    guard table.tombstoneCount > 0, table.isHalfFull else { return }
+    guard table.tombstoneCount > 0, table.isHalfFull, !isClockAhead else { return }
     releaseAll(before: settledMilliseconds(now) / TombstoneRelease.step)
   }
 
@@ -85,6 +84,9 @@ extension TupleMap {
   func isReleased(_ date: TupleClock) -> Bool {
     !hasReleasedMembers && date.milliseconds / TombstoneRelease.step < release.minute
   }
+
+  /// Whether tombstones seem older here than they are. Their removed keys could be dated in the future.
+  private var isClockAhead: Bool { watch.lead > 0 || clock.isInQuestion }
 
   private mutating func releaseAll(before minute: UInt64) {
     if !hasReleasedMembers, release.advance(to: minute) { dropNext = 0 }
