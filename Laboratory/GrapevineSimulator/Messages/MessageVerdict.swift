@@ -147,6 +147,10 @@ extension MessageVerdict {
     if sender.ending != .left, sender.end <= fate.reportedAt { return }
     // "The neighbours' logs must still hold it", and a restart empties a log.
     if fate.neighboursSince > sent.sentAt { return }
+    // "All members that had the message have restarted", and one of them without handing it over.
+    let holders: [MemberRun] =
+      [sender] + history.lives.compactMap { $0[message].run.map { history.runs[$0] } }
+    if sent.hasLostHolder, holders.allSatisfy({ $0.end <= fate.reportedAt }) { return }
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
     let away = absences[life].filter { $0.overlaps(time) }
     if let end = away.map(\.upperBound).max(), !isKept(message, until: min(end, fate.reportedAt)) { return }
