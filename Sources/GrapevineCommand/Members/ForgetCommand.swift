@@ -14,8 +14,8 @@ enum ForgetCommand {
     operands: [Operand(name: "MEMBER", help: "Its name, address or id", isRepeated: true)],
     notes: """
       For machines that were retired. Others are remembered for three days and asked now and then whether they are
-      back. A forgotten member that lives after all is listed again as soon as it is heard, and may bring back tuples that
-      were removed meanwhile: delete its --data before it starts again. Older agents do not know this
+      back. A forgotten member that lives after all is listed again as soon as it is heard, and drops the tuples that
+      were removed meanwhile. Older agents do not know this
       command; standard error names the members that do not answer.
       """,
     exitCodes: [
