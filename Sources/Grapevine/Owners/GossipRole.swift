@@ -34,19 +34,20 @@ public final class GossipRole: Sendable {
   /// Its name.
   public let name: String
   let ownership: Mutex<Ownership>
-  /// Whether the node's thread has to look at the role.
-  let isDue: Atomic<Bool> = Atomic(true)
   /// The tasks that wait for a change.
   let changes: BackPressure = BackPressure()
+  private let due: DueRoles
   private let pauses: PauseWatch
   private let notices: Feed<Notice>
   private let node: WeakNode
 
   fileprivate init(_ name: String, of node: GossipNode) {
     (self.name, self.node) = (name, WeakNode(node: node))
-    (pauses, notices) = (node.client.pauses, node.client.notices)
+    (pauses, notices, due) = (node.client.pauses, node.client.notices, node.client.roles.due)
     ownership = Mutex(Ownership(role: name))
   }
+
+  deinit { due.insert(name) }
 
   /// The members that offer the role now. Suspected members are among them.
   public var placement: KeyPlacement { ownership.withLock { $0.placement } }
@@ -95,7 +96,7 @@ public final class GossipRole: Sendable {
   func report(_ notice: Notice) { notices.send(notice) }
 
   private func wakeNode() {
-    if !isDue.exchange(true, ordering: .acquiringAndReleasing) { node.node?.loop.wake() }
+    if due.insert(name) { node.node?.loop.wake() }
   }
 }
 

@@ -4,6 +4,17 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
+/// The names of the roles that the node's thread has to look at. Any thread may add one.
+final class DueRoles: Sendable {
+  private let names: Mutex<Set<String>> = Mutex([])
+
+  /// Adds a name, and returns whether it is new.
+  @discardableResult
+  func insert(_ name: String) -> Bool { names.withLock { $0.insert(name).inserted } }
+
+  func take() -> Set<String> { names.withLock { exchange(&$0, with: []) } }
+}
+
 /// The roles that a program holds or offers.
 final class NodeRoles {
   private struct Entry {
@@ -11,12 +22,14 @@ final class NodeRoles {
     /// Keeps a role that is offered.
     var offered: GossipRole?
     var written: RoleRecord?
-    var deadline: Instant = .never
     /// When the last write was made or refused.
     var wroteAt: Instant = Instant()
   }
 
   @exclusivity(unchecked) private var entries: [String: Entry] = [:]
+  /// Only these roles are looked at in a step, so that idle ones cost nothing.
+  let due: DueRoles = DueRoles()
+  @exclusivity(unchecked) private var deadlines: [String: Instant] = [:]
   private var hasEnded: Bool = false
 
   /// Returns the least time from a write to one that only changes the ending keys. Chosen here: 250 KB/s at most.
@@ -61,7 +74,7 @@ final class NodeRoles {
   func didChange(_ key: UnsafeRawBufferPointer) {
     guard key.starts(with: RoleRecord.root), key.count > RoleRecord.root.count + 17 else { return }
     let name: String = String(decoding: key.dropFirst(RoleRecord.root.count).dropLast(17), as: UTF8.self)
-    entries[name]?.role?.isDue.store(true, ordering: .relaxed)
+    if entries[name] != nil { due.insert(name) }
   }
 
   /// Ends all instances, since other members may have taken over their keys.
@@ -74,29 +87,27 @@ final class NodeRoles {
 
   /// Steps the roles that are due, and returns when to step again: at once when a record is to be sent.
   func step(driver: NodeDriver, now: Instant) -> Instant {
-    var deadline: Instant = .never
-    for (name, entry) in entries {
-      guard let role = entry.role else {
-        entries[name] = nil
+    var (names, hasWritten): (Set<String>, Bool) = (due.take(), false)
+    for (name, deadline) in deadlines where now >= deadline { names.insert(name) }
+    for name in names {
+      guard let entry = entries[name], let role = entry.role else {
+        (entries[name], deadlines[name]) = (nil, nil)
         continue
       }
-      if role.isDue.load(ordering: .acquiring) || now >= entry.deadline {
-        _ = step(role, driver: driver)
-        if entries[name]?.written != entry.written { deadline = now }
-      }
-      deadline = min(deadline, entries[name]?.deadline ?? .never)
+      _ = step(role, driver: driver)
+      if entries[name]?.written != entry.written { hasWritten = true }
     }
-    return deadline
+    return hasWritten ? now : deadlines.values.min() ?? .never
   }
 
   /// Steps one role, and returns why its record was not written.
   private func step(_ role: GossipRole, driver: NodeDriver) -> TupleError? {
     guard var entry = entries[role.name] else { return nil }
     let now: Instant = MonotonicClock.now()
-    _ = role.isDue.exchange(false, ordering: .acquiringAndReleasing)
+    var deadline: Instant = .never
     let (record, key, ends, notices) = role.ownership.withLock { ownership in
       ownership.step(driver.node, now: now, milliseconds: WallClock.milliseconds())
-      entry.deadline = ownership.deadline
+      deadline = ownership.deadline
       return (ownership.record, ownership.key, ownership.takeEnds(), ownership.takeNotices())
     }
     for end in ends { end() }
@@ -111,10 +122,10 @@ final class NodeRoles {
         entry.wroteAt = now
         if failure == nil { entry.written = record }
       }
-      if record != entry.written { entry.deadline = min(entry.deadline, entry.wroteAt + pause) }
+      if record != entry.written { deadline = min(deadline, entry.wroteAt + pause) }
     }
     entry.offered = record == nil && entry.written == nil ? nil : role
-    entries[role.name] = entry
+    (entries[role.name], deadlines[role.name]) = (entry, deadline == .never ? nil : deadline)
     role.changes.open()
     return failure
   }
@@ -134,7 +145,7 @@ final class NodeRoles {
 
   /// Ends all instances and all waits, since the node has left.
   func finish() {
-    hasEnded = true
+    (hasEnded, deadlines) = (true, [:])
     for role in exchange(&entries, with: [:]).values.compactMap(\.role) {
       let ends: [@Sendable () -> Void] = role.ownership.withLock { ownership in
         ownership.withdraw(now: Instant())

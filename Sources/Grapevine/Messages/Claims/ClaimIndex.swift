@@ -1,17 +1,38 @@
 // Finds the readers of a message by its topic and tag, so that idle readers cost nothing.
 
+/// Queues in the order of their claims. A removal leaves a hole, so that it costs the same among any number.
+private struct ClaimList {
+  private(set) var slots: [ClaimQueue?] = []
+  private var holes: Int = 0
+
+  var isEmpty: Bool { slots.isEmpty }
+
+  mutating func append(_ queue: ClaimQueue) {
+    queue.listIndex = slots.count
+    slots.append(queue)
+  }
+
+  mutating func remove(_ queue: ClaimQueue) {
+    guard slots.indices.contains(queue.listIndex), slots[queue.listIndex] === queue else { return }
+    (slots[queue.listIndex], holes) = (nil, holes + 1)
+    guard 2 * holes >= slots.count else { return }
+    (slots, holes) = (slots.filter { $0 != nil }, 0)
+    for index in slots.indices { slots[index]?.listIndex = index }
+  }
+}
+
 /// The queues of all present claims.
 struct ClaimIndex {
   /// By the hash of a claim's topic or prefix, or else of its tag. `Hasher` has a random key, so senders cannot aim at a bucket.
-  private var buckets: [Int: [ClaimQueue]] = [:]
-  private var forAll: [ClaimQueue] = []
+  private var buckets: [Int: ClaimList] = [:]
+  private var forAll: ClaimList = ClaimList()
   /// The number of claims with a prefix of each length.
   private var prefixLengths: [Int: Int] = [:]
   private(set) var count: Int = 0
   /// The number of claims that include the node's own messages.
   private(set) var ownCount: Int = 0
 
-  var all: [ClaimQueue] { forAll + buckets.values.joined() }
+  var all: [ClaimQueue] { (forAll.slots + buckets.values.flatMap(\.slots)).compactMap { $0 } }
 
   var hasClaimForAll: Bool { !forAll.isEmpty }
 
@@ -32,7 +53,7 @@ struct ClaimIndex {
 
   mutating func insert(_ queue: ClaimQueue) {
     if let bucket = Self.bucket(of: queue.claim) {
-      buckets[bucket, default: []].append(queue)
+      buckets[bucket, default: ClaimList()].append(queue)
     } else {
       forAll.append(queue)
     }
@@ -41,10 +62,10 @@ struct ClaimIndex {
 
   mutating func remove(_ queue: ClaimQueue) {
     if let bucket = Self.bucket(of: queue.claim) {
-      buckets[bucket]?.removeAll { $0 === queue }
+      buckets[bucket]?.remove(queue)
       if buckets[bucket]?.isEmpty == true { buckets[bucket] = nil }
     } else {
-      forAll.removeAll { $0 === queue }
+      forAll.remove(queue)
     }
     tally(queue.claim, by: -1)
   }
@@ -60,9 +81,9 @@ struct ClaimIndex {
   /// Calls `body` with the queue of each claim that covers a message.
   func forEach(covering label: MessageLabel, _ body: (ClaimQueue) -> Void) {
     func visit(_ field: Field, _ bytes: UnsafeRawBufferPointer) {
-      for queue in buckets[Self.hash(field, bytes)] ?? [] where queue.claim.covers(label) { body(queue) }
+      for case let queue? in buckets[Self.hash(field, bytes)]?.slots ?? [] where queue.claim.covers(label) { body(queue) }
     }
-    forAll.forEach(body)
+    for case let queue? in forAll.slots { body(queue) }
     visit(.topic, label.topic)
     if !label.tag.isEmpty { visit(.tag, label.tag) }
     for length in prefixLengths.keys where length <= label.topic.count {

@@ -48,6 +48,8 @@ final class ClaimQueue: Sendable {
   let claim: Claim
   /// Receives the messages on the node's thread, in place of the queue.
   let handler: (@Sendable (Message) -> Void)?
+  /// Where `ClaimIndex` has it. The lock of the inbox guards this.
+  nonisolated(unsafe) var listIndex: Int = 0
   private let totals: ClaimTotals
   private let state: Mutex<State>
 
