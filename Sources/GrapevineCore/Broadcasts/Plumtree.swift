@@ -232,10 +232,13 @@ extension Broadcasts {
       || now < states[slot].prunedAt + pruneSettles(slot, links)
   }
 
-  /// Records a request on a link. One that has just joined the tree had no message to lose: the tree was late or broken.
+  /// Records a request on a link. Unless the link loses frames, the message may only be late: in a flood it waits behind others,
+  /// and a link that has just joined the tree had none to lose.
   mutating func didMiss(on slot: Int, _ links: borrowing Links, now: Instant) {
     let losesFrames = links[slot].sent.losesFrames
-    guard losesFrames || now >= states[slot].graftedAt + requestSettles(slot, links) else { return }
+    let mayBeLate: Bool =
+      pace.isFlooded(now: now) || now < states[slot].graftedAt + requestSettles(slot, links)
+    guard losesFrames || !mayBeLate else { return }
     pace.didMiss(losesFrames: losesFrames, now: now)
   }
 
@@ -320,23 +323,23 @@ extension Broadcasts {
     -> Instant
   {
     guard strategy == .plumtree else { return now }
-    guard !(suppliers - far(links)).isEmpty else { return farEnd(place, suppliers, links, now: now) }
     let holders = suppliers | hopefuls
+    guard !(suppliers - far(links)).isEmpty else {
+      return farEnd(place, holders & far(links), links, now: now)
+    }
     guard (holders & tree.eager).isEmpty else { return now }
     return streams[place].missingSince + treeTimeout(holders, links, now: now)
   }
 
-  /// The same for a message that would have to cross an ocean again. As long as others arrive, it may wait behind them for
-  /// the limit of a member on the way.
-  private func farEnd(_ place: Int, _ suppliers: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
-    for slot in suppliers & tree.eager where links[slot].sent.losesFrames { return now }
-    let missingSince = streams[place].missingSince
-    let quietSince = min(max(missingSince, pace.lastMessage), missingSince + Self.farTimeout)
-    return quietSince
-      + ((suppliers - tree.quiet).isEmpty ? Self.farTimeout : treeTimeout(suppliers, links, now: now))
+  /// The same for a message that would have to cross an ocean again. A gateway asks for what its far link has lost, so the
+  /// members behind it wait for that too. Unless later messages of the stream are here, it may also wait behind others for the
+  /// limit of a member on the way.
+  private func farEnd(_ place: Int, _ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
+    guard (holders & tree.eager).isEmpty else { return now }
+    let missingSince: Instant = streams[place].missingSince
+    let since: Instant =
+      streams[place].ahead > 0
+      ? missingSince : min(max(missingSince, pace.lastMessage), missingSince + Path.longestWait)
+    return since + ((holders - tree.quiet).isEmpty ? 2 : 1) * treeTimeout(holders, links, now: now)
   }
-
-  /// How long a message may need to arrive by a gateway before others here ask far neighbours for it, and how much longer
-  /// while others arrive. Chosen here: as long as requests wait at most.
-  private static var farTimeout: Nanoseconds { 1_000_000_000 }
 }
