@@ -37,6 +37,9 @@ struct CongestionWindow: BitwiseCopyable {
   /// The greatest share of losses that counts as ambient, with a modest window and with a larger one. Chosen here: losses in
   /// bursts can mislead the test, and the harm must stay small then.
   private static var greatestAmbient: (modest: Float, large: Float) { (0.5, 0.06) }
+  /// The round trips of slow growth after congestion. Chosen here: with them, TCP keeps a third of 10 Mbit/s and 80 ms behind a
+  /// queue of 20 ms.
+  private static var restraint: UInt64 { 16 }
   /// The pause after which a path counts as idle, besides some round trips: the least timeout of RFC 6298 §2.4.
   private static var idleTime: Nanoseconds { 1_000_000_000 }
 
@@ -47,8 +50,13 @@ struct CongestionWindow: BitwiseCopyable {
     usedAt != Instant() && now <= usedAt + roundTrip.answerTime
   }
 
-  /// Whether the round trip shows a queue. Chosen here: a sixth exceeds what paced datagrams add to it.
-  static func hasQueue(_ roundTrip: RoundTrip) -> Bool { roundTrip.queueing > roundTrip.least / 6 }
+  /// Whether the round trip shows a queue: it has grown by a sixth, or by more than paced datagrams add to it. Chosen here:
+  /// these add the time of four datagrams, and 3 ms at least. Routers with CoDel aim at 5 ms (RFC 8289 §4.3).
+  func hasQueue(_ roundTrip: RoundTrip) -> Bool {
+    let queueing: Nanoseconds = roundTrip.queueing
+    return queueing > roundTrip.least / 6
+      || queueing > 3_000_000 && queueing &* UInt64(size) > 4 &* UInt64(Self.datagram) &* roundTrip.mean
+  }
 
   /// Records the bytes in flight. After a pause, the path is explored anew (RFC 7661 §4.4.3).
   @inline(__always)
@@ -73,7 +81,7 @@ struct CongestionWindow: BitwiseCopyable {
     let floor = max(Self.datagram, 4 * Self.datagram / sharers)
     // Frames count as lost only with a later report. After a pause, that may be long after the cut that they caused.
     if outcome.lost > 0, outcome.missedAt < recoveryEnd, now >= recoveryEnd { return }
-    guard outcome.lost == 0 || !Self.hasQueue(roundTrip) else {
+    guard outcome.lost == 0 || !hasQueue(roundTrip) else {
       return cut(for: outcome, floor: floor, roundTrip, now: now)
     }
     guard now >= recoveryEnd else { return }
@@ -106,17 +114,20 @@ struct CongestionWindow: BitwiseCopyable {
 
   /// Shrinks the window after losses in a queue.
   ///
-  /// Once in a round trip (RFC 9002 §7.3.2), it loses the share that waits in the queue, as Westwood's does, but no more than
-  /// CUBIC's (RFC 9438 §4.6). It never stays above what has passed.
+  /// Once in a round trip (RFC 9002 §7.3.2), it loses CUBIC's share (RFC 9438 §4.6), and then grows slowly for a while, so
+  /// that TCP behind the same queue can recover. Where the path has losses of its own, this one may be such. Then only the share
+  /// goes that waits in the queue, as in Westwood. It never stays above what has passed.
   private mutating func cut(for outcome: Path.Outcome, floor: Int, _ roundTrip: RoundTrip, now: Instant) {
+    let isCongested: Bool = losses.areRare && !isStarting
     if now >= recoveryEnd {
       (passed, threshold) = (size, size / 2)
       let drained = Int(UInt64(size) &* roundTrip.least / (roundTrip.least &+ roundTrip.queueing))
-      size = min(size, max(floor, drained, size * 7 / 10))
+      size = min(size, max(floor, isCongested ? 0 : drained, size * 7 / 10))
       recover(roundTrip, now: now)
+      quietSince = recoveryEnd + (isCongested ? Self.restraint &* roundTrip.least : 0)
     }
     passed -= outcome.lost * min(Self.datagram, outcome.bytes / max(1, outcome.count))
-    (size, untested, isStarting, quietSince) = (min(size, max(floor, passed)), 0, false, recoveryEnd)
+    (size, untested, isStarting) = (min(size, max(floor, passed)), 0, false)
     losses.begin(after: recoveryEnd.since(now), now: now)
   }
 
@@ -133,8 +144,8 @@ struct CongestionWindow: BitwiseCopyable {
     // Small windows grow by less: TCP then suffers timeouts (RFC 5348 §3.1), and its bursts overflow a queue before ours do.
     let divisor = max(size * sharers, Self.modest) * sharers
     let steady = (bytes * Self.datagram + divisor / 2) / divisor
-    guard !Self.hasQueue(roundTrip) else {
-      quietSince = now
+    guard !hasQueue(roundTrip) else {
+      quietSince = max(quietSince, now)
       return queueing > Self.longQueue + roundTrip.least / 4 && size * sharers >= Self.modest ? 0 : steady
     }
     // Chosen here: a 64th more for each round trip without a queue, up to a quarter.

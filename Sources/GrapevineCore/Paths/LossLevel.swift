@@ -35,6 +35,9 @@ struct LossLevel: BitwiseCopyable {
 
   init() {}
 
+  /// Whether the path loses next to nothing without a queue. Chosen here: less than one datagram in 2,000.
+  var areRare: Bool { recent < 0.0005 && lost == 0 }
+
   /// Counts datagrams that arrived or were lost.
   ///
   /// - Parameters:

@@ -10,6 +10,7 @@ struct Path: BitwiseCopyable {
   private var window: CongestionWindow = CongestionWindow()
   private var pacer: LeakyBucket = LeakyBucket()
   private(set) var roundTrip: RoundTrip = RoundTrip()
+  private var route: RouteWatch = RouteWatch()
   /// The timeouts since the last sample.
   private var backoff: Retry = Retry()
 
@@ -59,7 +60,10 @@ extension Path {
   mutating func measure(_ sample: Nanoseconds, now: Instant) {
     roundTrip.add(sample, now: now)
     backoff.reset()
-    if window.size <= 2 * CongestionWindow.initial, roundTrip.queueing > Self.longestOwnQueue {
+    if !window.hasQueue(roundTrip) { route = RouteWatch() }
+    let isTooLong: Bool =
+      window.size <= 2 * CongestionWindow.initial && roundTrip.queueing > Self.longestOwnQueue
+    if isTooLong || window.hasQueue(roundTrip) && route.add(sample, window: window.size, now: now) {
       roundTrip.forgetLeast()
     }
   }
@@ -80,6 +84,11 @@ extension Path {
   /// The bytes for which the window has room. The last datagram may exceed it by half.
   var room: Int { window.size &- inFlight &- CongestionWindow.datagram / 2 }
 
+  /// Whether pacing lets several datagrams leave at once. Chosen here: four, which is 38 Mbit/s.
+  var allowsTrains: Bool {
+    UInt64(window.size) &* Self.slack >= 4 &* UInt64(CongestionWindow.datagram) &* roundTrip.mean
+  }
+
   /// Whether pacing allows the next datagram.
   @inline(__always)
   func isPaced(now: Instant) -> Bool {
@@ -95,7 +104,7 @@ extension Path {
 
   /// Whether the sender fills a queue on the way.
   func isQueueing(now: Instant) -> Bool {
-    window.isUsed(roundTrip, now: now) && CongestionWindow.hasQueue(roundTrip)
+    window.isUsed(roundTrip, now: now) && window.hasQueue(roundTrip)
   }
 
   /// Records bytes that were sent. They are paced at five quarters of a window in a round trip, and at two windows while the
