@@ -51,6 +51,9 @@ public struct Configuration: Sendable, Equatable {
   /// of tuples, where every store gets them.
   package var pagesRemovedKeys: Bool = false
 
+  /// What the driver knows about its socket.
+  package var host: HostFacts = HostFacts()
+
   /// The maximum size of a datagram, in bytes; 512 to 2,048, the limit of transports.
   ///
   /// Default: 1,200, chosen here: the size that QUIC requires every path to carry (RFC 9000 §14).

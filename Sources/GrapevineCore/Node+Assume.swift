@@ -37,7 +37,7 @@ extension Links {
     link.sendKey = isInitiator ? keys.fromInitiator : keys.fromResponder
     link.receiveKey = isInitiator ? keys.fromResponder : keys.fromInitiator
     (link.extensions, link.handshake.level) = (extensions, configuration.level)
-    link.establish(peerWindow: windowShare, now: now)
+    link.establish(peerWindow: window.share, now: now)
     links.occupy(slot, with: link)
     didComeUp(slot, counters: &counters, into: &effects)
   }

@@ -53,9 +53,11 @@ extension Node {
   var newsShare: Int { configuration.datagramLimit / 4 }
 
   /// Begins a frame in the next datagram of the buffer, with an acknowledgement if one is pending.
+  ///
+  /// - Parameter length: The room that it may have, if that exceeds a datagram.
   @inline(__always)
-  func beginFrame(_ slot: Int, in effects: borrowing Effects) -> Writer {
-    var writer = Writer(effects.datagrams.nextDatagram())
+  func beginFrame(_ slot: Int, length: Int = 0, in effects: borrowing Effects) -> Writer {
+    var writer = Writer(effects.datagrams.nextDatagram(upTo: length))
     Frame.begin(Frame.link, in: &writer)
     writer.write(links[slot].sent.nextNumber)
     if links[slot].received.needsAcknowledgement { writeAcknowledgement(slot, to: &writer) }
@@ -87,7 +89,8 @@ extension Node {
   ///
   /// - Returns: The number of messages and slices written.
   @inline(__always)
-  mutating func writeMessages(_ slot: Int, to writer: inout Writer, now: Instant) -> Int {
+  mutating func writeMessages(_ slot: Int, isLong: Bool = false, to writer: inout Writer, now: Instant) -> Int
+  {
     let repaired = broadcasts.writeRepairs(slot, to: &writer, links, now: now, counters: &counters)
     var count = repaired.count
     if let index = repaired.unsliced, writeAnnouncement(of: index, on: slot, to: &writer, now: now) {
@@ -97,8 +100,9 @@ extension Node {
     count += broadcasts.writeRumours(
       slot, limit: configuration.messagesPerDatagram - count, to: &writer, links, now: now,
       counters: &counters)
+    let fills: Bool = configuration.host.sendsTrains && !isLong && !limits.isOn
     let pushed = broadcasts.writePushes(
-      slot, limit: configuration.messagesPerDatagram - count, to: &writer, links, now: now,
+      slot, limit: configuration.messagesPerDatagram - count, fills: fills, to: &writer, links, now: now,
       counters: &counters)
     if let index = pushed.unsliced, writeAnnouncement(of: index, on: slot, to: &writer, now: now) {
       broadcasts.didPush(on: slot)
@@ -124,6 +128,9 @@ extension Node {
     writer.write(links[slot].received.highest)
     writer.write(links[slot].received.count)
     links[slot].received.didAcknowledge()
+    if links[slot].load.grant.datagrams > 0 {
+      links[slot].load.grant.write(port: configuration.host.port, to: &writer)
+    }
   }
 
   /// Returns the slot to flush first: each has its turn.

@@ -16,6 +16,13 @@ extension Node {
       counters.droppedMalformed &+= 1
       return
     }
+    let isLong: Bool = datagram.byteCount > Frame.longest
+    guard
+      !isLong || configuration.host.has(source) && datagram.unsafeLoadUnaligned(as: UInt8.self) == Frame.link
+    else {
+      counters.droppedOversized &+= 1
+      return
+    }
     switch datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: 0, as: UInt8.self) {
     case Frame.link: receiveLinkFrame(datagram, from: source, now: now, into: &effects)
     case Frame.open: receiveOpenFrame(datagram, from: source, now: now, into: &effects)
@@ -54,6 +61,7 @@ extension Node {
       _ = try cursor.readBytes(UInt64(Frame.openHeader))
       let number = try cursor.read(UInt16.self)
       links[slot].didReceive(number: number, now: now)
+      links[slot].load.add(bytes: datagram.byteCount)
       var prefix = GossipPrefix()
       while cursor.remaining > 0, links[slot].phase == .up {
         if try onMessage(slot, &prefix, from: &cursor, now: now, into: &effects) { elicits = true }
@@ -67,7 +75,12 @@ extension Node {
     {
       membership.didMove(slot, &links, now: now, counters: &counters, into: &effects)
     }
-    if elicits { links[slot].received.acknowledge(after: acknowledgeDelay(slot, now: now), now: now) }
+    if elicits {
+      links[slot].load.didBringPayload(now: now)
+      let isLong: Bool = datagram.byteCount > ReceivedFrames.longFrame
+      links[slot].received.acknowledge(after: acknowledgeDelay(slot, now: now), isLong: isLong, now: now)
+      if links.window.isSurveyDue(now: now) { surveyLinks(now: now, into: &effects) }
+    }
     // A digest that is due anyway travels with an acknowledgement that is.
     if links[slot].received.acknowledgeAt <= now, broadcasts.states[slot].digestAt != .never {
       broadcasts.hasten(slot, to: now)

@@ -206,6 +206,8 @@ extension Node {
     switch kind {
     case MessageKind.acknowledge:
       try onAcknowledge(slot, from: &cursor, now: now, into: &effects)
+    case MessageKind.window, MessageKind.padding:
+      try onFlowControl(kind, slot, from: &cursor)
     case MessageKind.digest, MessageKind.digestAsking:
       if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       try onDigest(asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now)
@@ -309,6 +311,9 @@ extension Node {
   ) -> Bool {
     if all.has(.system), writeLaneFrame(slot, all, now: now, into: &effects) { return true }
     let agenda = all - .system
+    if links[slot].longFrame > Frame.longest, writeLongFrame(slot, agenda, now: now, into: &effects) {
+      return true
+    }
     var writer = beginFrame(slot, in: effects)
     var hasProbe = agenda.has(.control) && writeControl(slot, to: &writer, now: now)
     var isRequest = false
@@ -354,13 +359,14 @@ extension Node {
     }
     guard writer.count > Frame.linkHeader else { return false }
     if elicits { hasProbe = hasProbe || addProbe(slot, isRequest: isRequest, to: &writer, now: now) }
+    if broadcasts.states[slot].isFilling { pad(slot, &writer) }
     if isBulky { compression.compress(slot, &writer, counters: &counters) }
     finishFrame(slot, &writer, eliciting: elicits, hasProbe: hasProbe, now: now, into: &effects)
     return true
   }
 
   /// Writes a fragment of a large message, and returns whether there was one that fitted.
-  private mutating func writeFragment(_ slot: Int, to writer: inout Writer, now: Instant) -> Bool {
+  mutating func writeFragment(_ slot: Int, to writer: inout Writer, now: Instant) -> Bool {
     guard transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) else {
       return false
     }

@@ -84,6 +84,12 @@ package protocol TrainTransport: DatagramTransport {
 
   /// Whether the next `receive` returns datagrams that were already read from the socket.
   var hasMore: Bool { get }
+
+  /// Whether it sends trains.
+  var sendsTrains: Bool { get }
+
+  /// Lets datagrams of up to `HostFacts.longestDatagram` pass both ways, and returns whether it can. Call it after `takeTrains`.
+  func takeLongDatagrams() -> Bool
 }
 
 /// Counters of a transport since it was made.

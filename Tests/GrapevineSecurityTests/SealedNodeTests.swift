@@ -100,6 +100,37 @@ struct SealedNodeTests {
     #expect(counts.longest > 1_100 && counts.longest <= Configuration().datagramLimit)
   }
 
+  #if os(Linux)
+    @Test("a flood of mixed lengths on one host arrives intact in long datagrams", arguments: [false, true])
+    func longFrames(isSealed: Bool) async throws {
+      let layer = isSealed ? try keys(0) : nil
+      var configuration = GossipNode.Configuration(bind: "127.0.0.1:0", keys: layer)
+      // With a small buffer, a slow machine's flood is busy too.
+      configuration.receiveBufferBytes = 212_992
+      let (founder, member) = (try await GossipNode(configuration), try await GossipNode(configuration))
+      try await founder.join()
+      try await member.join([founder.localEndpoint.text])
+      @Sendable func payload(_ number: Int) -> [UInt8] {
+        [UInt8](
+          repeating: UInt8(number % 251), count: number % 500 == 0 ? 300_000 : 1 + number * 7_919 % 5_000)
+      }
+      var messages = founder.messages.makeAsyncIterator()
+      let sending = Task {
+        for number in 0..<10_000 { try await member.broadcast(payload(number), order: .fifo) }
+      }
+      var intact = 0
+      for number in 0..<10_000 where await messages.next()?.payload == payload(number) { intact += 1 }
+      try await sending.value
+      let counters = await founder.statistics.core
+      #expect(
+        intact == 10_000
+          && counters.droppedChecksum + counters.droppedInvalid + counters.droppedOversized == 0)
+      #expect(counters.bytesReceived > 1_200 * counters.datagramsReceived)
+      await member.leave()
+      await founder.leave()
+    }
+  #endif
+
   @Test("neither a plain node nor one with another key gets in")
   func strangers() async throws {
     let founder = try await node(keys(0))

@@ -40,6 +40,8 @@ extension GossipNode {
     /// Whether a batch of datagrams to one peer is sent in one piece (UDP_SEGMENT) where the kernel supports
     /// it. Default: yes, measured by `grapevine bench`.
     public var segmentOffload = true
+    /// Whether floods between members of one host travel in long datagrams; benchmarks turn it off.
+    package var usesLongFrames: Bool = true
 
     /// The transport for datagrams. When `bind` names a Unix socket, `.udp` means Unix sockets.
     ///

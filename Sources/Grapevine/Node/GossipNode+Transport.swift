@@ -47,3 +47,15 @@ extension GossipNode {
   /// Releases the node's number among Unix sockets, as `leave` does; for programs that exit without leaving.
   package nonisolated func releaseSeat() { seat?.release() }
 }
+
+extension GossipNode.Configuration {
+  /// Uses what a transport offers for floods. A datagram limit below the default also holds on this host.
+  mutating func use(_ transport: any TrainTransport) {
+    transport.takeTrains()
+    core.host.sendsTrains = transport.sendsTrains
+    guard usesLongFrames, core.datagramLimit >= GrapevineCore.Configuration().datagramLimit,
+      transport.takeLongDatagrams()
+    else { return }
+    core.host.endpoints = transport.localEndpoint.addresses
+  }
+}

@@ -211,7 +211,8 @@ public actor GossipNode {
     let transport = try configuration.openTransport()
     let lossy = configuration.withFaults(transport)
     let carrier = try configuration.layer?.wrap(lossy) ?? lossy
-    if configuration.segmentOffload { (carrier as? any TrainTransport)?.takeTrains() }
+    var configuration: Configuration = configuration
+    if configuration.segmentOffload, let trains = carrier as? any TrainTransport { configuration.use(trains) }
     let advertised = try configuration.advertise.map {
       try Endpoint.advertised($0, bound: transport.localEndpoint)
     }

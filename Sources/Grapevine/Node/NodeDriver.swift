@@ -68,6 +68,9 @@ final class NodeDriver {
   /// There is room for the messages of some batches before they are handed over.
   private static var batch: Int { 64 }
 
+  /// The bytes after which a batch of long datagrams ends: those of the longest others.
+  private static var batchBytes: UInt64 { UInt64(batch) * 2_048 }
+
   /// The most datagrams that are sent together. Chosen here: four trains of 54 full ones. With 64, every second train would
   /// have ten.
   private static var sendBatch: Int { 216 }
@@ -87,8 +90,10 @@ final class NodeDriver {
     guard isInBatch else { return 0 }
     let now = MonotonicClock.now()
     let (first, end) = (arrived.taken, min(arrived.count, arrived.taken + Self.batch))
-    arrived.taken = end
-    for index in first..<end {
+    let lastByte: UInt64 = node.counters.bytesReceived &+ Self.batchBytes
+    while arrived.taken < end, node.counters.bytesReceived < lastByte {
+      let index: Int = arrived.taken
+      arrived.taken += 1
       if transport.isTruncated(index) {
         node.receiveTruncated()
       } else {
@@ -99,7 +104,7 @@ final class NodeDriver {
       // Answers to strangers cannot be written again later, so they are sent before they fill the buffer.
       if effects.datagrams.count >= Self.batch / 2, sentCount == 0 { _ = send(now: now) }
     }
-    return end - first
+    return arrived.taken - first
   }
 
   /// Does the work that is due and sends all datagrams.

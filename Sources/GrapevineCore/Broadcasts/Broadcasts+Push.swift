@@ -45,29 +45,63 @@ extension Broadcasts {
   }
 
   /// Writes as many messages to push as fit into the datagram, and slices of long ones.
+  ///
+  /// - Parameter fills: Whether equally long datagrams save the driver work.
   mutating func writePushes(
-    _ slot: Int, limit: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant,
+    _ slot: Int, limit: Int, fills: Bool = false, to writer: inout Writer, _ links: borrowing Links,
+    now: Instant,
     counters: inout Counters
   ) -> WrittenMessages {
     var written = WrittenMessages()
     while written.count < limit, hasPush(slot, links) {
       let index = states[slot].cursor
       switch form(of: index, on: slot, links) {
+      case .whole where isCut(index, on: slot), .sliced:
+        guard pushSlice(slot, to: &writer, links, now: now, counters: &counters) else {
+          states[slot].isFilling = fills && links[slot].sendsTrains
+          return written
+        }
+        written.count += 1
       case .whole:
         let count = writeRun(slot, from: index, limit: limit - written.count, to: &writer, links, now: now)
-        guard count > 0 else { return written }
+        guard count > 0 else {
+          if fills, fill(slot, to: &writer, links, now: now, counters: &counters) { written.count += 1 }
+          return written
+        }
         didPush(count, on: slot)
         written.count += count
         counters.copiesSent &+= UInt64(count)
-      case .sliced:
-        guard pushSlice(slot, to: &writer, links, now: now, counters: &counters) else { return written }
-        written.count += 1
       case .announced:
         written.unsliced = index
         return written
       }
     }
     return written
+  }
+
+  /// The least room for which a short message is cut. Chosen here: three times what its two slices cost.
+  static var leastCut: Int { 96 }
+
+  /// Whether the beginning of a short entry has left as a slice.
+  @inline(__always)
+  private func isCut(_ index: UInt64, on slot: Int) -> Bool {
+    states[slot].slicedIndex == index && states[slot].slicedBytes < Int(log[index].length)
+  }
+
+  /// Ends a frame that the next short message does not fit into, so that it is as long as the others of a train.
+  ///
+  /// - Returns: Whether it wrote the beginning of that message.
+  private mutating func fill(
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
+  ) -> Bool {
+    let index: UInt64 = states[slot].cursor
+    // Messages of one length give equal frames by themselves. Chosen here: eight rarely agree by chance.
+    guard links[slot].sendsTrains,
+      (max(log.tail &+ 8, index) &- 8..<index).contains(where: { log[$0].length != log[index].length })
+    else { return false }
+    states[slot].isFilling = true
+    return writer.remaining >= Self.leastCut && streams[Int(log[index].stream)].level == .reliable
+      && pushSlice(slot, to: &writer, links, now: now, counters: &counters)
   }
 
   /// How an entry travels on a link.
@@ -80,7 +114,7 @@ extension Broadcasts {
       ? .whole : length <= links[slot].slicedLimit ? .sliced : .announced
   }
 
-  /// Writes the next slice of the long entry at a link's cursor; returns whether one fitted.
+  /// Writes the next slice of the entry at a link's cursor; returns whether one fitted.
   private mutating func pushSlice(
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Bool {

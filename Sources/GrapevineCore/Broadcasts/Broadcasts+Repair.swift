@@ -4,6 +4,10 @@ extension Broadcasts {
   /// Requests in a row without success after which hope for a mere chance ends.
   private static var fruitlessLimit: UInt8 { 4 }
 
+  /// Requests in a row to a neighbour of the tree whose link is busy. Chosen here: two or three seconds, after which the
+  /// bottleneck may be that neighbour's own.
+  private static var queuedLimit: UInt8 { 6 }
+
   /// Gaps in a row after which a member continues at the latest message: the oldest ones leave the logs before its requests
   /// arrive. Chosen here: the digests of more than a second in a steady flow.
   private static var skipLimit: UInt8 { 32 }
@@ -126,7 +130,12 @@ extension Broadcasts {
     // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
     var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
     let last = Int(streams[place].requestSlot)
-    if streams[place].requests.count > 0 {
+    if 1..<Self.queuedLimit ~= streams[place].requests.count, (choices & tree.eager).contains(last),
+      links[last].load.isFlowing(now: now)
+    {
+      // The message may wait behind others on that link. A second neighbour would send it too.
+      choices = SlotSet(last)
+    } else if streams[place].requests.count > 0 {
       // A neighbour that did not answer is not asked twice in a row, and its announcements count for less.
       if !(choices - SlotSet(last)).isEmpty { choices.remove(last) }
       states[last].hops = GossipHeader.hopsLimit

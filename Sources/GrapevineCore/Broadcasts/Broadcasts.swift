@@ -11,9 +11,11 @@ struct LinkState: BitwiseCopyable {
   var cursor: UInt64 = 0
   /// The index up to which a PRUNE has cancelled pushes.
   var cancelledUntil: UInt64 = 0
-  /// The long entry that was pushed last, and how many of its bytes.
+  /// The entry that was pushed in slices last, and how many of its bytes.
   var slicedIndex: UInt64 = 0
   var slicedBytes: Int = 0
+  /// Whether the frame that is being written is to be padded.
+  var isFilling: Bool = false
   /// When the digest is due; `never` while nothing changed.
   var digestAt = Instant.never
   /// When it is due at the latest, however many messages arrive until then.

@@ -54,15 +54,20 @@ public struct DatagramBuffer: ~Copyable {
     bytesUsed = 0
   }
 
-  /// Returns the `datagramLimit` free bytes for the next datagram; call only when `hasRoom`.
-  package func nextDatagram() -> UnsafeMutableRawBufferPointer {
+  /// The bytes that no datagram uses.
+  package var freeBytes: Int { storage.count - bytesUsed }
+
+  /// Returns the free bytes for the next datagram: `datagramLimit`, or up to a greater length. Call only when `hasRoom`.
+  @inline(__always)
+  package func nextDatagram(upTo length: Int = 0) -> UnsafeMutableRawBufferPointer {
     precondition(hasRoom, "no room in the datagram buffer")
-    return UnsafeMutableRawBufferPointer(start: storage.pointer(at: bytesUsed), count: datagramLimit)
+    return UnsafeMutableRawBufferPointer(
+      start: storage.pointer(at: bytesUsed), count: min(max(length, datagramLimit), freeBytes))
   }
 
   /// Appends the first `length` bytes of `nextDatagram()` as a datagram.
   package mutating func commit(length: Int, to destination: Endpoint) {
-    precondition(hasRoom && length <= datagramLimit, "no room in the datagram buffer")
+    precondition(hasRoom && length <= freeBytes, "no room in the datagram buffer")
     records[count] = Record(offset: bytesUsed, length: length, destination: destination)
     bytesUsed += length
     count += 1

@@ -19,6 +19,10 @@ enum Frame {
   static let openHeader = 5
   /// The bytes before the messages of a link frame.
   static let linkHeader = 7
+  /// The longest frame of any member on a network.
+  static let longest = 2_048
+  /// The longest frame between members of one host. Chosen here: two fit into a train, and longer ones gain little.
+  static let longestOnHost = HostFacts.longestDatagram - 500
   /// The version of the protocol that a handshake announces.
   static let version: UInt8 = 1
 
@@ -30,15 +34,22 @@ enum Frame {
 
   /// Completes the frame with its checksum.
   static func finish(_ writer: inout Writer, key: UInt64) {
-    writer.overwrite(at: 1, with: checksum(writer.written(from: openHeader), key: key))
+    writer.overwrite(at: 1, with: sum(writer.written(from: openHeader), key: key))
   }
 
   /// Whether `datagram`, which must hold at least an open header, carries the checksum of `key`.
   static func isIntact(_ datagram: RawSpan, key: UInt64) -> Bool {
     datagram.withUnsafeBytes { bytes in
       let claimed = UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: 1, as: UInt32.self))
-      return claimed == checksum(UnsafeRawBufferPointer(rebasing: bytes[openHeader...]), key: key)
+      return claimed == sum(UnsafeRawBufferPointer(rebasing: bytes[openHeader...]), key: key)
     }
+  }
+
+  /// A long frame never leaves the memory of its host, so its checksum only has to prove its link and its length.
+  @inline(__always)
+  private static func sum(_ body: UnsafeRawBufferPointer, key: UInt64) -> UInt32 {
+    guard body.count > longest else { return checksum(body, key: key) }
+    return checksum(UnsafeRawBufferPointer(rebasing: body[..<64]), key: key ^ UInt64(body.count))
   }
 }
 
@@ -70,6 +81,8 @@ enum MessageKind {
   /// The reply to datagrams that cannot be read; see `Stranger`.
   static let stranger: UInt8 = 0x07
 
+  /// The rest of the frame means nothing. Only for members of `ProtocolLevel.trains`.
+  static let padding: UInt8 = 0x00
   static let acknowledge: UInt8 = 0x10
   static let digest: UInt8 = 0x11
   /// A digest that also requests the receiver's state of the same streams.

@@ -8,8 +8,10 @@ struct ProtocolLevel: Comparable, BitwiseCopyable {
   static var released: ProtocolLevel { ProtocolLevel(0) }
   /// Starts, ages and skipped numbers in digests; DROPPED, LEAVING and their answers.
   static var floors: ProtocolLevel { ProtocolLevel(1) }
+  /// WINDOW, PADDING, slices of short messages, and long frames on one host.
+  static var trains: ProtocolLevel { ProtocolLevel(2) }
   /// The level of this program.
-  static var current: ProtocolLevel { .floors }
+  static var current: ProtocolLevel { .trains }
 
   private init(_ number: UInt8) { self.number = number }
 

@@ -31,6 +31,9 @@ public final class SealedTransport: TrainTransport {
   private let opened: FixedTable<UInt8>
   private let places: FixedTable<OpenedPlace>
   private var count = 0
+  /// The bytes of `opened` that are in use, and the most that one datagram takes.
+  private var openedBytes: Int = 0
+  private var longest: Int = SealedTransport.datagramBytes
   /// The number of datagrams that the inner transport received last, and how many of these were handled.
   private var arrived = (count: 0, taken: 0)
   private var truncated: UInt64 = 0
@@ -107,19 +110,27 @@ public final class SealedTransport: TrainTransport {
 
   package func takeTrains() { (inner as? any TrainTransport)?.takeTrains() }
 
+  package var sendsTrains: Bool { (inner as? any TrainTransport)?.sendsTrains ?? false }
+
+  package func takeLongDatagrams() -> Bool {
+    guard (inner as? any TrainTransport)?.takeLongDatagrams() == true else { return false }
+    longest = HostFacts.longestDatagram
+    return true
+  }
+
   /// Whether the inner transport received more datagrams than fit into a batch.
   package var hasMore: Bool { arrived.taken < arrived.count }
 
   /// Receives until a batch has a datagram that is not refused, or nothing is pending. It also returns 0
   /// after a few batches of only refused datagrams.
   public func receive() -> Int {
-    count = 0
+    (count, openedBytes) = (0, 0)
     for _ in 0..<Self.refusedBatches {
       if !hasMore { arrived = (inner.receive(), 0) }
       guard hasMore else { return 0 }
       followKeys()
       hasAnswered = false
-      while hasMore, count < Self.batch {
+      while hasMore, count < Self.batch, opened.count - openedBytes >= longest {
         open(arrived.taken)
         arrived.taken += 1
       }
@@ -140,8 +151,9 @@ public final class SealedTransport: TrainTransport {
       count += 1
       return
     }
-    let start = count * Self.datagramBytes
-    let room = UnsafeMutableRawBufferPointer(start: opened.pointer(at: start), count: Self.datagramBytes)
+    let (start, before): (Int, Int) = (openedBytes, count)
+    let room = UnsafeMutableRawBufferPointer(start: opened.pointer(at: start), count: longest)
+    defer { if count > before { openedBytes += frame.count } }
     switch protection.open(frame, into: room) {
     case .sealed(let payload, _, _):
       places[count] = OpenedPlace(index: index, offset: start + payload.lowerBound, count: payload.count)
@@ -228,7 +240,9 @@ public final class SealedTransport: TrainTransport {
   private func seal(_ buffer: borrowing DatagramBuffer, _ index: Int) -> Bool {
     let record = buffer.record(index)
     do throws(SecurityError) {
-      let length = try protection.seal(buffer.bytes(index), into: outgoing.nextDatagram())
+      let room: Int = min(longest, record.length + SealedFrame.overhead)
+      guard outgoing.freeBytes >= room else { return false }
+      let length = try protection.seal(buffer.bytes(index), into: outgoing.nextDatagram(upTo: room))
       outgoing.commit(length: length, to: record.destination)
       return true
     } catch {

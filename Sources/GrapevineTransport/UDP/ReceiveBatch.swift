@@ -54,6 +54,8 @@ struct ReceiveBatch: ~Copyable {
   private let call: MessageCall
   private var received = 0
   private var isDisconnected: Bool = false
+  /// The length above which a datagram counts as truncated.
+  var longest: Int = TransportLimits.datagramBytes
   /// The datagrams of the batch.
   private(set) var count = 0
 
@@ -187,7 +189,7 @@ struct ReceiveBatch: ~Copyable {
   func isTruncated(_ index: Int) -> Bool {
     precondition(index >= 0 && index < count, "datagram index out of range")
     let place = places[index]
-    return place.length > TransportLimits.datagramBytes
+    return place.length > longest
       || messages[Int(place.message)].header.msg_flags & Int32(MSG_TRUNC) != 0
   }
 

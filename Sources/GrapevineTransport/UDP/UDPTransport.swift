@@ -115,6 +115,13 @@ public final class UDPTransport: TrainTransport {
     receiver = ReceiveBatch(takesTrains: true)
   }
 
+  package var sendsTrains: Bool { sender.segments }
+
+  package func takeLongDatagrams() -> Bool {
+    if takesTrains { receiver.longest = HostFacts.longestDatagram }
+    return takesTrains
+  }
+
   /// False: `receive` returns all that it reads.
   package var hasMore: Bool { false }
 

@@ -81,7 +81,9 @@ struct ClaimIndex {
   /// Calls `body` with the queue of each claim that covers a message.
   func forEach(covering label: MessageLabel, _ body: (ClaimQueue) -> Void) {
     func visit(_ field: Field, _ bytes: UnsafeRawBufferPointer) {
-      for case let queue? in buckets[Self.hash(field, bytes)]?.slots ?? [] where queue.claim.covers(label) { body(queue) }
+      for case let queue? in buckets[Self.hash(field, bytes)]?.slots ?? [] where queue.claim.covers(label) {
+        body(queue)
+      }
     }
     for case let queue? in forAll.slots { body(queue) }
     visit(.topic, label.topic)

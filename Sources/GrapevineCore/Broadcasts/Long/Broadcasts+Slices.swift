@@ -47,7 +47,7 @@ extension Broadcasts {
     _ slice: Slice, from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
     let name = (origin: slice.header.origin, sequence: slice.header.first)
-    counters.fragmentsReceived &+= 1
+    if slice.length > links.configuration.payloadLimit { counters.fragmentsReceived &+= 1 }
     guard let place = place(name.origin, .reliable, links, now: now, counters: &counters) else { return nil }
     streams[place].lastActive = now
     streams[place, on: slot].show(name.sequence, through: name.sequence)
@@ -123,7 +123,7 @@ extension Broadcasts {
     _ slice: Slice, of place: Int, from slot: Int, _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) {
-    counters.fragmentsDuplicate &+= 1
+    if slice.length > links.configuration.payloadLimit { counters.fragmentsDuplicate &+= 1 }
     if slice.offset == 0 {
       counters.copiesReceived &+= 1
       counters.duplicates &+= 1
@@ -212,7 +212,7 @@ extension Broadcasts {
     let range = offset..<min(end, offset + room)
     write(age: age, on: slot, links, to: &writer, now: now)
     Slice.write(range, of: log.payload(of: entry), header, to: &writer)
-    counters.fragmentsSent &+= 1
+    if entry.length > links.configuration.payloadLimit { counters.fragmentsSent &+= 1 }
     if entry.stream == 0 { ownSlices &+= 1 }
     if range.upperBound == entry.length { counters.copiesSent &+= 1 }
     return range.upperBound

@@ -44,8 +44,10 @@ extension Node {
     guard let index = broadcasts.store(slice, from: slot, links, now: now, counters: &counters) else {
       return
     }
+    // A short message that was cut to fill a frame is no transfer.
+    let isReported: Bool = effects.reportsLongMessages && slice.length > configuration.payloadLimit
     guard let encoded = broadcasts.partials.encoded(index) else {
-      if effects.reportsLongMessages { reportProgress(after: slice, in: index, into: &effects) }
+      if isReported { reportProgress(after: slice, in: index, into: &effects) }
       return
     }
     let name = (slice.header.origin, slice.header.first)
@@ -58,7 +60,7 @@ extension Node {
       try receiveGossip(slice.header, prefix, from: slot, payloads: &message, now: now, into: &effects)
     }
     guard broadcasts.streams.hasTaken(name) else { return broadcasts.partials.reopen(index) }
-    if effects.reportsLongMessages, !isCancelled { reportCompletion(slice.header, payload, into: &effects) }
+    if isReported, !isCancelled { reportCompletion(slice.header, payload, into: &effects) }
     broadcasts.partials.remove(index)
     if !transfers.occupied.isEmpty { transfers.dropUnannounced(name) }
   }

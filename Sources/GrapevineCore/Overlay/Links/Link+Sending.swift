@@ -55,6 +55,20 @@ extension Link {
   }
 }
 
+// The length of frames.
+extension Link {
+  /// Whether datagrams leave so fast that the system gets several at once, and the other end understands filled ones.
+  @inline(__always)
+  var sendsTrains: Bool { path.allowsTrains && level >= .trains && slicedLimit > 0 }
+
+  /// The length of the next frame with payload to a member of this host; 0 for others. Four fit into each window.
+  @inline(__always)
+  var longFrame: Int {
+    guard sent.grant.longest > 0, !sizes.hasFound else { return 0 }
+    return min(Int(sent.grant.longest), min(path.windowSize, sent.nearLimit &* CongestionWindow.datagram) / 4)
+  }
+}
+
 // Probes that ride along.
 extension Link {
   /// The time after which a busy link is measured for the other parts. Idle ones are probed anyway. Chosen here: one
@@ -104,6 +118,7 @@ extension Link {
     guard let report = sent.onReport(highest: highest, count: count, on: path, now: now) else {
       return findings
     }
+    sent.grant = WindowGrant()
     if let sample = report.sample {
       path.measure(sample, now: now)
       (findings.isMeasured, watch.isSampleWanted) = (watch.isSampleWanted, false)

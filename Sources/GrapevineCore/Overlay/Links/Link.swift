@@ -34,6 +34,7 @@ struct Link: BitwiseCopyable {
   var resumeAt = Instant.never
   var path = Path()
   var sent = SentFrames()
+  var load: LinkLoad = LinkLoad()
   var watch = ReportWatch()
   var sizes = SizeWatch()
   /// Counts the bytes sent on a link with a limit; and the bytes that it has not counted yet.
@@ -93,6 +94,9 @@ struct ReceivedFrames: BitwiseCopyable {
   /// Frames after which an acknowledgement is sent at once. Chosen here: a quarter of a receive batch.
   static var perAcknowledgement: UInt16 { 16 }
 
+  /// The length above which one frame is acknowledged at once. Chosen here: a quarter of so many datagrams.
+  static var longFrame: Int { 4 * CongestionWindow.datagram }
+
   /// Whether the next frame must carry an acknowledgement. Also after many frames that did not elicit one:
   /// the numbers have 16 bits, and a report is understood only within half of them.
   var needsAcknowledgement: Bool { eliciting > 0 || unreported >= 256 }
@@ -105,8 +109,10 @@ struct ReceivedFrames: BitwiseCopyable {
   }
 
   /// Schedules an acknowledgement of the frame that was received last.
-  mutating func acknowledge(after delay: Nanoseconds, now: Instant) {
-    if eliciting < .max { eliciting += 1 }
+  ///
+  /// - Parameter isLong: Whether it stands for many datagrams.
+  mutating func acknowledge(after delay: Nanoseconds, isLong: Bool = false, now: Instant) {
+    eliciting = isLong ? Self.perAcknowledgement : min(eliciting + 1, Self.perAcknowledgement)
     acknowledgeAt = eliciting >= Self.perAcknowledgement ? now : min(acknowledgeAt, now + delay)
   }
 

@@ -211,7 +211,7 @@ extension Links {
       counters.droppedAnswers &+= 1
       return
     }
-    let answer = Answer(nonce: link.handshake.nonce, sender: identity, detail: windowShare)
+    let answer = Answer(nonce: link.handshake.nonce, sender: identity, detail: window.share)
     // A peer that sent no extensions cannot read ours.
     sendAnswer(
       answer, MessageKind.accept, link.extensions.isEmpty ? [] : extensions, to: link.endpoint,
@@ -385,7 +385,7 @@ extension Links {
       } else {
         Connect(
           nonce: link.handshake.nonce, cookie: link.handshake.cookie, sender: identity,
-          need: link.handshake.need, window: windowShare,
+          need: link.handshake.need, window: window.share,
           extensions: extensions, slicedLimit: slicedLimit, level: configuration.level
         ).write(to: &writer)
       }

@@ -9,8 +9,8 @@ struct Links: ~Copyable {
   private let inPlace = InPlace()
   let identity: UInt64
   let configuration: Configuration
-  /// Datagrams of our receive buffer that each neighbour may use.
-  let windowShare: UInt64
+  /// How much of our receive buffer each neighbour may use.
+  var window: ReceiveWindow
   var links: LinkTable
   /// The slots without those for links between gateways.
   let viewSlots: Int
@@ -71,7 +71,7 @@ struct Links: ~Copyable {
   ) {
     self.identity = identity.value
     self.configuration = configuration
-    windowShare = UInt64(max(16, receiveWindow / configuration.viewCapacity))
+    window = ReceiveWindow(datagrams: receiveWindow, links: configuration.viewCapacity)
     links = LinkTable(count: configuration.linkSlots)
     viewSlots = configuration.viewSlots
     passive = PeerTable(capacity: configuration.passiveCapacity)

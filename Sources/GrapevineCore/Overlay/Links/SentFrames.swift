@@ -15,6 +15,8 @@ struct SentFrames: BitwiseCopyable {
   private var reportedCount: UInt16 = 0
   /// The frames that the receiver's buffer holds for this node.
   private(set) var peerLimit: Int32 = 0
+  /// What the receiver has added to its last report.
+  var grant: WindowGrant = WindowGrant()
   /// The smoothed share of our frames that is lost, of 65,536.
   var lossShare: UInt32 = 0
   private var missing: MissingFrames = MissingFrames()
@@ -73,13 +75,15 @@ struct SentFrames: BitwiseCopyable {
 
   /// The time for which the receiver's buffer must hold arriving frames while its node does not read. Chosen here:
   /// above the pauses of most schedulers.
-  private static var readingPause: Nanoseconds { 25_000_000 }
+  static var readingPause: Nanoseconds { 20_000_000 }
+  /// The most frames in flight: a quarter of the frame numbers.
+  static var greatestWindow: Int { 16_384 }
 
   init() {}
 
   /// Starts with the window that the other end announced in its handshake.
   mutating func open(peerLimit: UInt64) {
-    self.peerLimit = Int32(min(max(peerLimit, 16), 16_384))
+    self.peerLimit = Int32(min(max(peerLimit, 16), UInt64(Self.greatestWindow)))
     (nextNumber, acknowledged) = (1, 0)
   }
 
@@ -87,12 +91,22 @@ struct SentFrames: BitwiseCopyable {
   var inFlight: Int { isWaiting ? Int(nextNumber &- 1 &- acknowledged) : 0 }
 
   /// Whether the receiver has room for a frame, beyond `extra` ones. Its buffer must hold the frames of a pause of its reader,
-  /// and not those on a long path. The upper limit is a quarter of the frame numbers.
+  /// and not those on a long path.
   @inline(__always)
   func hasRoom(extra: Int = 0, on path: Path) -> Bool {
-    let frames = inFlight &- extra
-    return frames < Int(peerLimit)
-      || frames < Int(min(16_384, UInt64(peerLimit) &* path.roundTrip.least / Self.readingPause))
+    // A long frame counts as the datagrams that it replaces.
+    let frames = max(inFlight, grant.longest > 0 ? path.inFlight / CongestionWindow.datagram : 0) &- extra
+    guard frames >= nearLimit else { return true }
+    let limit: UInt64 = max(UInt64(peerLimit), UInt64(grant.datagrams))
+    return frames < min(Self.greatestWindow, Int(limit &* path.roundTrip.least / Self.readingPause))
+  }
+
+  /// The frames in flight on a short path. There they may all wait in the buffer, so a quarter of a grant stays free for others.
+  var nearLimit: Int { max(Int(peerLimit), Int(grant.datagrams) &* 3 / 4) }
+
+  /// Returns the datagrams in a nanosecond that a grant allows on a path.
+  static func rate(granted: Int, _ roundTrip: RoundTrip) -> Double {
+    Double(granted) / Double(max(1, min(readingPause, roundTrip.least / 3 * 4)))
   }
 
   /// Whether a report is due at once.

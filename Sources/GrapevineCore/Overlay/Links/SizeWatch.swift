@@ -20,6 +20,9 @@ struct SizeWatch: BitwiseCopyable {
 
   init() {}
 
+  /// Whether the path has proved to drop long frames.
+  var hasFound: Bool { strikes == Self.strikeLimit }
+
   /// Records a frame that was sent.
   @inline(__always)
   mutating func didSend(length: Int) {

@@ -1,0 +1,121 @@
+// Divides the receive buffer among the links that are busy.
+//
+//   WINDOW   0x2a  datagrams(v)  longest(v)  port(2)        behind an ACKNOWLEDGE
+//
+// The handshake gives each link an equal share, which suffices when all are busy. Mostly one or two are, and these get the whole
+// buffer between them. A WINDOW counts until the next ACKNOWLEDGE, so a lost one needs no repair.
+
+extension MessageKind {
+  /// More room than the handshake has announced. Only for members of `ProtocolLevel.trains`.
+  static let window: UInt8 = 0x2a
+}
+
+/// What a busy link may send.
+struct WindowGrant: BitwiseCopyable {
+  /// The datagrams that the receiver's buffer holds for it; 0 without a grant.
+  var datagrams: UInt16 = 0
+  /// The longest frame that the receiver accepts from this host; 0 for a sender elsewhere.
+  var longest: UInt16 = 0
+
+  /// - Parameter port: That of the receiver's socket. A sender that knows it by another one reaches it through a proxy.
+  func write(port: UInt16, to writer: inout Writer) {
+    writer.write(MessageKind.window)
+    writer.writeVariable(UInt64(datagrams))
+    writer.writeVariable(UInt64(longest))
+    writer.write(port)
+  }
+}
+
+extension WindowGrant {
+  /// - Parameter port: Where this node sends to; nil unless that is on this host.
+  init(from cursor: inout Cursor, port: UInt16?) throws(DecodeError) {
+    datagrams = UInt16(min(try cursor.readVariable(), UInt64(SentFrames.greatestWindow)))
+    let offered: UInt64 = min(try cursor.readVariable(), UInt64(Frame.longestOnHost))
+    longest = try cursor.read(UInt16.self) == port ? UInt16(offered) : 0
+  }
+}
+
+/// What one link has brought of late.
+struct LinkLoad: BitwiseCopyable {
+  /// What the other end is told with each acknowledgement.
+  fileprivate(set) var grant: WindowGrant = WindowGrant()
+  /// The datagrams since the last survey; a long frame counts as those that it replaces.
+  fileprivate var datagrams: UInt32 = 0
+  /// The smoothed share of its grant that it uses.
+  fileprivate var use: Float = 0
+  private var payloadAt: Instant = Instant()
+  fileprivate var busyUntil: Instant = Instant()
+
+  init() {}
+
+  /// Whether payload keeps arriving. Chosen here: a datagram in 50 ms, as on a link of 0.2 Mbit/s.
+  func isFlowing(now: Instant) -> Bool { now < payloadAt + 50_000_000 }
+
+  mutating func didBringPayload(now: Instant) { payloadAt = now }
+
+  @inline(__always)
+  mutating func add(bytes count: Int) {
+    datagrams &+= UInt32(truncatingIfNeeded: max(1, count / CongestionWindow.datagram))
+  }
+}
+
+/// The receive buffer of a node.
+struct ReceiveWindow {
+  /// The datagrams that a link may use unless it is told more.
+  let share: UInt64
+  private let size: Int
+  private var surveyedAt: Instant = Instant()
+  private var hasWarned: Bool = false
+
+  /// The time for which a link counts as busy. Chosen here: longer than the gaps between the bursts of a far sender.
+  private static var busyTime: Nanoseconds { 2_000_000_000 }
+  /// The time over which the use of a grant is smoothed, and the use that is reported. Chosen here: a full window after 3 s.
+  private static var useTime: Double { 2e9 }
+  private static var fullUse: Float { 0.75 }
+
+  init(datagrams: Int, links: Int) {
+    (size, share) = (min(max(16, datagrams), SentFrames.greatestWindow), UInt64(max(16, datagrams / links)))
+  }
+
+  @inline(__always)
+  func isSurveyDue(now: Instant) -> Bool { now >= surveyedAt + SentFrames.readingPause }
+
+  /// Gives the buffer to the links that use a quarter of their share or more.
+  ///
+  /// - Returns: The first link that is found to be limited by the buffer, once.
+  mutating func survey(_ links: borrowing LinkTable, up: SlotSet, host: HostFacts, now: Instant) -> Int? {
+    let elapsed: Double = Double(now.since(surveyedAt))
+    surveyedAt = now
+    var (busy, limited): (SlotSet, Int?) = ([], nil)
+    for slot in up {
+      let link: UnsafeMutablePointer<Link> = links.pointer(to: slot)
+      var load: LinkLoad = link.pointee.load
+      // Datagrams in a nanosecond.
+      let rate: Double = Double(load.datagrams) / elapsed
+      if 4 * rate * Double(SentFrames.readingPause) >= Double(share) { load.busyUntil = now + Self.busyTime }
+      let allowed: Double = SentFrames.rate(granted: Int(load.grant.datagrams), link.pointee.path.roundTrip)
+      let use: Float = load.grant.datagrams > 0 ? Float(rate / allowed) : 0
+      load.use += (use - load.use) * Float(min(1, elapsed / Self.useTime))
+      if load.use >= Self.fullUse, !hasWarned { (limited, hasWarned) = (slot, true) }
+      if now < load.busyUntil { busy.insert(slot) }
+      (load.datagrams, load.grant) = (0, WindowGrant())
+      link.pointee.load = load
+    }
+    for slot in busy {
+      let link: UnsafeMutablePointer<Link> = links.pointer(to: slot)
+      guard link.pointee.level >= .trains else { continue }
+      link.pointee.load.grant = WindowGrant(
+        datagrams: UInt16(size / busy.count),
+        longest: host.has(link.pointee.endpoint) ? UInt16(Frame.longestOnHost) : 0)
+    }
+    return limited
+  }
+}
+
+extension Notice.Kind {
+  /// A neighbour would send faster if this node's receive buffer were larger. A run reports that once.
+  public static let receiveBufferLimits: Notice.Kind = Notice.Kind("receiveBufferLimits") { notice in
+    "the receive buffer limits how fast \(notice.place) can send to this member. On Linux, raise net.core.rmem_max to "
+      + "receiveBufferBytes (4194304 by default), and restart this member"
+  }
+}

@@ -1,0 +1,113 @@
+// Floods in frames that the system gets in few pieces, and the receive buffer that busy links share.
+
+import TestSupport
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("Frames of a flood")
+struct TrainTests {
+  private let world = World()
+
+  private func configuration(isOneHost: Bool = false) -> Configuration {
+    var configuration = Configuration()
+    (configuration.membership, configuration.tuples, configuration.host.sendsTrains) = (nil, nil, true)
+    if isOneHost { configuration.host.endpoints = (1...3).map(World.endpoint) }
+    return configuration
+  }
+
+  /// Floods messages of these lengths from the first member, and expects them intact at the others.
+  ///
+  /// - Returns: The lengths of the first member's frames with payload.
+  @discardableResult
+  private func flood(_ members: [Member], _ lengths: ClosedRange<Int>, count: Int = 3_000) throws -> [Int] {
+    var generator = Generator(seed: 7)
+    let bytes = World.bytes(lengths.upperBound + count)
+    let payloads = (0..<count).map {
+      Array(bytes[$0..<$0 + lengths.lowerBound + generator.below(lengths.count)])
+    }
+    world.sent = []
+    for payload in payloads {
+      while (try? world.broadcast(bytes: payload, from: members[0])) == nil { world.run(1) }
+    }
+    #expect(world.run(60_000) { members.dropFirst().allSatisfy { $0.deliveries.count >= count } })
+    for member in members.dropFirst() {
+      let isIntact = member.deliveries.sorted { $0.sequence < $1.sequence }.map(\.payload) == payloads
+      #expect(isIntact && member.gaps.isEmpty && member.counters.droppedInvalid == 0)
+    }
+    return world.sent.filter { $0.source == members[0].endpoint && $0.bytes.count > 100 }.map(\.bytes.count)
+  }
+
+  private func share(of length: Int, in frames: [Int]) -> Double {
+    Double(frames.count { $0 == length }) / Double(frames.count)
+  }
+
+  @Test("messages of mixed lengths fill their datagrams", arguments: [250...750, 40...200, 1...3_000])
+  func mixed(lengths: ClosedRange<Int>) throws {
+    let members = try world.cluster(2, configuration: configuration())
+    #expect(share(of: 1_200, in: try flood(members, lengths, count: 6_000)) > 0.95)
+    #expect(lengths.upperBound > 1_200 || members[1].counters.fragmentsReceived == 0)
+  }
+
+  @Test func `messages of one length are neither cut nor padded`() throws {
+    #expect(share(of: 1_200, in: try flood(world.cluster(2, configuration: configuration()), 500...500)) == 0)
+  }
+
+  @Test func `a link that is too slow for trains keeps its bytes`() throws {
+    world.latency = 300_000_000
+    let members = try world.cluster(2, configuration: configuration())
+    world.run(5_000)
+    #expect(share(of: 1_200, in: try flood(members, 250...750, count: 500)) < 0.05)
+  }
+
+  @Test("cut messages and long frames are repaired", arguments: [false, true])
+  func lossy(isOneHost: Bool) throws {
+    var generator = Generator(seed: 3)
+    let members = try world.cluster(3, configuration: configuration(isOneHost: isOneHost))
+    world.isLost = { _ in generator.chance(0.01) }
+    try flood(members, 1...1_500, count: 12_000)
+  }
+
+  @Test func `members of one host exchange long frames, and others do not`() throws {
+    let members = try world.cluster(2, configuration: configuration(isOneHost: true))
+    #expect(try flood(members, 1_024...1_024, count: 20_000).max() ?? 0 > 16_000)
+    let far = try world.add(4, configuration: configuration(isOneHost: true))
+    world.crash(members[1])
+    world.join(far, [members[0].endpoint])
+    world.run(30_000)
+    far.deliveries = []
+    #expect(try flood([members[0], far], 1_024...1_024, count: 20_000).max() ?? 0 <= 1_200)
+  }
+
+  @Test func `a released member gets only frames that it can read`() throws {
+    var released = configuration(isOneHost: true)
+    released.ablations = .levels
+    let members = [
+      try world.add(1, configuration: configuration(isOneHost: true)),
+      try world.add(2, configuration: released),
+    ]
+    world.join(members[0], [])
+    world.join(members[1], [members[0].endpoint])
+    world.run(1_000)
+    let frames = try flood(members, 250...750, count: 20_000)
+    #expect(frames.max() ?? 0 <= 1_200 && share(of: 1_200, in: frames) < 0.05)
+  }
+
+  @Test func `a long datagram from another host is dropped and counted`() throws {
+    let member = try world.cluster(2, configuration: configuration())[0]
+    let bytes = [Frame.link] + World.bytes(3_000)
+    member.node.receive(bytes.rawSpan, from: World.endpoint(2), now: world.now, into: &member.effects)
+    #expect(member.counters.droppedOversized == 1)
+  }
+
+  @Test func `a busy link gets the whole receive buffer, and only its share when it has been quiet`() throws {
+    let members = try world.cluster(2, configuration: configuration())
+    let slot = try #require(members[0].node.links.up.first)
+    try flood(members, 1_000...1_000, count: 20_000)
+    #expect(members[0].node.links[slot].sent.grant.datagrams == 512)
+    world.run(5_000)
+    try world.broadcast("one", from: members[0])
+    world.run(1_000)
+    #expect(members[0].node.links[slot].sent.grant.datagrams == 0)
+  }
+}
