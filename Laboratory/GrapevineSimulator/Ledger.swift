@@ -71,11 +71,13 @@ final class Ledger {
 
   /// Broadcasts as `broadcast` does, but waits while the node has no room.
   func enqueue(
-    _ number: Int, bytes count: Int, _ level: DeliveryLevel, from process: Int, in simulation: Simulation
+    _ number: Int, bytes count: Int, _ level: DeliveryLevel, from process: Int, in simulation: Simulation,
+    didSend: ((UInt64) -> Void)? = nil
   ) {
     guard process < simulation.processCount, simulation.lifecycle(of: process) == .connected else { return }
     let payload = Self.payload(number, bytes: count)
     let message = OutgoingMessage(payload[...], level: level) { [unowned self, unowned simulation] id in
+      didSend?(id.sequence)
       enter(
         Broadcast(
           process: process, origin: id.origin, sequence: id.sequence, level: level, isUrgent: false,

@@ -29,6 +29,8 @@ public struct NetworkModel: Sendable, Equatable {
   /// Bytes that wait for a paused or blocked process; further ones are dropped. Default: 614,400, chosen here: the
   /// 512 datagrams of 1,200 bytes that simulated nodes take for their receive buffer.
   public var receiveBufferBytes = 614_400
+  /// Another size, which half of all seeds have instead.
+  var otherReceiveBufferBytes: Int?
   /// Bytes that are held back while a process is blocked; further ones are dropped. Default: 614,400, chosen here: as
   /// many as wait for it.
   public var sendBufferBytes = 614_400

@@ -156,11 +156,13 @@ extension Directive {
         return { $0.bandwidth = link }
       }),
     Directive(
-      name: "buffer", parts: [.place("size", .size(2_048...1 << 30))],
-      help: "How much waits for a paused process before datagrams are dropped (614400 unless said)",
+      name: "buffer",
+      parts: [.place("size", .size(2_048...1 << 30)), .keyword("or", .size(2_048...1 << 30))],
+      help:
+        "The receive buffer of each process (614400 unless said; Linux has 220kB); even seeds have the other size",
       meaning: .network { (values, _) throws(ScenarioError) in
-        let bytes = values.integer("size")
-        return { $0.receiveBufferBytes = bytes }
+        let (bytes, other) = (values.integer("size"), values.has("or") ? values.integer("or") : nil)
+        return { ($0.receiveBufferBytes, $0.otherReceiveBufferBytes) = (bytes, other) }
       }),
   ]
 

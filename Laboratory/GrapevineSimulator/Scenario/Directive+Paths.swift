@@ -27,9 +27,11 @@ extension Directive {
   static let loads: [Directive] = [
     Directive(
       name: "send",
-      parts: [.place("count", .count(1...Scenario.messagesLimit)), .keyword("size", .size(1...64_000_000))],
+      parts: [.place("count", .count(1...Scenario.messagesLimit)), .keyword("size", .sizes(1...64_000_000))],
       help: "The first process broadcasts so many messages (of 1000 bytes unless said) as fast as it may",
-      meaning: .moment { .load(.messages(count: $0.integer("count"), bytes: $0.integer("size", or: 1_000))) }),
+      meaning: .moment {
+        .load(.messages(count: $0.integer("count"), sizes: $0.range("size", or: 1_000...1_000)))
+      }),
     Directive(
       name: "write",
       parts: [.place("count", .count(1...Scenario.messagesLimit)), .keyword("size", .size(1...64_000))],

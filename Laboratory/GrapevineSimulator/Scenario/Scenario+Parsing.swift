@@ -224,7 +224,8 @@ extension ScenarioReading {
     for (step, line) in zip(scenario.steps, lines) {
       guard case .load(let load) = step.action else { continue }
       switch load {
-      case .messages(let count, let size), .tuples(let count, let size): bytes += count * size
+      case .messages(let count, let sizes): bytes += count * sizes.upperBound
+      case .tuples(let count, let size): bytes += count * size
       case .upload where scenario.access.first?.link.up == nil:
         throw line.error("found an upload without a bottleneck; allowed is one after 'access COUNT up RATE'")
       case .upload: break

@@ -11,7 +11,7 @@ struct AccessPlan: Sendable {
 
 /// What the first process sends as fast as it may.
 enum ScenarioLoad: Sendable {
-  case messages(count: Int, bytes: Int)
+  case messages(count: Int, sizes: ClosedRange<Int>)
   case tuples(count: Int, bytes: Int)
   case upload(Nanoseconds)
 }
@@ -35,6 +35,10 @@ final class LoadMeter {
   private let sites: [Site]
   private var uploads: [CompetingUpload] = []
   private var (bytes, messages, tuples, written): (Int, Int, Int, Int) = (0, 0, 0, 0)
+  /// The numbers of the load's messages, and how many of them each process has delivered.
+  private var numbers: Set<UInt64> = []
+  private var delivered: [Int: Int] = [:]
+  private var generator: Generator = Generator(seed: 1)
   private var beginning: Reading?
   private var isWatching: Bool = false
 
@@ -68,8 +72,10 @@ final class LoadMeter {
     watch(simulation)
   }
 
-  /// Begins a load. `enqueue` queues a message of so many bytes.
-  func begin(_ load: ScenarioLoad, in simulation: Simulation, enqueue: (Int) -> Void) {
+  /// Begins a load. `enqueue` queues a message of so many bytes, and passes its number on once it is sent.
+  func begin(
+    _ load: ScenarioLoad, in simulation: Simulation, enqueue: (Int, @escaping (UInt64) -> Void) -> Void
+  ) {
     if case .upload(let duration) = load {
       guard let site = sites.first else { return }
       return uploads.append(CompetingUpload(from: site, until: simulation.now + duration, in: simulation))
@@ -77,15 +83,23 @@ final class LoadMeter {
     guard simulation.processCount > 0 else { return }
     (beginning, figures) = (beginning ?? read(simulation), nil)
     switch load {
-    case .messages(let count, let size):
-      (messages, bytes) = (messages + count, bytes + count * size)
-      for _ in 0..<count { enqueue(size) }
+    case .messages(let count, let sizes):
+      for _ in 0..<count {
+        let size: Int = sizes.lowerBound + generator.below(sizes.count)
+        (messages, bytes) = (messages + 1, bytes + size)
+        enqueue(size) { [unowned self] in numbers.insert($0) }
+      }
     case .tuples(let count, let size):
       (tuples, bytes) = (tuples + count, bytes + count * size)
       write(size, in: simulation)
     case .upload: break
     }
     watch(simulation)
+  }
+
+  /// Counts a reliable message of the first process, if it belongs to the load.
+  func didDeliver(_ number: UInt64, at process: Int) {
+    if numbers.contains(number) { delivered[process, default: 0] += 1 }
   }
 
   /// Writes the tuples that are left, and tries again later when the node has no room.
@@ -106,7 +120,7 @@ final class LoadMeter {
       isWatching = false
       let isEverywhere = simulation.running.allSatisfy {
         simulation.tupleCount(at: $0) >= tuples
-          && ($0 == 0 || simulation.counters(of: $0).deliveries >= messages)
+          && ($0 == 0 || delivered[$0, default: 0] >= messages)
       }
       if isEverywhere { finish(read(simulation)) } else { watch(simulation) }
     }

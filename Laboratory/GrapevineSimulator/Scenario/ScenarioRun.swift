@@ -90,6 +90,9 @@ final class ScenarioRun {
       flaps += 1
     case .event(_, .neighbourDown(let run, let endpoint, .timedOut)):
       if simulation.runningProcess(at: endpoint).flatMap(simulation.identity) == run { timeouts += 1 }
+    case .delivery(let process, let origin, let sequence, .reliable, _)
+    where origin == simulation.identity(of: 0):
+      meter.didDeliver(sequence, at: process)
     case .event, .delivery: break
     }
   }
@@ -236,8 +239,8 @@ extension ScenarioRun {
 // Messages.
 extension ScenarioRun {
   private func begin(_ load: ScenarioLoad, in simulation: Simulation) {
-    meter.begin(load, in: simulation) { bytes in
-      ledger.enqueue(messages, bytes: bytes, .reliable, from: 0, in: simulation)
+    meter.begin(load, in: simulation) { bytes, didSend in
+      ledger.enqueue(messages, bytes: bytes, .reliable, from: 0, in: simulation, didSend: didSend)
       messages += 1
     }
   }

@@ -14,7 +14,7 @@ extension Simulation {
       identities.append(MemberID(generator.next()))
       let node = try Node(
         configuration: configuration(of: process), identity: identities[vertex], seed: generator.next(),
-        receiveWindow: 512, advertised: Self.endpoint(of: process))
+        receiveWindow: receiveWindow, advertised: Self.endpoint(of: process))
       processes[process].start(node)
     }
     for vertex in graph.edges.indices {

@@ -119,7 +119,7 @@ extension Simulation {
   /// Keeps a datagram for a process that stands still, if its receive buffer has room.
   func keep(_ bytes: UnsafeMutableRawPointer, _ length: Int, for process: Int, from source: Int) {
     let datagram = Standstill.Waiting(other: Self.endpoint(of: source), bytes: bytes, length: length)
-    if special(process).standstill.arrived.take(datagram, limit: model.receiveBufferBytes) { return }
+    if special(process).standstill.arrived.take(datagram, limit: receiveBufferBytes) { return }
     traffic.droppedBuffer &+= 1
     bytes.deallocate()
   }
@@ -143,4 +143,14 @@ extension Simulation {
     for datagram in arrived + sent { datagram.bytes.deallocate() }
     special.standstill = Standstill()
   }
+}
+
+// The receive buffer.
+extension Simulation {
+  private var receiveBufferBytes: Int {
+    (seed.isMultiple(of: 2) ? model.otherReceiveBufferBytes : nil) ?? model.receiveBufferBytes
+  }
+
+  /// The same in datagrams, as a transport reports it.
+  var receiveWindow: Int { min(max(16, receiveBufferBytes / 1_200), 8_192) }
 }

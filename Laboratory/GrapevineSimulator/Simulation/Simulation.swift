@@ -205,7 +205,7 @@ extension Simulation {
   /// The configuration of the next node of a process.
   func configuration(of process: Int) -> Configuration {
     var own = configuration
-    own.pagesRemovedKeys = !hasOwnStores
+    (own.pagesRemovedKeys, own.host.sendsTrains) = (!hasOwnStores, true)
     adjustment?(process, &own)
     return own
   }
@@ -238,7 +238,7 @@ extension Simulation {
     guard
       let node = try? Node(
         configuration: configuration(of: process), identity: identity, seed: identities.next(),
-        receiveWindow: 512, advertised: Self.endpoint(of: process))
+        receiveWindow: receiveWindow, advertised: Self.endpoint(of: process))
     else { return false }
     endStandstill(of: process)
     processes[process].start(node)

@@ -35,6 +35,27 @@ struct PathScenarioTests {
       (0.98...1.01).contains(load.goodput * load.overhead / 125_000) && load.overhead > 1.028, "\(load)")
   }
 
+  @Test func `other broadcasts do not count as the load`() throws {
+    let text =
+      "nodes 2\naccess 1 up 1Mbit/s\nat 0s join 1\nat 1s join\nat 3s broadcast 6 from 1\nat 5s send 1 size 1MB\n"
+    #expect(try #require(try report(text).load).seconds > 8)
+  }
+
+  @Test("a member reports that its receive buffer limits a flood", arguments: [220_000, 4_000_000])
+  func bufferNotice(bytes: Int) throws {
+    var model = NetworkModel()
+    (model.latency, model.receiveBufferBytes) = (.fixed(.milliseconds(40)), bytes)
+    let simulation = try Simulation(seed: 1, configuration: Configuration(), model: model)
+    var notices: [Notice.Kind] = []
+    simulation.noticeObserver = { notices.append($1.kind) }
+    for process in 0..<2 { simulation.start(contacts: process == 0 ? [] : [0]) }
+    simulation.run(until: simulation.now + 2_000_000_000)
+    let message = OutgoingMessage(ArraySlice(repeating: 7, count: 1_000)) { _ in }
+    simulation.enqueue(Array(repeating: message, count: 80_000), from: 0)
+    simulation.run(until: simulation.now + 15_000_000_000)
+    #expect(notices == (bytes < 1_000_000 ? [.receiveBufferLimits] : []))
+  }
+
   @Test func `members behind one link reach each other without it`() throws {
     let text =
       "nodes 2\nlatency fixed 1ms\naccess 2 shared up 1Mbit/s\nat 0s join 1\nat 1s join\nat 5s send 1000\n"
