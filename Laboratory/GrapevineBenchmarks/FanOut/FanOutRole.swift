@@ -29,11 +29,15 @@ struct FanOut {
   var count: Int
   var pace: Pace = .flood
   var style: Style = .executor
+  /// The least length, where lengths are mixed; `size` is then the greatest.
+  var shortest: Int?
+  /// Whether Grapevine may use the long frames of one host. Without them, it sends as it does on a network.
+  var usesLongFrames: Bool = true
 
   var deliveries: Int { receivers * senders * count }
   /// The arguments of a process.
   func words(for index: Int) -> [String] {
-    [pace.rawValue] + [index, receivers + 1, senders, count, size].map(String.init)
+    [pace.rawValue] + [index, receivers + 1, senders, count, shortest ?? size, size].map(String.init)
   }
 }
 
@@ -73,16 +77,16 @@ struct FanOutRole {
   private let index: Int
   private let shape: FanOut
 
-  /// Reads the words of a shape, and then a style.
+  /// Reads the words of a shape, then `short` for short frames, and then a style.
   init?(_ words: ArraySlice<String>) {
     let numbers: [Int] = words.compactMap { Int($0) }
-    guard numbers.count == 5, numbers[4] >= 16, let pace = words.first.flatMap(FanOut.Pace.init),
+    guard numbers.count == 6, numbers[4] >= 16, let pace = words.first.flatMap(FanOut.Pace.init),
       let style = words.last.flatMap(FanOut.Style.init)
     else { return nil }
     index = numbers[0]
     shape = FanOut(
-      receivers: numbers[1] - 1, size: numbers[4], senders: numbers[2], count: numbers[3], pace: pace,
-      style: style)
+      receivers: numbers[1] - 1, size: numbers[5], senders: numbers[2], count: numbers[3], pace: pace,
+      style: style, shortest: numbers[4], usesLongFrames: !words.contains("short"))
   }
 
   private var expected: Int { (shape.senders - (index < shape.senders ? 1 : 0)) * shape.count }
@@ -90,7 +94,9 @@ struct FanOutRole {
 
   /// Joins through the first address on its input, sends after the next line, and ends with its input.
   func play() async throws {
-    let node: GossipNode = try await GossipNode(.init(bind: "127.0.0.1:0", name: "\(index)"))
+    var configuration: GossipNode.Configuration = .init(bind: "127.0.0.1:0", name: "\(index)")
+    configuration.usesLongFrames = shape.usesLongFrames
+    let node: GossipNode = try await GossipNode(configuration)
     if index == 0 { try await node.join() }
     System.print("listening \(node.localEndpoint.text)")
     let contact: String = readLine()?.split(separator: " ").first.map(String.init) ?? ""
@@ -113,14 +119,20 @@ struct FanOutRole {
   /// Returns the answers, if this process asks.
   private func send(from node: GossipNode) async throws -> Tally? {
     guard index < (shape.pace == .ask ? 1 : shape.senders) else { return nil }
-    var (payload, answers): ([UInt8], Tally) = ([UInt8](repeating: 0, count: shape.size), Tally())
-    let (rest, start, topic): ([UInt8], Int, String) = (Array(payload.dropFirst(16)), Tally.now, topic)
+    var payloads: [[UInt8]] = ((shape.shortest ?? shape.size)...shape.size).map {
+      [UInt8](repeating: 0, count: $0)
+    }
+    var answers: Tally = Tally()
+    let (rest, start, topic): ([UInt8], Int, String) = (Array(payloads[0].dropFirst(16)), Tally.now, topic)
     for number in 0..<shape.count {
       if shape.pace == .steady {
         System.sleep(nanoseconds: UInt64(max(0, start + number * 1_000_000 - Tally.now)))
       }
       let time: Int = shape.pace == .flood ? 0 : Tally.now
-      payload.withUnsafeMutableBytes { $0.storeBytes(of: (number, time), as: (Int, Int).self) }
+      // The same lengths as in `fanout.c`.
+      let choice: Int = (number * 2_654_435_761) >> 12 % payloads.count
+      payloads[choice].withUnsafeMutableBytes { $0.storeBytes(of: (number, time), as: (Int, Int).self) }
+      let payload: [UInt8] = payloads[choice]
       if shape.pace == .ask {
         for await answer in try await node.ask(payload, of: .member(Self.answerer)) {
           answer.payload.withUnsafeBytes { answers.take($0) }

@@ -27,7 +27,7 @@ enum FanOutSystem: String {
   func run(_ shape: FanOut) throws -> Outcome {
     let port = try StreamTransport(bind: "127.0.0.1:0").localEndpoint.port
     let broker = try startBroker(port: port)
-    let processes = try (0...shape.receivers).map { try start(shape.words(for: $0), shape.style, port: port) }
+    let processes = try (0...shape.receivers).map { try start(shape.words(for: $0), shape, port: port) }
     try connect(processes, senders: shape.senders)
     let all = processes + [broker].compactMap(\.self)
     let (before, begin) = (cpuSeconds(of: all), MonotonicClock.now().nanoseconds)
@@ -43,9 +43,11 @@ enum FanOutSystem: String {
       delayMicroseconds: Row("", delays, "").value / 1e3)
   }
 
-  private func start(_ words: [String], _ style: FanOut.Style, port: UInt16) throws -> Child {
+  private func start(_ words: [String], _ shape: FanOut, port: UInt16) throws -> Child {
     guard self != .grapevine else {
-      return try Child(System.executable, ["role-fanout"] + words + [style.rawValue])
+      return try Child(
+        System.executable,
+        ["role-fanout"] + words + [shape.usesLongFrames ? "long" : "short", shape.style.rawValue])
     }
     return try Child(System.path(of: "out/floor/fanout-\(rawValue)"), words + ["\(port)"])
   }

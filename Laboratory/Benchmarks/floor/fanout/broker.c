@@ -52,9 +52,9 @@ void system_open(char *address, size_t length) {
   (void)address, (void)length;
   input = dial(is_nats ? connect : "");
   if (fanout.own < fanout.senders) output = dial(is_nats ? connect : "CLIENT REPLY OFF\r\n");
-  command_length = is_nats ? sprintf(command, "PUB c%lu %lu\r\n", fanout.own, fanout.size)
-                           : sprintf(command, "*3\r\n$7\r\nPUBLISH\r\n$%d\r\nc%lu\r\n$%lu\r\n",
-                                     snprintf(NULL, 0, "c%lu", fanout.own), fanout.own, fanout.size);
+  command_length = is_nats ? sprintf(command, "PUB c%lu ", fanout.own)
+                           : sprintf(command, "*3\r\n$7\r\nPUBLISH\r\n$%d\r\nc%lu\r\n$",
+                                     snprintf(NULL, 0, "c%lu", fanout.own), fanout.own);
 }
 
 void system_subscribe(char *line) {
@@ -70,21 +70,39 @@ void system_flush(void) {
   queued = 0;
 }
 
-void system_publish(const char *payload) {
-  char *end = mempcpy(mempcpy(mempcpy(queue + queued, command, command_length), payload, fanout.size), "\r\n", 2);
+/// Writes a number faster than sprintf does, and returns its end.
+static char *write_number(char *end, size_t number) {
+  if (number >= 10) end = write_number(end, number / 10);
+  *end = (char)('0' + number % 10);
+  return end + 1;
+}
+
+void system_publish(const char *payload, size_t size) {
+  char *end = mempcpy(write_number(mempcpy(queue + queued, command, command_length), size), "\r\n", 2);
+  end = mempcpy(mempcpy(end, payload, size), "\r\n", 2);
   queued = (size_t)(end - queue);
   if (queued >= BUFFER_BYTES) system_flush();
+}
+
+/// Returns the number at the end of a line.
+static size_t last_number(const char *line, const char *line_end) {
+  size_t number = 0, unit = 1;
+  for (const char *digit = line_end - 2; digit > line && *digit >= '0' && *digit <= '9'; digit--, unit *= 10)
+    number += (size_t)(*digit - '0') * unit;
+  return number;
 }
 
 /// Takes the complete messages between two places, and returns where the rest begins.
 static char *parse(char *next, char *end) {
   for (char *line_end; (line_end = memchr(next, '\n', (size_t)(end - next)));) {
-    bool has_payload = is_nats ? next[0] == 'M' : next[0] == '$' && strtoul(next + 1, NULL, 10) == fanout.size;
-    if (has_payload && (uint64_t)(end - line_end) < fanout.size + 3) break;
+    size_t size = next[0] == (is_nats ? 'M' : '$') ? last_number(next, line_end) : 0;
+    // The other strings of Redis are shorter than any message.
+    bool has_payload = size >= fanout.shortest;
+    if (has_payload && (uint64_t)(end - line_end) < size + 3) break;
     if (has_payload) fanout_take(line_end + 1);
-    if (has_payload && fanout_answers()) system_publish(line_end + 1), system_flush();
+    if (has_payload && fanout_answers()) system_publish(line_end + 1, size), system_flush();
     if (is_nats && next[0] == 'P') write_all(input, "PONG\r\n", 6);
-    next = line_end + 1 + (has_payload ? fanout.size + 2 : 0);
+    next = line_end + 1 + (has_payload ? size + 2 : 0);
   }
   return next;
 }

@@ -31,7 +31,7 @@ static void on_data(dds_entity_t reader, void *unused) {
     count = dds_take(reader, samples, infos, BATCH, BATCH);
     for (int index = 0; index < count; index++) {
       if (!infos[index].valid_data) continue;
-      if (fanout_answers()) system_publish(samples[index]), system_flush();
+      if (fanout_answers()) system_publish(samples[index], fanout.size), system_flush();
       fanout_take(samples[index]);
     }
     if (count > 0) dds_return_loan(reader, samples, count);
@@ -68,7 +68,10 @@ void system_subscribe(char *line) {
   dds_delete_listener(listener);
 }
 
-void system_publish(const char *payload) { checked(dds_write(writer, payload)); }
+void system_publish(const char *payload, size_t size) {
+  (void)size;
+  checked(dds_write(writer, payload));
+}
 
 void system_flush(void) { dds_write_flush(writer); }
 

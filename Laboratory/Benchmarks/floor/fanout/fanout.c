@@ -1,9 +1,10 @@
 // One process of a fan-out through another system. `FanOutRole.swift` is the same for Grapevine.
 //
-// Usage: fanout-SYSTEM flood|steady|ask INDEX MEMBERS SENDERS COUNT SIZE PORT. The processes below SENDERS send COUNT
-// messages each: as fast as they can, one each millisecond, or one after each answer. It prints "listening ADDRESS", reads
-// the senders' addresses, prints "ready", sends after the next line, and prints "done TIME intact 1 median NANOSECONDS" when
-// it has the messages of all other senders. A message begins with its number and, unless it is in a flood, its time.
+// Usage: fanout-SYSTEM flood|steady|ask INDEX MEMBERS SENDERS COUNT SHORTEST SIZE PORT. The processes below SENDERS send
+// COUNT messages each, of SHORTEST to SIZE bytes: as fast as they can, one each millisecond, or one after each answer. It
+// prints "listening ADDRESS", reads the senders' addresses, prints "ready", sends after the next line, and prints "done TIME
+// intact 1 median NANOSECONDS" when it has the messages of all other senders. A message begins with its number and, unless it
+// is in a flood, its time.
 
 #define _GNU_SOURCE
 #include "fanout.h"
@@ -50,7 +51,7 @@ static void *send_all(void *unused) {
     if (fanout.pace == ASK) awaited = number + 1;
     uint64_t head[2] = {number, fanout.pace == FLOOD ? 0 : floor_now()};
     memcpy(payload, head, sizeof head);
-    system_publish(payload);
+    system_publish(payload, fanout.shortest + (number * 2654435761 >> 12) % (fanout.size - fanout.shortest + 1));
     if (fanout.pace != FLOOD || number + 1 == fanout.count) system_flush();
     if (fanout.pace == ASK) receive_awaited();
   }
@@ -69,14 +70,15 @@ static uint64_t median_delay(void) {
 }
 
 static void read_arguments(int argc, char **argv) {
-  if (argc != 8) floor_fail("usage: fanout-SYSTEM flood|steady|ask INDEX MEMBERS SENDERS COUNT SIZE PORT");
+  if (argc != 9) floor_fail("usage: fanout-SYSTEM flood|steady|ask INDEX MEMBERS SENDERS COUNT SHORTEST SIZE PORT");
   fanout.pace = strcmp(argv[1], "steady") == 0 ? STEADY : strcmp(argv[1], "ask") == 0 ? ASK : FLOOD;
   fanout.own = floor_number("INDEX", argv[2], 0, 999);
   fanout.members = floor_number("MEMBERS", argv[3], 2, 999);
   fanout.senders = floor_number("SENDERS", argv[4], 1, 999);
   fanout.count = floor_number("COUNT", argv[5], 1, 1000000000);
-  fanout.size = floor_number("SIZE", argv[6], 16, FANOUT_SIZE_MAX);
-  fanout.port = floor_number("PORT", argv[7], 0, 65535);
+  fanout.shortest = floor_number("SHORTEST", argv[6], 16, FANOUT_SIZE_MAX);
+  fanout.size = floor_number("SIZE", argv[7], fanout.shortest, FANOUT_SIZE_MAX);
+  fanout.port = floor_number("PORT", argv[8], 0, 65535);
 }
 
 int main(int argc, char **argv) {

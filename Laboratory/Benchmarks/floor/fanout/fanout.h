@@ -10,7 +10,9 @@ enum { FANOUT_SIZE_MAX = 262144 };
 /// The arguments of the process. With `ASK`, process 0 asks and process 1 answers.
 struct fanout {
   enum { FLOOD, STEADY, ASK } pace;
-  uint64_t own, members, senders, count, size, port;
+  uint64_t own, members, senders, count, port;
+  /// The lengths of messages.
+  uint64_t shortest, size;
 };
 extern struct fanout fanout;
 
@@ -26,7 +28,7 @@ void system_open(char *address, size_t length);
 /// Subscribes to every other sender, whose addresses are the words of a line.
 void system_subscribe(char *line);
 /// Queues a message, and sends what is queued.
-void system_publish(const char *payload);
+void system_publish(const char *payload, size_t size);
 void system_flush(void);
 /// Returns when it has taken some messages.
 void system_receive(void);

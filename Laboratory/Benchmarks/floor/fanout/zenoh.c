@@ -84,9 +84,9 @@ void system_subscribe(char *line) {
   check(z_declare_background_queryable(z_loan(session), z_loan(key), z_move(queries), NULL), "queryable");
 }
 
-void system_publish(const char *payload) {
+void system_publish(const char *payload, size_t size) {
   z_owned_bytes_t bytes;
-  z_bytes_copy_from_buf(&bytes, (const uint8_t *)payload, fanout.size);
+  z_bytes_copy_from_buf(&bytes, (const uint8_t *)payload, size);
   if (fanout.pace != ASK) {
     check(z_publisher_put(z_loan(publisher), z_move(bytes), NULL), "put");
     return;

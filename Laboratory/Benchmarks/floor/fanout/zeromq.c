@@ -27,8 +27,8 @@ void system_subscribe(char *line) {
   }
 }
 
-void system_publish(const char *payload) {
-  if (zmq_send(publisher, payload, fanout.size, 0) < 0) floor_fail_errno("zmq_send");
+void system_publish(const char *payload, size_t size) {
+  if (zmq_send(publisher, payload, size, 0) < 0) floor_fail_errno("zmq_send");
 }
 
 void system_flush(void) {}
@@ -37,5 +37,5 @@ void system_receive(void) {
   static char payload[FANOUT_SIZE_MAX];
   if (zmq_recv(subscriber, payload, fanout.size, 0) < 0) floor_fail_errno("zmq_recv");
   fanout_take(payload);
-  if (fanout_answers()) system_publish(payload);
+  if (fanout_answers()) system_publish(payload, fanout.size);
 }
