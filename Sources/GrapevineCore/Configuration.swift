@@ -54,7 +54,7 @@ public struct Configuration: Sendable, Equatable {
   /// What the driver knows about its socket.
   package var host: HostFacts = HostFacts()
 
-  /// The maximum size of a datagram, in bytes; 512 to 2,048, the limit of transports.
+  /// The maximum size of a datagram that leaves the host, in bytes; 512 to 2,048, the limit of transports.
   ///
   /// Default: 1,200, chosen here: the size that QUIC requires every path to carry (RFC 9000 §14).
   public var datagramLimit = 1_200

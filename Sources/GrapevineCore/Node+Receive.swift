@@ -142,6 +142,7 @@ extension Node {
     }
     let header = try GossipHeader(kind: kind, sender: links[slot].peer, from: &cursor)
     try receiveGossip(header, prefix, from: slot, payloads: &cursor, now: now, into: &effects)
+    if !broadcasts.partials.isEmpty { broadcasts.removePartials(of: header) }
     prefix = GossipPrefix()
     return true
   }

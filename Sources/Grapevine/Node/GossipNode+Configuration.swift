@@ -38,7 +38,7 @@ extension GossipNode {
     /// checked; chosen here.
     package var cut: NetworkCut?
     /// Whether a batch of datagrams to one peer is sent in one piece (UDP_SEGMENT) where the kernel supports
-    /// it. Default: yes, measured by `grapevine bench`.
+    /// it, and floods use frames that suit that, or long ones within one host. Default: yes, measured by `grapevine bench`.
     public var segmentOffload = true
     /// Whether floods between members of one host travel in long datagrams; benchmarks turn it off.
     package var usesLongFrames: Bool = true

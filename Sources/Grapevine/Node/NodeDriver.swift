@@ -92,6 +92,11 @@ final class NodeDriver {
     let (first, end) = (arrived.taken, min(arrived.count, arrived.taken + Self.batch))
     let lastByte: UInt64 = node.counters.bytesReceived &+ Self.batchBytes
     while arrived.taken < end, node.counters.bytesReceived < lastByte {
+      // A long datagram may have thousands of messages.
+      if arrived.taken > first, transport.datagram(arrived.taken).count > 2_048, effects.deliveries.fill > 0.5
+      {
+        break
+      }
       let index: Int = arrived.taken
       arrived.taken += 1
       if transport.isTruncated(index) {

@@ -47,7 +47,7 @@ public final class GossipRole: Sendable {
     ownership = Mutex(Ownership(role: name))
   }
 
-  deinit { due.insert(name) }
+  deinit { wakeNode() }
 
   /// The members that offer the role now. Suspected members are among them.
   public var placement: KeyPlacement { ownership.withLock { $0.placement } }

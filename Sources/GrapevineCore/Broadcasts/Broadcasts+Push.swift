@@ -100,7 +100,8 @@ extension Broadcasts {
       (max(log.tail &+ 8, index) &- 8..<index).contains(where: { log[$0].length != log[index].length })
     else { return false }
     states[slot].isFilling = true
-    return writer.remaining >= Self.leastCut && streams[Int(log[index].stream)].level == .reliable
+    return writer.remaining >= Self.leastCut && log[index].length <= links[slot].slicedLimit
+      && streams[Int(log[index].stream)].level == .reliable
       && pushSlice(slot, to: &writer, links, now: now, counters: &counters)
   }
 

@@ -65,7 +65,9 @@ struct TrainTests {
     var generator = Generator(seed: 3)
     let members = try world.cluster(3, configuration: configuration(isOneHost: isOneHost))
     world.isLost = { _ in generator.chance(0.01) }
-    try flood(members, 1...1_500, count: 12_000)
+    try flood(members, 1...1_100, count: 12_000)
+    world.run(5_000)
+    for member in members { expect(member.node.broadcasts.partials.isEmpty) }
   }
 
   @Test func `members of one host exchange long frames, and others do not`() throws {

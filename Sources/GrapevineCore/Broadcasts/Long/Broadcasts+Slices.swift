@@ -62,11 +62,23 @@ extension Broadcasts {
       return nil
     }
     let isNew = partials.store(slice.bytes, at: slice.offset, in: index, now: now)
-    if !isNew { counters.fragmentsDuplicate &+= 1 }
+    if !isNew, slice.length > links.configuration.payloadLimit { counters.fragmentsDuplicate &+= 1 }
     if partials.encoded(index) == nil {
       expect(after: slice, isNew: isNew, of: place, from: slot, links, now: now)
     }
     return isNew ? index : nil
+  }
+
+  /// Removes the slices of short messages that were cut, and have now arrived whole.
+  @inline(never)
+  mutating func removePartials(of header: GossipHeader) {
+    var next: UInt64 = header.first
+    while let partial = partials.first(of: header.origin, from: next),
+      partial.sequence &- header.first < header.count
+    {
+      next = partial.sequence &+ 1
+      if streams.hasTaken((header.origin, partial.sequence)) { partials.remove(partial.index) }
+    }
   }
 
   /// Finds or adds the entry of a message that is being assembled.
@@ -194,7 +206,7 @@ extension Broadcasts {
 
 // Sending.
 extension Broadcasts {
-  /// Writes the bytes of a long entry from an offset on, as many as fit.
+  /// Writes the bytes of an entry from an offset on, as many as fit.
   ///
   /// - Returns: The offset after them; nil when none fits.
   @inline(__always)

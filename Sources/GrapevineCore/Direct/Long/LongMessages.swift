@@ -90,7 +90,7 @@ struct LongMessages {
     limit = configuration.transfers?.limit ?? 0
     memory = configuration.transfers?.memory ?? 0
     pieceLength = configuration.datagramLimit - Offer.pieceOverhead
-    // Chosen here: half of the receive buffer stays for the links.
+    // Chosen here: half of the receive buffer. Beside a flood that may be too much, and lost pieces are requested again.
     pieceBudget = min(max(8, receiveWindow / 2), PieceRequest.countLimit)
   }
 

@@ -115,7 +115,7 @@ struct ReceiveWindow {
 extension Notice.Kind {
   /// A neighbour would send faster if this node's receive buffer were larger. A run reports that once.
   public static let receiveBufferLimits: Notice.Kind = Notice.Kind("receiveBufferLimits") { notice in
-    "the receive buffer limits how fast \(notice.place) can send to this member. On Linux, raise net.core.rmem_max to "
-      + "receiveBufferBytes (4194304 by default), and restart this member"
+    "the receive buffer limits how fast \(notice.place) can send to this member. Raise net.core.rmem_max on Linux, or "
+      + "receiveBufferBytes (4194304 by default) if that is the lesser, and restart this member"
   }
 }
