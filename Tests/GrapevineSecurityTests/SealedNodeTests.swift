@@ -119,7 +119,9 @@ struct SealedNodeTests {
         for number in 0..<10_000 { try await member.broadcast(payload(number), order: .fifo) }
       }
       var intact = 0
-      for number in 0..<10_000 where await messages.next()?.payload == payload(number) { intact += 1 }
+      for number in 0..<10_000 where await messages.next().map({ Array($0.payload) }) == payload(number) {
+        intact += 1
+      }
       try await sending.value
       let counters = await founder.statistics.core
       #expect(
