@@ -331,15 +331,18 @@ extension Broadcasts {
     return streams[place].missingSince + treeTimeout(holders, links, now: now)
   }
 
-  /// The same for a message that would have to cross an ocean again. A gateway asks for what its far link has lost, so the
-  /// members behind it wait for that too. Unless later messages of the stream are here, it may also wait behind others for the
-  /// limit of a member on the way.
+  /// The same for a message that would have to cross an ocean again.
+  ///
+  /// If later messages of its stream are here, it was lost. A gateway then asks at once, and the members behind it wait for that
+  /// too. Otherwise it may wait behind others for the limit of a member on the way, as long as these arrive.
   private func farEnd(_ place: Int, _ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
-    guard (holders & tree.eager).isEmpty else { return now }
-    let missingSince: Instant = streams[place].missingSince
-    let since: Instant =
-      streams[place].ahead > 0
-      ? missingSince : min(max(missingSince, pace.lastMessage), missingSince + Path.longestWait)
-    return since + ((holders - tree.quiet).isEmpty ? 2 : 1) * treeTimeout(holders, links, now: now)
+    let (missingSince, isLost): (Instant, Bool) = (streams[place].missingSince, streams[place].ahead > 0)
+    for slot in holders & tree.eager where isLost || links[slot].sent.losesFrames { return now }
+    let (isBehindGateway, timeout): (Bool, Nanoseconds) = (
+      (holders - tree.quiet).isEmpty, treeTimeout(holders, links, now: now)
+    )
+    guard !isLost else { return missingSince + (isBehindGateway ? 2 * timeout : timeout) }
+    let quietSince: Instant = min(max(missingSince, pace.lastMessage), missingSince + Path.longestWait)
+    return quietSince + (isBehindGateway ? max(timeout, Path.longestWait) : timeout)
   }
 }
