@@ -70,7 +70,7 @@ extension Node {
     _ slot: Int, _ writer: inout Writer, eliciting: Bool, hasProbe: Bool, now: Instant,
     into effects: inout Effects
   ) {
-    Frame.finish(&writer, key: links[slot].sendKey)
+    Frame.finish(&writer, key: links[slot].sendKey, isOnHost: links[slot].sent.grant.longest > 0)
     effects.datagrams.commit(length: writer.count, to: links[slot].endpoint)
     if eliciting {
       links[slot].didSend(length: writer.count, hasProbe: hasProbe, now: now)

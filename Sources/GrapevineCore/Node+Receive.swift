@@ -16,7 +16,8 @@ extension Node {
       counters.droppedMalformed &+= 1
       return
     }
-    let isLong: Bool = datagram.byteCount > Frame.longest
+    // A transport that passes long datagrams on does so whatever their source.
+    let isLong: Bool = datagram.byteCount > Frame.longest && !configuration.host.endpoints.isEmpty
     guard
       !isLong || configuration.host.has(source) && datagram.unsafeLoadUnaligned(as: UInt8.self) == Frame.link
     else {
@@ -49,7 +50,7 @@ extension Node {
       return
     }
     guard datagram.byteCount >= Frame.linkHeader,
-      Frame.isIntact(datagram, key: links[slot].receiveKey)
+      Frame.isIntact(datagram, key: links[slot].receiveKey, isOnHost: !configuration.host.endpoints.isEmpty)
     else {
       counters.droppedChecksum &+= 1
       return

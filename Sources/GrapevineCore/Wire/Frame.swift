@@ -33,22 +33,25 @@ enum Frame {
   }
 
   /// Completes the frame with its checksum.
-  static func finish(_ writer: inout Writer, key: UInt64) {
-    writer.overwrite(at: 1, with: sum(writer.written(from: openHeader), key: key))
+  ///
+  /// - Parameter isOnHost: Whether it is for a member of this host that accepts long frames.
+  static func finish(_ writer: inout Writer, key: UInt64, isOnHost: Bool = false) {
+    writer.overwrite(at: 1, with: sum(writer.written(from: openHeader), key: key, isOnHost: isOnHost))
   }
 
   /// Whether `datagram`, which must hold at least an open header, carries the checksum of `key`.
-  static func isIntact(_ datagram: RawSpan, key: UInt64) -> Bool {
+  static func isIntact(_ datagram: RawSpan, key: UInt64, isOnHost: Bool = false) -> Bool {
     datagram.withUnsafeBytes { bytes in
       let claimed = UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: 1, as: UInt32.self))
-      return claimed == sum(UnsafeRawBufferPointer(rebasing: bytes[openHeader...]), key: key)
+      return claimed
+        == sum(UnsafeRawBufferPointer(rebasing: bytes[openHeader...]), key: key, isOnHost: isOnHost)
     }
   }
 
   /// A long frame never leaves the memory of its host, so its checksum only has to prove its link and its length.
   @inline(__always)
-  private static func sum(_ body: UnsafeRawBufferPointer, key: UInt64) -> UInt32 {
-    guard body.count > longest else { return checksum(body, key: key) }
+  private static func sum(_ body: UnsafeRawBufferPointer, key: UInt64, isOnHost: Bool) -> UInt32 {
+    guard isOnHost, body.count > longest else { return checksum(body, key: key) }
     return checksum(UnsafeRawBufferPointer(rebasing: body[..<64]), key: key ^ UInt64(body.count))
   }
 }

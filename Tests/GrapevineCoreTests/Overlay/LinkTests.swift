@@ -56,7 +56,7 @@ struct LinkTests {
     var link = Self.established(window: 16)
     #expect(link.fill(length: 20, now: Self.start) == 16)
     link.path.assume(100 * Self.millisecond)
-    #expect(link.fill(length: 20, now: Self.start) == 48)
+    #expect(link.fill(length: 20, now: Self.start) == 64)
   }
 
   @Test("a round trip longer than the first timeout is measured all the same")

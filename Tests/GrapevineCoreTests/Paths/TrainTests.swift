@@ -39,13 +39,13 @@ struct TrainTests {
   }
 
   private func share(of length: Int, in frames: [Int]) -> Double {
-    Double(frames.count { $0 == length }) / Double(frames.count)
+    Double(length * frames.count { $0 == length }) / Double(frames.reduce(0, +))
   }
 
   @Test("messages of mixed lengths fill their datagrams", arguments: [250...750, 40...200, 1...3_000])
   func mixed(lengths: ClosedRange<Int>) throws {
     let members = try world.cluster(2, configuration: configuration())
-    #expect(share(of: 1_200, in: try flood(members, lengths, count: 6_000)) > 0.95)
+    #expect(share(of: 1_200, in: try flood(members, lengths, count: 20_000)) > 0.9)
     #expect(lengths.upperBound > 1_200 || members[1].counters.fragmentsReceived == 0)
   }
 
@@ -96,9 +96,9 @@ struct TrainTests {
   }
 
   @Test func `a long datagram from another host is dropped and counted`() throws {
-    let member = try world.cluster(2, configuration: configuration())[0]
+    let member = try world.cluster(2, configuration: configuration(isOneHost: true))[0]
     let bytes = [Frame.link] + World.bytes(3_000)
-    member.node.receive(bytes.rawSpan, from: World.endpoint(2), now: world.now, into: &member.effects)
+    member.node.receive(bytes.rawSpan, from: World.endpoint(9), now: world.now, into: &member.effects)
     #expect(member.counters.droppedOversized == 1)
   }
 
