@@ -45,9 +45,7 @@ struct Link: BitwiseCopyable {
   var upSince = Instant()
   /// The most probes in a row that stayed unanswered though the other end lived, in sixteenths. Each prompt answer removes one.
   private var missedProbes: UInt8 = 0
-  /// The other end's new address, not yet proven, and the first frame sent to it; the port is 0 when it has not moved.
-  var nextEndpoint = Endpoint(high: 0, low: 0, port: 0)
-  var firstAtNext: UInt16 = 0
+  var move: LinkMove = LinkMove()
   /// Limit the walks that the other end sends, and the tables of members that it compares.
   var walks = LeakyBucket()
   var comparisons = LeakyBucket()

@@ -1,6 +1,21 @@
 // Neighbours with a new address: a laptop in another network, a lease that ended, a NAT that forgot its mapping.
 // Their link continues, as connections of QUIC do (RFC 9000 §9).
 
+/// The other end's new address, until it is proven.
+struct LinkMove: BitwiseCopyable {
+  /// The port is 0 when it has not moved.
+  private var endpoint: Endpoint = Endpoint(high: 0, low: 0, port: 0)
+  /// The first frame that was sent there.
+  private var firstFrame: UInt16 = 0
+
+  /// Records a frame from `source`, and returns whether a frame that was sent there has been acknowledged.
+  fileprivate mutating func proves(_ source: Endpoint, _ sent: SentFrames) -> Bool {
+    guard endpoint != source else { return Int16(bitPattern: sent.reportedHighest &- firstFrame) >= 0 }
+    (endpoint, firstFrame) = (source, sent.nextNumber)
+    return false
+  }
+}
+
 extension Links {
   /// Datagrams from unknown addresses that are compared with all links. Chosen here: enough when all neighbours of a
   /// large node move at once.
@@ -28,14 +43,11 @@ extension Links {
   mutating func follow(
     _ slot: Int, to source: Endpoint, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
-    let link = links[slot]
-    if link.nextEndpoint == source, Int16(bitPattern: link.sent.reportedHighest &- link.firstAtNext) >= 0 {
-      links[slot].endpoint = source
-      links[slot].nextEndpoint = Endpoint(high: 0, low: 0, port: 0)
+    let sent: SentFrames = links[slot].sent
+    if links[slot].move.proves(source, sent) {
+      (links[slot].endpoint, links[slot].move) = (source, LinkMove())
       return true
     }
-    if link.nextEndpoint != source { links[slot].firstAtNext = link.sent.nextNumber }
-    links[slot].nextEndpoint = source
     send(on: slot, to: source, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.probe)
     }
