@@ -59,9 +59,16 @@ extension HyParView {
       links.greet(peer.endpoint, peer: peer.id, need: need, now: now)
       return
     }
+    // Each shuffle restarts the search, but brings no contact back.
+    let areDown: Bool = linksWithAll(links)
+    guard now >= nextContact || !areDown else {
+      nextConnect = nextContact
+      return
+    }
     // Before the turn passes to the next one: the first contact may have the highest priority.
     let contact = links.freeContact()
     nextConnect = now + links.contactPause(&contactBackoff, limit: lonelyLimit(links) ?? 30_000_000_000)
+    if areDown { nextContact = nextConnect }
     if let contact,
       !links.up.isEmpty || links.lost.count == 0 || links.generator.chance(0.5)
     {
@@ -116,7 +123,9 @@ extension HyParView {
     guard !links.up.isEmpty else { return }
     if links.generator.chance(0.5), let peer = links.lost.pick(now: now, using: &links.generator) {
       links.greet(peer.endpoint, peer: peer.id, need: .high, now: now)
-    } else if links.generator.chance(1.0 / 12), links.lost.count > 0, let contact = links.freeContact() {
+    } else if links.generator.chance(1.0 / 12), links.lost.count > 0, !linksWithAll(links),
+      let contact = links.freeContact()
+    {
       links.greet(contact, peer: 0, need: .low, now: now)
     } else if links.generator.chance(tradeChance(links, pause: pause)), links.neighbourCount >= target,
       let peer = links.passive.pick(now: now, using: &links.generator)
