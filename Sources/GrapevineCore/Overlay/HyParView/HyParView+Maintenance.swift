@@ -60,7 +60,7 @@ extension HyParView {
       return
     }
     // Each shuffle restarts the search, but brings no contact back.
-    let areDown: Bool = linksWithAll(links)
+    let areDown: Bool = linksWithAll(links) && links.contacts.all.contains { links.slot(of: $0) == nil }
     guard now >= nextContact || !areDown else {
       nextConnect = nextContact
       return

@@ -224,7 +224,7 @@ struct HyParView: OverlayAlgorithm {
     }
     (searchPause, searches, refusals) = (Self.connectPause, Retry(), 0)
     nextConnect = min(nextConnect, now + Self.connectPause)
-    if isLoss || links.isLeaving { nextContact = now }
+    if links.isLeaving { nextContact = now }
     // Most neighbours are down: perhaps most of the cluster is. Those left can be full of each other and yet few.
     guard links.neighbourCount * 2 < target, links.lost.count > 0, nextRescue == .never,
       !links.contacts.all.isEmpty
