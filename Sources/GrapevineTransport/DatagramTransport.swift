@@ -136,11 +136,11 @@ public struct TransportCounters: Equatable, Sendable {
 }
 
 /// Sizes that every transport shares.
-enum TransportLimits {
+package enum TransportLimits {
   /// Datagrams in one batch. Chosen here: 64 amortise the system call and fit one `UDP_SEGMENT` train.
   static let batch = 64
   /// Bytes kept of one received datagram. Chosen here: above any path's usual 1,500, two to a page of memory.
-  static let datagramBytes = 2_048
+  package static let datagramBytes: Int = 2_048
   /// The bytes that a datagram of 1,200 bytes uses in a socket's receive buffer on Linux: its data rounded up to
   /// 2,048 and the kernel's own record of 256.
   ///

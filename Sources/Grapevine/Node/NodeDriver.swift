@@ -69,7 +69,7 @@ final class NodeDriver {
   private static var batch: Int { 64 }
 
   /// The bytes after which a batch of long datagrams ends: those of the longest others.
-  private static var batchBytes: UInt64 { UInt64(batch) * 2_048 }
+  private static var batchBytes: UInt64 { UInt64(batch * TransportLimits.datagramBytes) }
 
   /// The most datagrams that are sent together. Chosen here: four trains of 54 full ones. With 64, every second train would
   /// have ten.
@@ -93,7 +93,8 @@ final class NodeDriver {
     let lastByte: UInt64 = node.counters.bytesReceived &+ Self.batchBytes
     while arrived.taken < end, node.counters.bytesReceived < lastByte {
       // A long datagram may have thousands of messages.
-      if arrived.taken > first, transport.datagram(arrived.taken).count > 2_048, effects.deliveries.fill > 0.5
+      if arrived.taken > first, transport.datagram(arrived.taken).count > TransportLimits.datagramBytes,
+        effects.deliveries.fill > 0.5
       {
         break
       }
