@@ -124,10 +124,9 @@ extension Broadcasts {
     share = LogShare()
     for _ in log.needed..<log.head {
       if releaseNext(links, now: nil) { continue }
-      while log.tail < log.needed { evictOldest() }
       var pending: SlotSet = []
-      for slot in links.up where isPending(log.tail, on: slot) { pending.insert(slot) }
-      log.moveOldestToEnd(targets: pending)
+      for slot in links.up where isPending(log.needed, on: slot) { pending.insert(slot) }
+      moveToEnd(targets: pending)
     }
     // A pause, so that a series of requests copies the log only once.
     searchRoomAt = now + pace.usual / 8
@@ -145,12 +144,19 @@ extension Broadcasts {
       guard moves < Self.movesPerMessage, log.needed < log.head, isPushedToAll(log.needed, links),
         moves > 0 || hasMessageToForget(links, now: now)
       else { return false }
-      // Only now that it helps: members that are away need these messages.
-      while log.tail < log.needed { evictOldest() }
-      log.moveOldestToEnd()
+      moveToEnd(targets: [])
       moves += 1
     }
     return true
+  }
+
+  /// Makes the first needed message the newest. Older ones stay as far as there is room: members that are away need them.
+  private mutating func moveToEnd(targets: SlotSet) {
+    while log.tail < log.needed, !log.hasRoom(for: Int(log[log.needed].length)) { evictOldest() }
+    guard log.tail < log.needed else { return log.moveOldestToEnd(targets: targets) }
+    // Its entry stays as a best-effort message of ours that nobody is to get.
+    log.copyNeededToEnd(targets: targets, leaving: 1)
+    streams[1].logged &+= 1
   }
 
   /// Makes one step towards room: evicts a message that every neighbour has, or finds the next one of these.

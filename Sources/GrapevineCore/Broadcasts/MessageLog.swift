@@ -134,12 +134,23 @@ struct MessageLog: ~Copyable {
   /// the end of the ring, so none begins between the end of the newest one and the start of this one.
   mutating func moveOldestToEnd(targets: SlotSet = []) {
     let entry = self[tail]
-    let payload = payload(of: entry)
     evict()
+    append(again: entry, targets: targets)
+  }
+
+  /// Appends a copy of the first needed entry; call only when there is room for it. The entry itself is released, and becomes
+  /// number 0 of another stream.
+  mutating func copyNeededToEnd(targets: SlotSet, leaving stream: UInt32) {
+    let entry: Entry = self[needed]
+    (self[needed].stream, self[needed].sequence, self[needed].targets) = (stream, 0, [])
+    release()
+    append(again: entry, targets: targets)
+  }
+
+  private mutating func append(again entry: Entry, targets: SlotSet) {
     append(
       stream: Int(entry.stream), sequence: entry.sequence, targets: targets, hops: entry.hops,
-      isTagged: entry.isTagged, isFindable: true, sentAt: entry.sentAt, payload: payload
-    )
+      isTagged: entry.isTagged, isFindable: true, sentAt: entry.sentAt, payload: payload(of: entry))
   }
 
   /// Appends a message; call only when `hasRoom(for:)` its payload.

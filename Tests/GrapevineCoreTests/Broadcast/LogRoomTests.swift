@@ -69,6 +69,30 @@ struct LogRoomTests {
     #expect(requested.first == 200)
   }
 
+  @Test("a sender passes a message that a neighbour lacks, and evicts nothing while the log has room")
+  func history() throws {
+    var configuration = World.small
+    configuration.logMessages = 64
+    var stage = try Stage(configuration)
+    try stage.add(2)
+    stage.pass(300)
+    stage.send(0, .forwarded(Self.origin, 1, "for a member that is away", hops: 1))
+    stage.send(0, .forwarded(98, 1, "unconfirmed", hops: 1))
+    stage.send(0, .forwarded(99, 1, "confirmed", hops: 1))
+    for peer in 0...1 {
+      let entries = [Self.origin, 99].map { WireMessage.StreamState($0, floor: 1, available: 1, hops: 1) }
+      stage.send(peer, .digest(asking: false, entries))
+    }
+    for number in 1...40 as ClosedRange<UInt64> {
+      try stage.world.broadcast("own", from: stage.member)
+      let own = WireMessage.StreamState(stage.member.id.value, floor: number, available: number, hops: 1)
+      for peer in 0...1 { stage.send(peer, .digest(asking: false, [own])) }
+      stage.pass(50)
+    }
+    let oldest = stage.member.node.broadcasts.log.tail
+    #expect(oldest == 1)
+  }
+
   @Test("what a neighbour lacks is kept, and nothing new is taken for it")
   func needed() throws {
     var stage = try full()
