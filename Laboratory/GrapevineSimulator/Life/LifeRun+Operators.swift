@@ -58,6 +58,11 @@ extension LifeRun {
       let others: Int = copy.members?.members.count { !present.contains($0.id) } ?? 0
       run.restoredDepartures += repeatElement(run.time, count: others)
       run.lastDeparture = max(run.lastDeparture, run.simulation.now)
+      // "If it lists no member that still runs, give the agent a contact."
+      let running: [StableID] = run.up.map { present[$0] }
+      if copy.members?.members.contains(where: { running.contains($0.id) }) == false {
+        run.members[member].strangers.formUnion(run.up)
+      }
       run.start(member)
     }
   }
