@@ -51,13 +51,14 @@ struct TombstoneRelease {
 extension TupleMap {
   /// Releases the settled tombstones once a minute, unless a member is away or this node's clock is ahead.
   ///
-  /// - Parameter isMember: Whether this node is connected, and so learns who is away.
-  mutating func releaseSettled(_ members: borrowing MemberTable, isMember: Bool, now: Instant) {
+  /// - Parameter mayLead: Whether this node is connected, and so learns who is away, and all neighbours that would follow it
+  ///   store removed keys. Members of 0.4.0 put none into the stores of applications.
+  mutating func releaseSettled(_ members: borrowing MemberTable, mayLead: Bool, now: Instant) {
     guard now >= release.checkAt else { return }
     let next: Instant = clock.instant(
       of: (clock.milliseconds(now) / TombstoneRelease.step + 1) * TombstoneRelease.step)
     let isWaiting: Bool =
-      !isMember || isClockAhead || members.isAnyMissed(within: rules.horizon.asNanoseconds, now: now)
+      !mayLead || isClockAhead || members.isAnyMissed(within: rules.horizon.asNanoseconds, now: now)
     let hasTombstones: Bool = table.tombstoneCount > 0
     if release.check(isWaiting: isWaiting, next: hasTombstones ? next : .never, now: now), hasTombstones {
       releaseAll(before: settledMilliseconds(now) / TombstoneRelease.step)
