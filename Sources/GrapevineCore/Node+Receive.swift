@@ -77,7 +77,6 @@ extension Node {
       membership.didMove(slot, &links, now: now, counters: &counters, into: &effects)
     }
     if elicits {
-      links[slot].load.didBringPayload(now: now)
       let isLong: Bool = datagram.byteCount > ReceivedFrames.longFrame
       links[slot].received.acknowledge(after: acknowledgeDelay(slot, now: now), isLong: isLong, now: now)
       if links.window.isSurveyDue(now: now) { surveyLinks(now: now, into: &effects) }

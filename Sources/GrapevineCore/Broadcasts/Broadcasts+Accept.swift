@@ -207,6 +207,7 @@ extension Broadcasts {
     // An urgent one is sent on all links.
     guard !run.isUrgent else { return }
     if run.hasNew {
+      tree.queue.didBring(sentAt: run.arrival.sentAt, on: run.slot, now: now)
       didBringFirst(run.slot, run.place, links, now: now)
     } else {
       didBringDuplicate(run.slot, run.header, parent: run.parent, links, now: now)

@@ -4,7 +4,7 @@ extension Broadcasts {
   /// Requests in a row without success after which hope for a mere chance ends.
   private static var fruitlessLimit: UInt8 { 4 }
 
-  /// Requests in a row to a neighbour of the tree whose link is busy. Chosen here: two or three seconds, after which the
+  /// Requests in a row to a neighbour of the tree whose messages wait. Chosen here: two or three seconds, after which the
   /// bottleneck may be that neighbour's own.
   private static var queuedLimit: UInt8 { 6 }
 
@@ -97,7 +97,7 @@ extension Broadcasts {
     let hasHope = !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
-      let suppliers = supply.holders.isEmpty ? supply.hopefuls : supply.holders
+      let suppliers: SlotSet = suppliers(of: place, supply, now: now)
       let end = treeEnd(place, suppliers, hopefuls: supply.hopefuls, links, now: now)
       if now < end {
         // It looks again before that: a near neighbour may have it by then.
@@ -121,6 +121,18 @@ extension Broadcasts {
     return lost
   }
 
+  /// Returns the neighbours to ask. While messages wait in the tree, only its neighbours know which of them are still to come.
+  private func suppliers(of place: Int, _ supply: Supply, now: Instant) -> SlotSet {
+    let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.eager
+    guard parents.isEmpty || !isQueued(place, now: now) else { return parents }
+    return supply.holders.isEmpty ? supply.hopefuls : supply.holders
+  }
+
+  /// Whether a stream's missing messages may wait in the tree.
+  private func isQueued(_ place: Int, now: Instant) -> Bool {
+    tree.queue.lasts(now: now) && streams[place].requests.count < Self.queuedLimit
+  }
+
   /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.
   ///
   /// - Parameter isTreeAlive: Whether later messages have arrived by the tree.
@@ -130,9 +142,7 @@ extension Broadcasts {
     // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
     var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
     let last = Int(streams[place].requestSlot)
-    if 1..<Self.queuedLimit ~= streams[place].requests.count, (choices & tree.eager).contains(last),
-      links[last].load.isFlowing(now: now)
-    {
+    if streams[place].requests.count > 0, isQueued(place, now: now), (choices & tree.eager).contains(last) {
       // The message may wait behind others on that link. A second neighbour would send it too.
       choices = SlotSet(last)
     } else if streams[place].requests.count > 0 {
@@ -145,8 +155,9 @@ extension Broadcasts {
     let isFirst = strategy == .plumtree && streams[place].requests.count == 0
     guard let slot = isFirst ? nearest(of: choices) : generator.slot(of: choices) else { return }
     // No neighbour that pushes to us has it: the tree is broken here. An eager neighbour that has it and did not push
-    // it may never have got our GRAFT, so it is sent again. A sender with a thin uplink only repairs.
-    if strategy == .plumtree, !isTreeAlive || !isSparing(slot, place, links),
+    // it may never have got our GRAFT, so it is sent again. A thin uplink and a slow port have no room for a second copy.
+    let onlyRepairs: Bool = isSparing(slot, place, links) || tree.queue.isAtOwnPort(now: now)
+    if strategy == .plumtree, !isTreeAlive || !onlyRepairs,
       !links.configuration.ablations.contains(.grafts)
     {
       if !tree.isEager(slot), !isTreeAlive { states[slot].graftedAt = now }

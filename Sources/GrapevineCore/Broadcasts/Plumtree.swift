@@ -15,6 +15,7 @@
 // - Far links that others stand in for are quiet: they announce messages and never become eager.
 // - A member leaves a parent that is a second behind its other neighbours, so a slow member becomes a leaf.
 // - Where messages get lost, the tree keeps spare links.
+// - A member behind a slow port keeps one parent, and waits for it (`TreeQueue`).
 // - Of messages that travel at the same time, only one prunes (`TreeShaper`).
 
 /// Which links of a node belong to the tree.
@@ -29,6 +30,8 @@ struct Plumtree {
 
   /// The message that prunes links.
   var shaper = TreeShaper()
+  /// Whether the tree's messages wait on their way here.
+  var queue: TreeQueue = TreeQueue()
 
   /// Replaces the set of links on which messages are only announced.
   mutating func setQuiet(_ slots: SlotSet) {
@@ -226,9 +229,11 @@ extension Broadcasts {
     prune(slot, now: now)
   }
 
-  /// Whether copies may still be in flight on a link, after a request of ours or a PRUNE.
+  /// Whether copies may still be in flight on a link, after a request of ours or a PRUNE. A full port loses frames all the time,
+  /// so there only requests count that grafted the link.
   private func expectsDuplicates(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    now < states[slot].askedAt + requestSettles(slot, links)
+    let askedAt: Instant = tree.queue.isAtOwnPort(now: now) ? states[slot].graftedAt : states[slot].askedAt
+    return now < askedAt + requestSettles(slot, links)
       || now < states[slot].prunedAt + pruneSettles(slot, links)
   }
 
@@ -244,7 +249,7 @@ extension Broadcasts {
 
   /// Whether messages are lost, and the tree has no more links than it keeps for that.
   private func needsSpareLinks(now: Instant) -> Bool {
-    pace.isLossy(now: now) && tree.eager.count <= Self.spareLinks
+    pace.isLossy(now: now) && !tree.queue.isAtOwnPort(now: now) && tree.eager.count <= Self.spareLinks
   }
 
   /// Handles a PRUNE. It is refused where neighbours have proved too slow to pass our messages on.
@@ -291,7 +296,7 @@ extension Broadcasts {
   /// Replaces the parents that still lack messages which lazy neighbours had announced at the last check. Such a parent is
   /// slow, or behind a slow member. It brings a message often enough to escape the graft timeout.
   mutating func leaveLateParents(_ links: borrowing Links, now: Instant) {
-    guard strategy == .plumtree else { return }
+    guard strategy == .plumtree, !tree.queue.isAtOwnPort(now: now) else { return }
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
       let (announced, parent) = (streams[place].checkedHigh, Int(streams[place].parent))
@@ -323,26 +328,12 @@ extension Broadcasts {
     -> Instant
   {
     guard strategy == .plumtree else { return now }
-    let holders = suppliers | hopefuls
-    guard !(suppliers - far(links)).isEmpty else {
-      return farEnd(place, holders & far(links), links, now: now)
-    }
+    let isFar: Bool = (suppliers - far(links)).isEmpty
+    let holders: SlotSet = (suppliers | hopefuls) & (isFar ? far(links) : .all)
     guard (holders & tree.eager).isEmpty else { return now }
-    return streams[place].missingSince + treeTimeout(holders, links, now: now)
-  }
-
-  /// The same for a message that would have to cross an ocean again.
-  ///
-  /// If later messages of its stream are here, it was lost. A gateway then asks at once, and the members behind it wait for that
-  /// too. Otherwise it may wait behind others for the limit of a member on the way, as long as these arrive.
-  private func farEnd(_ place: Int, _ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Instant {
-    let (missingSince, isLost): (Instant, Bool) = (streams[place].missingSince, streams[place].ahead > 0)
-    for slot in holders & tree.eager where isLost || links[slot].sent.losesFrames { return now }
-    let (isBehindGateway, timeout): (Bool, Nanoseconds) = (
-      (holders - tree.quiet).isEmpty, treeTimeout(holders, links, now: now)
-    )
-    guard !isLost else { return missingSince + (isBehindGateway ? 2 * timeout : timeout) }
-    let quietSince: Instant = min(max(missingSince, pace.lastMessage), missingSince + Path.longestWait)
-    return quietSince + (isBehindGateway ? max(timeout, Path.longestWait) : timeout)
+    // Before a message crosses an ocean again, the gateway has time to repair it.
+    let timeouts: UInt64 = isFar && (holders - tree.quiet).isEmpty ? 2 : 1
+    return tree.queue.turn(missingSince: streams[place].missingSince)
+      + timeouts * treeTimeout(holders, links, now: now)
   }
 }

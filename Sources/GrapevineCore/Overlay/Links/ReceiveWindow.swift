@@ -43,15 +43,9 @@ struct LinkLoad: BitwiseCopyable {
   fileprivate var datagrams: UInt32 = 0
   /// The smoothed share of its grant that it uses.
   fileprivate var use: Float = 0
-  private var payloadAt: Instant = Instant()
   fileprivate var busyUntil: Instant = Instant()
 
   init() {}
-
-  /// Whether payload keeps arriving. Chosen here: a datagram in 50 ms, as on a link of 0.2 Mbit/s.
-  func isFlowing(now: Instant) -> Bool { now < payloadAt + 50_000_000 }
-
-  mutating func didBringPayload(now: Instant) { payloadAt = now }
 
   @inline(__always)
   mutating func add(bytes count: Int) {
