@@ -51,8 +51,8 @@ public protocol DatagramTransport: AnyObject {
   /// - Parameter index: Less than the count that `receive` returned.
   func datagram(_ index: Int) -> UnsafeRawBufferPointer
 
-  /// Whether the datagram was longer than the 2,048 bytes that a transport receives, so that its bytes are
-  /// gone.
+  /// Whether the datagram was longer than the transport receives, so that its bytes are gone. Every transport receives
+  /// 2,048 bytes.
   ///
   /// - Parameter index: Less than the count that `receive` returned.
   func isTruncated(_ index: Int) -> Bool
@@ -124,7 +124,7 @@ public struct TransportCounters: Equatable, Sendable {
   /// Datagrams lost because the receive queue was full; 0 where the system does not report it (before Linux
   /// 4.12).
   public var receiveDrops = 0
-  /// Datagrams received that were longer than 2,048 bytes.
+  /// Datagrams received that were longer than the transport receives.
   public var truncated = 0
   /// Counters of a layer around the transport; nil without one.
   public var layer: LayerCounters?

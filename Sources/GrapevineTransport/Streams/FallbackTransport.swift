@@ -197,7 +197,7 @@ public final class FallbackTransport: DatagramTransport {
     isFromStreams ? streams.datagram(index) : udp.datagram(index)
   }
 
-  /// Whether a received datagram was longer than 2,048 bytes.
+  /// Whether a received datagram was longer than its transport receives.
   public func isTruncated(_ index: Int) -> Bool { !isFromStreams && udp.isTruncated(index) }
 
   /// Returns the source of a received datagram.

@@ -166,7 +166,7 @@ public final class UDPTransport: TrainTransport {
   /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer { receiver.datagram(index) }
 
-  /// Whether a received datagram was longer than 2,048 bytes.
+  /// Whether a received datagram was longer than 2,048 bytes, or than the long frames of one host where a node has allowed those.
   public func isTruncated(_ index: Int) -> Bool { receiver.isTruncated(index) }
 
   /// Returns the source of a received datagram.

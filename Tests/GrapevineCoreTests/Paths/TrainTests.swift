@@ -49,6 +49,16 @@ struct TrainTests {
     #expect(lengths.upperBound > 1_200 || members[1].counters.fragmentsReceived == 0)
   }
 
+  @Test func `the documented examples are written and read`() throws {
+    let window = written { WindowGrant(datagrams: 512, longest: 32_000).write(port: 7_946, to: &$0) }
+    let padding = [UInt8](repeating: MessageKind.padding, count: 3)
+    #expect(documentedVectors("vectors trains") == ["window": window, "padding": padding])
+    for (port, longest) in [(7_946, 32_000), (7_947, 0), (nil, 0)] as [(UInt16?, UInt16)] {
+      let grant = try read(Array(window.dropFirst())) { try WindowGrant(from: &$0, port: port) }
+      #expect(grant.datagrams == 512 && grant.longest == longest)
+    }
+  }
+
   @Test func `messages of one length are neither cut nor padded`() throws {
     #expect(share(of: 1_200, in: try flood(world.cluster(2, configuration: configuration()), 500...500)) == 0)
   }
