@@ -11,7 +11,7 @@ struct RefusedSenderTests {
     let world = World()
     var configuration = World.tuples
     configuration.streamCapacity = 8
-    let members = try world.cluster(12, configuration: configuration)
+    let members = try world.cluster(16, configuration: configuration)
     for number in 0..<30 {
       for member in members { _ = try? world.broadcast("line \(number)", from: member) }
       world.run(1_000)
