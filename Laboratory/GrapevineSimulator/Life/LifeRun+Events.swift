@@ -125,7 +125,10 @@ extension LifeRun {
     if behind > 0 { lastDeparture = max(lastDeparture, simulation.now) }
     for index in victims { stop(index, isKill: true) }
     after(10) { run in
-      if network > 0 { run.simulation.partition { $0 + 1 } }
+      if network > 0 {
+        run.simulation.partition { $0 + 1 }
+        run.cutOffSince = run.cutOffSince ?? run.time
+      }
       for index in victims where !run.members[index].isUp {
         run.members[index].boot = run.simulation.now
         run.members[index].directory.files.cutPower()
@@ -133,7 +136,11 @@ extension LifeRun {
         run.start(index)
         run.after(Double(setAfter + 3 * index)) { $0.setClock(index, ahead: 0) }
       }
-      if network > 0 { run.after(Double(network)) { $0.simulation.heal() } }
+      guard network > 0 else { return }
+      run.after(Double(network)) { run in
+        run.simulation.heal()
+        run.cutOffSince = nil
+      }
     }
   }
 

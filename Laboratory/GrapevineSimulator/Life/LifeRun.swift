@@ -46,6 +46,8 @@ final class LifeRun {
   private var memberOf: [Int: Int] = [:]
   /// When somebody was last missed who may come back, and when clocks were last in question.
   var lastDeparture = Instant()
+  /// The second since which no member reaches another.
+  var cutOffSince: UInt64?
   /// The seconds at which short-lived senders started.
   var jobStarts: [UInt64] = []
   /// For each departed member in a restored list, when that was restored.
@@ -186,6 +188,8 @@ extension LifeRun {
     // Writes that others refuse for their date are only in its own store.
     let refusedSince = isKept ? time : members[index].aheadSince ?? time
     if wasKilled || !isKept { settings.lose(member: index, since: min(refusedSince, time - min(time, 10))) }
+    // Writes that it could not share are away with it.
+    if let cutOffSince { settings.lose(member: index, since: cutOffSince) }
     // "Writes that only this member has are lost if it stops before the disk has them."
     if members[index].directory.isFull, up.isEmpty {
       settings.lose(member: index, since: members[index].fullSince)
