@@ -182,7 +182,8 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 60 ms, chosen here: above most round trips; measured ones replace it when longer.
   public var repairTimeout = Duration.milliseconds(60)
 
-  /// The timeout after which a gap that no neighbour can fill is reported.
+  /// The timeout after which a gap that no neighbour can fill is reported. It is four times as long while some neighbours
+  /// still look for the messages, and the others have only lost them in a restart.
   ///
   /// Default: 5 s, chosen here: enough to find another neighbour.
   public var gapPatience = Duration.seconds(5)

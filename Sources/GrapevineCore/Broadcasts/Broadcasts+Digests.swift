@@ -110,6 +110,7 @@ extension Broadcasts {
       entry.isSkipped = low > 0 && low <= stream.settled.skipped
       if theirs < low { entry.age = stream.dated.sentAt.leastUnits(until: now) }
       if theirs < start { entry.start = start }
+      entry.isLogNew = past.isReturning && log.tail == 1 && links[slot].level >= .trains
     }
     entry.write(to: &writer)
     let rangesAt = writer.count - 1
@@ -198,16 +199,17 @@ extension Broadcasts {
     else { return nil }
     if place == 0, entry.floor > streams[0].floor { isOvertaken = true }
     let hasRisen = entry.floor > streams[place, on: slot].floor
+    // Behind a hole, progress shows only in the highest number.
+    if hasRisen || high > streams[place, on: slot].high { states[slot].blockingSince = Instant() }
     if hasRisen {
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
-      states[slot].blockingSince = Instant()
       if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
     }
     reconsiderWaiting(for: slot, in: place, hasRisen: hasRisen, links, now: now)
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
     streams[place, on: slot].low = entry.low + 1
     streams[place, on: slot].isSkipped = entry.isSkipped
-    states[slot].hops = entry.hops
+    (states[slot].hops, states[slot].isLogNew) = (entry.hops, entry.isLogNew)
     considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, links, now: now)
     let isOwn = place < 2
     if !isOwn { streams[place].show(high) }

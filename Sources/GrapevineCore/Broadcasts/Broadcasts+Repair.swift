@@ -4,10 +4,6 @@ extension Broadcasts {
   /// Requests in a row without success after which hope for a mere chance ends.
   private static var fruitlessLimit: UInt8 { 4 }
 
-  /// Requests in a row to a neighbour of the tree whose messages wait. Chosen here: two or three seconds, after which the
-  /// bottleneck may be that neighbour's own.
-  private static var queuedLimit: UInt8 { 6 }
-
   /// Gaps in a row after which a member continues at the latest message: the oldest ones leave the logs before its requests
   /// arrive. Chosen here: the digests of more than a second in a steady flow.
   private static var skipLimit: UInt8 { 32 }
@@ -50,6 +46,8 @@ extension Broadcasts {
     var forgetful = 0
     var others: SlotSet = []
     var lowest = UInt64.max
+    /// How many of those have only lost it in a restart.
+    var restarted: Int = 0
     /// Whether one shows messages so far ahead that they cannot be accepted.
     var isFarAhead: Bool = false
     /// Whether the origin itself is a neighbour, and has not sent the message yet.
@@ -70,6 +68,7 @@ extension Broadcasts {
         supply.holders.insert(slot)
       } else {
         supply.forgetful += 1
+        if states[slot].isLogNew, !theirs.isSkipped { supply.restarted += 1 }
         supply.lowest = min(supply.lowest, theirs.low)
         let isUseful =
           streams.windows.nextRange(
@@ -97,7 +96,7 @@ extension Broadcasts {
     let hasHope = !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
-      let suppliers: SlotSet = suppliers(of: place, supply, now: now)
+      let suppliers: SlotSet = suppliers(of: place, supply, links, now: now)
       let end = treeEnd(place, suppliers, hopefuls: supply.hopefuls, links, now: now)
       if now < end {
         // It looks again before that: a near neighbour may have it by then.
@@ -122,15 +121,21 @@ extension Broadcasts {
   }
 
   /// Returns the neighbours to ask. While messages wait in the tree, only its neighbours know which of them are still to come.
-  private func suppliers(of place: Int, _ supply: Supply, now: Instant) -> SlotSet {
+  private func suppliers(of place: Int, _ supply: Supply, _ links: borrowing Links, now: Instant) -> SlotSet {
     let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.eager
-    guard parents.isEmpty || !isQueued(place, now: now) else { return parents }
+    guard parents.isEmpty || !isQueued(place, links, now: now) else { return parents }
     return supply.holders.isEmpty ? supply.hopefuls : supply.holders
   }
 
   /// Whether a stream's missing messages may wait in the tree.
-  private func isQueued(_ place: Int, now: Instant) -> Bool {
-    tree.queue.lasts(now: now) && streams[place].requests.count < Self.queuedLimit
+  private func isQueued(_ place: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    tree.queue.lasts(now: now) && now < queueEnd(place, links)
+  }
+
+  /// Returns until when a stream waits for the tree's queue. Other neighbours stop waiting for a member whose floor stands still
+  /// for half of `stallLimit`. Chosen here: that leaves time to ask them.
+  func queueEnd(_ place: Int, _ links: borrowing Links) -> Instant {
+    streams[place].missingSince + links.configuration.stallLimit.asNanoseconds / 5
   }
 
   /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.
@@ -142,7 +147,9 @@ extension Broadcasts {
     // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
     var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
     let last = Int(streams[place].requestSlot)
-    if streams[place].requests.count > 0, isQueued(place, now: now), (choices & tree.eager).contains(last) {
+    if streams[place].requests.count > 0, isQueued(place, links, now: now),
+      (choices & tree.eager).contains(last)
+    {
       // The message may wait behind others on that link. A second neighbour would send it too.
       choices = SlotSet(last)
     } else if streams[place].requests.count > 0 {
@@ -205,8 +212,12 @@ extension Broadcasts {
       isHasty || streams[place].floor < streams[place].settled.start || streams[place].skips > 0
     let brief: Nanoseconds =
       supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
-    return now >= streams[place].unsuppliedSince
-      + (isBrief ? brief : links.configuration.gapPatience.asNanoseconds)
+    // A restart empties one log only, so the neighbours that lack the message too may still find it. Chosen here: they have
+    // the time for a new link and a long message on a far path, within `OrderRules.patience`.
+    let mayBeFound: Bool =
+      supply.restarted > 0 && supply.restarted == supply.forgetful && supply.forgetful < links.up.count
+    let patience: Nanoseconds = links.configuration.gapPatience.asNanoseconds * (mayBeFound ? 4 : 1)
+    return now >= streams[place].unsuppliedSince + (isBrief ? brief : patience)
   }
 
   /// Skips a stream's first missing messages, up to one that is here or on offer.

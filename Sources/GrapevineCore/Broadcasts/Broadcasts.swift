@@ -45,6 +45,8 @@ struct LinkState: BitwiseCopyable {
   var urgentPaid = LeakyBucket()
   /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
+  /// See `DigestEntry.isLogNew`.
+  var isLogNew: Bool = false
   /// When a PRUNE was last sent or received, and when we last sent a request.
   var prunedAt = Instant()
   var askedAt = Instant()

@@ -333,7 +333,7 @@ extension Broadcasts {
     guard (holders & tree.eager).isEmpty else { return now }
     // Before a message crosses an ocean again, the gateway has time to repair it.
     let timeouts: UInt64 = isFar && (holders - tree.quiet).isEmpty ? 2 : 1
-    return tree.queue.turn(missingSince: streams[place].missingSince)
-      + timeouts * treeTimeout(holders, links, now: now)
+    let turn: Instant = tree.queue.turn(missingSince: streams[place].missingSince)
+    return min(turn, queueEnd(place, links)) + timeouts * treeTimeout(holders, links, now: now)
   }
 }

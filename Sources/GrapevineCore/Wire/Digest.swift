@@ -8,7 +8,7 @@
 // then a number of messages held (DIGEST) or requested (REQUEST). Only reliable streams appear.
 //
 // From `ProtocolLevel.floors` on, `hops` has three flags: 0x80, the number below the available ones was skipped; 0x40, its age
-// follows; 0x20, a start follows.
+// follows; 0x20, a start follows. From `ProtocolLevel.trains` on, 0x10 says that the log is new.
 
 /// The fixed part of a stream's entry in a digest.
 struct DigestEntry: Equatable {
@@ -20,6 +20,8 @@ struct DigestEntry: Equatable {
   var ranges: UInt64
   /// Whether the message `low` was skipped, and not received.
   var isSkipped: Bool = false
+  /// Whether the sender has restarted, and has evicted no message from its log since.
+  var isLogNew: Bool = false
   /// How long ago the message `low` was sent at least, in units of `CoarseTime`; 0 when that is not stated.
   var age: UInt32 = 0
   /// The highest number that the sender knew when it accepted the link; 0 when that is not stated.
@@ -62,8 +64,7 @@ struct DigestEntry: Equatable {
     floor = try cursor.readVariable(in: 0...UInt64.max / 2)
     available = try cursor.readVariable(in: 0...floor)
     let flags: UInt8 = try cursor.read(UInt8.self)
-    (hops, isSkipped) = (flags & 0x1f, flags & 0x80 != 0)
-    guard hops <= GossipHeader.hopsLimit else { throw .outOfRange }
+    (hops, isSkipped, isLogNew) = (flags & GossipHeader.hopsLimit, flags & 0x80 != 0, flags & 0x10 != 0)
     if flags & 0x40 != 0 { age = UInt32(try cursor.readVariable(in: 1...UInt64(UInt32.max))) }
     if flags & 0x20 != 0 { start = try cursor.readVariable(in: 1...UInt64.max / 2) }
     ranges = try cursor.readVariable(in: 0...Self.rangesLimit)
@@ -74,7 +75,8 @@ struct DigestEntry: Equatable {
     writer.write(origin)
     writer.writeVariable(floor)
     writer.writeVariable(available)
-    writer.write(hops | (isSkipped ? 0x80 : 0) | (age > 0 ? 0x40 : 0) | (start > 0 ? 0x20 : 0))
+    let marks: UInt8 = (isSkipped ? 0x80 : 0) | (isLogNew ? 0x10 : 0)
+    writer.write(hops | marks | (age > 0 ? 0x40 : 0) | (start > 0 ? 0x20 : 0))
     if age > 0 { writer.writeVariable(UInt64(age)) }
     if start > 0 { writer.writeVariable(start) }
     writer.writeVariable(ranges)

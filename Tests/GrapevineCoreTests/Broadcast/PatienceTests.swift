@@ -1,0 +1,63 @@
+// When a member gives up a message, and when it gives up a neighbour.
+
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("Patience with messages and neighbours")
+struct PatienceTests {
+  private static let origin: UInt64 = 77
+
+  private func stage() throws -> Stage {
+    var configuration = World.small
+    configuration.logMessages = 64
+    var stage = try Stage(configuration)
+    try stage.add(2)
+    stage.pass(300)
+    return stage
+  }
+
+  @Test(
+    "a neighbour that lacks a message has time to find it, if the other one has only restarted",
+    arguments: [false, true])
+  func restarted(isLogNew: Bool) throws {
+    var stage = try stage()
+    stage.send(1, .forwarded(Self.origin, 2, "second", hops: 1))
+    var passed = WireMessage.StreamState(Self.origin, floor: 2)
+    passed.entry.isLogNew = isLogNew
+    stage.send(0, .digest(asking: false, [passed]))
+    stage.pass(10_000)
+    #expect(stage.member.gaps.isEmpty == isLogNew)
+    stage.pass(15_000)
+    #expect(stage.member.gaps.count == 1)
+  }
+
+  @Test(
+    "a sender waits for a neighbour whose floor stands still, while it receives later messages",
+    arguments: [false, true])
+  func behindHole(makesProgress: Bool) throws {
+    var stage = try stage()
+    var sent: UInt64 = 0
+    for second in 1...12 as ClosedRange<UInt64> {
+      while sent < 100, (try? stage.world.broadcast("own", from: stage.member)) != nil { sent += 1 }
+      let (own, held) = (stage.member.id.value, SequenceRange(first: 2, last: makesProgress ? 1 + second : 2))
+      stage.send(0, .digest(asking: false, [.init(own, floor: sent, available: sent)]))
+      stage.send(1, .digest(asking: false, [.init(own, floor: 0, ranges: [held])]))
+      stage.pass(1_000)
+    }
+    #expect((sent < 64) == makesProgress)
+  }
+
+  @Test func `a sender waits for a neighbour whose request it has not answered`() throws {
+    let world = World()
+    let sender = try world.cluster(2)[0]
+    let slot = try #require(sender.node.links.up.first)
+    sender.node.broadcasts.states[slot].blockingSince = world.now
+    let later = world.now + 60_000_000_000
+    sender.node.broadcasts.queueRepair(Repair(stream: 0, next: 1, last: 1), on: slot)
+    let whileQueued = sender.node.broadcasts.isWorthWaitingFor(slot, hops: 0, sender.node.links, now: later)
+    sender.node.broadcasts.didRepair(on: slot)
+    let afterwards = sender.node.broadcasts.isWorthWaitingFor(slot, hops: 0, sender.node.links, now: later)
+    #expect(whileQueued && !afterwards)
+  }
+}
