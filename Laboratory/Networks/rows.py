@@ -11,6 +11,7 @@ SATELLITE = Link(Direction(rate=1, queue=75_000, delay=300), amount=2_000_000, t
 DSL = Link(Direction(rate=10, queue=50_000, delay=20), amount=12_000_000, timeout=25)
 REORDERING = replace(DSL, up=replace(DSL.up, delay=17, jitter=6, reorders=True))
 POLICER = replace(DSL, up=replace(DSL.up, queue=0, burst=64_000))
+SHORT_QUEUE = replace(DSL, up=replace(DSL.up, queue=25_000, delay=40))
 SWITCH = Link(Direction(rate=100, queue=32_000, delay=1), amount=48_000_000, timeout=10)
 REGIONS = Link(Direction(rate=100, queue=1_000_000, delay=40), amount=60_000_000, timeout=10)
 
@@ -89,6 +90,8 @@ def _share_rows() -> Iterator[Row]:
     for name, link, neighbours, least in shares:
         yield _share_row(f"share.{name}.{neighbours}", f"a TCP upload beside a flood to {neighbours}",
                          SharedLink(link, Load.LINES, neighbours, Load.CUBIC), Target(Figure.UPLOAD, least))
+    yield _share_row("share.short-queue", "a TCP upload beside a flood, behind a queue of 20 ms",
+                     SharedLink(SHORT_QUEUE, Load.LINES, 1, Load.CUBIC), Target(Figure.UPLOAD, 3))
     yield _share_row("share.dsl.bbr", "a flood beside a BBR upload",
                      SharedLink(DSL, Load.LINES, 1, Load.BBR), Target(Figure.GOODPUT, 3))
 
