@@ -62,6 +62,8 @@ struct FloodSetup {
     var configuration = GossipNode.Configuration(bind: isUnix ? carrier : "127.0.0.1:0", core: core)
     configuration.transport = isUnix ? .unix : carrier == "tcp" ? .tcp : .udp
     configuration.segmentOffload = segments
+    // These rows count datagrams, beside C programs that send those of a network.
+    configuration.usesLongFrames = false
     if let keys { configuration.layer = try ClusterKeys(file: keys) }
     return try await GossipNode(configuration)
   }
