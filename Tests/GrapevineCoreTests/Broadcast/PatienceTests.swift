@@ -53,11 +53,13 @@ struct PatienceTests {
     let sender = try world.cluster(2)[0]
     let slot = try #require(sender.node.links.up.first)
     sender.node.broadcasts.states[slot].blockingSince = world.now
-    let later = world.now + 60_000_000_000
+    let later = world.now + 10_000_000_000
     sender.node.broadcasts.queueRepair(Repair(stream: 0, next: 1, last: 1), on: slot)
     let whileQueued = sender.node.broadcasts.isWorthWaitingFor(slot, hops: 0, sender.node.links, now: later)
+    let inTheEnd = sender.node.broadcasts.isWorthWaitingFor(
+      slot, hops: 0, sender.node.links, now: later + 20_000_000_000)
     sender.node.broadcasts.didRepair(on: slot)
     let afterwards = sender.node.broadcasts.isWorthWaitingFor(slot, hops: 0, sender.node.links, now: later)
-    #expect(whileQueued && !afterwards)
+    #expect(whileQueued && !inTheEnd && !afterwards)
   }
 }

@@ -36,7 +36,7 @@ struct LatenessTests {
   @Test func `a member behind a slow port gets few second copies of the floods of others`() throws {
     var port = AccessLink()
     port.down = Bandwidth(bytesPerSecond: 2_500_000, queueBytes: 32_000)
-    let duplicates = try (1...3).map { seed in
+    let duplicates = try (1...3 as ClosedRange<UInt64>).map { seed in
       let simulation = try cluster(9, seed: seed, Self.near)
       simulation.place(8, at: Site(port))
       for sender in 0..<8 { flood(2_000, bytes: 1_000, from: sender, in: simulation) }

@@ -40,8 +40,8 @@ extension Broadcasts {
     let limit =
       hops == 0
       ? longest + 6 * links[slot].path.roundTrip.least : longest - longest / 8 * UInt64(min(hops, 4))
-    // While its requests wait here, it is this node that holds it back.
-    guard now >= states[slot].blockingSince + limit, repairs.isEmpty(slot) else { return true }
+    // While its requests wait here, it may be this node that holds it back. Chosen here: four times as long, but not for ever.
+    guard now >= states[slot].blockingSince + (repairs.isEmpty(slot) ? limit : 4 * limit) else { return true }
     states[slot].isLagging = true
     return false
   }
