@@ -98,7 +98,8 @@ extension Node {
     let findings = links[slot].onAcknowledge(highest: highest, count: count, sharers: sharers, now: now)
     tuples.follow(links[slot].path, on: slot)
     if findings.isMeasured { didMeasure(slot, now: now) }
-    if let length = findings.tooLong {
+    // After long frames of one host, the link returns to datagrams by itself.
+    if let length = findings.tooLong, length <= configuration.datagramLimit {
       var notice = Notice(.datagramsTooLong, endpoint: links[slot].endpoint)
       notice.count = length + configuration.datagramOverhead
       effects.add(notice)

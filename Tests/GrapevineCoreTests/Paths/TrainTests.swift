@@ -91,6 +91,16 @@ struct TrainTests {
     #expect(try flood([members[0], far], 1_024...1_024, count: 20_000).max() ?? 0 <= 1_200)
   }
 
+  @Test func `a link that drops long frames returns to datagrams, without a notice`() throws {
+    let members = try world.cluster(2, configuration: configuration(isOneHost: true))
+    world.isLost = { $0.bytes.count > 2_048 }
+    try flood(members, 1_024...1_024, count: 20_000)
+    #expect(
+      world.sent.contains { $0.bytes.count > 2_048 }
+        && world.sent.suffix(2_000).allSatisfy { $0.bytes.count <= 1_200 })
+    #expect(!members[0].notices.contains { $0.kind == .datagramsTooLong })
+  }
+
   @Test func `a released member gets only frames that it can read`() throws {
     var released = configuration(isOneHost: true)
     released.ablations = .levels
