@@ -81,7 +81,8 @@ extension ScenarioWork {
     let verdicts = reports.map { $0.verdicts[index] }
     let held = verdicts.count { $0.holds }
     let outcome = held == verdicts.count ? "as expected: " : "NOT AS EXPECTED: "
-    let measured = reports.count == 1 ? verdicts[0].measured : "in \(held) of \(verdicts.count) runs"
+    let count: Int = held == verdicts.count ? held : verdicts.count - held
+    let measured = reports.count == 1 ? verdicts[0].measured : "in \(count) of \(verdicts.count) runs"
     return "  expect " + padded(verdicts[0].expected, 26) + outcome + measured + "\n"
   }
 
