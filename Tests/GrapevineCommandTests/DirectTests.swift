@@ -293,6 +293,18 @@ struct DirectEndToEndTests {
     for one in running { #expect(one.finish().code == 0) }
   }
 
+  @Test func `all answers are printed, also at the greatest length`() throws {
+    let (directory, length) = (try TemporaryDirectory(), 1 << 20)
+    let options = ["--answer", "head -c \(length) /dev/zero | tr -c x x", "--answer-limit", "1Mi"]
+    let running = try agents([("a", [])] + (1...3).map { ("m\($0)", options) }, in: directory)
+    let asked = try RunningProgram(["ask", "--within", "120", "?", "--agent", directory.file("a.sock")])
+      .finish()
+    #expect(asked.code == 0, "\(asked.error)")
+    #expect(asked.output.utf8.split(separator: 10).map { $0.count } == [Int](repeating: 3 + length, count: 3))
+    for one in running { one.process.terminate() }
+    for one in running { #expect(one.finish().code == 0) }
+  }
+
   @Test("an asker that crashes holds up nobody else")
   func crashedAsker() throws {
     let directory = try TemporaryDirectory()

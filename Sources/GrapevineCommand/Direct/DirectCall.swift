@@ -59,7 +59,8 @@ struct DirectCall {
       let request = try request()
       let path = try MembersCommand.path(of: agent)
       let connection = try ControlConnection(
-        path: path, request: request.line, value: request.value, patience: min(patience, 10_000))
+        path: path, request: request.line, value: request.value, lineLimit: ListenClient.lineLimit,
+        patience: min(patience, 10_000))
       while true {
         guard let line = try connection.next(within: patience) else {
           throw ControlFailure("the agent at \(path) has disconnected")

@@ -148,7 +148,7 @@ extension ControlRequest {
               }
             }
           }
-          try await answer.post { writer in
+          try await answer.send { writer in
             writer.object { object in
               object.field("end", true)
               object.field("answers", count)

@@ -19,7 +19,7 @@ struct ListenClient {
   /// Milliseconds between attempts to reconnect. Chosen here: about as long as an agent needs to start.
   private static let retry: Int32 = 100
   /// The longest line: the longest message, with each byte in the longest way that JSON has.
-  private static let lineLimit: Int = 1 << 30
+  static let lineLimit: Int = 1 << 30
 
   private let arguments: Arguments
   private let path: String
