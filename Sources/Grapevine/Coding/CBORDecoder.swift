@@ -89,21 +89,21 @@ extension CBORDecoder {
         return unsafeBitCast(ContiguousArray<UInt8>(content), to: T.self)
       }
       if let data = FoundationTypes.data(type, from: content) { return data }
-    } else if isTimestamp, FoundationTypes.isDate(type) {
+    } else if let unit = secondsOfTimestamp, FoundationTypes.isDate(type) {
       return try BinaryCoding.decode(
-        type, from: BinaryCoding.encode(float(Double.self) - FoundationTypes.referenceDate))
+        type, from: BinaryCoding.encode(float(Double.self) * unit - FoundationTypes.referenceDate))
     }
     return try T(from: self)
   }
 
-  /// Whether the item has tag 1: seconds since 1970 (RFC 8949 §3.4.2).
-  private var isTimestamp: Bool {
+  /// The seconds in a unit of an item that counts from 1970: tag 1 has seconds (RFC 8949 §3.4.2), and tag 100 days (RFC 8943 §1).
+  private var secondsOfTimestamp: Double? {
     var offset: Int = Int(offset)
     while let head = input.view.head(at: offset), head.major == .tag {
-      if head.argument == 1 { return true }
+      if head.argument == 1 || head.argument == 100 { return head.argument == 1 ? 1 : 86_400 }
       offset = head.next
     }
-    return false
+    return nil
   }
 
   private func byteString() -> UnsafeRawBufferPointer? {
