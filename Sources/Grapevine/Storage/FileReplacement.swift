@@ -5,6 +5,23 @@
 
 import GrapevinePlatform
 
+/// Replaces the file at a path, for its owner only.
+///
+/// - Returns: Why that failed; nil when it did not.
+package func replaceFile(_ path: String, with bytes: [UInt8]) -> String? {
+  let start: String.Index = path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex
+  let opened: Int32 = open(
+    start == path.startIndex ? "." : String(path[..<start]), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+  guard opened >= 0 else { return "\(path): \(FileFault(call: "open", error: errno))" }
+  defer { close(opened) }
+  do throws(FileFault) {
+    try FileReplacement(directory: opened, name: String(path[start...])).replace(with: bytes)
+    return nil
+  } catch {
+    return "\(path): \(error)"
+  }
+}
+
 /// Replaces one file of a directory. Two at once, for the same file, must not be.
 struct FileReplacement: Sendable {
   /// Creates a file for writing in a directory; returns its descriptor, or -1 with `errno` set.

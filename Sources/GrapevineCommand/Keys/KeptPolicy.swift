@@ -2,6 +2,7 @@
 //
 // It is a line of JSON with that step and the one of the options. When the options have another step at a start, that one counts.
 
+import Grapevine
 import GrapevineConsole
 import GrapevinePlatform
 import GrapevineSecurity

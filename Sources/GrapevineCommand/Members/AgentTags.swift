@@ -4,6 +4,7 @@
 // value in the options, and the new value. When the options have another value, read again or at the next start, that
 // one counts.
 
+import Grapevine
 import GrapevineConsole
 import GrapevinePlatform
 import Synchronization
