@@ -62,6 +62,17 @@ struct TextTests {
     }
   }
 
+  @Test func `sizes are read as Kubernetes, systemd and Docker write them`() {
+    let known = [
+      "128Mi": 128 << 20, "128MiB": 128 << 20, "128M": 128_000_000, "128m": 128_000_000, "1G": 1_000_000_000,
+      "1.5Gi": 3 << 29, "64Ki": 65_536, "64k": 64_000,
+    ]
+    for (text, size) in known { #expect(ByteText.size(text) == size, "\(text)") }
+    for text in ["", "M", "128Mb", "128i", "128X", "128 Mi", "-1M", "1.5"] {
+      #expect(ByteText.size(text) == nil, "\(text)")
+    }
+  }
+
   @Test func `rates have a unit or are bytes, with or without the second`() {
     let known: [(String, Int)] = [
       ("500KB/s", 500_000), ("500kB", 500_000), ("1.5MB/s", 1_500_000), ("4MiB/s", 4 << 20),

@@ -321,7 +321,8 @@ enum AgentCommand {
     Option(
       name: "--memory", placeholder: "BYTES",
       value: .integer(AgentMemory.reserve...1 << 50, default: 1 << 50),
-      help: "The agent's memory, such as 32MiB. Tuples and large messages that do not fit are refused",
+      help:
+        "The agent's memory, such as 32MiB or 128Mi. Tuples and large messages that do not fit are refused",
       defaultText: "the limit of its control group"),
     Option(
       name: "--offer", placeholder: "ROLE", value: .list,

@@ -63,14 +63,16 @@ package struct Option: Sendable {
 
   /// Parses a whole number. One of bytes may have a unit, such as 32MiB.
   func integer(_ text: String) -> Int? {
-    Int(text) ?? (placeholder == "BYTES" && text.hasSuffix("B") ? ByteText.bytes(text) : nil)
+    Int(text) ?? (placeholder == "BYTES" ? ByteText.size(text) : nil)
   }
 
   /// The allowed values, for a message about a bad one; nil when all are allowed.
   package var allowed: String? {
     switch value {
     case .flag, .text, .list: nil
-    case .integer(let range, _): "a whole number from \(range.lowerBound) to \(range.upperBound)"
+    case .integer(let range, _):
+      "a whole number from \(range.lowerBound) to \(range.upperBound)"
+        + (placeholder == "BYTES" ? ", or a size with a unit such as KiB, MiB or MB" : "")
     case .real(let range, _):
       "a number from \(Fixed.short(range.lowerBound)) to \(Fixed.short(range.upperBound))"
     case .time(let range, _, let isEndless):

@@ -15,6 +15,15 @@ package enum ByteText {
     return amount.hasSuffix("b") ? nil : bytes(amount)
   }
 
+  /// Parses a size, whose unit may lack the B as in 128Mi, 128M and 128m; returns nil for other texts.
+  ///
+  /// M is a million bytes for Kubernetes ("Resource units"), and 2^20 for systemd (systemd.resource-control(5)) and Docker
+  /// ("Resource constraints"). Here it is the lesser, which fits into the limits of all three.
+  package static func size(_ text: String) -> Int? {
+    guard let last = text.last, last.isLetter, last != "b" else { return nil }
+    return bytes(last == "B" ? text : text + "B")
+  }
+
   /// Parses a number of bytes; returns nil for other texts.
   package static func bytes(_ text: String) -> Int? {
     let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
