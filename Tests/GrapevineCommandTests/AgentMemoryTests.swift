@@ -30,6 +30,33 @@ struct AgentMemoryTests {
     #expect(try limit(groups: groups, ["memory/memory.limit_in_bytes": "9223372036854771712"]) == nil)
   }
 
+  @Test func `the limit at which a group is throttled counts`() throws {
+    #expect(try limit(groups: "0::/a", ["a/memory.max": "max", "a/memory.high": "50000000"]) == 50_000_000)
+  }
+
+  @Test func `version 1 has the limit of a hidden parent, and that of a unit in a container`() throws {
+    let hidden = [
+      "memory/memory.limit_in_bytes": "9223372036854771712",
+      "memory/memory.stat": "cache 0\nhierarchical_memory_limit 50000000\nhierarchical_memsw_limit 7",
+    ]
+    #expect(try limit(groups: "4:memory:/pods/1/2", hidden) == 50_000_000)
+    let unit = [
+      "memory/memory.limit_in_bytes": "90000000", "memory/system.slice/a/memory.limit_in_bytes": "40000000",
+    ]
+    #expect(try limit(groups: "4:memory:/docker/1/system.slice/a", unit) == 40_000_000)
+  }
+
+  @Test func `the check shows roles, and refuses one that cannot be offered`() throws {
+    let line = [
+      "agent", "--check", "--bind", "127.0.0.1:0", "--control", "none", "--memory", "128Mi", "--offer",
+    ]
+    let good = try RunningProgram(line + ["db,cache"]).finish()
+    #expect(
+      good.code == 0 && good.output.contains("\"db,cache\"") && good.output.contains("134217728"), "\(good)")
+    let bad = try RunningProgram(line + [String(repeating: "x", count: 201)]).finish()
+    #expect(bad.code == 64 && bad.error.contains("201 bytes"), "\(bad)")
+  }
+
   @Test func `a large limit leaves the longest message as it is`() {
     var core = Configuration()
     AgentMemory(limit: 1 << 30).apply(to: &core)

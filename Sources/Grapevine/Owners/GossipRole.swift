@@ -16,11 +16,16 @@ extension GossipNode {
   /// - Parameter name: 1 to 200 bytes of UTF-8.
   /// - Throws: `ConfigurationError` for another length.
   public func role(_ name: String) throws(ConfigurationError) -> GossipRole {
+    try Self.check(role: name)
+    return client.roles.role(name, driver: client.driver) { GossipRole(name, of: self) }
+  }
+
+  /// Checks the name of a role.
+  package static func check(role name: String) throws(ConfigurationError) {
     guard 1...200 ~= name.utf8.count else {
       throw ConfigurationError(
         description: "the name of a role has \(name.utf8.count) bytes; 1 to 200 are allowed")
     }
-    return client.roles.role(name, driver: client.driver) { GossipRole(name, of: self) }
   }
 
   /// The names of the roles that this node offers.

@@ -76,6 +76,10 @@ actor Agent {
     do {
       try options.prepareData()
       if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
+      if let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own {
+        log.complain(
+          "--memory is \(own) bytes, but the control group allows only \(group): lower it, or leave it out")
+      }
       keys = try startKeys()
       var configuration = options.node
       configuration.layer = keys
@@ -204,7 +208,7 @@ actor Agent {
   }
 
   /// Whether a restart would fail in the same way until somebody changes something, so that a service need
-  /// not retry. A network or a contact may become available by itself. A contact's refusal may be fixed on
+  /// not retry. A network, a contact or room on the disk may become available by itself. A contact's refusal may be fixed on
   /// the contact's side.
   private static func isLasting(_ error: any Error) -> Bool {
     switch error {
@@ -213,12 +217,12 @@ actor Agent {
     case JoinError.nameTaken, AddressError.loopback: true
     case let error as SnapshotError:
       if case .unusable(_, _, let number) = error {
-        [EACCES, EPERM, EROFS, ENOSPC, EDQUOT].contains(number)
+        [EACCES, EPERM, EROFS].contains(number)
       } else {
         true
       }
     case let error as TupleStoreError:
-      [.notPermitted, .foreign, .newerVersion, .full, .inUse].contains(error.reason)
+      [.notPermitted, .foreign, .newerVersion, .inUse].contains(error.reason)
     case let error as TransportError:
       switch error {
       case .addressInUse, .notPermitted, .directoryUnusable: true

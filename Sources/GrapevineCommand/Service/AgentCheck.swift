@@ -34,18 +34,21 @@ struct AgentCheck {
     let tags = (rules?.tags ?? [:]).sorted { $0.key < $1.key }.map { quoted("\($0.key)=\($0.value)") }
     add("tags", tags.joined(separator: ", "), orElse: "none")
     add("topics", options.topics.map { quoted($0) }.joined(separator: ", "), orElse: "none")
+    roles()
     address()
     advertise()
     if let obstacle = JoinObstacle.foreseen(options) { faults.append(obstacle) }
     add(
       "join", options.contacts.joined(separator: ", "),
       orElse: "nobody: the agent founds a cluster, or returns to it")
+    if options.node.core.waitsForContacts { add("ready", "only when the contacts have answered") }
     add("region", options.node.core.region ?? "", orElse: "none: messages cross between regions at random")
     add("limits", limits, orElse: "none: the agent sends as fast as others can receive")
     let memory: String? = options.memory.map {
       "\($0.limit) bytes, \($0.budget) for tuples and large messages"
     }
     if let memory { add("memory", memory, orElse: "") }
+    if let limit = options.node.core.transfers?.limit { add("messages", "up to \(limit) bytes") }
     seal()
     compress()
     data()
@@ -71,6 +74,17 @@ struct AgentCheck {
 
   private mutating func add(_ name: String, _ text: String, orElse other: String = "") {
     rows.append((name, text.isEmpty ? other : Terminal.printable(text)))
+  }
+
+  private mutating func roles() {
+    for role in options.roles {
+      do throws(ConfigurationError) {
+        try GossipNode.check(role: role)
+      } catch {
+        faults.append("--offer: \(error)")
+      }
+    }
+    add("roles", options.roles.map { quoted($0) }.joined(separator: ", "), orElse: "none")
   }
 
   private static let held = ", which a program holds now; that is right if it is this agent"
