@@ -276,7 +276,7 @@ function losses(cluster) {
 
 function unlinked({ shownLinks, members }) {
   const silent = (shownLinks?.silent ?? []).map((id) => members.get(id)).filter((member) => member?.shown === "alive");
-  const text = `${count(silent.length, "member")} did not tell the links: busy, or of an older version.`;
+  const text = `${count(silent.length, "member")} did not tell the links. Only agents do that, and only when they are not too busy.`;
   return silent.length > 0 ? [{ level: "left", text, members: silent }] : [];
 }
 
