@@ -16,7 +16,21 @@ spec:
       labels:
         app: grapevine
     spec:
-      securityContext: { runAsNonRoot: true, runAsUser: 7946, runAsGroup: 7946, fsGroup: 7946 }
+      # An agent may need 60 s to hand its messages over, and 10 s for its tuples: see Docs/limits.md.
+      terminationGracePeriodSeconds: 90
+      automountServiceAccountToken: false
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: grapevine } }
+      # This and the container's context meet the Pod Security level `restricted`.
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7946
+        runAsGroup: 7946
+        fsGroup: 7946
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
           # Build it as Docs/service.md shows.
@@ -41,7 +55,10 @@ spec:
           readinessProbe:
             exec: { command: [/usr/bin/grapevine, health] }
             periodSeconds: 2
-          securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: keys, mountPath: /run/secrets/grapevine, readOnly: true }
             - { name: control, mountPath: /run/grapevine }
@@ -50,3 +67,15 @@ spec:
           secret: { secretName: grapevine }
         - name: control
           emptyDir: {}
+---
+# A drain ends one agent at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: grapevine
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app: grapevine
