@@ -300,7 +300,8 @@ struct DirectEndToEndTests {
     let asked = try RunningProgram(["ask", "--within", "120", "?", "--agent", directory.file("a.sock")])
       .finish()
     #expect(asked.code == 0, "\(asked.error)")
-    #expect(asked.output.utf8.split(separator: 10).map { $0.count } == [Int](repeating: 3 + length, count: 3))
+    let lengths: [Int] = Array(asked.output.utf8).split(separator: 10).map(\.count)
+    #expect(lengths == [Int](repeating: 3 + length, count: 3))
     for one in running { one.process.terminate() }
     for one in running { #expect(one.finish().code == 0) }
   }

@@ -21,7 +21,7 @@ struct CodingFoundationTests {
     // RFC 8943 §1.1: 8 December 1980 and 9 October 1940.
     let dates = try BinaryCoding.decode(
       [Date].self, from: [0x82, 0xd8, 100, 0x19, 0x0f, 0x9a, 0xd8, 100, 0x39, 0x29, 0xb3])
-    #expect(dates.map(\.timeIntervalSince1970) == [3_994 * 86_400.0, -10_676 * 86_400.0])
+    #expect(dates.map(\.timeIntervalSince1970) == [345_081_600, -922_406_400])
   }
 
   @Test func `Date, Data, UUID and Duration keep their released bytes`() throws {

@@ -45,7 +45,8 @@ struct LatenessTests {
       return simulation.counters(of: 8).duplicates
     }
     // Most of them arrive while it is not yet a leaf of the tree.
-    #expect(duplicates.reduce(0, +) < 3 * 16_000 * 3 / 10, "\(duplicates)")
+    let share = Double(duplicates.reduce(0, +)) / 48_000
+    #expect(share < 0.3)
   }
 
   @Test("a flood travels once after its members have paused", arguments: [2_000, 16_000])
