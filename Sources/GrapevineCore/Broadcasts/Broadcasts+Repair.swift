@@ -132,10 +132,9 @@ extension Broadcasts {
     tree.queue.lasts(now: now) && now < queueEnd(place, links)
   }
 
-  /// Returns until when a stream waits for the tree's queue. Other neighbours stop waiting for a member whose floor stands still
-  /// for half of `stallLimit`. Chosen here: that leaves time to ask them.
+  /// Returns until when a stream waits for the tree's queue: no longer than neighbours wait for a member.
   func queueEnd(_ place: Int, _ links: borrowing Links) -> Instant {
-    streams[place].missingSince + links.configuration.stallLimit.asNanoseconds / 5
+    streams[place].missingSince + links.configuration.stallLimit.asNanoseconds
   }
 
   /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.
