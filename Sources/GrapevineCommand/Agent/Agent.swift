@@ -74,12 +74,7 @@ actor Agent {
   /// Creates the node, joins and starts reading and printing.
   func run() async {
     do {
-      try options.prepareData()
-      if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
-      if let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own {
-        log.complain(
-          "--memory is \(own) bytes, but the control group allows only \(group): lower it, or leave it out")
-      }
+      try prepare()
       keys = try startKeys()
       var configuration = options.node
       configuration.layer = keys
@@ -145,6 +140,17 @@ actor Agent {
       manager.tell(.status(reason))
       await end(exitCode(of: error))
     }
+  }
+
+  /// Checks the data directory and the memory.
+  private func prepare() throws {
+    try options.prepareData()
+    if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
+    guard let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own else {
+      return
+    }
+    log.complain(
+      "--memory is \(own) bytes, but the control group allows only \(group): lower it, or leave it out")
   }
 
   /// Reads the keys, at the step that an earlier run has reached.

@@ -93,11 +93,14 @@ struct TrainTests {
 
   @Test func `a link that drops long frames returns to datagrams, without a notice`() throws {
     let members = try world.cluster(2, configuration: configuration(isOneHost: true))
-    world.isLost = { $0.bytes.count > 2_048 }
+    var dropped = 0
+    world.isLost = { packet in
+      if packet.bytes.count > 2_048 { dropped += 1 }
+      return packet.bytes.count > 2_048
+    }
     try flood(members, 1_024...1_024, count: 20_000)
-    #expect(
-      world.sent.contains { $0.bytes.count > 2_048 }
-        && world.sent.suffix(2_000).allSatisfy { $0.bytes.count <= 1_200 })
+    let hasFound = members[0].node.links.up.allSatisfy { members[0].node.links[$0].longFrame == 0 }
+    #expect(dropped > 0 && hasFound)
     #expect(!members[0].notices.contains { $0.kind == .datagramsTooLong })
   }
 
