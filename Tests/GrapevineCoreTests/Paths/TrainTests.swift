@@ -39,13 +39,15 @@ struct TrainTests {
   }
 
   private func share(of length: Int, in frames: [Int]) -> Double {
-    Double(length * frames.count { $0 == length }) / Double(frames.reduce(0, +))
+    Double(frames.count { $0 == length }) / Double(frames.count)
   }
 
-  @Test("messages of mixed lengths fill their datagrams", arguments: [250...750, 40...200, 1...3_000])
-  func mixed(lengths: ClosedRange<Int>) throws {
+  @Test(
+    "messages of mixed lengths fill their datagrams",
+    arguments: [(250...750, 6_000), (40...200, 20_000), (1...3_000, 6_000)])
+  func mixed(lengths: ClosedRange<Int>, count: Int) throws {
     let members = try world.cluster(2, configuration: configuration())
-    #expect(share(of: 1_200, in: try flood(members, lengths, count: 20_000)) > 0.9)
+    #expect(share(of: 1_200, in: try flood(members, lengths, count: count)) > 0.95)
     #expect(lengths.upperBound > 1_200 || members[1].counters.fragmentsReceived == 0)
   }
 
