@@ -13,11 +13,7 @@ struct LogRoomTests {
   /// A member whose log of 16 messages takes no more of an origin that others may need. It begins with message 10, the
   /// first to come.
   private func full() throws -> Stage {
-    var configuration = World.small
-    configuration.logMessages = 16
-    var stage = try Stage(configuration)
-    try stage.add(2)
-    stage.pass(300)
+    var stage = try Stage.withTwoNeighbours(logMessages: 16)
     for sequence in [10] + Array(1...9) + [11] {
       stage.send(0, .forwarded(Self.origin, UInt64(sequence), "\(sequence)", hops: 1))
       stage.pass(5)
@@ -71,11 +67,7 @@ struct LogRoomTests {
 
   @Test("a sender passes a message that a neighbour lacks, and evicts nothing while the log has room")
   func history() throws {
-    var configuration = World.small
-    configuration.logMessages = 64
-    var stage = try Stage(configuration)
-    try stage.add(2)
-    stage.pass(300)
+    var stage = try Stage.withTwoNeighbours(logMessages: 64)
     stage.send(0, .forwarded(Self.origin, 1, "for a member that is away", hops: 1))
     stage.send(0, .forwarded(98, 1, "unconfirmed", hops: 1))
     stage.send(0, .forwarded(99, 1, "confirmed", hops: 1))

@@ -8,20 +8,11 @@ import Testing
 struct PatienceTests {
   private static let origin: UInt64 = 77
 
-  private func stage() throws -> Stage {
-    var configuration = World.small
-    configuration.logMessages = 64
-    var stage = try Stage(configuration)
-    try stage.add(2)
-    stage.pass(300)
-    return stage
-  }
-
   @Test(
     "a neighbour that lacks a message has time to find it, if the other one has only restarted",
     arguments: [false, true])
   func restarted(isLogNew: Bool) throws {
-    var stage = try stage()
+    var stage = try Stage.withTwoNeighbours(logMessages: 64)
     stage.send(1, .forwarded(Self.origin, 2, "second", hops: 1))
     var passed = WireMessage.StreamState(Self.origin, floor: 2)
     passed.entry.isLogNew = isLogNew
@@ -36,7 +27,7 @@ struct PatienceTests {
     "a sender waits for a neighbour whose floor stands still, while it receives later messages",
     arguments: [false, true])
   func behindHole(makesProgress: Bool) throws {
-    var stage = try stage()
+    var stage = try Stage.withTwoNeighbours(logMessages: 64)
     var sent: UInt64 = 0
     for second in 1...12 as ClosedRange<UInt64> {
       while sent < 100, (try? stage.world.broadcast("own", from: stage.member)) != nil { sent += 1 }

@@ -133,3 +133,15 @@ struct Stage {
 
   var mark: Int { world.sent.count }
 }
+
+extension Stage {
+  /// A member with a short log, whose two links have settled.
+  static func withTwoNeighbours(logMessages: Int) throws -> Stage {
+    var configuration = World.small
+    configuration.logMessages = logMessages
+    var stage = try Stage(configuration)
+    try stage.add(2)
+    stage.pass(300)
+    return stage
+  }
+}
