@@ -195,6 +195,8 @@ final class Transfer {
   var isHandedOver = false
   /// Whether a neighbour has reported to have all of it.
   var wasConfirmed: Bool = false
+  /// Whether a link has ended to a neighbour that had more of it. The other neighbours' answers do not speak for that one.
+  var hasLostSource: Bool = false
   /// Hundredths of it that were reported to the application, and sixteenths reported to the parent.
   var told: (hundredths: Int, sixteenths: Int) = (0, 0)
 
@@ -223,6 +225,11 @@ final class Transfer {
   var isCancellable: Bool {
     guard phase != .ended else { return false }
     return isOwn ? !isHandedOver : phase != .complete || isHeldBack
+  }
+
+  /// Whether it began before another; of two that began together, whether it has the lower number.
+  func isOlder(than other: Transfer) -> Bool {
+    (startedAt, head.number) < (other.startedAt, other.head.number)
   }
 
   /// Whether an announcement restarts it: its fragments were forged, or arrived much too early.

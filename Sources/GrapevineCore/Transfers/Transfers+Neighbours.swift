@@ -57,16 +57,17 @@ extension Transfers {
   /// Turns without a fragment after which a neighbour that has not answered counts as lacking the message. Chosen here.
   private static var unansweredTurns: Int { 4 }
 
-  /// Whether every neighbour has dropped a message.
+  /// Whether every neighbour has dropped a message, and no former one is known to have it.
   func isGoneEverywhere(_ transfer: Transfer, _ routes: Routes) -> Bool {
-    !routes.up.isEmpty && (routes.up - transfer.gone).isEmpty
+    !transfer.hasLostSource && !routes.up.isEmpty && (routes.up - transfer.gone).isEmpty
   }
 
   /// Whether half of the neighbours have dropped a message that was announced late, and the others have none of it either.
   /// Members that returned at the same time would wait for each other.
   func isHopeless(_ transfer: Transfer, _ routes: Routes) -> Bool {
     let others = routes.up - transfer.gone
-    guard transfer.isLate, transfer.received == 0, others != routes.up, 2 * others.count <= routes.up.count
+    guard transfer.isLate, transfer.received == 0, !transfer.hasLostSource, others != routes.up,
+      2 * others.count <= routes.up.count
     else { return false }
     return others.allSatisfy { slot in
       transfer.links[slot].held == 0

@@ -285,7 +285,7 @@ extension Transfers {
         place: UInt32(place), next: UInt32(truncatingIfNeeded: first),
         end: UInt32(truncatingIfNeeded: position))
       // The oldest transfer first, so that later ones cannot keep it waiting.
-      wants.ranges.insert(range, on: slot) { places[Int($0.place)]?.startedAt ?? .never > transfer.startedAt }
+      wants.ranges.insert(range, on: slot) { places[Int($0.place)].map(transfer.isOlder) ?? true }
     }
     if let place, isPaid { markReady(place, on: bit, routes) }
   }

@@ -362,6 +362,9 @@ extension Transfers {
     refusing.remove(slot)
     for case let transfer? in places {
       let wasParent = transfer.parent == slot
+      if !transfer.gone.contains(slot), Int(transfer.links[slot].held) > transfer.received {
+        transfer.hasLostSource = true
+      }
       transfer.forget(slot)
       if wasParent, transfer.phase == .receiving {
         transfer.askAt = now
