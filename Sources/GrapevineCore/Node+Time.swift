@@ -18,9 +18,7 @@ extension Node {
     advanceRegions(now: now)
     advanceTuples(now: now, into: &effects)
     advanceDirect(now: now, into: &effects)
-    if now >= transfers.nextDeadline {
-      transfers.advance(routes, now: now, counters: &counters, into: &effects)
-    }
+    if now >= transfers.nextDeadline { advanceTransfers(now: now, into: &effects) }
     if now >= broadcasts.nextDeadline { advanceBroadcasts(now: now, into: &effects) }
     if lane.isAwake { advanceLane(now: now, into: &effects) }
     if order.isAwake(now: now) {

@@ -90,6 +90,15 @@ extension Node {
     }
   }
 
+  /// Does the due work for large messages, and links again to a member that still keeps one.
+  mutating func advanceTransfers(now: Instant, into effects: inout Effects) {
+    transfers.advance(routes, now: now, counters: &counters, into: &effects)
+    guard lifecycle == .connected, let source = transfers.takeLostSource(routes),
+      links.slot(of: source) == nil
+    else { return }
+    overlay.algorithm.meet(source, &links, now: now)
+  }
+
   /// Bytes of large messages that are held now.
   public var transferBytes: Int { transfers.used }
 

@@ -15,6 +15,8 @@ struct Routes {
     table = links.links.pointer(to: 0)
   }
 
+  func endpoint(_ slot: Int) -> Endpoint { table[slot].endpoint }
+
   /// Returns the path of a link.
   func path(_ slot: Int) -> Path { table[slot].path }
 

@@ -169,10 +169,7 @@ final class Transfer {
   var isPushed = false
   /// Whether rows of parity are received.
   var hasParity = false
-  /// Questions and turns to other neighbours in a row that brought nothing.
-  var turns = Retry()
-  /// Slots that were asked since anything was received.
-  var tried: SlotSet = []
+  var search: TransferSearch = TransferSearch()
   /// Times it arrived damaged.
   var damage = 0
   var startedAt = Instant()
@@ -195,8 +192,6 @@ final class Transfer {
   var isHandedOver = false
   /// Whether a neighbour has reported to have all of it.
   var wasConfirmed: Bool = false
-  /// Whether a link has ended to a neighbour that had more of it. The other neighbours' answers do not speak for that one.
-  var hasLostSource: Bool = false
   /// Hundredths of it that were reported to the application, and sixteenths reported to the parent.
   var told: (hundredths: Int, sixteenths: Int) = (0, 0)
 
@@ -259,7 +254,7 @@ final class Transfer {
   func forget(_ slot: Int) {
     for path in [
       \Transfer.tree, \.wanting, \.stopped, \.satisfied, \.gone, \.owesStop, \.owesHave,
-      \.asksHave, \.owesWant, \.tried, \.audience, \.answered,
+      \.asksHave, \.owesWant, \.search.tried, \.audience, \.answered,
     ] { self[keyPath: path].remove(slot) }
     if parent == slot { parent = nil }
     links[slot] = TransferLink()

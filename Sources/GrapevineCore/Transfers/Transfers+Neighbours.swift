@@ -59,19 +59,19 @@ extension Transfers {
 
   /// Whether every neighbour has dropped a message, and no former one is known to have it.
   func isGoneEverywhere(_ transfer: Transfer, _ routes: Routes) -> Bool {
-    !transfer.hasLostSource && !routes.up.isEmpty && (routes.up - transfer.gone).isEmpty
+    !transfer.search.hasLostSource && !routes.up.isEmpty && (routes.up - transfer.gone).isEmpty
   }
 
   /// Whether half of the neighbours have dropped a message that was announced late, and the others have none of it either.
   /// Members that returned at the same time would wait for each other.
   func isHopeless(_ transfer: Transfer, _ routes: Routes) -> Bool {
     let others = routes.up - transfer.gone
-    guard transfer.isLate, transfer.received == 0, !transfer.hasLostSource, others != routes.up,
+    guard transfer.isLate, transfer.received == 0, !transfer.search.hasLostSource, others != routes.up,
       2 * others.count <= routes.up.count
     else { return false }
     return others.allSatisfy { slot in
       transfer.links[slot].held == 0
-        && (transfer.answered.contains(slot) || transfer.turns.count >= Self.unansweredTurns)
+        && (transfer.answered.contains(slot) || transfer.search.turns.count >= Self.unansweredTurns)
     }
   }
 }
@@ -133,5 +133,18 @@ extension Transfers {
       places[place]?.announcement == nil
     else { return }
     remove(place)
+  }
+}
+
+extension Transfers {
+  /// Returns a former neighbour that has a message of which the present ones have no more.
+  func takeLostSource(_ routes: Routes) -> Endpoint? {
+    for place in occupied {
+      guard let transfer = places[place], transfer.search.hasLostSource, transfer.phase == .receiving,
+        (routes.up - transfer.gone).allSatisfy({ Int(transfer.links[$0].held) <= transfer.received })
+      else { continue }
+      if let source = transfer.search.takeLostSource() { return source }
+    }
+    return nil
   }
 }

@@ -142,7 +142,7 @@ extension Transfers {
     take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot), routes)
     if index > transfer.highest { transfer.highest = index }
     (transfer.lastNew, progressAt) = (now, now)
-    if transfer.turns.count > 0 { (transfer.turns, transfer.tried) = (Retry(), []) }
+    if transfer.search.turns.count > 0 { (transfer.search.turns, transfer.search.tried) = (Retry(), []) }
     let block = index / ErasureCode.blockLength
     if store.rowCount > 0, store.missing[block] > 0 {
       recover(transfer, store, block, routes, counters: &counters)

@@ -10,7 +10,8 @@ extension Transfers {
     // A node that passes on only complete messages keeps its children waiting for long.
     let base: Nanoseconds =
       ablations.contains(.pipelining) && transfer.received == 0 ? 120_000_000_000 : 250_000_000
-    return transfer.turns.wait(timeout: max(base, min(4 * timeout, patience / 4)), limit: 2_000_000_000)
+    return transfer.search.turns.wait(
+      timeout: max(base, min(4 * timeout, patience / 4)), limit: 2_000_000_000)
   }
 
   private func longestTimeout(_ routes: Routes) -> Nanoseconds {
@@ -107,7 +108,7 @@ extension Transfers {
       }
       seek(transfer, routes, now: now)
       // A WANT is a question too, but members of 0.3.0 and before answer none about a message that they have dropped.
-      let asked = transfer.turns.count > 1 ? [] : transfer.owesWant
+      let asked = transfer.search.turns.count > 1 ? [] : transfer.owesWant
       if transfer.isAwaited {
         ask(routes.up - transfer.gone - transfer.satisfied - asked, about: transfer, routes)
       }
@@ -156,12 +157,12 @@ extension Transfers {
 
   /// Turns to another neighbour: one that has all of it, or else the most; of those that report nothing, any in turn.
   mutating func seek(_ transfer: Transfer, _ routes: Routes, now: Instant) {
-    var choices = routes.up - transfer.gone - transfer.tried
+    var choices = routes.up - transfer.gone - transfer.search.tried
     if let parent = transfer.parent, !(choices - SlotSet(parent)).isEmpty {
       choices.remove(parent)
     }
     if choices.isEmpty {
-      transfer.tried = []
+      transfer.search.tried = []
       choices = routes.up - transfer.gone
     }
     // Far neighbours are the last choice: their fragments cross an ocean, and near members may be asking them too.
@@ -174,13 +175,13 @@ extension Transfers {
       let held = transfer.links[slot].held
       if best == nil || held > most { (best, most) = (slot, held) }
     }
-    transfer.turns.fail()
+    transfer.search.turns.fail()
     guard let best else {
       transfer.askAt = now + 250_000_000
       return
     }
     transfer.parent = best
-    transfer.tried.insert(best)
+    transfer.search.tried.insert(best)
     transfer.told.sixteenths = 0
     transfer.isPushed = false
     ask(transfer, best, end: transfer.count, routes, now: now)

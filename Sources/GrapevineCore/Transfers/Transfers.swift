@@ -8,6 +8,8 @@
 
 /// The state of one link for all transfers.
 struct TransferPeer: BitwiseCopyable {
+  /// The address of the other end.
+  var endpoint: Endpoint = Endpoint(high: 0, low: 0, port: 0)
   /// Transfers that may have something for it; those that have a control message for it.
   var ready: SlotSet = []
   var controlDue: SlotSet = []
@@ -345,6 +347,7 @@ extension Transfers {
   /// Handles a new link: schedules a HAVE for each message that is here.
   mutating func linkUp(_ slot: Int, _ routes: Routes) {
     peers[slot] = TransferPeer()
+    peers[slot].endpoint = routes.endpoint(slot)
     wants?.ranges.removeAll(on: slot)
     for case let transfer? in places {
       transfer.forget(slot)
@@ -356,6 +359,7 @@ extension Transfers {
 
   /// Handles a closed link: its fragments are requested from other neighbours.
   mutating func linkDown(_ slot: Int, now: Instant) {
+    let peer: Endpoint = peers[slot].endpoint
     peers[slot] = TransferPeer()
     wants?.ranges.removeAll(on: slot)
     wants?.replies.removeAll(on: slot)
@@ -363,7 +367,7 @@ extension Transfers {
     for case let transfer? in places {
       let wasParent = transfer.parent == slot
       if !transfer.gone.contains(slot), Int(transfer.links[slot].held) > transfer.received {
-        transfer.hasLostSource = true
+        transfer.search.didLoseSource(at: peer)
       }
       transfer.forget(slot)
       if wasParent, transfer.phase == .receiving {

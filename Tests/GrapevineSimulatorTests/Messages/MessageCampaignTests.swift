@@ -33,6 +33,15 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  /// In turn: a transfer behind unannounced ones, one whose source's link has ended, and two relays that wait for far members.
+  @Test(
+    "nothing is given up that a member on the way still waits for",
+    arguments: [880_553, 860_055, 1_010_434, 1_011_374])
+  func waiting(seed: UInt64) throws {
+    let report = try MessageCampaign(seed: seed).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("four members with three neighbours each that a join closed off find the others again")
   func closedGroup() throws {
     let report = try MessageCampaign(seed: 24_641).run()

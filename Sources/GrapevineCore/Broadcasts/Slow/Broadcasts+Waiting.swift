@@ -40,8 +40,10 @@ extension Broadcasts {
     let limit =
       hops == 0
       ? longest + 6 * links[slot].path.roundTrip.least : longest - longest / 8 * UInt64(min(hops, 4))
-    // While its requests wait here, it may be this node that holds it back. Chosen here: four times as long, but not for ever.
-    guard now >= states[slot].blockingSince + (repairs.isEmpty(slot) ? limit : 4 * limit) else { return true }
+    // This node may hold it back, or it says that another does, for which it has a limit of its own. Chosen here: four times as
+    // long, but not for ever, since members may wait for each other in a ring.
+    let isHeldBack: Bool = !repairs.isEmpty(slot) || slowness.waiting.contains(slot)
+    guard now >= states[slot].blockingSince + (isHeldBack ? 4 * limit : limit) else { return true }
     states[slot].isLagging = true
     return false
   }

@@ -27,6 +27,9 @@ struct SlowNeighbours {
   /// lost link or a burst of losses causes.
   private static var patience: Nanoseconds { 3_000_000_000 }
 
+  /// The neighbours that have said WAITING of late.
+  var waiting: SlotSet { excused.0 | excused.1 | excused.2 }
+
   @inline(__always)
   func isDue(now: Instant) -> Bool { now >= checkAt }
 
@@ -55,7 +58,7 @@ struct SlowNeighbours {
   /// - Returns: The links that have said it of late.
   mutating func begin(telling told: SlotSet, now: Instant) -> SlotSet {
     defer { (excused, owesWaiting, checkAt) = (([], excused.0, excused.1), told, now + Self.period) }
-    return excused.0 | excused.1 | excused.2
+    return waiting
   }
 
   /// Records that a neighbour has been behind for a time.

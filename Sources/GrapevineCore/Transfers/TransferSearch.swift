@@ -1,0 +1,18 @@
+// Where the missing fragments of a large message are looked for.
+
+/// The neighbours that were asked for a message, and a former one that has it.
+struct TransferSearch {
+  /// Questions and turns to other neighbours in a row that brought nothing.
+  var turns: Retry = Retry()
+  /// Slots that were asked since anything was received.
+  var tried: SlotSet = []
+  /// Whether a link has ended to a neighbour that had more of it. The other neighbours' answers do not speak for that one.
+  private(set) var hasLostSource: Bool = false
+  /// The address of the last such neighbour, until it is asked for a new link.
+  private var lostSource: Endpoint?
+
+  mutating func didLoseSource(at endpoint: Endpoint) { (hasLostSource, lostSource) = (true, endpoint) }
+
+  /// Returns the former neighbour to link to, once, when asking the present ones has brought nothing.
+  mutating func takeLostSource() -> Endpoint? { turns.count > 1 ? lostSource.take() : nil }
+}
