@@ -396,14 +396,30 @@ extension MemberTable {
     } else if status == .left, proofs.isOn {
       guard writeSignedLeft(place, to: &writer) else { return false }
     } else {
-      guard writer.remaining >= Verdict.lengthLimit else { return false }
-      Verdict(
-        status: status, id: entry.id, incarnation: entry.incarnation,
-        accuser: max(Verdict.nobody, entry.accuser)
-      ).write(to: &writer)
+      guard writeVerdicts(entry, status, to: &writer) else { return false }
     }
     counters.newsSent &+= 1
     counters.newsBytesSent &+= UInt64(writer.count - start)
+    return true
+  }
+
+  /// The most members among which an update names every accuser. Chosen here: larger clusters have accusers to spare.
+  private static var fewMembers: Int { 12 }
+
+  /// Writes the verdict on a member. In a small cluster every confirmation counts, and several may arrive between two updates, so
+  /// a suspicion is written once for each accuser. Receivers tell accusers apart by the lower half of their ids.
+  private func writeVerdicts(_ entry: MemberEntry, _ status: MemberStatus, to writer: inout Writer) -> Bool {
+    let earlier: Int = status == .suspect && livingCount <= Self.fewMembers ? Int(entry.confirmations) : 0
+    guard writer.remaining >= (earlier + 1) * Verdict.lengthLimit else { return false }
+    var verdict: Verdict = Verdict(
+      status: status, id: entry.id, incarnation: entry.incarnation,
+      accuser: max(Verdict.nobody, entry.accuser))
+    verdict.write(to: &writer)
+    let names: SIMD3<UInt32> = SIMD3(entry.accusers.0, entry.accusers.1, entry.accusers.2)
+    for index in 0..<min(earlier, names.scalarCount) where names[index] != 0 {
+      verdict.accuser = UInt64(names[index])
+      verdict.write(to: &writer)
+    }
     return true
   }
 

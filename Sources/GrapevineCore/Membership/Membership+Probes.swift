@@ -122,12 +122,10 @@ extension Membership {
       return
     }
     counters.probesFailed &+= 1
-    // Lifeguard: this node may have missed the helpers' replies. A member that never answered may never have
-    // existed, which is no fault of this node.
+    // Lifeguard: this node may have missed the helpers' replies. Without a helper, nothing speaks against it. Neither does a
+    // member that never answered, and may never have existed.
     let entry = table[prober.probe.place]
-    if entry.hasAnswered {
-      doubt.change(by: prober.probe.nacksExpected > 0 ? prober.probe.nacksExpected - prober.probe.nacks : 1)
-    }
+    if entry.hasAnswered { doubt.change(by: prober.probe.nacksExpected - prober.probe.nacks) }
     // A member that has announced itself since the probe is alive.
     guard entry.id == prober.probe.id, entry.run == prober.probe.run,
       entry.incarnation == prober.probe.incarnation,

@@ -86,7 +86,8 @@ extension Membership {
     let timeout = Suspicion.timeout(
       period: period, factor: rules.suspicionFactor, maximum: maximum,
       members: isCertain ? min(table.livingCount, 10) : table.livingCount, confirmations: confirmations)
-    let isWitness = confirmations >= Suspicion.confirmationLimit && entry.isAccusedHere
+    let possible: Int = max(1, min(Suspicion.confirmationLimit, table.livingCount - 2))
+    let isWitness = confirmations >= possible && entry.isAccusedHere
     guard !isWitness, !ablations.contains(.selfDoubt) else { return entry.since + timeout }
     return entry.since + timeout / 2 &* UInt64(2 + doubt.multiplier)
   }

@@ -65,11 +65,15 @@ struct SelfDoubt {
 
   /// Updates whether the node is deaf, among `others`.
   ///
+  /// A long silence is a partition, and says nothing about the node's health afterwards. Chosen here: four timeouts, within which a
+  /// node that only loses datagrams hears one.
+  ///
   /// - Returns: Whether it was deaf, and receives again.
   mutating func listen(others: Int, now: Instant) -> Bool {
     let wasDeaf = isDeaf
     let quiet = now.since(lastHeard)
     isDeaf = others >= Self.leastMembers && quiet > silence && quiet < verdictTime
+    if isDeaf, quiet > 4 &* silence { multiplier = 0 }
     return wasDeaf && !isDeaf && quiet <= silence
   }
 

@@ -1,0 +1,49 @@
+import Testing
+
+@testable import GrapevineCore
+@testable import GrapevineSimulator
+
+@Suite("Crashes in small clusters")
+struct SmallClusterTests {
+  enum Trouble: CaseIterable { case none, pause, partition }
+
+  /// Returns the seconds until the last member has declared a crashed one failed.
+  private func detection(nodes: Int, after trouble: Trouble, seed: UInt64) throws -> Double {
+    var model = NetworkModel()
+    (model.delayLow, model.delayHigh) = (.microseconds(100), .milliseconds(5))
+    let simulation = try Simulation(
+      seed: seed, configuration: MembershipLab(nodes: nodes, seed: seed).configuration, model: model)
+    for process in 0..<nodes {
+      _ = simulation.start(contacts: process == 0 ? [] : [0])
+      simulation.run(until: simulation.now + 130_000_000)
+    }
+    simulation.run(seconds: 4) { _ in }
+    let (troubled, victim) = (nodes - 1, Int(seed) % nodes)
+    if trouble == .pause { simulation.pause(troubled, for: .seconds(2)) }
+    if trouble == .partition { simulation.partition { $0 == troubled ? 1 : 0 } }
+    if trouble != .none { simulation.run(seconds: 20) { _ in } }
+    simulation.heal()
+    for _ in 0..<60 where !simulation.isMembershipComplete() { simulation.run(seconds: 1) { _ in } }
+    try #require(simulation.isMembershipComplete())
+    simulation.run(until: simulation.now + 1_000_000_000 + seed * 37_000_000 % 1_000_000_000)
+    let start = simulation.now
+    simulation.crash(victim)
+    func isKnown() -> Bool {
+      (0..<nodes).allSatisfy { $0 == victim || simulation.member(of: victim, seenBy: $0)?.status == .failed }
+    }
+    for _ in 0..<600 where !isKnown() {
+      simulation.run(until: simulation.now + 100_000_000)
+    }
+    return Double(simulation.now.since(start)) / 1e9
+  }
+
+  @Test(
+    "all members know of a crash within 8 s, and mostly within 6 s, also after a pause or a partition",
+    arguments: [2, 3, 5, 8], Trouble.allCases)
+  func crash(nodes: Int, trouble: Trouble) throws {
+    let times = try (UInt64(1)...100).map { try detection(nodes: nodes, after: trouble, seed: $0) }.sorted()
+    #expect(
+      times[50] <= 6 && times[99] <= 8,
+      "\(times.count { $0 <= 7 }) of 100 within 7 s; the longest \(times[99])")
+  }
+}
