@@ -251,6 +251,10 @@ public struct Configuration: Sendable, Equatable {
   /// Default: false, chosen here: programs of earlier releases start without all of their contacts.
   public var waitsForContacts: Bool = false
 
+  /// The time after which a node with a store of the cluster's tuples serves them alone, if no contact has answered or refused
+  /// its keys; nil for never. It continues to ask its contacts, and `joinTimeout` does not end its wait sooner.
+  package var servesAloneAfter: Duration?
+
   /// How long `leave` waits for neighbours to receive the messages that they lack.
   ///
   /// Unless a program sets it, it lasts six round trips at least, and begins anew whenever neighbours receive more, for up to

@@ -41,7 +41,8 @@ extension Node {
     overlay.algorithm.open(&links, now: now)
     membership.open(isFounder: isFounder, now: now)
     enter(.joining, into: &effects)
-    phaseDeadline = now + configuration.joinTimeout.asNanoseconds
+    roll.giveUpAt = now + configuration.joinTimeout.asNanoseconds
+    phaseDeadline = waitBeforeServingAlone.map { now + $0 } ?? roll.giveUpAt
     if isFounder {
       becomeConnected(now: now, into: &effects)
     } else if links.contacts.all.isEmpty, !areFollowed {
@@ -133,11 +134,8 @@ extension Node {
       foundCluster(now: now, into: &effects)
     case .joining where !links.up.isEmpty && membership.isReady:
       becomeConnected(now: now, into: &effects)
-    case .joining where now >= phaseDeadline && links.contacts.allowFounding:
-      foundWithoutOthers(now: now, into: &effects)
     case .joining where now >= phaseDeadline:
-      effects.events.append(.joinFailed)
-      disconnect(now: now, into: &effects)
+      endWaitForContacts(now: now, into: &effects)
     case .leaving:
       finishLeaving(now: now, into: &effects)
     default:

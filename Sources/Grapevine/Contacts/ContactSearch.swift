@@ -44,6 +44,10 @@ final class ContactSearch: @unchecked Sendable {
   private let wake: @Sendable () -> Void
   private var standing = Standing.joining
   private var contacts: [Endpoint] = []
+  /// The addresses of each name; none until it is resolved.
+  private(set) var addresses: [[Endpoint]]
+  /// When the search began.
+  private var startedAt: Instant?
   /// Whether an answer has come that `contacts` does not have, or the search begins.
   private var hasAnswers = true
   /// Errors of names without an address that were not reported yet.
@@ -63,6 +67,7 @@ final class ContactSearch: @unchecked Sendable {
     // Newcomers with the same list do not all ask the same member first.
     self.fixed = fixed.shuffled()
     self.names = names.map { Name(text: $0) }
+    addresses = names.map { _ in [] }
     self.local = local
     self.wake = wake
     self.lookUp = lookUp
@@ -73,6 +78,7 @@ final class ContactSearch: @unchecked Sendable {
   /// - Returns: The contacts, when they have changed since the last call.
   func advance(now: Instant, _ standing: Standing) -> [Endpoint]? {
     self.standing = standing
+    if startedAt == nil { startedAt = now }
     for index in names.indices {
       take(index, now: now)
       if now >= due(names[index]) { ask(index, now: now) }
@@ -109,9 +115,6 @@ final class ContactSearch: @unchecked Sendable {
     }
   }
 
-  /// Whether a name has no address.
-  var hasUnknown: Bool { names.contains { $0.endpoints.isEmpty } }
-
   /// The contacts for people: their endpoints, and the names that have none.
   var labels: [String] { contacts.map(\.text) + names.filter(\.endpoints.isEmpty).map(\.text) }
 
@@ -124,19 +127,19 @@ final class ContactSearch: @unchecked Sendable {
 
 // Looking up.
 extension ContactSearch {
-  /// The time between two look-ups of a name. Chosen here: soon enough for containers that start together; and then as
-  /// often as name servers let an answer be kept.
-  private var pause: Nanoseconds {
+  /// Returns the time from a look-up of a name to the next. Chosen here: soon enough for containers that start together; and then
+  /// as often as name servers let an answer be kept. Their lists differ most while a cluster is young.
+  private func pause(after lookUp: Instant) -> Nanoseconds {
     switch standing {
     case .joining: 1_000_000_000
     case .alone: 5_000_000_000
-    case .linked: 60_000_000_000
+    case .linked: min(60_000_000_000, max(5_000_000_000, lookUp.since(startedAt ?? lookUp) / 4))
     }
   }
 
   private func due(_ name: Name) -> Instant {
     guard !name.isAsking else { return .never }
-    return name.askedAt.map { $0 + pause } ?? Instant()
+    return name.askedAt.map { $0 + pause(after: $0) } ?? Instant()
   }
 
   private func ask(_ index: Int, now: Instant) {
@@ -167,6 +170,7 @@ extension ContactSearch {
       // The order of SRV records has a meaning, that of addresses has none between members.
       let isService = (try? Endpoint.isService(names[index].text)) == true
       names[index].endpoints = isService ? endpoints : endpoints.shuffled()
+      addresses[index] = endpoints
     case .failure(let failure):
       if names[index].failure == nil, names[index].endpoints.isEmpty { untold.append(failure) }
       names[index].failure = failure

@@ -68,7 +68,7 @@ extension NodeClient {
     if let contacts = search.advance(now: now, isJoining ? .joining : isSettled ? .linked : .alone) {
       driver.node.replaceContacts(contacts, now: now)
     }
-    driver.node.setContactsUnknown(search.hasUnknown)
+    driver.node.setContactNames(search.addresses)
     for failure in search.takeFailures() {
       notices.send(Notice(.contactUnknown, name: failure.description))
     }

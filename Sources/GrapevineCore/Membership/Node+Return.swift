@@ -13,8 +13,30 @@ extension Node {
     join(contacts, areFollowed: areFollowed, remembered: remembered, now: now, into: &effects)
   }
 
-  /// Founds a cluster because no remembered member answered. Their addresses remain contacts.
-  mutating func foundWithoutOthers(now: Instant, into effects: inout Effects) {
+  /// The time after which this node serves its store without its named contacts; nil when it does not.
+  var waitBeforeServingAlone: Nanoseconds? {
+    tuples.readiness.isNew || links.contacts.areRemembered
+      ? nil : configuration.servesAloneAfter?.asNanoseconds
+  }
+
+  /// Founds a cluster, waits longer or fails, when no contact has let the node join in time.
+  mutating func endWaitForContacts(now: Instant, into effects: inout Effects) {
+    let (wait, mayFound): (Nanoseconds?, Bool) = (waitBeforeServingAlone, !links.contacts.areRefusing)
+    if wait != nil, mayFound, links.up.isEmpty {
+      effects.add(Notice(.servesAlone))
+      foundWithoutOthers(now: now, into: &effects)
+    } else if now < roll.giveUpAt {
+      phaseDeadline = min(roll.giveUpAt, wait.map { now + $0 } ?? .never)
+    } else if links.contacts.areRemembered, mayFound {
+      foundWithoutOthers(now: now, into: &effects)
+    } else {
+      effects.events.append(.joinFailed)
+      disconnect(now: now, into: &effects)
+    }
+  }
+
+  /// Founds a cluster because no member answered. Their addresses remain contacts.
+  private mutating func foundWithoutOthers(now: Instant, into effects: inout Effects) {
     if configuration.ablations.contains(.returning) { links.contacts.forgetRemembered() }
     membership.open(isFounder: true, now: now)
     becomeConnected(now: now, into: &effects)
@@ -58,5 +80,13 @@ extension Membership {
     for index in endpoints.indices {
       endpoints.swapAt(index, index + generator.below(endpoints.endIndex - index))
     }
+  }
+}
+
+extension Notice.Kind {
+  /// No contact has answered, so this node serves the tuples of its store.
+  package static let servesAlone: Notice.Kind = Notice.Kind("servesAlone") { _ in
+    "no contact has answered, so this member serves the tuples of its store alone. They may be out of date: it joins the others "
+      + "as soon as one answers"
   }
 }

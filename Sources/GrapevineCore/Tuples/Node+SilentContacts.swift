@@ -1,16 +1,37 @@
 // New members that only meet each other. They may be the first of their cluster, or the members that have its tuples are silent.
 
-/// What a node without the history of a cluster has found out about its contacts.
+/// What a node that joins has found out about its contacts.
 struct ContactRoll {
-  /// Whether the name of a contact has no address.
-  var hasUnknown: Bool = false
+  /// When joining fails.
+  var giveUpAt: Instant = .never
+  /// The addresses of each contact that has a name.
+  fileprivate var names: [[Endpoint]] = []
   /// Whether a contact was silent at the last check.
   fileprivate var isIncomplete: Bool = false
+
+  /// Whether the name of a contact has no address.
+  fileprivate var hasUnknown: Bool { names.contains(where: \.isEmpty) }
+
+  /// Returns those of the missing addresses that are worth waiting for.
+  ///
+  /// A machine may have an IPv4 and an IPv6 address, so either family of a name stands for the other. Within a family, the
+  /// addresses may be different members, as those of a service are.
+  fileprivate func awaited(of missing: some Collection<Endpoint>) -> [Endpoint] {
+    var awaited: [Endpoint] = Array(missing)
+    for name in names {
+      let families: [[Endpoint]] = [name.filter { $0.ipv4 != nil }, name.filter { $0.ipv4 == nil }]
+      guard families.contains(where: { !$0.isEmpty && !$0.contains(where: missing.contains) }) else {
+        continue
+      }
+      awaited.removeAll(where: name.contains)
+    }
+    return awaited
+  }
 }
 
 extension Node {
-  /// Tells the node whether the name of one of its contacts has no address.
-  package mutating func setContactsUnknown(_ hasUnknown: Bool) { roll.hasUnknown = hasUnknown }
+  /// Tells the node the addresses of each contact that has a name; none for a name that is not resolved.
+  package mutating func setContactNames(_ names: [[Endpoint]]) { roll.names = names }
 
   /// Whether the node is not ready, and a contact may have tuples of which it knows nothing.
   package var awaitsContacts: Bool { tuples.readiness.waitsForContacts && !isReady }
@@ -19,7 +40,7 @@ extension Node {
   var isOnlyContact: Bool {
     let contacts = links.contacts
     guard !contacts.areAwaited, !(configuration.waitsForContacts && roll.hasUnknown) else { return false }
-    return contacts.areRemembered ? contacts.all.isEmpty : contacts.named.isEmpty
+    return contacts.areRemembered ? contacts.all.isEmpty : roll.awaited(of: contacts.named).isEmpty
   }
 
   /// Whether a contact that led to this node is its own address. Otherwise a translator may lead to another member next time.
@@ -31,7 +52,7 @@ extension Node {
   /// Before a new member becomes ready for lack of a ready neighbour: waits for silent contacts, or reports them.
   mutating func checkContacts(now: Instant, into effects: inout Effects) {
     guard tuples.readiness.isNew, !tuples.hasReadyNeighbour, membership.isEnabled else { return }
-    let silent = links.contacts.named.filter { !isMember(at: $0) }
+    let silent: [Endpoint] = roll.awaited(of: links.contacts.named.filter { !isMember(at: $0) })
     let (wasIncomplete, waits) = (roll.isIncomplete, configuration.waitsForContacts)
     roll.isIncomplete = !silent.isEmpty || roll.hasUnknown
     if roll.isIncomplete, !wasIncomplete {

@@ -10,11 +10,13 @@ struct StartTests {
 
   /// Starts a run on a machine, with a data directory or without one.
   private func start(
-    _ number: Int, id: UInt64? = nil, with disk: Disk? = nil, contacts: [Endpoint]? = nil, waits: Bool = true
+    _ number: Int, id: UInt64? = nil, with disk: Disk? = nil, contacts: [Endpoint]? = nil, waits: Bool = true,
+    change: (inout Configuration) -> Void = { _ in }
   ) throws -> Member {
     var configuration = World.tuples
     (configuration.waitsForContacts, configuration.joinTimeout) = (waits, .seconds(Int64.max))
     configuration.membership?.name = "m\(number)"
+    change(&configuration)
     let member = try world.add(number, id: id, configuration: configuration, knowsAddress: true)
     member.node.setTimeOfDay(milliseconds: world.timeOfDay(member), now: world.now)
     if let disk {
@@ -36,6 +38,20 @@ struct StartTests {
   }
 
   private func kinds(_ member: Member) -> [Notice.Kind] { member.notices.map(\.kind) }
+
+  /// Lets some addresses refuse a member's keys, and all others be silent.
+  private func refuse(_ member: Member, at refusers: [Endpoint]) {
+    var refusal = [UInt8](repeating: 0, count: 64)
+    let length = refusal.withUnsafeMutableBytes { Stranger.write(.otherKeys, to: $0) }
+    refusal.removeLast(refusal.count - length)
+    world.isLost = { [world] packet in
+      guard packet.source == member.endpoint else { return false }
+      if refusers.contains(packet.destination) {
+        world.send(refusal, to: member.endpoint, from: packet.destination)
+      }
+      return true
+    }
+  }
 
   @Test(arguments: [1, 300] as [UInt64])
   func `three that start at once become one ready cluster`(milliseconds: UInt64) throws {
@@ -73,16 +89,7 @@ struct StartTests {
     let disk = world.stop(members[2])
     members.forEach(world.crash)
     let member = try world.start(3, id: 13, with: disk, World.tuples)
-    var refusal = [UInt8](repeating: 0, count: 64)
-    let length = refusal.withUnsafeMutableBytes { Stranger.write(.otherKeys, to: $0) }
-    refusal.removeLast(refusal.count - length)
-    world.isLost = { [world, contacts] packet in
-      guard packet.source == member.endpoint else { return false }
-      if contacts.prefix(refusers).contains(packet.destination) {
-        world.send(refusal, to: member.endpoint, from: packet.destination)
-      }
-      return true
-    }
+    refuse(member, at: Array(contacts.prefix(refusers)))
     world.run(60_000)
     #expect(member.node.lifecycle == (refusers == 1 ? .connected : .disconnected))
   }
@@ -163,5 +170,75 @@ struct StartTests {
     for packet in waiting { world.inject(packet.bytes, into: members[2], from: packet.source) }
     world.run(60_000)
     #expect(members[2].node.lifecycle == .disconnected && replacement.node.isReady)
+  }
+}
+
+// The last machine.
+extension StartTests {
+  private func servesAlone(_ configuration: inout Configuration) {
+    configuration.servesAloneAfter = .seconds(30)
+  }
+
+  @Test(arguments: [15, .max] as [Int64])
+  func `a member with a store serves alone after its wait, says so, and joins one that returns`(
+    timeout: Int64
+  ) throws {
+    let disks = try cluster().map { world.stop($0, isKill: true) }
+    let last = try start(3, id: 13, with: disks[2]) {
+      servesAlone(&$0)
+      $0.joinTimeout = .seconds(timeout)
+    }
+    #expect(!world.run(29_000) { last.node.lifecycle != .joining })
+    #expect(
+      world.run(2_000) { last.node.isReady } && last.node.tupleCount == 1 && kinds(last) == [.servesAlone])
+    try world.publish("later", [1], by: last)
+    world.run(300_000)
+    // It knows no address of the last one, which must find it.
+    let first = try start(1, id: 11, contacts: [])
+    #expect(world.run(60_000) { first.node.tupleCount == 2 && last.node.memberCounts.alive == 2 })
+  }
+
+  @Test func `a member without a store never serves alone`() throws {
+    let member = try start(3, change: servesAlone)
+    world.run(300_000)
+    #expect(member.node.lifecycle == .joining)
+  }
+
+  @Test(arguments: [15, .max] as [Int64])
+  func `a member does not serve alone when one of its contacts refuses its keys`(timeout: Int64) throws {
+    let disks = try cluster().map { world.stop($0, isKill: true) }
+    let last = try start(3, id: 13, with: disks[2]) {
+      servesAlone(&$0)
+      $0.joinTimeout = .seconds(timeout)
+    }
+    refuse(last, at: [contacts[1]])
+    world.run(300_000)
+    #expect(last.node.lifecycle == (timeout == 15 ? .disconnected : .joining))
+  }
+}
+
+// Names with several addresses.
+extension StartTests {
+  /// Starts two of three machines, whose contacts have IPv6 addresses too that lead nowhere.
+  private func startTwo(names: ([Endpoint], [Endpoint]) -> [[Endpoint]]) throws -> [Member] {
+    let six = (1...3).map { Endpoint(high: 0xfd79 << 48, low: UInt64($0), port: 7_946) }
+    let names = names(contacts, six)
+    return try (1...2).map { number in
+      let member = try start(number, contacts: Array(names.joined()))
+      member.node.setContactNames(names)
+      return member
+    }
+  }
+
+  @Test func `a name of a machine counts once one of its two addresses is a member`() throws {
+    let members = try startTwo { four, six in [[four[0], six[0]], [four[1], six[1]]] }
+    #expect(world.run(30_000) { members.allSatisfy { $0.node.isReady && kinds($0).isEmpty } })
+  }
+
+  @Test func `the name of a service counts once all addresses of one family are members`() throws {
+    let members = try startTwo { [$0 + $1] }
+    #expect(!world.run(60_000) { members.contains { $0.node.isReady } })
+    _ = try start(3)
+    #expect(world.run(30_000) { members.allSatisfy { $0.node.isReady } })
   }
 }

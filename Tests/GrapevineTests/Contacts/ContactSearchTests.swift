@@ -64,16 +64,21 @@ struct ContactSearchTests {
     #expect(names.lookUps == 3 && search.failure == nil)
   }
 
-  @Test("a member looks names up once a minute, every five seconds when it is alone, and keeps what it knew")
+  @Test(
+    "a member looks names up once a minute, every five seconds while it is new or alone, and keeps what it knew"
+  )
   func moved() {
     names.set("seed", [endpoint(1)])
     let search = search(["seed"], fixed: [endpoint(9)])
     #expect(settle(search, second: 0).map(Set.init) == [endpoint(1), endpoint(9)])
-    #expect(settle(search, second: 59, .linked) == nil && names.lookUps == 1)
+    #expect(
+      settle(search, second: 4, .linked) == nil && search.deadline == Instant(nanoseconds: 5_000_000_000))
+    #expect(settle(search, second: 300, .linked) == nil && names.lookUps == 2)
+    #expect(settle(search, second: 359, .linked) == nil && names.lookUps == 2)
     names.set("seed", [endpoint(2)])
-    #expect(settle(search, second: 60, .linked).map(Set.init) == [endpoint(2), endpoint(9)])
-    _ = search.advance(now: Instant(nanoseconds: 61_000_000_000), .alone)
-    #expect(search.deadline == Instant(nanoseconds: 65_000_000_000))
+    #expect(settle(search, second: 360, .linked).map(Set.init) == [endpoint(2), endpoint(9)])
+    _ = search.advance(now: Instant(nanoseconds: 361_000_000_000), .alone)
+    #expect(search.deadline == Instant(nanoseconds: 365_000_000_000))
   }
 
   @Test("a silent name service holds up neither other names nor the node, and is named")

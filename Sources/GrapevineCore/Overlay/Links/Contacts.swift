@@ -14,7 +14,7 @@ struct Contacts {
   private var areFollowed: Bool = false
   /// The runs that have answered at named addresses. A member may have several addresses.
   private var answers: [Endpoint: UInt64] = [:]
-  /// The remembered ones that have refused this node's keys, or its lack of them.
+  /// The ones that have refused this node's keys, or its lack of them.
   private var refusers: Set<Endpoint> = []
   /// Contacts asked, counted so that each has its turn.
   private var asked: UInt32 = 0
@@ -31,6 +31,7 @@ struct Contacts {
     (all, remembered, self.areFollowed) = (contacts + others, Set(others), areFollowed)
     (areRemembered, areAwaited) = (false, areFollowed && contacts.isEmpty)
     answers = answers.filter { contacts.contains($0.key) }
+    refusers.formIntersection(all)
   }
 
   /// Adds the members of an earlier run.
@@ -53,12 +54,12 @@ struct Contacts {
   }
 
   mutating func didRefuse(at endpoint: Endpoint) {
-    if remembered.contains(endpoint) { refusers.insert(endpoint) }
+    if all.contains(endpoint) { refusers.insert(endpoint) }
   }
 
-  /// Whether the node may found a cluster when nobody lets it join. A few addresses may belong to other clusters by now; when
-  /// most refuse it, its own cluster is running.
-  var allowFounding: Bool { areRemembered && 2 * refusers.count <= all.count }
+  /// Whether the node's own cluster seems to run with other keys: a named contact has refused it, or most of the remembered
+  /// ones. A few of those may belong to other clusters by now.
+  var areRefusing: Bool { named.contains(where: refusers.contains) || 2 * refusers.count > all.count }
 
   mutating func didAnswer(_ run: UInt64, at endpoint: Endpoint) {
     if named.contains(endpoint) { answers[endpoint] = run }
