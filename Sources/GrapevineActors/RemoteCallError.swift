@@ -79,10 +79,16 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
   /// The detail of a call that its callee has given up, so that no timeout would have helped.
   static let lost: String = "the callee had declared this member failed"
 
+  /// The details of limits that have no reason of their own.
+  static let manyEntities: String = "the callee has reached entityLimit"
+  static let longContext: String = "callContext has more than \(MessageWriter.contextLimit) bytes"
+
   /// The cause where the usual advice would mislead. Entities are not looked up, and have keys.
   private var ownAdvice: String? {
     if reason == .unknownTarget, detail.hasPrefix(Self.unsupported) { return "\(detail): use concrete types" }
     if detail == Self.lost { return "\(detail), and will not reply: retry if that is harmless" }
+    if detail == Self.manyEntities { return "\(detail): raise it, add hosts, or stop idle entities sooner" }
+    if detail == Self.longContext { return "\(detail): pass long values as arguments" }
     guard let key = actor?.entity?.key else { return nil }
     if key.utf8.count > GossipActorSystem.keyLimit || reason == .unknownActor { return detail }
     return reason == .memberGone

@@ -81,14 +81,20 @@ final class OpenStore {
     return version
   }
 
-  /// Reads all rows, and moves damaged ones aside.
-  func load() throws(StoreFault) -> LoadedTuples {
+  /// Reads all rows into `packed`, and moves damaged ones aside.
+  ///
+  /// - Parameter keeps: Whether to keep a record.
+  func load(keeping keeps: (StoredTuple) -> Bool = { _ in true }) throws(StoreFault) -> LoadedTuples {
     let tables = StoreTables(connection)
     do throws(StoreFault) {
       var loaded = LoadedTuples()
       loaded.history = try tables.history()
       loaded.removedKeys = RemovedKeysTable(connection: connection).read()
-      if try !read(into: &loaded) { loaded.findings = try tables.repair() }
+      var isWhole: Bool = true
+      try tables.read { row in
+        if !row.isWhole { isWhole = false } else if keeps(row.stored) { loaded.packed.append(row.stored) }
+      }
+      if !isWhole { loaded.findings = try tables.repair() }
       loaded.findings.upgradedFrom = upgradedFrom
       return loaded
     } catch {
@@ -96,15 +102,9 @@ final class OpenStore {
     }
   }
 
-  /// Reads the intact rows.
-  ///
-  /// - Returns: Whether all rows are intact.
-  private func read(into loaded: inout LoadedTuples) throws(StoreFault) -> Bool {
-    var isWhole = true
-    try StoreTables(connection).read { row in
-      if row.isWhole { loaded.tuples.append(row.stored) } else { isWhole = false }
-    }
-    return isWhole
+  /// Returns the number of records that are no tombstones.
+  func countTuples() throws(StoreFault) -> Int {
+    Int(try connection.number("SELECT count(*) FROM tuples WHERE flags & \(StoreRow.tombstone) = 0"))
   }
 
   /// Copies the intact records of a damaged file.

@@ -30,6 +30,8 @@ public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked 
   /// The maximum number of pages in the file; nil for SQLite's own limit. Tests use small limits to simulate
   /// a full disk.
   private let pageLimit: Int?
+  /// The memory of the node; nil when a store of any size is loaded.
+  private let fit: StoreFit?
   private var lock: StoreLock?
   private var open: OpenStore?
   /// The open file and its log, unless they were deleted.
@@ -38,8 +40,12 @@ public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked 
   /// Names the file, which is created when it is missing; its directory must exist. Nothing is opened yet.
   public convenience init(path: String) { self.init(path: path, pageLimit: nil) }
 
-  init(path: String, pageLimit: Int?) {
+  /// Names a file that is loaded only if it fits.
+  package convenience init(path: String, fit: StoreFit?) { self.init(path: path, pageLimit: nil, fit: fit) }
+
+  init(path: String, pageLimit: Int?, fit: StoreFit? = nil) {
     self.path = path
+    self.fit = fit
     self.pageLimit = pageLimit
   }
 
@@ -48,6 +54,12 @@ public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked 
   /// - Throws: `TupleStoreError` when another node uses it, a newer version of the program or something else
   ///   wrote it, or it cannot be created, read or written. Then it is unchanged.
   public func load() throws(TupleStoreError) -> LoadedTuples {
+    var loaded: LoadedTuples = try loadPacked()
+    while let records = loaded.packed.take() { loaded.tuples += records }
+    return loaded
+  }
+
+  package func loadPacked() throws(TupleStoreError) -> LoadedTuples {
     lock = try StoreLock(for: path)
     do throws(StoreFault) {
       StoreLog.removeForeign(beside: path)
@@ -73,7 +85,9 @@ public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked 
 
   private func begin() throws(StoreFault) -> LoadedTuples {
     try reopen()
-    let loaded = try open?.load() ?? LoadedTuples()
+    var fit: StoreFit? = fit
+    let loaded = try open?.load { fit?.add($0) ?? true } ?? LoadedTuples()
+    try fit?.check()
     open?.noteContent(of: path)
     return loaded
   }

@@ -56,6 +56,13 @@ extension StoreRow {
   }
 }
 
+extension Statement {
+  /// Returns the next row of `StoreTables.query`; nil at the end.
+  func nextRow(hasChecksum: Bool) throws(StoreFault) -> StoreRow? {
+    try next() ? StoreRow(self, hasChecksum: hasChecksum) : nil
+  }
+}
+
 extension StoredTuple {
   var flags: Int64 {
     (isTombstone ? StoreRow.tombstone : 0) | (tuple.isEphemeral ? StoreRow.ephemeral : 0)

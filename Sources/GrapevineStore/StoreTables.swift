@@ -102,7 +102,8 @@ struct StoreTables {
     from path: String, hasChecksums: Bool, _ copy: RowCopy, _ findings: inout TupleStoreFindings
   ) throws(StoreFault) {
     guard let old = try? StoreTables(damaged: path) else { return }
-    _ = try old.readFromBothEnds(hasChecksums: hasChecksums) { row throws(StoreFault) in
+    let rows: IntactRows = IntactRows(old, hasChecksums: hasChecksums)
+    while let row = try rows.next() {
       if hasChecksums || row.isPlausible { try copy.put(row, &findings) } else { findings.note(damaged: row) }
     }
     if let shared = try? old.shared() { try putShared(shared) }
@@ -148,34 +149,15 @@ struct StoreTables {
   }
 
   /// Reads the rows in the order of their keys.
-  func read(
-    hasChecksums: Bool = true, order: String = "",
-    _ body: (StoreRow) throws(StoreFault) -> Void
-  ) throws(StoreFault) {
-    let columns = StoreRow.columns + (hasChecksums ? ", sum" : "")
-    let rows = try connection.prepare("SELECT \(columns) FROM tuples ORDER BY key\(order)")
-    while try rows.next() { try body(StoreRow(rows, hasChecksum: hasChecksums)) }
+  func read(hasChecksums: Bool = true, _ body: (StoreRow) throws(StoreFault) -> Void) throws(StoreFault) {
+    let rows = try query(hasChecksums: hasChecksums)
+    while let row = try rows.nextRow(hasChecksum: hasChecksums) { try body(row) }
   }
 
-  /// Reads the rows of a possibly damaged file from its beginning and from its end, each up to the first
-  /// damage. Damaged pages, and all pages between them, are skipped.
-  ///
-  /// - Returns: The damage; nil when the file is intact.
-  func readFromBothEnds(
-    hasChecksums: Bool, _ body: (StoreRow) throws(StoreFault) -> Void
-  ) throws(StoreFault) -> StoreFault? {
-    var damage: StoreFault?
-    for order in ["", " DESC"] {
-      do throws(StoreFault) {
-        try read(hasChecksums: hasChecksums, order: order, body)
-        return damage
-      } catch {
-        // SQLite reports a missing table as an error of the statement.
-        guard error.isDamage || error.code == SQLITE_ERROR else { throw error }
-        damage = error
-      }
-    }
-    return damage
+  /// Returns a query for all rows.
+  func query(hasChecksums: Bool, order: String = "") throws(StoreFault) -> Statement {
+    try connection.prepare(
+      "SELECT \(StoreRow.columns)\(hasChecksums ? ", sum" : "") FROM tuples ORDER BY key\(order)")
   }
 
   private func createRows(_ name: String) throws(StoreFault) {

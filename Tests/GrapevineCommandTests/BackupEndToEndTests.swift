@@ -56,6 +56,44 @@ struct BackupEndToEndTests {
     pair.end()
   }
 
+  @Test("a backup leaves on standard output, returns on standard input, and no file stays")
+  func streams() throws {
+    let pair = try Pair()
+    try #require(pair.tuples(0, "put", "k", "v").code == 0)
+    let backup = try pair.tuples(0, "backup", "-")
+    #expect(backup.code == 0 && backup.error.isEmpty && backup.output.starts(with: "SQLite format 3".utf8))
+    try #require(pair.tuples(0, "remove", "k").code == 0)
+    #expect(text(try pair.tuples(0, "restore", "-", input: backup.output)).hasPrefix("1 tuple was written"))
+    #expect(text(try pair.tuples(0, "get", "k")) == "v")
+    #expect(try pair.tuples(0, "restore", "-").error.contains("standard input is empty"))
+    #expect(try pair.tuples(0, "restore", "-", input: backup.output.prefix(5_000)).code == 1)
+    let names = try FileManager.default.contentsOfDirectory(atPath: pair.directory.path)
+    #expect(!names.contains { $0.hasPrefix("standard") }, "\(names)")
+    pair.end()
+  }
+
+  @Test("a backup that does not fit is refused as a whole, and one that fits once others have shrunk is not")
+  func room() throws {
+    let socket = directory.file("agent.sock")
+    let agent = try WatchedAgent(["--tuple-bytes", "128KiB", "--value-limit", "60000"], control: socket)
+    try #require(agent.connects())
+    func put(_ key: String, _ length: Int) throws {
+      try #require(
+        RunningProgram.tuples(["put", key, "-"], at: socket, input: Data(count: length)).code == 0)
+    }
+    for (key, length) in [("a", 60_000), ("b", 60_000), ("c", 1)] { try put(key, length) }
+    try #require(RunningProgram.tuples(["backup", file], at: socket).code == 0)
+    for (key, length) in [("a", 1), ("c", 60_000)] { try put(key, length) }
+    #expect(
+      text(try RunningProgram.tuples(["restore", file], at: socket)).hasPrefix("2 tuples were written"))
+    for (key, length) in [("a", 1), ("b", 1), ("d", 60_000)] { try put(key, length) }
+    let refused = try RunningProgram.tuples(["restore", file], at: socket)
+    #expect(refused.code == 1 && refused.error.contains("nothing was written"), "\(refused)")
+    #expect(try RunningProgram.tuples(["get", "a"], at: socket).output.count == 1)
+    agent.signal(SIGTERM)
+    #expect(agent.finish().code == 0)
+  }
+
   @Test("an agent that starts with a backup as its store founds the cluster with these tuples")
   func start() throws {
     let pair = try Pair()

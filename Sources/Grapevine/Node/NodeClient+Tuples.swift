@@ -42,6 +42,7 @@ extension NodeClient {
   /// Notifies readers of changes of tuples.
   func reportChanges() {
     guard driver.effects.changes.count > 0 else { return }
+    for walk in tuples.walks { walk.noteChanges(of: driver) }
     let queues = tuples.queues
     driver.takeChanges { key, make in
       if !roles.isEmpty { roles.didChange(key) }

@@ -21,6 +21,13 @@ extension NodeDriver {
     tupleKeeper?.advance(now: MonotonicClock.now(), history: node.tupleHistory)
   }
 
+  /// Returns records with all else that a backup has.
+  func backup(of records: [StoredTuple]) -> LoadedTuples {
+    var backup: LoadedTuples = LoadedTuples(tuples: records)
+    (backup.history, backup.removedKeys) = (node.tupleHistory, node.removedKeys)
+    return backup
+  }
+
   /// Returns the tuple of a key.
   func tuple(at key: TupleKey) -> Tuple? {
     key.bytes.withUnsafeBytes { node.tuple(at: $0) }

@@ -146,11 +146,7 @@ extension GossipNode {
     key.bytes.withUnsafeBytes { client.driver.node.storedTuple(at: $0) }
   }
   func tuples(prefix: TupleKey) -> [Tuple] { client.driver.node.tuples(prefix: prefix.bytes) }
-  var tupleRecords: LoadedTuples {
-    var records = LoadedTuples(tuples: client.driver.node.storedTuples)
-    (records.history, records.removedKeys) = (client.driver.node.tupleHistory, client.driver.node.removedKeys)
-    return records
-  }
+  var tupleRecords: LoadedTuples { client.driver.backup(of: client.driver.node.storedTuples) }
   var tupleCount: Int { client.driver.node.tupleCount }
   var tupleRemovals: TupleRemovals? { client.driver.node.removals }
 

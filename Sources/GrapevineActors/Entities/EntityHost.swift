@@ -112,7 +112,7 @@ final class EntityHost: Sendable {
         return state.entities.values[index].phase
       }
       guard system.entityKinds.entityCount < system.configuration.entityLimit else {
-        throw Refusal(.overloaded, "the callee has reached entityLimit")
+        throw Refusal(.overloaded, RemoteCallError.manyEntities)
       }
       guard let term = role.acquire(key, end: { self.move(key) }) else { return nil }
       system.entityKinds.count.add(1, ordering: .relaxed)

@@ -82,7 +82,7 @@ struct MessageWriter {
   mutating func write(context: [String: String]) throws(RemoteCallError) {
     guard !context.isEmpty else { return }
     guard context.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= Self.contextLimit else {
-      throw RemoteCallError(.badArguments, "callContext has more than \(Self.contextLimit) bytes")
+      throw RemoteCallError(.badArguments, RemoteCallError.longContext)
     }
     write(Self.contextMark)
     write(UInt32(context.count))

@@ -115,6 +115,7 @@ actor Agent {
       ]
       try startAnswering(node)
       followInterface(node)
+      watchKeyFile()
       let inquiries = InquiryAnswers(node: node, keys: keys)
       Task(executorPreference: node.executor) { await inquiries.answer() }
       let contacts = await contacts(of: node)
@@ -145,6 +146,7 @@ actor Agent {
   /// Checks the data directory and the memory.
   private func prepare() throws {
     try options.prepareData()
+    options.node.dataDirectory.map(BlankFiles.remove)?.forEach(log.complain)
     if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
     guard let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own else {
       return
@@ -187,7 +189,7 @@ actor Agent {
     guard !Task.isCancelled, !hasJoined, refusal == nil,
       let obstacle = await JoinObstacle.found(by: node, at: contacts)
     else { return }
-    log.complain(JoinDiagnosis.text(obstacle, at: contacts))
+    log.complain(JoinDiagnosis.text(obstacle, at: contacts) + wayToServeAlone)
   }
 
   /// Returns why the agent exits, including a cause that only this machine or a contact knows.
@@ -197,9 +199,15 @@ actor Agent {
     }
     if let refusal { return text(of: refusal) }
     guard let node, let obstacle = await JoinObstacle.found(by: node, at: contacts) else {
-      return "\(error)"
+      return "\(error)" + wayToServeAlone
     }
-    return "no contact answered (\(contacts.joined(separator: ", "))): \(obstacle)"
+    return "no contact answered (\(contacts.joined(separator: ", "))): \(obstacle)" + wayToServeAlone
+  }
+
+  /// The advice for an agent that has stored tuples, and would not serve them without its contacts.
+  private var wayToServeAlone: String {
+    guard options.node.core.servesAloneAfter == nil, case .loaded? = node?.tupleRecovery else { return "" }
+    return ". If the others are lost, --serve-alone-after lets this agent serve its stored tuples"
   }
 
   /// Returns why a contact refused this agent, with the key's name for comparison.

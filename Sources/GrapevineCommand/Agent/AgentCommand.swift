@@ -42,6 +42,12 @@ enum AgentCommand {
           "A new cluster is ready only once every contact of --join is a member. Then all machines can have the same options, and "
           + "none begins an empty cluster while the others are silent"),
       Option(
+        name: "--serve-alone-after", placeholder: "TIME", value: .time(15...3_600, default: 15),
+        help:
+          "When no contact has answered for so long, an agent whose --data has the cluster's tuples serves them alone, warns, and "
+          + "keeps asking. It never does when a contact has refused its keys",
+        defaultText: "never: joining fails after --join-timeout"),
+      Option(
         name: "--dialect", placeholder: "SYSTEM",
         value: .choice(["grapevine"] + AgentDialect.all.map(\.name), default: "grapevine"),
         help:
@@ -100,7 +106,7 @@ enum AgentCommand {
         name: "--answer", placeholder: "COMMAND", value: .text(default: ""),
         help:
           "Answer questions of other members with what this shell command prints; it gets the question on standard input. "
-          + "Output beyond --answer-limit is truncated, with a warning on standard error",
+          + "Output beyond --answer-limit is truncated, with a warning on standard error; more than 1 MiB gives no answer",
         defaultText: "answer nothing"),
       Option(
         name: "--probe-interval", placeholder: "TIME", value: .time(0.1...60, default: 1),
@@ -232,6 +238,9 @@ enum AgentCommand {
       Option(
         name: "--no-member-events", value: .flag,
         help: "Print no member events, which are frequent in large clusters"),
+      Option(
+        name: "--no-deliveries", value: .flag,
+        help: "Print no messages, where the output is a log; 'grapevine listen' and --on still get them"),
     ],
     notes: """
       Text: deliveries go to standard output, events to standard error; control characters of a message are shown as

@@ -3,6 +3,7 @@
 import Grapevine
 import GrapevineConsole
 import GrapevineCore
+import GrapevineStore
 
 /// An agent's limit of memory: that of `--memory`, or else that of its control group.
 struct AgentMemory {
@@ -24,6 +25,13 @@ struct AgentMemory {
     core.memoryBudget = budget
     // A transfer's bookkeeping takes far less than a sixteenth of its length.
     if let length = core.transfers?.limit { core.transfers?.limit = min(length, budget - budget / 16) }
+  }
+
+  /// Returns the check of a store against this limit.
+  func fit(_ core: Configuration) -> StoreFit {
+    StoreFit(budget: budget, rules: core.tuples ?? TupleRules()) { [limit] needed in
+      "the agent has \(limit >> 20) MiB, and needs \((needed + Self.reserve) >> 20 + 1); raise the limit of its container or unit, or --memory"
+    }
   }
 
   /// Returns the least limit of this process's control group and of its ancestors; nil without one.

@@ -19,6 +19,8 @@ struct AgentOptions: Sendable {
   var exitsAtEnd: Bool
   var isJSON: Bool
   var printsMembers: Bool
+  /// Whether messages are printed.
+  var printsDeliveries: Bool
   var control: Control
   /// Where the web page is, and the file of its secret; nil without.
   var webAddress: PageAddress?
@@ -94,23 +96,21 @@ struct AgentOptions: Sendable {
     if arguments.has("--log-level") { logLevel = LogLevel(name: arguments.text("--log-level")) }
     // An agent may have as many topics as its options name; the node's own limit is meant for programs.
     core.order.topics = max(core.order.topics, topics.count + handlers.count)
-    node = .init(bind: InterfaceAddress.replaced(in: arguments.text("--bind")), core: core)
+    node = .init(
+      bind: InterfaceAddress.supported(InterfaceAddress.replaced(in: arguments.text("--bind"))), core: core)
     interface = InterfaceAddress.interface(in: arguments.text("--bind"))
     node.injectedLoss = arguments.real("--loss")
     // A demo sets this for its own agents, which then accept requests to simulate a partition.
     if ControlPlace.variable(Playground.variable) != nil { node.cut = NetworkCut() }
-    switch arguments.text("--transport") {
-    case "tcp": node.transport = .tcp
-    case "auto": node.transport = .udpOrTCP
-    case "unix": node.transport = .unix
-    default: break
-    }
+    Self.setTransport(of: &node, arguments)
     contacts = arguments.list("--join")
     level = arguments.text("--level") == "reliable" ? .reliable : .bestEffort
     exitsAtEnd = arguments.has("--exit-at-end")
     isJSON = arguments.has("--json")
     compresses = arguments.has("--compress")
-    printsMembers = !arguments.has("--no-member-events")
+    (printsMembers, printsDeliveries) = (
+      !arguments.has("--no-member-events"), !arguments.has("--no-deliveries")
+    )
     answerCommand = arguments.has("--answer") ? arguments.text("--answer") : nil
     answerLimit = arguments.has("--answer-limit") ? arguments.integer("--answer-limit") : nil
     roles = arguments.list("--offer")
@@ -149,6 +149,15 @@ struct AgentOptions: Sendable {
     throw AgentCommand.table.failure("\(option.name) means nothing without --dialect \(dialect)")
   }
 
+  private static func setTransport(of node: inout GossipNode.Configuration, _ arguments: Arguments) {
+    switch arguments.text("--transport") {
+    case "tcp": node.transport = .tcp
+    case "auto": node.transport = .udpOrTCP
+    case "unix": node.transport = .unix
+    default: break
+    }
+  }
+
   /// Sets which cluster the agent joins, and how long it waits. For `--other-cluster`, `-` stands for no name.
   private static func setJoining(of core: inout Configuration, _ arguments: Arguments) {
     core.clusterName = arguments.text("--cluster")
@@ -156,6 +165,9 @@ struct AgentOptions: Sendable {
     if arguments.has("--other-cluster") { core.otherClusterName = other == "-" ? "" : other }
     core.joinTimeout = arguments.time("--join-timeout") ?? .seconds(Int64.max)
     core.waitsForContacts = arguments.has("--wait-for-contacts")
+    if arguments.has("--serve-alone-after") {
+      core.servesAloneAfter = .seconds(arguments.seconds("--serve-alone-after"))
+    }
   }
 
   /// Sets the limits of large messages and of memory, and returns the latter.
@@ -230,7 +242,7 @@ struct AgentOptions: Sendable {
       throw AgentCommand.table.failure("--data is empty; it must be a directory")
     }
     node.dataDirectory = directory
-    node.tupleStorage = SQLiteTupleStorage(path: directory + "/tuples.sqlite")
+    node.tupleStorage = SQLiteTupleStorage(path: directory + "/tuples.sqlite", fit: memory?.fit(node.core))
   }
 
   /// Returns the broadcast strategy.

@@ -14,7 +14,7 @@ extension Agent {
     // Messages that are not written when the run ends are delivered again.
     reader.isConfirmed = true
     while let message = await reader.next(isolation: self) {
-      if listeners?.isForAgent(message) != false {
+      if options.printsDeliveries, listeners?.isForAgent(message) != false {
         let sender = isForPeople ? await listeners?.names.label(of: message.sender)?.text : nil
         write { [isJSON = options.isJSON] in Report.delivery(message, isJSON, sender: sender, &$0) }
       }
@@ -31,7 +31,7 @@ extension Agent {
   }
 
   func printDirect(_ messages: DirectSequence<DirectMessage>) async {
-    for await message in messages {
+    for await message in messages where options.printsDeliveries {
       let sender = isForPeople ? await listeners?.names.label(of: message.run)?.text : nil
       write { [isJSON = options.isJSON] in Report.direct(message, isJSON, sender: sender, &$0) }
       guard output.bytes.count >= Self.outputBytes else { continue }

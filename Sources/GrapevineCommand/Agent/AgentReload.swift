@@ -15,7 +15,9 @@ extension Agent {
   ]
 
   /// The options for joining, which is over. A change applies at the next start and is not reported.
-  private static let forStart: Set<String> = ["--join", "--join-timeout", "--wait-for-contacts"]
+  private static let forStart: Set<String> = [
+    "--join", "--join-timeout", "--wait-for-contacts", "--serve-alone-after",
+  ]
 
   /// Installs the handlers that the options name.
   func setHandlers(_ options: AgentOptions) async throws {

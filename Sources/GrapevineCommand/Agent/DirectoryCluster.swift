@@ -22,7 +22,7 @@ struct DirectoryCluster {
 
   /// The name as the file has it. That is JSON, so any name fits into a line.
   private var recorded: String? {
-    guard let bytes = try? readFile(file, limit: 64 << 10) else { return nil }
+    guard let bytes = try? readFile(file, limit: 64 << 10), !BlankFiles.isBlank(bytes) else { return nil }
     return (try? JSONReader.read(bytes.drop { $0 != UInt8(ascii: "{") }))?["name"]?.text ?? ""
   }
 

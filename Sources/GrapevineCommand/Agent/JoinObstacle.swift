@@ -9,7 +9,8 @@ import GrapevineTransport
 enum JoinObstacle {
   /// Returns why no contact answers; nil when the cause is unknown.
   static func found(by node: GossipNode, at contacts: [String]) async -> String? {
-    await JoinDiagnosis.agent.cause(for: node, at: contacts)
+    let own: [String] = InterfaceAddress.places(of: node.localEndpoint).map(\.text)
+    return await JoinDiagnosis.agent.cause(for: node, at: contacts.filter { !own.contains($0) })
   }
 
   /// Returns the obstacle that an agent would meet with its options. Host names of contacts are not resolved.

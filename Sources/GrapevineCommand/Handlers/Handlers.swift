@@ -153,10 +153,10 @@ extension Handlers {
     }
     for handler in handlers {
       guard case .tuple(let prefix) = handler.option.event else { continue }
-      let news = await node.tuples.watch(.prefix(TupleKey(Array(prefix.utf8))))
+      let changes: TupleChanges = node.tuples.changes(of: .prefix(TupleKey(Array(prefix.utf8))))
       watches.append(
         Task(executorPreference: node.executor) {
-          for await one in news { if case .changed(let change) = one { tell(handler, of: change) } }
+          for await change in changes { tell(handler, of: change) }
         })
     }
     return watches

@@ -47,11 +47,16 @@ struct ShellRun {
   ///   - take: Receives its output, chunk by chunk.
   func run(_ input: [UInt8], take: ([UInt8]) -> Void) -> End {
     let start = MonotonicClock.now()
-    guard
-      let child = try? ChildProcess.start(
+    let child: ChildProcess
+    do throws(SystemFailure) {
+      child = try ChildProcess.start(
         path: "/bin/sh", arguments: ["-c", Self.limit + command], leadsGroup: true, environment: environment,
         joinsErrors: joinsErrors)
-    else { return End(fault: "it cannot be started") }
+    } catch {
+      let cause: String =
+        error.error == ENOENT ? "there is no /bin/sh; use an image that has a shell" : "\(error)"
+      return End(fault: "it cannot be started: \(cause)")
+    }
     let fault = follow(child, input[...], until: patience.map { start + $0 } ?? .never, take)
     return End(fault: fault, time: MonotonicClock.now().since(start))
   }

@@ -19,10 +19,12 @@ extension ControlRequest {
           return try change.apply(to: keys)
         }
       }.get()
+      let warning: String? = await blocking("grapevine-keys") { keys.fileWarning }
       try await answer.post { writer in
         writer.object { object in
           object.field("end", true)
           state.write(to: &object)
+          if let warning { object.field("warning", warning) }
         }
       }
     }

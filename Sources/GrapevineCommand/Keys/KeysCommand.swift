@@ -107,6 +107,9 @@ enum KeysCommand {
     guard let state = KeysState(value) else {
       throw ControlFailure("the agent's answer cannot be understood")
     }
+    if let warning = value["warning"]?.text {
+      Standard.error("grapevine keys: \(Terminal.printable(warning))\n")
+    }
     return state
   }
 

@@ -31,7 +31,8 @@ enum MemberKeysText {
     switch change {
     case .install: "these members are away: copy the new key into their files before you use it"
     case .use, .retire: "these members are away, and can rejoin only with the new key in their files"
-    case .list, .keep, .policy: nil
+    case .list: "these members are away, and may have other keys: check their files before they start"
+    case .keep, .policy: nil
     }
   }
 

@@ -42,6 +42,9 @@ struct AgentCheck {
       "join", options.contacts.joined(separator: ", "),
       orElse: "nobody: the agent founds a cluster, or returns to it")
     if options.node.core.waitsForContacts { add("ready", "only when the contacts have answered") }
+    if let wait = options.node.core.servesAloneAfter {
+      add("alone", "serves its store when no contact has answered for \(wait.components.seconds) s")
+    }
     add("region", options.node.core.region ?? "", orElse: "none: messages cross between regions at random")
     add("limits", limits, orElse: "none: the agent sends as fast as others can receive")
     let memory: String? = options.memory.map {

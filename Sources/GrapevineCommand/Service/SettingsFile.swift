@@ -146,6 +146,9 @@ enum SettingsFile {
     if let inner = unquoted(text) { return inner }
     if commands.contains(name) { return String(text) }
     let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    if name == "--tag", parts.count > 1, parts[1].first?.isWhitespace == true {
+      return try value("\(trimmed(parts[0]))=\(trimmed(parts[1]))", of: name)
+    }
     if parts.count > 1, let inner = unquoted(parts[1]) { return "\(parts[0])=\(inner)" }
     guard !hasComment(text) else {
       throw AgentCommand.table.failure(

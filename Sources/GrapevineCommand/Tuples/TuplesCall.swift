@@ -26,7 +26,7 @@ struct TuplesCall: Sendable, Equatable {
   /// The keys to list or watch.
   var scope = TupleScope.everything
   var renewals = false
-  /// The file of a backup.
+  /// The file of a backup; `-` for a standard stream.
   var file = ""
   /// Whether that may replace another one.
   var replaces = false
@@ -130,10 +130,12 @@ extension TuplesCall {
   /// The agent may run in another directory, so it gets the whole path.
   private func path(_ name: String) throws(UsageError) -> String {
     guard !name.isEmpty else { throw verb.table.failure("FILE is empty; it must be the name of a file") }
+    guard name != "-", name != (verb == .backup ? "/dev/stdout" : "/dev/stdin") else { return "-" }
     let path = KeysCommand.absolute(name)
     guard !["/dev/std", "/dev/fd/", "/proc/self/"].contains(where: path.hasPrefix) else {
       throw verb.table.failure(
-        "FILE is \(quoted(name)); it must be a file on a disk, because the agent opens it itself")
+        "FILE is \(quoted(name)); the agent opens it itself, so it must be a file on a disk, or - for a standard stream"
+      )
     }
     guard ControlLine.escaped(path).utf8.count <= Self.pathLimit else {
       throw verb.table.failure(

@@ -89,16 +89,18 @@ enum TuplesCommand {
   ]
 
   private static func run(_ call: TuplesCall) -> Int32 {
-    guard call.verb == .watch else { return ask(call) }
+    guard call.verb == .watch || call.file == "-" else { return ask(call) }
+    let stream: BackupStream? = call.verb == .watch ? nil : BackupStream()
     // Another thread reads and prints; this one waits for a signal.
     Signals.block()
     do {
       let loop = try EventLoop(name: "tuples")
-      Task.detached(executorPreference: loop) { _exit(Standard.exitCode(ask(call))) }
+      Task.detached(executorPreference: loop) { _exit(Standard.exitCode(stream?.run(call) ?? ask(call))) }
       _ = Signals.wait()
-      _exit(Code.done)
+      stream?.removeFile()
+      _exit(stream == nil ? Code.done : Code.failed)
     } catch {
-      Standard.error("grapevine tuples watch: \(error)\n")
+      Standard.error("grapevine tuples \(call.verb.rawValue): \(error)\n")
       return Code.failed
     }
   }
@@ -112,8 +114,11 @@ enum TuplesCommand {
   }
 
   /// Asks the agent and prints its lines until the call is done.
-  private static func ask(_ call: TuplesCall) -> Int32 {
+  ///
+  /// - Parameter isQuiet: Whether only errors are printed.
+  static func ask(_ call: TuplesCall, isQuiet: Bool = false) -> Int32 {
     var output = TuplesOutput(call)
+    if isQuiet { output.write = { _ in true } }
     do throws(ControlFailure) {
       let request = try call.request()
       let path = try MembersCommand.path(of: call.agent)
@@ -123,10 +128,10 @@ enum TuplesCommand {
       while true {
         guard let line = try connection.next(within: output.hasEnd ? nil : patience) else {
           if connection.isUnread { return ExitCode.success }
-          // It also drops a watch that reads nothing until its timeout.
+          // It also drops a list that is not read until its timeout.
           throw ControlFailure(
             "the agent at \(path) has disconnected"
-              + (output.hasEnd ? ", or waited too long for this output to be read" : ""))
+              + (call.verb == .list ? ", or waited too long for this output to be read" : ""))
         }
         if let code = try output.take(line) { return code }
       }

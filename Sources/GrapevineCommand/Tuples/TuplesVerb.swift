@@ -167,8 +167,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
 
 
       Changes are published, renewed, removed, expired and departed (its writer is no longer a member). While the
-      output is not read, only the latest change of each key is kept; when it is not read for ten seconds although
-      there is something to read, the watch ends with 1.
+      output is not read, the watch waits, and keeps only the latest change of each key.
 
       JSON: as of list, then a line {"event": "tuple", "change": ..., "key": ..., ...} for each change.
       """,
@@ -196,7 +195,10 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     options: [
       .agent, Option(name: "--force", value: .flag, help: "Replace FILE if it exists"), .agentJSON,
     ],
-    operands: [Operand(name: "FILE", help: "The new file; the agent writes it", isRequired: true)],
+    operands: [
+      Operand(
+        name: "FILE", help: "The new file, which the agent writes; - for standard output", isRequired: true)
+    ],
     notes: """
       The file appears when it is whole and on the disk, for the agent's user only (mode 0600). An agent without --data
       can be backed up, too. Do not copy the data directory of a running agent instead: such a copy may be damaged.
@@ -206,6 +208,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     exitCodes: codes(),
     example: """
       grapevine tuples backup tuples-$(date +%F).backup
+      kubectl exec grapevine-0 -- grapevine tuples backup - > tuples.backup
       """)
 
   private static let restoreTable = CommandLineTable(
@@ -216,11 +219,14 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     ],
     operands: [
       Operand(
-        name: "FILE", help: "A file from 'grapevine tuples backup'; the agent reads it", isRequired: true)
+        name: "FILE",
+        help: "A file from 'grapevine tuples backup', which the agent reads; - for standard input",
+        isRequired: true)
     ],
     notes: """
       Removed and changed tuples are as in the backup again. Tuples with other keys stay. Left out are tuples whose time
-      is over, and those that were bound to an agent (--ephemeral). Damaged tuples are named and left out.
+      is over, and those that were bound to an agent (--ephemeral). Damaged tuples are named and left out. A backup for
+      which the map has no room is refused before anything is written.
 
       When the whole cluster is gone, start a new one from the backup: put the file into an empty directory as
       tuples.sqlite, and start the first agent with --data and that directory.
@@ -232,6 +238,7 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     example: """
       grapevine tuples restore tuples.backup --dry-run
       grapevine tuples restore tuples.backup
+      kubectl exec -i grapevine-0 -- grapevine tuples restore - < tuples.backup
       mkdir -m 700 data && cp tuples.backup data/tuples.sqlite && grapevine agent --data data
       """)
 }

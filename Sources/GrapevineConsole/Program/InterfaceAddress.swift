@@ -51,8 +51,7 @@ package enum InterfaceAddress {
   package static func others(among contacts: [String], than own: Endpoint, keepsNames: Bool = false)
     -> [String]
   {
-    let isEverywhere = own.ipv4 == 0 || own.high | own.low == 0
-    let places = isEverywhere ? endpoints(port: own.port) : [own]
+    let places: [Endpoint] = places(of: own)
     return contacts.filter { contact in
       guard contact != "lan", !UnixAddress.isWritten(contact), (try? Endpoint.isService(contact)) == false,
         let endpoints = try? Endpoint.resolve(contact)
@@ -60,6 +59,23 @@ package enum InterfaceAddress {
       let isOwnName = Endpoint.isOwnName(contact, endpoints) && endpoints.allSatisfy { $0.port == own.port }
       return !isOwnName && (keepsNames || !endpoints.allSatisfy(places.contains))
     }
+  }
+
+  /// Returns the addresses at which a socket that is bound to an address is reached.
+  package static func places(of bound: Endpoint) -> [Endpoint] {
+    bound.ipv4 == 0 || bound.high | bound.low == 0 ? endpoints(port: bound.port) : [bound]
+  }
+
+  /// Returns an address to bind to, with all addresses of IPv4 in place of `[::]` on a system without IPv6.
+  package static func supported(_ bind: String, hasIPv6: @autoclosure () -> Bool = hasIPv6) -> String {
+    bind.hasPrefix("[::]:") && !hasIPv6() ? "0.0.0.0" + bind.dropFirst("[::]".count) : bind
+  }
+
+  /// A kernel that was started with `ipv6.disable=1` refuses the family (socket(2), EAFNOSUPPORT).
+  package static var hasIPv6: Bool {
+    let descriptor: Int32 = OpenDescriptor.socket(AF_INET6, SystemCalls.datagramSocketType)
+    if descriptor >= 0 { close(descriptor) }
+    return descriptor != -EAFNOSUPPORT
   }
 
   /// The first address that other machines may reach, an IPv6 address in brackets; nil without a network.

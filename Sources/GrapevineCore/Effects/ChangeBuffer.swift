@@ -28,6 +28,8 @@ public struct ChangeBuffer: ~Copyable {
     package var isDropped: Bool = false
     /// Whether it stands for a removed key, and changes nothing in the map.
     package var isRemovedKey: Bool = false
+    /// The index in the table that a forgotten entry had.
+    var place: UInt32 = 0
     var offset: Int
     var keyLength: Int
     var valueLength: Int

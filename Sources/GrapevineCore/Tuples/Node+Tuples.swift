@@ -146,7 +146,8 @@ extension Node {
   /// - Returns: The refused records, and the keys of those that are over: the store may delete them. Others may be accepted
   ///   under other limits.
   package mutating func recall(
-    _ stored: [StoredTuple], _ history: TupleHistory, isWhole: Bool, now: Instant, into effects: inout Effects
+    _ stored: some Sequence<StoredTuple>, _ history: TupleHistory, isWhole: Bool, now: Instant,
+    into effects: inout Effects
   ) -> (refused: [StoredTuple], over: [[UInt8]]) {
     let refused = stored.filter { !recallTuple($0, now: now, into: &effects) }
     recallTuples(history, isWhole: isWhole, now: now)

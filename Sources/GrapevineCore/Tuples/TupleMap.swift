@@ -294,9 +294,9 @@ extension TupleMap {
   /// Removes an entry from the table, the sketch and the timers, without a tombstone.
   mutating func forget(_ place: Int, into changes: inout ChangeBuffer) {
     let record = table.record(place)
-    changes.append(
-      .init(record, kind: .forgotten, isTold: false, isStored: true), key: record.key,
-      value: UnsafeRawBufferPointer(start: nil, count: 0))
+    var change: ChangeBuffer.Record = .init(record, kind: .forgotten, isTold: false, isStored: true)
+    change.place = UInt32(truncatingIfNeeded: place)
+    changes.append(change, key: record.key, value: UnsafeRawBufferPointer(start: nil, count: 0))
     sketch.remove(table[place].hash, at: place)
     if record.traits.contains(.timed) { timers.remove(place, of: table) }
     watch.forgetReplaced(place)

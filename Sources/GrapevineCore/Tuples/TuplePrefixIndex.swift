@@ -38,21 +38,28 @@ struct TuplePrefixIndex: ~Copyable {
     nodes[0].left = remove(UInt32(place + 1), from: nodes[0].left, keys)
   }
 
-  /// Calls `body` with the entries whose keys begin with a prefix, in the order of their keys.
-  func forEach(prefix: [UInt8], keys: Keys, _ body: (Int) -> Void) {
-    prefix.withUnsafeBytes { visit(nodes[0].left, $0, keys, body) }
+  /// Calls `body` with the entries whose keys begin with a prefix, in the order of their keys, until it returns false.
+  ///
+  /// - Parameter last: The key after which to begin; nil for the first.
+  /// - Returns: Whether `body` never returned false.
+  @discardableResult
+  func forEach(prefix: [UInt8], after last: [UInt8]? = nil, keys: Keys, _ body: (Int) -> Bool) -> Bool {
+    prefix.withUnsafeBytes { visit(nodes[0].left, $0, last, keys, body) }
   }
 
-  private func visit(_ top: UInt32, _ prefix: UnsafeRawBufferPointer, _ keys: Keys, _ body: (Int) -> Void) {
+  private func visit(
+    _ top: UInt32, _ prefix: UnsafeRawBufferPointer, _ last: [UInt8]?, _ keys: Keys, _ body: (Int) -> Bool
+  ) -> Bool {
     var node: Int = Int(top)
     while node != 0 {
-      let order: Int = Self.order(of: keys(node - 1), to: prefix)
+      let key: UnsafeRawBufferPointer = keys(node - 1)
+      let order: Int = last?.lexicographicallyPrecedes(key) == false ? -1 : Self.order(of: key, to: prefix)
       if order == 0 {
-        visit(nodes[node].left, prefix, keys, body)
-        body(node - 1)
+        guard visit(nodes[node].left, prefix, last, keys, body), body(node - 1) else { return false }
       }
       node = Int(order > 0 ? nodes[node].left : nodes[node].right)
     }
+    return true
   }
 
   /// Returns 0 for a key that begins with a prefix; otherwise -1 or 1 for one before or after all those.

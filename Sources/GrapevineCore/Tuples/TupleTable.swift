@@ -31,7 +31,7 @@ struct TupleTable: ~Copyable {
     entries = FixedTable(count: capacity)
     arena = TupleArena(bytes: bytes)
     byteLimit = bytes
-    entryBytes = Self.bytes(capacity: capacity, bytes: 0) / max(1, capacity)
+    entryBytes = Self.entryBytes(capacity: capacity)
     byKey = GrowingIndex(capacity: capacity)
     byHash = GrowingIndex(capacity: capacity)
     byPrefix = TuplePrefixIndex(capacity: capacity, secret: secret.first)
@@ -43,6 +43,8 @@ struct TupleTable: ~Copyable {
     capacity * MemoryLayout<TupleEntry>.stride + TupleArena.bytes(bytes) + 2
       * GrowingIndex.bytes(capacity: capacity) + TuplePrefixIndex.bytes(capacity: capacity)
   }
+
+  static func entryBytes(capacity: Int) -> Int { bytes(capacity: capacity, bytes: 0) / max(1, capacity) }
 
   /// The number of tuples that are neither tombstones nor hidden.
   var visibleCount: Int { count - tombstoneCount - hiddenCount }
@@ -118,13 +120,26 @@ struct TupleTable: ~Copyable {
   func tuples(prefix: [UInt8]) -> [Tuple] {
     var found: [Tuple] = []
     if !prefix.isEmpty { extendPrefixIndex() }
-    byPrefix.forEach(prefix: prefix, keys: { key($0) }) { if isVisible($0) { found.append(tuple($0)) } }
+    byPrefix.forEach(prefix: prefix, keys: { key($0) }) { place in
+      if isVisible(place) { found.append(tuple(place)) }
+      return true
+    }
     for place in byPrefix.covered..<placesUsed where !self[place].isFree {
       guard isVisible(place), key(place).starts(with: prefix) else { continue }
       found.append(tuple(place))
     }
     found.sort { $0.key.lexicographicallyPrecedes($1.key) }
     return found
+  }
+
+  /// Calls `body` with the entries of a prefix after a key, in order of their keys, until it returns false. The first calls for
+  /// a large table only build the index.
+  ///
+  /// - Returns: Whether it has reached the end.
+  func visit(prefix: [UInt8], after last: [UInt8]?, _ body: (Int) -> Bool) -> Bool {
+    extendPrefixIndex()
+    return byPrefix.covered == placesUsed
+      && byPrefix.forEach(prefix: prefix, after: last, keys: { key($0) }, body)
   }
 
   /// The entries that one read adds to the index of prefixes. Chosen here: some hundredths of a second.
@@ -164,12 +179,21 @@ struct TupleTable: ~Copyable {
 extension TupleTable {
   /// Whether a record fits in place of another, or into a new entry when there is none.
   func hasRoom(for record: TupleRecord, at place: Int?) -> Bool {
-    let units = units(of: record)
-    let released = place.map { arena.units(of: entries[$0].block) } ?? 0
-    guard place != nil || firstFree != 0 || placesUsed < entries.count else { return false }
-    let growth: Int = (units - released) * TupleArena.unit
-    guard growth <= 0 || liveBytes + growth <= room else { return false }
-    return arena.liveUnits * TupleArena.unit + growth <= byteLimit
+    hasRoom(for: growth(units: units(of: record), at: place))
+  }
+
+  /// Returns what a record of so many units adds in place of another, or in a new entry when there is none.
+  func growth(units: Int, at place: Int?) -> TupleGrowth {
+    let released: Int = place.map { arena.units(of: entries[$0].block) } ?? 0
+    return TupleGrowth(keys: place == nil ? 1 : 0, bytes: (units - released) * TupleArena.unit)
+  }
+
+  /// Whether the table may grow by so much. The last new entry may exceed `room`.
+  func hasRoom(for growth: TupleGrowth) -> Bool {
+    guard count + growth.keys <= entries.count else { return false }
+    let memory: Int = growth.bytes + max(0, growth.keys - 1) * entryBytes
+    guard memory <= 0 || liveBytes + memory <= room else { return false }
+    return arena.liveUnits * TupleArena.unit + growth.bytes <= byteLimit
   }
 
   private func units(of record: TupleRecord) -> Int {

@@ -174,6 +174,21 @@ public final class ClusterKeys: DatagramLayer {
     generation.add(1, ordering: .releasing)
   }
 
+  /// Reads the file, and returns how it differs from the present keys; nil when it has the same, or there is none.
+  package func differenceOfFile() -> String? {
+    guard let file else { return nil }
+    return changing.withLock { _ in
+      do throws(SecurityError) {
+        let stored: Keyring = try KeyFile.read(file)
+        guard Set(stored.ids) != Set(ids) || stored.sealing != sealing else { return nil }
+        let names: [String] = stored.ids.map { "\($0)" + ($0 == stored.sealing ? " (seals)" : "") }
+        return "\(file) has other keys than those in use: \(names.joined(separator: ", "))"
+      } catch {
+        return error.description
+      }
+    }
+  }
+
   /// Changes a copy of the keyring, writes it to the disk, and then applies it.
   private func change(
     _ body: (inout Keyring) throws(SecurityError) -> Void

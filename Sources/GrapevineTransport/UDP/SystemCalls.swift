@@ -24,13 +24,13 @@ typealias MessageCall = @Sendable (Int32, UnsafeMutablePointer<Message>, Int) ->
 
 package enum SystemCalls {
   #if canImport(Darwin)
-    static let datagramSocketType = SOCK_DGRAM
+    package static let datagramSocketType = SOCK_DGRAM
     static let streamSocketType = SOCK_STREAM
   #elseif canImport(Musl)
-    static let datagramSocketType = SOCK_DGRAM
+    package static let datagramSocketType = SOCK_DGRAM
     static let streamSocketType = SOCK_STREAM
   #else
-    static let datagramSocketType = Int32(SOCK_DGRAM.rawValue)
+    package static let datagramSocketType = Int32(SOCK_DGRAM.rawValue)
     static let streamSocketType = Int32(SOCK_STREAM.rawValue)
   #endif
 

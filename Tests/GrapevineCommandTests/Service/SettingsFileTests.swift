@@ -66,6 +66,8 @@ struct SettingsFileTests {
     #expect(try read(Array("tag role=\"web one\"".utf8)) == [["--tag", "role=web one"]])
     #expect(try read(Array("tag note='a #1'".utf8)) == [["--tag", "note=a #1"]])
     #expect(try read(Array("tag 'size=6\"'".utf8)) == [["--tag", "size=6\""]])
+    #expect(try read(Array("tag role= web".utf8)) == [["--tag", "role=web"]])
+    #expect(try read(Array("tag role = \" web\"".utf8)) == [["--tag", "role= web"]])
     #expect(try read(Array("tag by=O'Brien".utf8)) == [["--tag", "by=O'Brien"]])
   }
 

@@ -103,7 +103,9 @@ struct ClusterViewTests {
   @Test("the beginnings of sorted keys are named once, and few of many")
   func folders() {
     func folders(_ keys: [String], behind prefix: String = "") -> (names: [String], count: Int) {
-      ControlRequest.folders(of: keys.map { Array($0.utf8) }, behind: prefix.utf8.count)
+      var folders = KeyFolders(behind: prefix.utf8.count)
+      for key in keys { folders.add(Array(key.utf8)) }
+      return (folders.names, folders.count)
     }
     #expect(
       folders(["/a/b", "/x", "colour", "service/db/1", "service/web", "web/1"]).names == [

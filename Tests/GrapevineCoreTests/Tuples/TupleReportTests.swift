@@ -101,7 +101,10 @@ struct TuplePrefixTests {
       }
       for place in 0..<count { index.insert(place, keys: key) }
       looks = 0
-      index.forEach(prefix: [0, 0, 0, 150], keys: key) { found.append($0) }
+      index.forEach(prefix: [0, 0, 0, 150], keys: key) { place in
+        found.append(place)
+        return true
+      }
     }
     #expect(found == [150] && looks < 50)
   }

@@ -44,14 +44,20 @@ final class TupleKeeper {
   func recall(into node: inout Node, effects: inout Effects, now: Instant) {
     let isWhole = loaded.damage == nil && findings.damaged == 0
     node.recall(loaded.removedKeys)
+    var (count, isEmpty): (Int, Bool) = (0, true)
+    let parts: AnyIterator<[StoredTuple]> = AnyIterator { [self] in
+      defer { loaded.tuples = [] }
+      let part: [StoredTuple]? = loaded.tuples.isEmpty ? loaded.packed.take() : loaded.tuples
+      (count, isEmpty) = (count + (part?.count { !$0.isRemovedKey } ?? 0), isEmpty && part == nil)
+      return part
+    }
     let (refused, over) = node.recall(
-      loaded.tuples, loaded.history, isWhole: isWhole, now: now, into: &effects)
+      parts.joined(), loaded.history, isWhole: isWhole, now: now, into: &effects)
     for key in over { batch.note(.forget, of: key) }
     if let damage = loaded.damage {
       recovery = .damaged(reason: damage.reason, setAside: damage.setAside)
-    } else if !loaded.tuples.isEmpty {
-      recovery = .loaded(
-        tuples: loaded.tuples.count { !$0.isRemovedKey } - refused.count, refused: refused.count)
+    } else if !isEmpty {
+      recovery = .loaded(tuples: count - refused.count, refused: refused.count)
     }
     loaded = LoadedTuples()
   }

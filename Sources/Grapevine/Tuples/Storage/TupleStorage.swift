@@ -79,6 +79,9 @@ package struct TupleRemains: Sendable {
 
 /// A store that keeps what removals leave, too.
 package protocol RemovalStorage: TupleStorage {
+  /// Opens the store as `load` does, and returns its records in `packed`.
+  func loadPacked() throws(TupleStoreError) -> LoadedTuples
+
   /// Writes a batch as `save(_:forgetting:history:)` does.
   func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory, remains: TupleRemains
@@ -100,6 +103,8 @@ public struct LoadedTuples: Sendable, Equatable {
   public var findings = TupleStoreFindings()
   /// The keys whose tombstones were released.
   package var removedKeys: [RemovedKeysPage] = []
+  /// The records of `RemovalStorage.loadPacked`, in place of `tuples`.
+  package var packed: PackedTuples = PackedTuples()
 
   /// Creates the content of a store; empty by default.
   public init(

@@ -70,7 +70,7 @@ final class TupleWriter: Sendable {
     let outcome: Result<LoadedTuples, TupleStoreError> = await withUnsafeContinuation { continuation in
       let error = startThread(name: "grapevine-tuples", stackBytes: 512 << 10) {
         do throws(TupleStoreError) {
-          let loaded = try self.storage.load()
+          let loaded = if let whole = self.whole { try whole.loadPacked() } else { try self.storage.load() }
           self.state.withLock { $0.history = loaded.history }
           continuation.resume(returning: .success(loaded))
           self.run()

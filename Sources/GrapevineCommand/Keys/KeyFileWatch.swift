@@ -1,0 +1,31 @@
+// A file of keys that was replaced while the agent runs. It may lock the agent out at its next start.
+
+import GrapevineConsole
+import GrapevineSecurity
+
+extension ClusterKeys {
+  /// A warning when the file does not have the keys in use; reading it blocks.
+  var fileWarning: String? {
+    guard let difference = differenceOfFile(), let sealing else { return nil }
+    return
+      "\(difference). The next start uses the file: rewrite it with 'grapevine keys use \(sealing)', or apply it with a reload"
+  }
+}
+
+extension Agent {
+  /// The time between two checks. Chosen here: whoever replaced the file is still there.
+  private static var keyFileInterval: Duration { .seconds(5) }
+
+  /// Warns whenever the file begins to differ from the keys in use.
+  func watchKeyFile() {
+    guard let keys else { return }
+    Task(executorPreference: loop) { [log] in
+      var told: String?
+      while (try? await Task.sleep(for: Self.keyFileInterval)) != nil {
+        let warning: String? = await blocking("grapevine-keys") { keys.fileWarning }
+        if let warning, warning != told { log.complain(Terminal.printable(warning)) }
+        told = warning
+      }
+    }
+  }
+}

@@ -1,0 +1,93 @@
+// Starts and checks of agents whose files or company are not as they should be.
+
+import Foundation
+import GrapevineConsole
+import TestSupport
+import Testing
+
+@Suite("Agents on a bad day", .timeLimit(.minutes(5)))
+struct BadDayTests {
+  private let directory: TemporaryDirectory
+  private var socket: String { directory.file("agent.sock") }
+  private var data: String { directory.file("data") }
+
+  init() throws { directory = try TemporaryDirectory() }
+
+  private func start(_ options: String...) throws -> WatchedAgent {
+    let agent = try WatchedAgent(options, control: socket)
+    try #require(agent.connects())
+    return agent
+  }
+
+  /// Stops an agent, and returns its log.
+  @discardableResult
+  private func stop(_ agent: WatchedAgent) -> String {
+    agent.signal(SIGTERM)
+    return agent.finish().error
+  }
+
+  private func run(_ words: String...) throws -> (output: String, error: String, code: Int32) {
+    try RunningProgram(words + ["--agent", socket]).finish()
+  }
+
+  @Test func `a store that does not fit the memory is named, with the memory that lets it start`() throws {
+    let first = try start("--data", data, "--value-limit", "1MiB")
+    for key in ["a", "b", "c"] {
+      try #require(
+        RunningProgram.tuples(["put", key, "-"], at: socket, input: Data(count: 1 << 20)).code == 0)
+    }
+    stop(first)
+    let refused = try WatchedAgent(["--data", data, "--value-limit", "1MiB", "--memory", "20MiB"]).finish()
+    #expect(refused.code == 1 && refused.error.contains("has 20 MiB, and needs 23"), "\(refused)")
+    let second = try start("--data", data, "--value-limit", "1MiB", "--memory", "23MiB")
+    #expect(try run("tuples", "count").output == "3\n")
+    stop(second)
+  }
+
+  @Test(arguments: ["cluster", "tags"])
+  func `an agent starts with a file that a power failure has zeroed, and says so`(name: String) throws {
+    stop(try start("--data", data, "--cluster", "shop"))
+    try Data(count: 20).write(to: URL(filePath: "\(data)/\(name)"))
+    #expect(stop(try start("--data", data, "--cluster", "shop")).contains("\(name) is blank"))
+  }
+
+  @Test func `health fails while fewer members are alive than it demands`() throws {
+    let first = try start()
+    #expect(try run("health", "--members", "2").code == 1 && run("health").code == 0)
+    let second = try WatchedAgent(join: try first.address())
+    #expect(try blockUntil { try run("health", "--members", "2").code == 0 })
+    #expect(try run("health", "--members", "3").output.contains("2 members alive of at least 3"))
+    stop(second)
+    stop(first)
+  }
+
+  @Test func `an agent reports a file that differs from its keys, and the remedy rewrites it`() throws {
+    let (keys, other) = (directory.file("keys"), directory.file("other"))
+    for file in [keys, other] { try #require(RunningProgram(["keygen", file]).finish().code == 0) }
+    let agent = try start("--keys", keys)
+    try #require(rename(other, keys) == 0)
+    let name = try #require(run("keys", "list").error.firstMatch(of: #/'grapevine keys use (\w+)'/#)).1
+    #expect(try run("keys", "use", String(name)).code == 0 && run("keys", "list").error.isEmpty)
+    stop(agent)
+  }
+
+  @Test func `without deliveries an agent prints no message, and its listeners still get them`() throws {
+    let quiet = try start("--no-deliveries")
+    let listener = try WatchedAgent(running: ["listen", "--json", "--from", "start", "--agent", socket])
+    let sender = try WatchedAgent(join: try quiet.address())
+    try #require(sender.connects())
+    sender.say("secret\n")
+    #expect(listener.wait { $0.contains { $0["payload"]?.text == "secret" } })
+    for program in [listener, sender] { stop(program) }
+    quiet.signal(SIGTERM)
+    try #require(quiet.wait { $0.contains { $0["event"]?.text == "counters" } })
+    #expect(quiet.wait { !$0.contains { $0["event"]?.text == "delivery" } })
+    _ = quiet.finish()
+  }
+
+  @Test func `all addresses of both families are those of IPv4 on a system without IPv6`() {
+    #expect(InterfaceAddress.supported("[::]:7946", hasIPv6: false) == "0.0.0.0:7946")
+    #expect(InterfaceAddress.supported("[::]:7946", hasIPv6: true) == "[::]:7946")
+    #expect(InterfaceAddress.supported("[::1]:7946", hasIPv6: false) == "[::1]:7946")
+  }
+}
