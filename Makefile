@@ -308,6 +308,16 @@ deb: linux agent-packages  ## Build Debian packages into out, and test them (Deb
 	lintian --fail-on error,warning $(DEBS)
 	Scripts/check-deb $(DEBS)
 
+image: linux agent-packages  ## Build an OCI image of the agent into out, without a Docker engine (Debian)
+	@Scripts/need umoci
+	$(if $(BUILT),,$(RELEASE) --product grapevine)
+	Scripts/image $(RELEASE_BIN)/grapevine out
+
+# With BUILT=1, `deb` has run before.
+recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Run the manual's recipes from its own text (Debian, as root; ONLY=pattern)
+	@Scripts/need adduser iproute2 python3 python3-yaml
+	/usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
+
 release:  ## Tag the commit with its version, once code and changelog agree on it
 	@Scripts/release
 
@@ -352,4 +362,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released deb release race fuzz fuzz-short campaign tuples order messages traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released deb image recipes release race fuzz fuzz-short campaign tuples order messages traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages

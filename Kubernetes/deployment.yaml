@@ -33,11 +33,11 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          # Build it as Docs/service.md shows.
-          image: grapevine:0.5.0
+          # Docs/kubernetes.md shows how to build it, and to name your registry here.
+          image: registry.example.org/grapevine:0.5.0
           command: [/usr/bin/grapevine, agent]
           args:
-            - --bind=0.0.0.0:7946
+            - --bind=[::]:7946
             - --name=$(POD_NAME)
             - --join=gossip:7946
             - --join-timeout=forever
@@ -45,6 +45,7 @@ spec:
             - --keys=/run/secrets/grapevine/keys
             - --control=/run/grapevine/control
             - --log-level=info
+            - --no-deliveries
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

@@ -1,4 +1,4 @@
-# The contact of all pods: a headless service, whose name has the address of each. Docs/server.md explains it.
+# The contact of all pods: a headless service, whose name has the address of each. Docs/kubernetes.md explains it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -33,19 +33,24 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: agent
-          # Build it as Docs/service.md shows.
-          image: grapevine:0.5.0
+          # Docs/kubernetes.md shows how to build it, and to name your registry here.
+          image: registry.example.org/grapevine:0.5.0
           command: [/usr/bin/grapevine, agent]
           args:
-            - --bind=0.0.0.0:7946
+            - --bind=[::]:7946
             - --name=$(POD_NAME)
-            - --join=gossip:7946
+            # The service does not list pending pods, so an empty pod waits for these names. Keep at least three replicas.
+            - --join=grapevine-0.gossip:7946
+            - --join=grapevine-1.gossip:7946
+            - --join=grapevine-2.gossip:7946
             - --join-timeout=forever
             - --wait-for-contacts
+            - --serve-alone-after=30s
             - --keys=/run/secrets/grapevine/keys
             - --data=/var/lib/grapevine
             - --control=/run/grapevine/control
             - --log-level=info
+            - --no-deliveries
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

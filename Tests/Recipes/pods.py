@@ -1,0 +1,202 @@
+"""The recipes of Docs/kubernetes.md: the image, started as the manifests say."""
+
+import json
+import re
+import shlex
+
+from machines import Network, never, until
+from pages import ROOT, blocks, manifest
+
+# What `kubectl` does for the page's commands. The state of a pod is in the shared directory.
+KUBECTL = """
+kubectl() {{
+  case $1 in
+    create) mkdir -p {shared}/secrets/$4 && cp "$6" {shared}/secrets/$4 ;;
+    apply) shift; printf '%s\\n' "$@" | grep -vx -- -f >{shared}/applied ;;
+    exec) [ "$2" != -i ] && exec </dev/null || shift; bash {shared}/$2.exec "${{@:4}}" ;;
+  esac
+}}
+grapevine() {{ {program} "$@"; }}
+cd {shared}
+"""
+
+
+class Pod:
+    """A container with a read-only root, the manifest's user, volumes, variables and arguments."""
+
+    def __init__(self, cluster, name, number):
+        self.name, self.number, shared = name, number, cluster.network.directory
+        self.space, self.log = cluster.network.connect(number), shared / f"{name}.log"
+        pod = cluster.object["spec"]["template"]["spec"]
+        container, security, root = pod["containers"][0], pod["securityContext"], cluster.image / "rootfs"
+        variables = {entry["name"]: entry.get("value", name) for entry in container["env"]}
+        settings = json.loads((cluster.image / "config.json").read_text())["process"]["env"]
+        enter = shlex.join(
+            [
+                "env",
+                "-i",
+                *settings,
+                *(f"{key}={value}" for key, value in variables.items()),
+                "/usr/sbin/chroot",
+                f"--userspec={security['runAsUser']}:{security['runAsGroup']}",
+                str(root),
+            ]
+        )
+        steps = [
+            f"mount --bind -o ro {root} {root}",
+            f"mount --rbind {shared}/proc {root}/proc",
+            f"mount --rbind /dev {root}/dev",
+            f"mount --bind {cluster.network.hosts} {root}/etc/hosts",
+        ]
+        for mount in container["volumeMounts"]:
+            volume = next((one for one in pod["volumes"] if one["name"] == mount["name"]), {})
+            source, target = (
+                shared / f"{mount['name']}-{name}-{number if volume else 'claim'}",
+                mount["mountPath"],
+            )
+            steps.append(f"mkdir -p -m 2775 {source}")
+            # The kubelet keeps a secret in memory, with mode 644 unless the manifest sets another.
+            if "secret" in volume:
+                steps.append(
+                    f"mount -t tmpfs none {source}\n"
+                    f"install -m 644 -t {source} {shared}/secrets/{volume['secret']['secretName']}/*"
+                )
+            steps += [
+                f"chgrp -R {security['fsGroup']} {source}",
+                f"mount --bind {'-o ro' * mount.get('readOnly', False)} {source} {root}{target}",
+            ]
+        self.space.run("\n".join(steps))
+        self.enter = enter
+        (shared / f"{name}.exec").write_text(
+            f'exec nsenter --mount={shared}/proc/{self.space.pid}/ns/mnt {enter} "$@"\n'
+        )
+        self.probe = shlex.join(container["readinessProbe"]["exec"]["command"])
+        words = [
+            re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], word)
+            for word in container["command"] + container["args"]
+        ]
+        self.process = self.space.start(
+            f"echo $$ >{shared}/{name}.pid; exec {enter} {shlex.join(words)} >>{self.log} 2>&1"
+        )
+        self.stop_command = f"kill $(cat {shared}/{name}.pid)"
+
+    def attempt(self, command):
+        return self.space.attempt(f"{self.enter} {command}")
+
+    def is_ready(self):
+        return self.attempt(self.probe)[0] == 0
+
+    def get(self, key):
+        return self.attempt(f"grapevine tuples get {key}")[1]
+
+    def stop(self):
+        self.space.run(self.stop_command)
+        assert self.process.wait(90) == 0
+        self.space.run("ip link delete eth0")
+
+
+class Cluster:
+    """The pods of one manifest, and the names that its service gives them."""
+
+    def __init__(self, network, packages, kind="statefulset"):
+        self.network, self.image, self.pods, self.count = network, packages.image, {}, 10
+        self.operator = network.connect(2)
+        self.prelude = KUBECTL.format(
+            shared=network.directory, program=self.image / "rootfs/usr/bin/grapevine"
+        )
+        self.follow(blocks("kubernetes.md", "Deploy")[0].replace("statefulset", kind))
+        service, workload = (network.directory / "applied").read_text().split()
+        self.service, self.object = (manifest((ROOT / path).name) for path in (service, workload))
+        assert self.object["spec"]["template"]["spec"]["containers"][0]["image"].endswith(
+            ":" + packages.version
+        )
+
+    def follow(self, text):
+        return self.operator.run(self.prelude + text)
+
+    def start(self, *ordinals):
+        for ordinal in ordinals:
+            self.count += 1
+            self.pods[ordinal] = Pod(self, f"{self.object['metadata']['name']}-{ordinal}", self.count)
+            self.publish()
+
+    def stop(self, *ordinals):
+        for ordinal in ordinals:
+            self.pods.pop(ordinal).stop()
+            self.publish()
+
+    def publish(self):
+        service = self.service["metadata"]["name"]
+        names = {service: [pod.number for pod in self.pods.values()]}
+        if self.object["spec"].get("serviceName") == service:
+            names |= {f"{pod.name}.{service}": [pod.number] for pod in self.pods.values()}
+        self.network.name(names)
+
+    def agree(self, key, value):
+        members = f"grapevine health --members {len(self.pods)}"
+        until(
+            f"all pods have {key}",
+            lambda: all(pod.attempt(members)[0] == 0 and pod.get(key) == value for pod in self.pods.values()),
+        )
+
+    def begin(self):
+        self.start(*range(self.object["spec"]["replicas"]))
+        until("all pods are ready", lambda: all(pod.is_ready() for pod in self.pods.values()))
+        assert self.pods[0].attempt("grapevine tuples put schema 42")[0] == 0
+        self.agree("schema", "42")
+
+
+def test_a_pod_with_an_empty_volume_waits_for_pending_ones_and_one_with_tuples_serves_alone(packages):
+    with Network() as network:
+        cluster = Cluster(network, packages)
+        cluster.begin()
+        cluster.stop(0, 1, 2)
+        cluster.follow("rm -r data-grapevine-0-claim")
+        cluster.start(0)
+        never("the empty pod is ready", cluster.pods[0].is_ready, 35)
+        assert cluster.pods[0].attempt("grapevine tuples put --if-absent schema 1")[0] == 1
+        cluster.stop(0)
+        cluster.start(2)
+        cluster.agree("schema", "42")
+        cluster.start(0, 1)
+        cluster.agree("schema", "42")
+
+
+def test_a_backup_gets_out_of_pods_with_both_families_and_into_others_with_another_key(packages):
+    backup, restore = blocks("kubernetes.md", "Back up and restore")
+    with Network("46") as network, Network("6") as other:
+        cluster = Cluster(network, packages)
+        cluster.begin()
+        cluster.follow(backup + f"cp tuples.backup {other.directory}")
+        new = Cluster(other, packages)
+        new.begin()
+        new.pods[1].attempt("grapevine tuples remove schema")
+        until("the removal arrives", lambda: new.pods[0].attempt("grapevine tuples get schema")[0] == 3)
+        assert "1 tuple was written" in new.follow(restore)
+        new.agree("schema", "42")
+
+
+def test_a_deployment_keeps_its_tuples_through_an_update_and_its_messages_out_of_the_log(packages):
+    with Network("46") as network:
+        cluster = Cluster(network, packages, "deployment")
+        cluster.begin()
+        for old in range(3):
+            cluster.start(old + 3)
+            until("the new pod is ready", cluster.pods[old + 3].is_ready)
+            cluster.stop(old)
+        cluster.agree("schema", "42")
+        code, text = cluster.pods[3].attempt("grapevine send --count 10s confidential")
+        assert code == 0, text
+        cluster.stop(3, 4, 5)
+        assert not any("confidential" in log.read_text() for log in network.directory.glob("*.log"))
+
+
+def test_the_page_names_the_image_that_is_built_and_a_command_names_the_missing_shell(packages):
+    assert f"oci-archive:out/{packages.archive.name} " in blocks("kubernetes.md", "Build the image")[0]
+    with Network() as network:
+        space, log = network.connect(1), network.directory / "agent.log"
+        space.run(f"mount -t proc proc {packages.image}/rootfs/proc")
+        agent = f"chroot --userspec=1234:1234 {packages.image}/rootfs grapevine agent --control none"
+        space.start(f"{agent} --bind 127.0.0.1:7946 --on joined=true >{log} 2>&1")
+        space.start(f"{agent} --bind 127.0.0.1:7947 --join 127.0.0.1:7946")
+        until("the cause is logged", lambda: log.exists() and "there is no /bin/sh" in log.read_text())

@@ -1,0 +1,286 @@
+"""The recipes of Docs/service.md and Docs/security.md, with the real packages, apt and dpkg."""
+
+import json
+import re
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from machines import Network, finish, never, until
+from pages import blocks, filled
+
+# A machine sees this one's system, and keeps its own changes in memory. It gets no package from elsewhere.
+SYSTEM = """
+hostname {name}
+mount -t tmpfs none /run
+mkdir -p /run/systemd/system
+for part in usr etc var; do
+  layer=/run/layers/$part
+  mkdir -p $layer/{{upper,work}}
+  mount -t overlay -o lowerdir=/$part,upperdir=$layer/upper,workdir=$layer/work none /$part
+done
+rm -rf /etc/grapevine /var/lib/grapevine /usr/sbin/policy-rc.d /etc/apt/sources.list /etc/apt/sources.list.d/*
+rm -f /usr/local/bin/grapevine /var/lib/man-db/auto-update
+echo 'APT::Get::Assume-Yes "true"; DPkg::Options {{ "--force-unsafe-io"; }};' >/etc/apt/apt.conf.d/99recipes
+echo 'multi on' >/etc/host.conf
+ln -sf {shared}/hosts /etc/hosts
+install -m 755 {here}/systemctl.py /usr/local/bin/systemctl
+ln -sf /usr/local/bin/systemctl /usr/bin/systemctl
+install -m 666 /dev/null {shared}/{name}.log
+ln -sf {shared}/{name}.log /var/log/grapevine.log
+echo {pid} >{shared}/{name}.pid
+cat >/usr/local/bin/ssh <<'END'
+#!/bin/bash
+exec nsenter --mount={shared}/proc/$(cat {shared}/${{1#root@}}.pid)/ns/mnt \\
+  unshare --mount sh -c "mount --rbind {shared}/proc /proc; ${{*:2}}"
+END
+chmod 755 /usr/local/bin/ssh
+"""
+
+
+def each(machines, step):
+    with ThreadPoolExecutor() as pool:
+        return list(pool.map(step, machines))
+
+
+class Machine:
+    def __init__(self, network, packages, number):
+        self.name, self.packages = f"host{number}", packages
+        self.space = network.connect(number + 3)
+        self.journal = network.directory / f"{self.name}.log"
+        self.space.run(
+            SYSTEM.format(
+                name=self.name,
+                shared=network.directory,
+                pid=self.space.pid,
+                here=Path(__file__).resolve().parent,
+            )
+        )
+        self.run, self.attempt, self.succeeds = self.space.run, self.space.attempt, self.space.succeeds
+
+    def recipe(self, text):
+        """Returns a script that runs a block where the packages are."""
+        return f"cd {self.packages.directory}\n" + text.replace("_amd64.", f"_{self.packages.architecture}.")
+
+    def as_agent(self, text):
+        """Runs a block as the agent's user, in its directory."""
+        return self.attempt(
+            f"cd /var/lib/grapevine; runuser -u grapevine -- bash -e <<'END' 2>&1\n{text}\nEND"
+        )
+
+    def tuples(self):
+        code, text = self.attempt("grapevine tuples list")
+        return dict(line.split("\t") for line in text.splitlines()) if code == 0 else None
+
+    def key(self):
+        return json.loads(self.run("grapevine keys list --json").splitlines()[-1])["seals"]
+
+    def has_company(self, count):
+        code, text = self.attempt("grapevine info --json")
+        return (
+            code == 0
+            and (info := json.loads(text.splitlines()[-1]))["ready"]
+            and info["counts"]["alive"] >= count
+        )
+
+    def version(self):
+        return json.loads(self.run("grapevine info --json").splitlines()[-1])["version"]
+
+
+def prepare(network, packages, joins=None, count=3):
+    """Follows the page up to the start."""
+    network.name({f"host{number}": [number + 3] for number in range(1, count + 1)})
+    machines = [Machine(network, packages, number) for number in range(1, count + 1)]
+    each(machines, lambda machine: machine.run(machine.recipe(blocks("service.md", "Install")[0])))
+    others = " ".join(machine.name for machine in machines[1:])
+    machines[0].run(filled(blocks("service.md", "Make a key")[0], {"host2 host3": others}))
+    settings, check = blocks("service.md", "Configure")
+    if joins:
+        settings = filled(
+            settings,
+            {f"10.0.0.{number + 3}": joins.format(number=number, address=number + 3) for number in (1, 2, 3)},
+        )
+    for machine in machines:
+        machine.run(f"cat >>/etc/grapevine/agent.conf <<'END'\n{settings}name $HOSTNAME\nEND\n{check}")
+    return machines
+
+
+def deploy(network, packages, joins=None, count=3):
+    machines = prepare(network, packages, joins, count)
+    each(machines, lambda machine: machine.attempt(blocks("service.md", "Start")[0]))
+    write(machines, schema="42", old="1")
+    return machines
+
+
+def agree(machines, tuples):
+    until(
+        f"all have {tuples}",
+        lambda: all(
+            machine.has_company(len(machines)) and machine.tuples() == tuples for machine in machines
+        ),
+    )
+
+
+def write(machines, **tuples):
+    until("all are members", lambda: all(machine.has_company(len(machines)) for machine in machines))
+    for key, value in tuples.items():
+        machines[0].run(f"grapevine tuples put {key} {value}")
+    agree(machines, machines[0].tuples())
+
+
+def switch_off(machine, others):
+    machine.run("systemctl kill grapevine")
+    until(
+        "the others notice",
+        lambda: all(
+            machine.name in other.attempt("grapevine members --status failed")[1] for other in others
+        ),
+    )
+
+
+def change_key(machine):
+    """Follows the page, and returns what it has printed."""
+    lines = blocks("security.md", "Change the key")[0].splitlines()
+    old, (code, printed) = machine.key(), machine.as_agent(lines[0])
+    new = re.search(r"\b[0-9a-f]{8}\b", printed)[0]
+    code, printed = machine.as_agent(
+        filled("\nsleep 2\n".join(lines[1:]), {"1fa7bbf0": new, "ff78c930": old})
+    )
+    assert code == 0 and machine.key() == new, printed
+    return printed
+
+
+def mend_keys(machine, source):
+    """Gives a machine that is off the key of another, as the page does for an exclusion."""
+    source.run(
+        f"ssh root@{machine.name} install -o grapevine -m 600 /dev/stdin /var/lib/grapevine/new "
+        "</var/lib/grapevine/new"
+    )
+    code, printed = machine.as_agent(
+        filled(blocks("security.md", "Exclude a lost machine")[1], {"1fa7bbf0": source.key()})
+    )
+    assert code == 0, printed
+
+
+def test_a_new_cluster_waits_for_a_machine_that_is_off_and_an_empty_volume_is_filled(packages):
+    with Network() as network:
+        machines = prepare(network, packages)
+        starts = [machine.space.start(blocks("service.md", "Start")[0]) for machine in machines[:2]]
+        never("two of three are ready", lambda: any(machine.has_company(1) for machine in machines), 12)
+        machines[2].run(blocks("service.md", "Start")[0])
+        assert [finish(start)[0] for start in starts] == [0, 0]
+        write(machines, schema="42")
+        machines[0].run(
+            "systemctl reload grapevine; systemctl kill grapevine\n"
+            "find /var/lib/grapevine -type f ! -name keys -delete; systemctl start grapevine"
+        )
+        assert machines[0].tuples() == {"schema": "42"}
+
+
+def test_the_last_machine_serves_its_own_disk_and_takes_the_others_back(packages):
+    with Network() as network:
+        machines = deploy(network, packages)
+        each(machines, lambda machine: machine.run("systemctl kill grapevine"))
+        last = machines[2]
+        last.run("systemctl start grapevine")
+        assert last.tuples() == {"schema": "42", "old": "1"} and not last.succeeds(
+            "grapevine health --members 2"
+        )
+        assert "serves the tuples of its store alone" in last.journal.read_text()
+        last.run("grapevine tuples remove old")
+        each(machines[:2], lambda machine: machine.run("systemctl start grapevine"))
+        agree(machines, {"schema": "42"})
+
+
+def test_machines_with_ipv6_alone_form_a_cluster(packages):
+    with Network("6") as network:
+        deploy(network, packages, "[fd00::{address}]")
+
+
+def test_names_with_both_families_form_a_cluster_although_ipv6_is_broken_at_one(packages):
+    with Network("46") as network:
+        machines = prepare(network, packages, "host{number}")
+        machines[1].run("ip -6 address flush dev eth0")
+        each(machines, lambda machine: machine.attempt(blocks("service.md", "Start")[0]))
+        write(machines, schema="42")
+
+
+def test_a_restore_after_a_change_of_the_key_locks_nobody_out(packages):
+    with Network() as network:
+        machines = deploy(network, packages)
+        first, safe = machines[0], {"SAFE-PLACE": "/var/backups"}
+        first.run(
+            "mkdir -p /var/backups; cp /var/lib/grapevine/keys /var/backups/old-keys\n"
+            + filled(blocks("service.md", "Back up")[0], safe)
+        )
+        change_key(first)
+        first.run("grapevine tuples remove old; grapevine tuples put schema 43")
+        machines[2].run("systemctl kill grapevine")
+        first.run(filled(blocks("service.md", "Restore")[0], safe) + "systemctl restart grapevine")
+        machines[2].run("systemctl start grapevine")
+        agree(machines, {"schema": "42", "old": "1"})
+        # What the page warns of.
+        first.run("install -o grapevine -m 600 /var/backups/old-keys /var/lib/grapevine/keys")
+        until("the agent warns", lambda: "has other keys than those in use" in first.journal.read_text())
+        first.run(re.search(r"'(grapevine keys use \w+)'", first.journal.read_text())[1])
+        first.run("systemctl restart grapevine")
+        agree(machines, {"schema": "42", "old": "1"})
+
+
+def test_going_back_keeps_a_removal_and_a_new_key_and_an_upgrade_waits_for_a_machine_that_is_off(packages):
+    with Network() as network:
+        machines = deploy(network, packages)
+        change_key(machines[0])
+        machines[0].run("grapevine tuples remove old")
+        for machine in machines:
+            machine.run(machine.recipe(blocks("service.md", "Go back")[0]))
+            assert machine.version() == packages.released
+        agree(machines, {"schema": "42"})
+        write(machines, later="1")
+        switch_off(machines[2], machines[:2])
+        upgrade = machines[0].recipe(blocks("service.md", "Upgrade")[0])
+        waiting = machines[0].space.start(upgrade)
+        until("the new agent runs", lambda: machines[0].succeeds("grapevine health --members 2"))
+        never("the upgrade ends without the third machine", lambda: waiting.poll() is not None, 5)
+        machines[2].run("systemctl start grapevine")
+        assert finish(waiting)[0] == 0
+        for machine in machines[1:]:
+            machine.run(upgrade)
+        assert {machine.version() for machine in machines} == {packages.version}
+        agree(machines, {"schema": "42", "later": "1"})
+
+
+def test_a_machine_that_missed_a_change_of_the_key_is_named_and_does_not_serve_alone(packages):
+    with Network() as network:
+        machines = deploy(network, packages)
+        off = machines[2]
+        switch_off(off, machines[:2])
+        assert off.name in change_key(machines[0]).split("are away")[-1].splitlines()[0]
+        assert not off.succeeds("systemctl start grapevine") and "keys" in off.journal.read_text()
+        assert "alone" not in off.journal.read_text()
+        off.run("systemctl stop grapevine")
+        mend_keys(off, machines[0])
+        off.run("systemctl start grapevine")
+        agree(machines, {"schema": "42", "old": "1"})
+
+
+def test_an_exclusion_names_a_machine_that_is_off_which_then_returns_without_the_lost_one(packages):
+    with Network() as network:
+        lost, *good, off = deploy(network, packages, count=4)
+        switch_off(off, good)
+        new = re.search(r"\b[0-9a-f]{8}\b", good[0].as_agent("grapevine keygen new")[1])[0]
+        good[0].run(
+            f"ssh root@{good[1].name} install -o grapevine -m 600 /dev/stdin /var/lib/grapevine/new "
+            "</var/lib/grapevine/new"
+        )
+        for line in filled(
+            blocks("security.md", "Exclude a lost machine")[0], {"1fa7bbf0": new}
+        ).splitlines():
+            assert [machine.as_agent(line)[0] for machine in good] == [0, 0]
+        lost.run("grapevine tuples put foreign 1")
+        assert (
+            off.name in good[0].attempt("grapevine keys list --all")[1].split("are away")[-1].splitlines()[0]
+        )
+        mend_keys(off, good[0])
+        off.run("systemctl start grapevine")
+        write([*good, off], secret="1")
+        assert "foreign" not in off.tuples() and "secret" not in lost.tuples()
