@@ -37,6 +37,8 @@ struct LinkState: BitwiseCopyable {
   var logBase: UInt64 = 0
   /// Since when the link alone keeps the log from forgetting; zero when it does not.
   var blockingSince = Instant()
+  /// Whether the log has kept a message of another member for it, and lacked room, since the last check for slow neighbours.
+  var hasHeldUp: Bool = false
   /// Since when the other end is far behind; zero when it is not.
   var behindSince: Instant = Instant()
   /// Until when it is waited for although it is behind the log, because it has just skipped a gap.

@@ -33,10 +33,10 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
-  /// In turn: a transfer behind unannounced ones, one whose source's link has ended, and two relays that wait for far members.
+  /// In turn: a transfer behind unannounced ones, one whose source's link has ended, and three relays that wait for far members.
   @Test(
     "nothing is given up that a member on the way still waits for",
-    arguments: [880_553, 860_055, 1_010_434, 1_011_374])
+    arguments: [880_553, 860_055, 1_010_434, 1_011_374, 1_020_601])
   func waiting(seed: UInt64) throws {
     let report = try MessageCampaign(seed: seed).run()
     #expect(report.holds, "\(report.failures)")

@@ -36,6 +36,7 @@ extension Broadcasts {
   /// adds the time of some repairs on a long path.
   func isWorthWaitingFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
     if states[slot].blockingSince == Instant() { states[slot].blockingSince = now }
+    if hops > 0 { states[slot].hasHeldUp = true }
     let longest = links.configuration.stallLimit.asNanoseconds
     let limit =
       hops == 0

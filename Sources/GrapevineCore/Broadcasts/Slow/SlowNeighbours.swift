@@ -1,6 +1,6 @@
 // Finds the neighbours that are too slow for the messages of the others.
 //
-//   WAITING   0x15         a neighbour of the sender is late, so the sender may soon be too
+//   WAITING   0x15         a neighbour of the sender is late or fills its log, so the sender may soon be late too
 //
 // A neighbour's lag is the time between the first message that it lacks and the latest one here. Members on the way to a slow
 // one fall behind as well, once their logs are full. They say WAITING before that, and are not blamed.
@@ -72,10 +72,15 @@ extension Broadcasts {
   /// Looks for slow neighbours, and stops waiting for those that have been behind for `Configuration.slowMemberLimit`.
   mutating func checkLags(_ links: borrowing Links, now: Instant) {
     let (late, behind) = lags(links, now: now)
-    var told: SlotSet = []
+    var (told, awaited): (SlotSet, SlotSet) = ([], late)
+    // The messages of a burst are equally old, so a neighbour can fill the log without being late.
+    for slot in links.up where states[slot].hasHeldUp {
+      states[slot].hasHeldUp = false
+      if !states[slot].isLagging { awaited.insert(slot) }
+    }
     // Nobody is delayed by a neighbour that is left behind, and none is excused by its own lag.
     for slot in links.up where links[slot].extensions.contains(.lanes) {
-      if !(late - slowness.leftBehind - SlotSet(slot)).isEmpty { told.insert(slot) }
+      if !(awaited - slowness.leftBehind - SlotSet(slot)).isEmpty { told.insert(slot) }
     }
     var excused = slowness.begin(telling: told, now: now)
     // Where all are late and pushes wait, the way out of this node is slow.
