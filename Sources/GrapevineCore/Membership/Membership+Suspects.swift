@@ -101,9 +101,10 @@ extension Membership {
     }
   }
 
-  /// Probes this node's own suspects again.
+  /// Probes this node's own suspects again. Where no third member can help, repeated probes make up for lost ones. Chosen here:
+  /// twenty in a period, which let a refutation through in half a second although every second datagram is lost.
   mutating func probeSuspects(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    suspects.againAt = now + period
+    suspects.againAt = now + (others > 1 ? period : period / 20)
     var asked = 0
     for position in 0..<suspects.count where asked < Self.askedAgain {
       let place = suspects[position]

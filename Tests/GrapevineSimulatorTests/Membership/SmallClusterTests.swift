@@ -47,3 +47,21 @@ struct SmallClusterTests {
       "\(times.count { $0 <= 7 }) of 100 within 7 s; the longest \(times[99])")
   }
 }
+
+extension SmallClusterTests {
+  @Test(
+    "two members that lose half of their datagrams outlive pauses of 4 s",
+    arguments: 1...20 as ClosedRange<UInt64>)
+  func lossyPair(seed: UInt64) throws {
+    let simulation = try Simulation(
+      seed: seed, configuration: MembershipLab(nodes: 2, seed: seed).configuration, model: NetworkModel())
+    for contacts in [[], [0]] { _ = simulation.start(contacts: contacts) }
+    simulation.run(seconds: 4) { _ in }
+    for process in 0..<2 { simulation.setLoss(inbound: 0.5, of: process) }
+    for round in 0..<10 {
+      simulation.pause(round % 2, for: .seconds(4))
+      simulation.run(seconds: 30) { _ in }
+    }
+    #expect(simulation.sum(\.failuresDeclared) == 0)
+  }
+}
