@@ -14,13 +14,14 @@ struct ContactRoll {
 
   /// Returns those of the missing addresses that are worth waiting for.
   ///
-  /// A machine may have an IPv4 and an IPv6 address, so either family of a name stands for the other. Within a family, the
-  /// addresses may be different members, as those of a service are.
+  /// A machine may have an IPv4 and an IPv6 address, so either family of a name stands for the other, unless it has fewer
+  /// addresses. Within a family, the addresses may be different members, as those of a service are.
   fileprivate func awaited(of missing: some Collection<Endpoint>) -> [Endpoint] {
     var awaited: [Endpoint] = Array(missing)
     for name in names {
       let families: [[Endpoint]] = [name.filter { $0.ipv4 != nil }, name.filter { $0.ipv4 == nil }]
-      guard families.contains(where: { !$0.isEmpty && !$0.contains(where: missing.contains) }) else {
+      guard families.contains(where: { 2 * $0.count >= name.count && !$0.contains(where: missing.contains) })
+      else {
         continue
       }
       awaited.removeAll(where: name.contains)

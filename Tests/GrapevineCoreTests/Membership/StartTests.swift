@@ -235,6 +235,11 @@ extension StartTests {
     #expect(world.run(30_000) { members.allSatisfy { $0.node.isReady && kinds($0).isEmpty } })
   }
 
+  @Test func `a family with fewer addresses does not stand for the other`() throws {
+    let members = try startTwo { four, six in [four.prefix(2) + six] }
+    #expect(!world.run(60_000) { members.contains { $0.node.isReady } })
+  }
+
   @Test func `the name of a service counts once all addresses of one family are members`() throws {
     let members = try startTwo { [$0 + $1] }
     #expect(!world.run(60_000) { members.contains { $0.node.isReady } })
