@@ -69,6 +69,10 @@ package final class BackupReader: @unchecked Sendable {
   }
 
   private static func error(_ fault: StoreFault, _ path: String) -> TupleStoreError {
+    guard fault.reason != .foreign else {
+      return TupleStoreError(
+        .foreign, "the backup \(path) belongs to another program: name a backup of tuples")
+    }
     guard fault.isDamage else { return fault.error(path, "backup") }
     return TupleStoreError(.faulty, "the backup \(path) \(fault.text); use another one")
   }

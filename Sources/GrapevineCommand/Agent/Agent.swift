@@ -74,19 +74,7 @@ actor Agent {
   /// Creates the node, joins and starts reading and printing.
   func run() async {
     do {
-      try prepare()
-      keys = try startKeys()
-      var configuration = options.node
-      configuration.layer = keys
-      configuration.signer = try options.readIdentity()
-      configuration.core.compression = try options.readCompression()
-      let tags = try AgentTags(
-        given: configuration.core.membership?.tags ?? [:], directory: configuration.dataDirectory)
-      self.tags = tags
-      configuration.core.membership?.tags = tags.present
-      configuration.core.answersInquiries = true
-      await ReturningSockets(of: options).wait()
-      let node = try await GossipNode(configuration)
+      let (node, tags) = try await makeNode()
       self.node = node
       reachable.withLock { $0 = node }
       let listeners = await Listeners(node, handlers)
@@ -143,10 +131,34 @@ actor Agent {
     }
   }
 
+  /// Reads the files that the options name, and creates the node.
+  private func makeNode() async throws -> (GossipNode, AgentTags) {
+    try prepare()
+    keys = try startKeys()
+    var configuration = options.node
+    configuration.layer = keys
+    configuration.signer = try options.readIdentity()
+    configuration.core.compression = try options.readCompression()
+    let tags = try AgentTags(
+      given: configuration.core.membership?.tags ?? [:], directory: configuration.dataDirectory)
+    self.tags = tags
+    configuration.core.membership?.tags = tags.present
+    configuration.core.answersInquiries = true
+    await ReturningSockets(of: options).wait()
+    let node = try await GossipNode(configuration)
+    // The node has the directory's lock now.
+    if let directory = configuration.dataDirectory {
+      BackupStream.removeLeftovers(in: directory, olderThan: 0)
+    }
+    return (node, tags)
+  }
+
   /// Checks the data directory and the memory.
   private func prepare() throws {
     try options.prepareData()
-    options.node.dataDirectory.map(BlankFiles.remove)?.forEach(log.complain)
+    if let directory = options.node.dataDirectory {
+      BlankFiles.remove(in: directory).forEach(log.complain)
+    }
     if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
     guard let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own else {
       return

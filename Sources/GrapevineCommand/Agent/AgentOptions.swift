@@ -120,7 +120,7 @@ struct AgentOptions: Sendable {
     case let path: control = .path(path)
     }
     try readWeb(arguments)
-    if arguments.has("--data") { try keepData(in: arguments.text("--data")) }
+    try keepData(arguments)
     try readSealing(arguments)
     try Self.check("--bind", node.bind)
     try checkKind(arguments)
@@ -237,7 +237,12 @@ struct AgentOptions: Sendable {
       arguments.text("--http"), webTokenFile != nil ? .token : .none)
   }
 
-  private mutating func keepData(in directory: String) throws(UsageError) {
+  private mutating func keepData(_ arguments: Arguments) throws(UsageError) {
+    guard arguments.has("--data") else {
+      guard arguments.has("--serve-alone-after") else { return }
+      throw AgentCommand.table.failure("--serve-alone-after means nothing without --data")
+    }
+    let directory: String = arguments.text("--data")
     guard !directory.isEmpty else {
       throw AgentCommand.table.failure("--data is empty; it must be a directory")
     }

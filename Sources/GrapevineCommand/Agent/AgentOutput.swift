@@ -127,7 +127,7 @@ extension Agent {
 
   /// Prints that a line was broadcast.
   func tookLine(_ line: [UInt8], isLarge: Bool, sequence: UInt64, at: UInt64) {
-    guard options.isJSON else { return }
+    guard options.isJSON, options.printsDeliveries else { return }
     write { Report.broadcast(line, isLarge: isLarge, sequence: sequence, at: at, &$0) }
   }
 

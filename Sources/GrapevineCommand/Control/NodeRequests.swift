@@ -14,7 +14,9 @@ extension ControlRequest {
     part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
-    return [members(node), watch(node), Self.tags(node, tags), health(node)] + tuples(of: node, rules: rules)
+    let own: OwnFiles = OwnFiles(keys: keys?.file, directory: configuration.dataDirectory)
+    return [members(node), watch(node), Self.tags(node, tags), health(node)]
+      + tuples(of: node, rules: rules, own: own)
       + talk(of: node, listeners) + [listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
       + info(of: node, configuration, listeners)

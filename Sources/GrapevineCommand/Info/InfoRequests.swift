@@ -137,7 +137,10 @@ struct AgentState: Sendable {
     if let other = configuration.core.otherClusterName {
       object.field("otherCluster", other.isEmpty ? "-" : other)
     }
-    if let directory = configuration.dataDirectory { object.field("data", directory) }
+    if let directory = configuration.dataDirectory {
+      object.field("data", directory)
+      object.field("dataPath", KeysCommand.absolute(directory))
+    }
     object.field("seals", node.sealing.seals)
     object.field("acceptsPlain", node.sealing.acceptsPlain)
     object.field("lifecycle", "\(lifecycle)")

@@ -31,10 +31,13 @@ func onDisk<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) asy
 }
 
 extension ControlRequest {
-  static func tupleBackup(_ node: GossipNode, _ turns: BackupTurns) -> ControlRequest {
+  static func tupleBackup(_ node: GossipNode, _ turns: BackupTurns, sparing own: OwnFiles) -> ControlRequest {
     let usage = "tuple-backup FILE [replace]"
     return ControlRequest(name: "tuple-backup", usage: usage) { words, answer in
       let (path, replaces) = try file(words, option: "replace", usage)
+      guard try await !onDisk({ own.contains(path) }) else {
+        throw ControlFailure("\(path) is one of the agent's own files: name another one")
+      }
       try await awaitWholeMap(node, for: "write a backup")
       try await reporting(answer, node) {
         let count: Int = try await turns.take {
@@ -71,14 +74,14 @@ extension ControlRequest {
     )
   }
 
-  static func tupleRestore(_ node: GossipNode, _ turns: BackupTurns) -> ControlRequest {
+  static func tupleRestore(_ node: GossipNode, _ turns: BackupTurns, valueLimit: Int) -> ControlRequest {
     let usage = "tuple-restore FILE [dry-run]"
     return ControlRequest(name: "tuple-restore", usage: usage) { words, answer in
       let (path, isTrial) = try file(words, option: "dry-run", usage)
       try await reporting(answer, node) {
         let (restore, findings, damage) = try await turns.take {
           let reader: BackupReader = try await onDisk { try BackupReader(path) }
-          let restore: TupleRestore = try await TupleRestore(reader, over: node)
+          let restore: TupleRestore = try await TupleRestore(reader, over: node, valueLimit: valueLimit)
           let (findings, damage) = (reader.findings, reader.damage)
           if !isTrial { try await restore.write(reader) }
           return (restore, findings, damage)

@@ -23,6 +23,7 @@ final class BackupStream: Sendable {
         )
       }
       let (directory, owner) = try Self.place(ofAgent: given.agent)
+      Self.removeLeftovers(in: directory, olderThan: 3_600)
       var call: TuplesCall = given
       call.file =
         "\(directory)/standard-\(isBackup ? "output" : "input")-\(UInt32.random(in: 0...UInt32.max))"
@@ -36,6 +37,26 @@ final class BackupStream: Sendable {
 
   /// Removes the file; from any thread.
   func removeFile() { if let path = file.withLock({ $0.take() }) { unlink(path) } }
+
+  /// Removes the files of commands or agents that were killed.
+  ///
+  /// - Parameter seconds: The time without a write after which no command uses a file.
+  static func removeLeftovers(in directory: String, olderThan seconds: Int) {
+    for name in fileNames(in: directory) ?? [] {
+      let rest: Substring? = ["standard-input-", "standard-output-"].first(where: name.hasPrefix).map {
+        name.dropFirst($0.count)
+      }
+      guard let rest, UInt32(rest.prefix { $0 != "." }) != nil else { continue }
+      var status: stat = stat()
+      guard lstat("\(directory)/\(name)", &status) == 0 else { continue }
+      #if canImport(Darwin)
+        let written: Int = status.st_mtimespec.tv_sec
+      #else
+        let written: Int = status.st_mtim.tv_sec
+      #endif
+      if time(nil) - written >= seconds { unlink("\(directory)/\(name)") }
+    }
+  }
 
   private func send(_ call: TuplesCall, _ owner: uid_t) throws(ControlFailure) -> Int32 {
     let code: Int32 = TuplesCommand.ask(call, isQuiet: true)
@@ -74,11 +95,11 @@ final class BackupStream: Sendable {
     let owner: uid_t = UnixRights.peer(of: connection.descriptor) ?? geteuid()
     var data: String?
     while let line = try connection.next(within: 10_000) {
-      data = (try? JSONReader.read(line[...]))?["data"]?.text
+      data = (try? JSONReader.read(line[...]))?["dataPath"]?.text
     }
     var status: stat = stat()
     // Root acts only where the agent's user can.
-    if let data, data.hasPrefix("/"), access(data, W_OK) == 0, stat(data, &status) == 0,
+    if let data, access(data, W_OK) == 0, stat(data, &status) == 0,
       geteuid() == owner || status.st_uid == owner
     {
       return (data, owner)

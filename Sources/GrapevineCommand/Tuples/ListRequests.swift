@@ -13,7 +13,7 @@ extension ControlRequest {
 
   static func tupleList(_ node: GossipNode) -> ControlRequest {
     let usage = "tuple-list [PREFIX [keys|brief]]"
-    return .ofBytes("tuple-list", usage: usage) { call, answer in
+    var request = ControlRequest.ofBytes("tuple-list", usage: usage, isLong: true) { call, answer in
       let onlyKeys = call.words.count == 2 && call.words[1].elementsEqual("keys".utf8)
       let isBrief = call.words.count == 2 && call.words[1].elementsEqual("brief".utf8)
       guard call.words.count < 2 || onlyKeys || isBrief else {
@@ -43,6 +43,8 @@ extension ControlRequest {
         $0.field("folderCount", folders.count)
       }
     }
+    request.mayPause = true
+    return request
   }
 
   static func tupleWatch(_ node: GossipNode) -> ControlRequest {

@@ -108,7 +108,7 @@ enum TupleReport {
   }
 
   /// The error's name, which stays the same.
-  private static func reason(of error: TupleError) -> String {
+  static func reason(of error: TupleError) -> String {
     switch error {
     case .keyTooLong: "keyTooLong"
     case .valueTooLong: "valueTooLong"

@@ -7,11 +7,12 @@ import GrapevineTransport
 
 extension ControlRequest {
   /// The requests about tuples. Docs/control.md describes them.
-  static func tuples(of node: GossipNode, rules: TupleRules?) -> [ControlRequest] {
+  static func tuples(of node: GossipNode, rules: TupleRules?, own: OwnFiles) -> [ControlRequest] {
     let turns: BackupTurns = BackupTurns()
     return [
       tupleGet(node), tuplePut(node, valueLimit: rules?.valueLimit ?? 0), tupleRemove(node), tupleList(node),
-      tupleWatch(node), tupleCount(node), tupleBackup(node, turns), tupleRestore(node, turns),
+      tupleWatch(node), tupleCount(node), tupleBackup(node, turns, sparing: own),
+      tupleRestore(node, turns, valueLimit: rules?.valueLimit ?? 0),
     ]
   }
 

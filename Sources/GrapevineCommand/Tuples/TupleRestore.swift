@@ -24,13 +24,19 @@ struct TupleRestore {
   /// Compares a backup with the node's tuples.
   ///
   /// - Throws: `ControlFailure` when the node has no room for it.
-  init(_ reader: BackupReader, over node: GossipNode) async throws {
+  init(_ reader: BackupReader, over node: GossipNode, valueLimit: Int) async throws {
     self.node = node
     while let piece = try await next(of: reader) {
       written += piece.missing.count
       unchanged += piece.unchanged
       leftOut += piece.leftOut
-      for (_, more) in piece.missing {
+      for (tuple, more) in piece.missing {
+        guard tuple.value.count <= valueLimit else {
+          throw ControlFailure(
+            "the backup has \(tuple.value.count) bytes at \(quoted(tuple.key)), and a value has at most \(valueLimit), so nothing was "
+              + "written: raise --value-limit of all agents",
+            reason: TupleReport.reason(of: .valueTooLong(limit: valueLimit)))
+        }
         growth.net += more
         if more.bytes > 0 { growth.gross += more }
       }
@@ -75,8 +81,15 @@ struct TupleRestore {
   /// Writes the missing tuples; returns when all are on the node's disk. Where room is short, those that make some go first.
   func write(_ reader: BackupReader) async throws {
     guard written > 0 else { return }
-    if await !node.tuples.hasRoom(for: growth.gross) { try await write(reader) { $0.bytes <= 0 } }
-    try await write(reader) { _ in true }
+    let stop: String = "the restore has stopped, and continues when it is run again: "
+    do {
+      if await !node.tuples.hasRoom(for: growth.gross) { try await write(reader) { $0.bytes <= 0 } }
+      try await write(reader) { _ in true }
+    } catch let error as TupleError {
+      throw ControlFailure(stop + TupleReport.text(of: error), reason: TupleReport.reason(of: error))
+    } catch let error as TupleStoreError {
+      throw TupleStoreError(error.reason, stop + error.description)
+    }
   }
 
   private func write(_ reader: BackupReader, where isDue: (TupleGrowth) -> Bool) async throws {

@@ -128,10 +128,7 @@ enum TuplesCommand {
       while true {
         guard let line = try connection.next(within: output.hasEnd ? nil : patience) else {
           if connection.isUnread { return ExitCode.success }
-          // It also drops a list that is not read until its timeout.
-          throw ControlFailure(
-            "the agent at \(path) has disconnected"
-              + (call.verb == .list ? ", or waited too long for this output to be read" : ""))
+          throw ControlFailure("the agent at \(path) has disconnected")
         }
         if let code = try output.take(line) { return code }
       }

@@ -93,9 +93,12 @@ struct TuplesOutput {
     }
     _ = print(line, orText: text)
     guard restored.damaged > 0 || restored.damage != nil else { return Code.done }
-    complain(
-      "grapevine tuples restore: the backup is damaged: \(counted(restored.damaged, "tuple")) in it cannot be restored"
-        + (restored.damage.map { ", nor what cannot be read at all (the file \($0))" } ?? "") + "\n")
+    var losses: [String] =
+      restored.damaged > 0 ? ["\(counted(restored.damaged, "tuple")) in it cannot be restored"] : []
+    if let damage = restored.damage {
+      losses.append("a part of it cannot be read at all (the file \(damage))")
+    }
+    complain("grapevine tuples restore: the backup is damaged: \(losses.joined(separator: ", and "))\n")
     return Code.failed
   }
 

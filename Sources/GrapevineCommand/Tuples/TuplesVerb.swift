@@ -142,6 +142,8 @@ enum TuplesVerb: String, CaseIterable, Sendable {
     notes: textNote + """
 
 
+      A long list has each tuple as it was when its line was written; a backup has those of one moment.
+
       JSON: a line {"key": ..., "value": ..., "version": ..., ...} for each tuple, then {"end": true, "count": ...}.
       """,
     exitCodes: codes(),

@@ -51,6 +51,43 @@ struct BadDayTests {
     #expect(stop(try start("--data", data, "--cluster", "shop")).contains("\(name) is blank"))
   }
 
+  @Test
+  func `a backup replaces none of the agent's own files, and a start removes what a killed command has left`()
+    throws
+  {
+    let keys = directory.file("keys")
+    try #require(RunningProgram(["keygen", keys]).finish().code == 0 && mkdir(data, 0o700) == 0)
+    try Data(count: 1).write(to: URL(filePath: "\(data)/standard-input-7"))
+    let agent = try start("--data", data, "--keys", keys)
+    #expect(access("\(data)/standard-input-7", F_OK) != 0)
+    for file in [keys, "\(data)/lock", "\(data)/../data/tuples.sqlite-wal"] {
+      #expect(try run("tuples", "backup", "--force", file).error.contains("own files"))
+    }
+    for _ in 0..<2 { #expect(try run("tuples", "backup", "--force", "\(data)/backup").code == 0) }
+    stop(agent)
+  }
+
+  @Test func `a backup with a value above the limit is refused before anything is written`() throws {
+    let (first, file) = (try start(), directory.file("backup"))
+    for (key, value) in [("a", "1"), ("b", "123")] {
+      try #require(run("tuples", "put", key, value).code == 0)
+    }
+    try #require(run("tuples", "backup", file).code == 0)
+    stop(first)
+    let second = try start("--value-limit", "2")
+    #expect(try run("tuples", "restore", file).error.contains("nothing was written"))
+    #expect(try run("tuples", "count").output == "0\n")
+    stop(second)
+  }
+
+  @Test(arguments: [
+    (["--serve-alone-after", "30s"], "without --data"), (["--join", "[::1]:7946"], "--bind [::]:PORT"),
+  ])
+  func `the check refuses options that cannot work`(options: [String], advice: String) throws {
+    let check = try RunningProgram(["agent", "--control", "none", "--check"] + options).finish()
+    #expect(check.code != 0 && (check.output + check.error).contains(advice), "\(check)")
+  }
+
   @Test func `health fails while fewer members are alive than it demands`() throws {
     let first = try start()
     #expect(try run("health", "--members", "2").code == 1 && run("health").code == 0)

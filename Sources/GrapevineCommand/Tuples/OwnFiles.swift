@@ -1,0 +1,32 @@
+// The files of an agent that a backup must not replace.
+
+import GrapevinePlatform
+
+/// An agent's key file and data directory.
+struct OwnFiles: Sendable {
+  var keys: String?
+  var directory: String?
+
+  /// The files of a data directory besides those of the store. They are told by name: closing a file would release this process's
+  /// locks on it (fcntl(2)).
+  private static let names: Set<Substring> = [
+    "cluster", "commands", "identity", "lock", "marks", "members", "messages", "plaintext", "tags",
+    "tuples.sqlite-shm",
+    "tuples.sqlite-wal", "tuples.sqlite.lock",
+  ]
+
+  /// Whether a path leads to the keys, or to a file of the data directory. The store protects itself.
+  func contains(_ path: String) -> Bool {
+    if let own = keys.flatMap(Self.identity), Self.identity(of: path) == own { return true }
+    guard let own = directory.flatMap(Self.identity), let slash = path.lastIndex(of: "/") else {
+      return false
+    }
+    return Self.identity(of: String(path[...slash])) == own && Self.names.contains(path[slash...].dropFirst())
+  }
+
+  private static func identity(of path: String) -> [UInt64]? {
+    var status: stat = stat()
+    guard stat(path, &status) == 0 else { return nil }
+    return [UInt64(truncatingIfNeeded: status.st_dev), UInt64(truncatingIfNeeded: status.st_ino)]
+  }
+}
