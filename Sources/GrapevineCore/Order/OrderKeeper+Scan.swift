@@ -86,8 +86,10 @@ extension OrderKeeper {
     else { return nil }
     let isForAll = predecessor == OrderedMessage.Predecessor.everything
     guard !isForAll || !losses[place].isPassed else { return nil }
-    let before = (name.origin, isForAll ? givenUp[place] : name.sequence &- (predecessor &- 1))
-    return before.1 < name.sequence && isLost(before, streams) ? before : nil
+    // Later messages may have been abandoned too, while this one was held back.
+    let last: UInt64 = min(givenUp[place], name.sequence &- 1)
+    let before = (name.origin, isForAll ? last : name.sequence &- (predecessor &- 1))
+    return isLost(before, streams) ? before : nil
   }
 
   /// Returns the predecessor from the same origin if it was discarded before this node joined; otherwise nil.

@@ -27,6 +27,12 @@ struct OrderCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  @Test("a causal message between two losses of its sender is reported with the earlier one")
+  func betweenLosses() throws {
+    let report = try OrderCampaign(seed: 1_030_032).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("nodes that deliver messages in order of arrival are detected")
   func ablation() throws {
     var failed = 0
