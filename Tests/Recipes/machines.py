@@ -52,17 +52,12 @@ class Space:
         )
         assert self.holder.stdout.readline() == b"ready\n", "unshare has failed"
         self.pid = self.holder.pid
+        processes = f"--pid=/proc/{self.pid}/ns/pid_for_children"
+        self.enter = ["nsenter", f"--target={self.pid}", "--net", "--mount", "--uts", processes]
 
     def command(self, script):
-        enter = [
-            "nsenter",
-            f"--target={self.pid}",
-            "--net",
-            "--mount",
-            "--uts",
-            f"--pid=/proc/{self.pid}/ns/pid_for_children",
-        ]
-        return [*enter, "env", "-i", f"PATH={PATH}", "HOME=/root", "bash", "-eo", "pipefail", "-c", script]
+        shell = ["bash", "-eo", "pipefail", "-c", script]
+        return [*self.enter, "env", "-i", f"PATH={PATH}", "HOME=/root", *shell]
 
     def start(self, script):
         return subprocess.Popen(

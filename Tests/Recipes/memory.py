@@ -164,7 +164,8 @@ def survive(packages, length, has_store):
                 keys.append(key)
             assert agent.run("tuples", "backup", saved)[0] == 0
             assert all(agent.put(key, value(key, length, 1)) for key in keys)
-            until("the disk has all", lambda: b'"pending":0' in agent.run("tuples", "count", "--json")[1])
+            if has_store:
+                until("the disk has all", lambda: b'"pending":0' in agent.run("tuples", "count", "--json")[1])
             watches = [agent.start("tuples", "watch", "--json", stderr=None) for _ in range(3)]
             with ThreadPoolExecutor(12) as pool:
                 calls = [pool.submit(check_watch, watch, keys, length) for watch in watches[:2]]

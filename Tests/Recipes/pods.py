@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+import subprocess
 
 from machines import Network, never, until
 from pages import ROOT, blocks, manifest
@@ -44,7 +45,7 @@ class Pod:
         )
         steps = [
             f"mount --bind -o ro {root} {root}",
-            f"mount --rbind {shared}/proc {root}/proc",
+            f"mount -t proc proc {root}/proc",
             f"mount --rbind /dev {root}/dev",
             f"mount --bind {cluster.network.hosts} {root}/etc/hosts",
         ]
@@ -67,9 +68,7 @@ class Pod:
             ]
         self.space.run("\n".join(steps))
         self.enter = enter
-        (shared / f"{name}.exec").write_text(
-            f'exec nsenter --mount={shared}/proc/{self.space.pid}/ns/mnt {enter} "$@"\n'
-        )
+        (shared / f"{name}.exec").write_text(f'exec {shlex.join(self.space.enter)} {enter} "$@"\n')
         self.probe = shlex.join(container["readinessProbe"]["exec"]["command"])
         words = [
             re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], word)
@@ -100,7 +99,6 @@ class Cluster:
 
     def __init__(self, network, packages, kind="statefulset"):
         self.network, self.image, self.pods, self.count = network, packages.image, {}, 10
-        self.operator = network.connect(2)
         self.prelude = KUBECTL.format(
             shared=network.directory, program=self.image / "rootfs/usr/bin/grapevine"
         )
@@ -112,7 +110,10 @@ class Cluster:
         )
 
     def follow(self, text):
-        return self.operator.run(self.prelude + text)
+        """Runs a block as the operator, who is outside of all pods."""
+        done = subprocess.run(["bash", "-ec", self.prelude + text], capture_output=True, text=True)
+        assert done.returncode == 0, f"{text}\n{done.stdout}{done.stderr}"
+        return done.stdout
 
     def start(self, *ordinals):
         for ordinal in ordinals:
