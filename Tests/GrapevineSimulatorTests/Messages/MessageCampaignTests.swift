@@ -42,9 +42,11 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
-  @Test("four members with three neighbours each that a join closed off find the others again")
-  func closedGroup() throws {
-    let report = try MessageCampaign(seed: 24_641).run()
+  @Test(
+    "four members with three neighbours each that a join or a crash closed off find the others again",
+    arguments: [24_641, 1_060_035])
+  func closedGroup(seed: UInt64) throws {
+    let report = try MessageCampaign(seed: seed).run()
     #expect(report.holds, "\(report.failures)")
   }
 

@@ -7,22 +7,22 @@ extension HyParView {
     if wantsNeighbour(links), now >= nextConnect { connectOne(&links, now: now) }
     if now >= nextShuffle { shuffle(&links, now: now, counters: &counters, into: &effects) }
     if now >= nextExplore { explore(&links, now: now) }
-    if now >= nextRescue { rescue(&links, now: now) }
+    if now >= rescue.at { askForWalk(&links, now: now) }
     if links.surroundings.isDivided, now >= nextTrade {
       trade(&links, now: now, counters: &counters, into: &effects)
     }
   }
 
   /// Asks a contact for a link with the member at the end of a random walk.
-  private mutating func rescue(_ links: inout Links, now: Instant) {
-    rescues += 1
-    nextRescue = rescues < Self.rescueLimit ? now + links.jittered(Self.rescueDelay) : .never
+  private mutating func askForWalk(_ links: inout Links, now: Instant) {
+    rescue.count += 1
+    rescue.at = rescue.count < Self.rescueLimit ? now + links.jittered(Self.rescueDelay) : .never
     guard !links.up.isEmpty, let contact = links.freeContact() else { return }
     links.greet(contact, peer: 0, need: .rescue, now: now)
   }
 
   func nextDeadline(_ links: borrowing Links) -> Instant {
-    var deadline = min(min(nextShuffle, nextExplore), nextRescue)
+    var deadline = min(min(nextShuffle, nextExplore), rescue.at)
     if links.surroundings.isDivided { deadline = min(deadline, nextTrade) }
     return wantsNeighbour(links) ? min(deadline, nextConnect) : deadline
   }
@@ -95,6 +95,12 @@ extension HyParView {
   /// still looks for a neighbour has messages that no other member may have.
   private func isStuck(_ links: borrowing Links) -> Bool {
     guard !links.up.isEmpty, !links.isLeaving else { return true }
+    // With so few neighbours, one member may have been the only way to the rest, and those left may be full.
+    if target < 4, vacancy.isOfFailure, !isWhole(links),
+      refusals >= min(Self.lastRefusals, max(2, links.passive.count))
+    {
+      return true
+    }
     // In a small cluster, two members that are half full would displace each other for ever.
     let hasEnough = isWhole(links) && links.neighbourCount * 2 > target
     return links.neighbourCount + 2 <= target && refusals >= Self.lastRefusals && !hasEnough

@@ -45,8 +45,8 @@ struct HyParView: OverlayAlgorithm {
   var nextExplore = Instant.never
   var contactBackoff = Retry()
   /// When to ask a contact for a walk, because most known members are down; and how often that was done since.
-  var nextRescue = Instant.never
-  var rescues = 0
+  var rescue: (at: Instant, count: Int) = (.never, 0)
+  var vacancy: Vacancy = Vacancy()
   /// When this node may next forward a walk of another member, drop a neighbour for a walk that ended here, and
   /// answer a shuffle.
   var nextWalk = Instant()
@@ -121,7 +121,7 @@ struct HyParView: OverlayAlgorithm {
     nextConnect = now
     nextShuffle = now + links.jittered(shuffleInterval / 4)
     nextExplore = now + links.jittered(exploreInterval)
-    (rescues, nextRescue) = (0, .never)
+    (rescue.count, rescue.at) = (0, .never)
   }
 
   mutating func contactsChanged(now: Instant) {
@@ -199,6 +199,7 @@ struct HyParView: OverlayAlgorithm {
     tradePace.stir()
     (searchPause, searches, refusals) = (Self.connectPause, Retry(), 0)
     contactBackoff.reset()
+    vacancy.didLink(isFull: counted >= target, lost: links.lost.count)
     nextConnect = min(nextConnect, now + Self.connectPause)
     guard viewed(links).count > capacity, let victim = leastWanted(links, except: SlotSet(slot))
     else { return }
@@ -209,6 +210,7 @@ struct HyParView: OverlayAlgorithm {
   mutating func linkLost(_ links: inout Links, now: Instant) {
     let isLoss = links.neighbourCount < counted
     counted = links.neighbourCount
+    vacancy.didLoseLink(wasNeighbour: isLoss, lost: links.lost.count)
     guard isLoss || counted == 0 else {
       // Refused. Where all are full, one slot may stay free for long: it is looked for ever more slowly.
       refusals += 1
@@ -226,11 +228,11 @@ struct HyParView: OverlayAlgorithm {
     nextConnect = min(nextConnect, now + Self.connectPause)
     if links.isLeaving { nextContact = now }
     // Most neighbours are down: perhaps most of the cluster is. Those left can be full of each other and yet few.
-    guard links.neighbourCount * 2 < target, links.lost.count > 0, nextRescue == .never,
+    guard links.neighbourCount * 2 < target, links.lost.count > 0, rescue.at == .never,
       !links.contacts.all.isEmpty
     else { return }
-    rescues = 0
-    nextRescue = now + links.jittered(Self.rescueDelay)
+    rescue.count = 0
+    rescue.at = now + links.jittered(Self.rescueDelay)
   }
 
   /// Returns the refusals after which the search slows down. For the last slot, each member that is known is asked once.
