@@ -138,9 +138,14 @@ extension Broadcasts {
   private mutating func clearRoom(
     for length: Int, of place: Int, _ part: LogPart, _ links: borrowing Links, now: Instant
   ) -> Bool {
-    var moves = 0
+    var (moves, mayPass): (Int, Bool) = (0, true)
     while !hasRoom(for: length, of: place, part) {
       if makeSomeRoom(for: length, links, now: now) { continue }
+      if mayPass, passStranded(links, now: now) {
+        // Once more only if that has released a message.
+        mayPass = makeSomeRoom(for: length, links, now: now)
+        continue
+      }
       guard moves < Self.movesPerMessage, log.needed < log.head, isPushedToAll(log.needed, links),
         moves > 0 || hasMessageToForget(links, now: now)
       else { return false }
@@ -148,6 +153,26 @@ extension Broadcasts {
       moves += 1
     }
     return true
+  }
+
+  /// Moves the first needed messages to the end while they are behind one that has long been missing here, and returns whether
+  /// that has uncovered another one.
+  ///
+  /// When their sender has crashed, no neighbour's floor passes them for a minute. All neighbours would count as stalled.
+  private mutating func passStranded(_ links: borrowing Links, now: Instant) -> Bool {
+    guard now >= searchRoomAt, log.needed < log.head else { return false }
+    let age: Nanoseconds = links.configuration.stallLimit.asNanoseconds / 5
+    for moves in 0..<log.head - log.needed {
+      let entry: MessageLog.Entry = log[log.needed]
+      let place: Int = Int(entry.stream)
+      guard streams[place].isIncomplete, entry.sequence > streams[place].floor,
+        now.since(streams[place].missingSince) >= age, isPushedToAll(log.needed, links)
+      else { return moves > 0 }
+      moveToEnd(targets: [])
+    }
+    // There are no others.
+    searchRoomAt = now + pace.usual
+    return false
   }
 
   /// Makes the first needed message the newest. Older ones stay as far as there is room: members that are away need them.

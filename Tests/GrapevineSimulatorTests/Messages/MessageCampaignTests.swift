@@ -42,6 +42,12 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  @Test("messages behind one that a crashed sender never sent do not make all neighbours count as stalled")
+  func stranded() throws {
+    let report = try MessageCampaign(seed: 1_070_106).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test(
     "four members with three neighbours each that a join or a crash closed off find the others again",
     arguments: [24_641, 1_060_035])
