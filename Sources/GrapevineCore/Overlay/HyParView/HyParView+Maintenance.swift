@@ -97,7 +97,7 @@ extension HyParView {
     guard !links.up.isEmpty, !links.isLeaving else { return true }
     // With so few neighbours, one member may have been the only way to the rest, and those left may be full.
     if target < 4, vacancy.isOfFailure, !isWhole(links),
-      refusals >= min(Self.lastRefusals, max(2, links.passive.count))
+      refusals >= refusalLimit(links, isLastPlace: true, isSmall: true)
     {
       return true
     }

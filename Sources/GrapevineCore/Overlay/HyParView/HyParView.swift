@@ -236,7 +236,7 @@ struct HyParView: OverlayAlgorithm {
   }
 
   /// Returns the refusals after which the search slows down. For the last slot, each member that is known is asked once.
-  private func refusalLimit(_ links: borrowing Links, isLastPlace: Bool, isSmall: Bool) -> Int {
+  func refusalLimit(_ links: borrowing Links, isLastPlace: Bool, isSmall: Bool) -> Int {
     guard !isLastPlace else { return min(Self.lastRefusals, max(2, links.passive.count)) }
     return isSmall ? Self.lastRefusals : Self.refusalsAtOnce
   }
