@@ -34,6 +34,12 @@ struct LifeCampaignTests {
     #expect(try life.live(life.plan).broken.contains(rule.promise))
   }
 
+  @Test("a failed member is forgotten in time, although power cuts end long quiet spells")
+  func forgottenAfterPowerCuts() throws {
+    let life = LifeCampaign(seed: 1_080_009)
+    #expect(try life.live(life.plan).broken.isEmpty)
+  }
+
   @Test("a failing life is shrunk to the events that cause the failure")
   func shrinking() throws {
     var life = LifeCampaign(seed: 1, isShort: true)

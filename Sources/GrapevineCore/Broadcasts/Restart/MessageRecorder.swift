@@ -23,10 +23,16 @@ package struct MessageRecorder {
   private var hasEnded: Bool = false
   private var dueAt: Instant = .never
   private var earliest: Instant = Instant()
+  /// When the ages of failed members are recorded again; `never` without any.
+  private var renewAt: Instant = .never
 
   /// The least time between two records. Chosen here: with the time that a write takes, a run that is killed has recorded
   /// all but its last second.
   private static var interval: Nanoseconds { 500_000_000 }
+
+  /// How often ages are recorded within `MembershipRules.memory`. After a power cut, the time since the last record is unknown.
+  /// Chosen here: each cut then adds a hundredth at most.
+  private static var renewals: UInt64 { 100 }
 
   /// Begins with the files of an earlier run.
   ///
@@ -124,7 +130,7 @@ package struct MessageRecorder {
   }
 
   /// When `advance` must be called at the latest.
-  package var deadline: Instant { hasUnread ? min(dueAt, earliest) : dueAt }
+  package var deadline: Instant { min(dueAt, hasUnread ? earliest : max(renewAt, earliest)) }
 
   /// Returns the record to write, if it has changed and is due. Call `writeMarks` afterwards.
   ///
@@ -141,7 +147,7 @@ package struct MessageRecorder {
     let present: UInt64 =
       node.counters.copiesReceived &+ node.counters.broadcasts &+ node.counters.deliveries
       &+ node.counters.messagesUnwanted &+ node.counters.messagesLost
-    if dueAt == .never, present != seen || hasUnread || hasJoined || hasOtherMembers {
+    if dueAt == .never, present != seen || hasUnread || hasJoined || hasOtherMembers || now >= renewAt {
       dueAt = max(now, earliest)
     }
     guard now >= dueAt else { return nil }
@@ -165,6 +171,7 @@ package struct MessageRecorder {
     _ = update(&node, without: unhandled, at: time, now: now)
     var last: StoredMessages = record
     (last.isComplete, last.isDurable, hasEnded) = (true, true, true)
+    renewAt = .never
     return last
   }
 
@@ -180,7 +187,12 @@ package struct MessageRecorder {
       marks?.change(origin.value) { $0.received = max($0.received, number) }
     }
     let hasOtherGone: Bool = record.notePast(node, at: time, now: now)
-    guard taken != record.taken || hasJoined || hasOtherGone else { return false }
+    let isNew: Bool = taken != record.taken || hasJoined || hasOtherGone || now >= renewAt
+    if isNew || renewAt == .never {
+      let interval: Nanoseconds = node.membership.rules.memory.asNanoseconds / Self.renewals
+      renewAt = record.gone.isEmpty ? .never : now + interval
+    }
+    guard isNew else { return false }
     (record.taken, record.isDurable, hasJoined) = (taken, hasJoined, false)
     return true
   }
