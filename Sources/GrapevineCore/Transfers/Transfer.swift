@@ -141,7 +141,7 @@ final class Transfer {
 
   /// Links that belonged to the tree when it began.
   var tree: SlotSet = []
-  /// Neighbours that it is kept for: those that were there when it began, and those that asked for it.
+  /// Neighbours that it is kept for: those that were there when it began or before its handover, and those that asked for it.
   var audience: SlotSet = []
   /// Neighbours that have reported how much of it they have.
   var answered: SlotSet = []

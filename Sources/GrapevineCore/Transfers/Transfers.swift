@@ -351,6 +351,10 @@ extension Transfers {
     wants?.ranges.removeAll(on: slot)
     for case let transfer? in places {
       transfer.forget(slot)
+      // No other member may have it, and the link may replace one that it was kept for.
+      if transfer.isOwn, transfer.phase == .complete, !transfer.isHandedOver {
+        transfer.audience.insert(slot)
+      }
       if transfer.received > 0 { oweHave(transfer, SlotSet(slot), routes) }
       transfer.links[slot].cursor = UInt32(truncatingIfNeeded: transfer.received)
       transfer.links[slot].blocks = UInt32(truncatingIfNeeded: transfer.store?.finishedCount ?? 0)
