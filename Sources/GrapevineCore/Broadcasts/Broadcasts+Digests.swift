@@ -111,6 +111,7 @@ extension Broadcasts {
       if theirs < low { entry.age = stream.dated.sentAt.leastUnits(until: now) }
       if theirs < start { entry.start = start }
       entry.isLogNew = past.isReturning && log.tail == 1 && links[slot].level >= .trains
+      entry.isUnsupplied = links[slot].level >= .trains && awaitsGap(in: place, links)
     }
     entry.write(to: &writer)
     let rangesAt = writer.count - 1
@@ -130,7 +131,8 @@ extension Broadcasts {
       range.write(after: &position, to: &writer)
       ranges += 1
     }
-    writer.overwrite(at: rangesAt, with: ranges)
+    entry.ranges = UInt64(ranges)
+    writer.overwrite(at: rangesAt, with: entry.lastByte)
   }
 
   /// The hops with which a message would be pushed from here; the most when it is not in the log.
@@ -205,7 +207,7 @@ extension Broadcasts {
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
       if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
     }
-    reconsiderWaiting(for: slot, in: place, hasRisen: hasRisen, links, now: now)
+    reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, links)
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
     streams[place, on: slot].low = entry.low + 1
     streams[place, on: slot].isSkipped = entry.isSkipped

@@ -41,7 +41,7 @@ extension Broadcasts {
     let floor = streams[place, on: slot].floor
     if entry.sequence <= floor { return .unwanted }
     guard floor != 0, entry.sequence &- floor > streams.windows.width else { return .wanted }
-    return isWaitedFor(slot, in: place) ? .blocked : .unwanted
+    return isWaitedFor(slot, in: place, links) ? .blocked : .unwanted
   }
 
   /// Writes as many messages to push as fit into the datagram, and slices of long ones.

@@ -250,6 +250,15 @@ extension Broadcasts {
     }
   }
 
+  /// Whether neighbours have forgotten a stream's first missing message, and this node waits before it reports that.
+  ///
+  /// After a gap it skips at once, and must be waited for. In a flood, it would otherwise never reach the oldest message.
+  func awaitsGap(in place: Int, _ links: borrowing Links) -> Bool {
+    guard streams[place].isIncomplete, streams[place].skips == 0 else { return false }
+    let supply: Supply = supply(of: place, links)
+    return supply.holders.isEmpty && supply.forgetful > 0
+  }
+
   /// Whether a neighbour is known to hold a stream's first missing message.
   func hasHolder(_ place: Int, _ links: borrowing Links) -> Bool { !supply(of: place, links).holders.isEmpty }
 }

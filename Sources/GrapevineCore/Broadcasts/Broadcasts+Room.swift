@@ -221,7 +221,7 @@ extension Broadcasts {
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
     return links.up.allSatisfy { slot in
-      !isWaitedFor(slot, in: place) || index < states[slot].logBase
+      !isWaitedFor(slot, in: place, links) || index < states[slot].logBase
         || !isPending(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
     }
   }
@@ -264,7 +264,7 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     for slot in links.up where !states[slot].isLagging {
       pushedUntil = min(pushedUntil, states[slot].cursor)
-      guard isReliable, isWaitedFor(slot, in: place) else { continue }
+      guard isReliable, isWaitedFor(slot, in: place, links) else { continue }
       streams[place].heldThrough = min(
         streams[place].heldThrough, streams[place, on: slot].floor)
     }
@@ -289,7 +289,7 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     var isFree = true
     for slot in links.up {
-      guard isWaitedFor(slot, in: place) else { continue }
+      guard isWaitedFor(slot, in: place, links) else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
       guard !isHeld || isPending(index, on: slot) else { continue }
       if now.map({ isWorthWaitingFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }

@@ -39,7 +39,7 @@ extension Broadcasts {
       streams[0].floor, min(streams.windows.width, windowShare(for: length, links, now: now))
     )
     windowEnd = sent &+ Self.windowStep
-    for slot in links.up where isWaitedFor(slot, in: 0) {
+    for slot in links.up where isWaitedFor(slot, in: 0, links) {
       let end = ownFloor(on: slot) &+ width
       if sent < end || isWorthWaitingFor(slot, hops: 0, links, now: now) { windowEnd = min(windowEnd, end) }
     }
@@ -55,7 +55,7 @@ extension Broadcasts {
     let capacity = UInt64(min(log.messageCount, log.byteCount / max(1, length)))
     var limiting: SlotSet = []
     let stepEnd = windowEnd
-    for slot in links.up where isWaitedFor(slot, in: 0) {
+    for slot in links.up where isWaitedFor(slot, in: 0, links) {
       let end = slowStart.end(confirmed: ownFloor(on: slot), capacity: capacity)
       if end <= stepEnd { limiting.insert(slot) }
       windowEnd = min(windowEnd, end)

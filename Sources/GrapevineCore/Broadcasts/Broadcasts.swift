@@ -41,8 +41,6 @@ struct LinkState: BitwiseCopyable {
   var hasHeldUp: Bool = false
   /// Since when the other end is far behind; zero when it is not.
   var behindSince: Instant = Instant()
-  /// Until when it is waited for although it is behind the log, because it has just skipped a gap.
-  var catchesUpUntil: Instant = Instant()
   /// Limits the messages of the other end that are forwarded as urgent.
   var urgentPaid = LeakyBucket()
   /// The hops that the other end last announced a message with: how far it is from their origins.

@@ -71,7 +71,8 @@ extension Broadcasts {
   private mutating func graftUnserved(_ links: borrowing Links, now: Instant) {
     let period = 2 * Uplink.longWait + 4 * links.longestRoundTrip
     guard let sent = uplink.check(sent: unsent.first - 1, period: period, now: now) else { return }
-    for slot in links.up - tree.eager where streams[0, on: slot].high < sent && isWaitedFor(slot, in: 0) {
+    for slot in links.up - tree.eager
+    where streams[0, on: slot].high < sent && isWaitedFor(slot, in: 0, links) {
       uplink.set(slot, isUnserved: true)
       tree.graft(slot)
     }

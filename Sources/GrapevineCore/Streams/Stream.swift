@@ -104,7 +104,7 @@ struct LinkProgress: BitwiseCopyable {
     @inline(__always) set { availableAndFlags = min(newValue, .max >> 2) << 2 | availableAndFlags & 3 }
   }
 
-  /// Whether its last digest showed that it lacks messages that have left this node's log.
+  /// Whether its last digest showed that it lacks messages that have left this node's log, and gets them nowhere else.
   var isBehindLog: Bool {
     @inline(__always) get { availableAndFlags & 1 != 0 }
     set { availableAndFlags = availableAndFlags & ~1 | (newValue ? 1 : 0) }

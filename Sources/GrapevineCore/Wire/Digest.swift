@@ -8,7 +8,8 @@
 // then a number of messages held (DIGEST) or requested (REQUEST). Only reliable streams appear.
 //
 // From `ProtocolLevel.floors` on, `hops` has three flags: 0x80, the number below the available ones was skipped; 0x40, its age
-// follows; 0x20, a start follows. From `ProtocolLevel.trains` on, 0x10 says that the log is new.
+// follows; 0x20, a start follows. From `ProtocolLevel.trains` on, 0x10 says that the log is new, and 0x40 in `ranges` that no
+// neighbour supplies the next message.
 
 /// The fixed part of a stream's entry in a digest.
 struct DigestEntry: Equatable {
@@ -22,6 +23,8 @@ struct DigestEntry: Equatable {
   var isSkipped: Bool = false
   /// Whether the sender has restarted, and has evicted no message from its log since.
   var isLogNew: Bool = false
+  /// Whether the sender's neighbours have forgotten its first missing message, so that it will report a gap.
+  var isUnsupplied: Bool = false
   /// How long ago the message `low` was sent at least, in units of `CoarseTime`; 0 when that is not stated.
   var age: UInt32 = 0
   /// The highest number that the sender knew when it accepted the link; 0 when that is not stated.
@@ -67,8 +70,9 @@ struct DigestEntry: Equatable {
     (hops, isSkipped, isLogNew) = (flags & GossipHeader.hopsLimit, flags & 0x80 != 0, flags & 0x10 != 0)
     if flags & 0x40 != 0 { age = UInt32(try cursor.readVariable(in: 1...UInt64(UInt32.max))) }
     if flags & 0x20 != 0 { start = try cursor.readVariable(in: 1...UInt64.max / 2) }
-    ranges = try cursor.readVariable(in: 0...Self.rangesLimit)
-    guard origin != 0 else { throw .outOfRange }
+    let last: UInt64 = try cursor.readVariable(in: 0...0x7f)
+    (ranges, isUnsupplied) = (last & ~0x40, last & 0x40 != 0)
+    guard origin != 0, ranges <= Self.rangesLimit else { throw .outOfRange }
   }
 
   func write(to writer: inout Writer) {
@@ -79,8 +83,11 @@ struct DigestEntry: Equatable {
     writer.write(hops | marks | (age > 0 ? 0x40 : 0) | (start > 0 ? 0x20 : 0))
     if age > 0 { writer.writeVariable(UInt64(age)) }
     if start > 0 { writer.writeVariable(start) }
-    writer.writeVariable(ranges)
+    writer.write(lastByte)
   }
+
+  /// The number of ranges, and its flag.
+  var lastByte: UInt8 { UInt8(truncatingIfNeeded: ranges) | (isUnsupplied ? 0x40 : 0) }
 }
 
 /// A run of consecutive sequence numbers after a position: skip some, then hold or request some.

@@ -1,32 +1,39 @@
 // Whom the log keeps messages for.
 //
 // It keeps them for every neighbour, but for three kinds: one that makes no progress, one that has been slow for longer than
-// the configuration allows, and one that lacks messages that have left the log already.
+// the configuration allows, and one that lacks a message that has left the logs of all its neighbours.
 
 extension Broadcasts {
   /// Whether messages of a stream are kept until a neighbour has them.
+  ///
+  /// A sender passes one that is behind its log only while another one takes its messages. They would reach nobody otherwise.
   @inline(__always)
-  func isWaitedFor(_ slot: Int, in place: Int) -> Bool {
+  func isWaitedFor(_ slot: Int, in place: Int, _ links: borrowing Links) -> Bool {
+    keepsUp(slot, in: place)
+      || place == 0 && !states[slot].isLagging && !links.up.contains { keepsUp($0, in: 0) }
+  }
+
+  @inline(__always)
+  private func keepsUp(_ slot: Int, in place: Int) -> Bool {
     !states[slot].isLagging && !streams[place, on: slot].isBehindLog
   }
 
   /// Decides anew whether a neighbour is waited for, after its digest of a stream.
   ///
-  /// One that has skipped a gap is waited for briefly. In a flood, it would otherwise never reach the oldest message.
+  /// One that lacks messages that have left this log may get them from another. It then needs the later ones from here.
   ///
   /// - Parameter hasRisen: Whether the digest shows progress.
   @inline(__always)
   mutating func reconsiderWaiting(
-    for slot: Int, in place: Int, hasRisen: Bool, _ links: borrowing Links, now: Instant
+    for slot: Int, in place: Int, after entry: DigestEntry, hasRisen: Bool, _ links: borrowing Links
   ) {
-    let wasWaitedFor = isWaitedFor(slot, in: place)
-    if hasRisen, !wasWaitedFor {
-      states[slot].catchesUpUntil = now + 2 * answerTime(slot, links, now: now)
-      if !slowness.leftBehind.contains(slot) { states[slot].isLagging = false }
-    }
+    let didKeepUp: Bool = keepsUp(slot, in: place)
+    if hasRisen, !slowness.leftBehind.contains(slot) { states[slot].isLagging = false }
+    // A released member does not say it.
+    let isUnsupplied: Bool = links[slot].level >= .trains ? entry.isUnsupplied : !hasRisen
     streams[place, on: slot].isBehindLog =
-      streams[place, on: slot].floor < streams[place].evictedHigh && now >= states[slot].catchesUpUntil
-    if !wasWaitedFor, isWaitedFor(slot, in: place) { forgetHeld() }
+      isUnsupplied && streams[place, on: slot].floor < streams[place].evictedHigh
+    if !didKeepUp, keepsUp(slot, in: place) { forgetHeld() }
   }
 
   /// Whether a neighbour that holds others back may still do so; it is not waited for after the limit.
