@@ -11,7 +11,7 @@ ZGOSSIP_PACKAGES := libsodium-dev libssl-dev libzmq3-dev
 ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES)
 
 # Programs that tests start. Only root can run the tests that need nftables and curl.
-TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure openssl python3 \
+TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure openssl python3 python3-redis redis-tools \
   $(if $(filter 0,$(shell id -u)),curl nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
@@ -64,7 +64,7 @@ LIBRARY_BIN := .build/library/release
 LIBRARY_MODULES := GrapevinePlatform GrapevineCore GrapevineTransport Grapevine GrapevineServer
 
 # The fuzz program's modules are built for it once more, with what libFuzzer and AddressSanitizer need.
-FUZZ_TARGETS := node members dialects pittacus zgossip sealed cbor actors
+FUZZ_TARGETS := node members dialects pittacus zgossip sealed cbor actors redis
 FUZZ_BUILD := GRAPEVINE_FUZZ=1 Scripts/swift build --scratch-path .build/fuzz --sanitize address --product GrapevineFuzz \
   -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
 
@@ -315,7 +315,7 @@ image: linux agent-packages  ## Build an OCI image of the agent into out, withou
 
 # With BUILT=1, `deb` has run before.
 recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Run the manual's recipes from its own text (Debian, as root; ONLY=pattern)
-	@Scripts/need adduser iproute2 python3 python3-yaml
+	@Scripts/need adduser iproute2 python3 python3-yaml redis-tools
 	/usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
 
 release:  ## Tag the commit with its version, once code and changelog agree on it

@@ -118,10 +118,13 @@ let package = Package(
       name: "GrapevineConsole", dependencies: ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings
     ),
+    .target(
+      name: "GrapevineRedis", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"],
+      swiftSettings: settings),
     .executableTarget(
       name: "GrapevineCommand",
       dependencies: [
-        "GrapevinePlatform", "GrapevineConsole", "GrapevineBridge", "Pittacus",
+        "GrapevinePlatform", "GrapevineConsole", "GrapevineRedis", "GrapevineBridge", "Pittacus",
         "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSecurity",
         "GrapevineStore", "GrapevineCompression", "GrapevineDialect", "GossipPython", "ClojureGossip",
       ],
@@ -270,6 +273,9 @@ let package = Package(
       name: "GrapevineConsoleTests", dependencies: ["GrapevineConsole", "GrapevineCore"],
       swiftSettings: settings),
     .testTarget(
+      name: "GrapevineRedisTests", dependencies: ["TestSupport", "GrapevineRedis", "GrapevineCore"],
+      swiftSettings: settings),
+    .testTarget(
       name: "GrapevineCommandTests",
       dependencies: [
         "TestSupport", "GrapevineCommand", "GrapevineConsole", "GrapevineSecurity", "GrapevineStore",
@@ -348,7 +354,7 @@ if Context.environment["GRAPEVINE_FUZZ"] != nil {
       name: "GrapevineFuzz",
       dependencies: [
         "GrapevineCore", "GrapevineSecurity", "GrapevineDialect", "GossipPython", "ClojureGossip", "Pittacus",
-        "ZGossip", "Grapevine", "GrapevineActors",
+        "ZGossip", "Grapevine", "GrapevineActors", "GrapevineRedis",
       ],
       path: "Laboratory/Fuzz", swiftSettings: settings + [.enableExperimentalFeature("Extern")],
       // GNU's gold crashes on what AddressSanitizer adds.

@@ -39,9 +39,10 @@ enum Main {
     case "pittacus": kind = PittacusTarget.self
     case "zgossip": kind = ZGossipTarget.self
     case "sealed": kind = SealedTarget.self
+    case "redis": kind = RedisTarget.self
     default:
       fatalError(
-        "found the target \(name ?? "-"); allowed are node, members, cbor, actors, dialects, pittacus, zgossip and sealed"
+        "found the target \(name ?? "-"); allowed are node, members, cbor, actors, dialects, pittacus, zgossip, sealed and redis"
       )
     }
     var count = CommandLine.argc - 1

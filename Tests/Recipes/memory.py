@@ -12,7 +12,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from machines import until
-from pages import manifest
+from pages import manifests
 
 
 class Skipped(Exception):
@@ -22,7 +22,7 @@ class Skipped(Exception):
 @contextmanager
 def control_group():
     """A group with the manifests' limit below this process's own (cgroups(7))."""
-    container = manifest("statefulset.yaml")["spec"]["template"]["spec"]["containers"][0]
+    container = manifests("statefulset.yaml")[0]["spec"]["template"]["spec"]["containers"][0]
     limit = int(container["resources"]["limits"]["memory"].removesuffix("Mi")) << 20
     own = {
         line.split(":")[1]: line.split(":")[2] for line in Path("/proc/self/cgroup").read_text().splitlines()

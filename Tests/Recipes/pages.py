@@ -32,6 +32,6 @@ def filled(text, values):
     return text
 
 
-def manifest(name):
-    """Returns the first object of a file in Kubernetes/."""
-    return next(yaml.safe_load_all((ROOT / "Kubernetes" / name).read_text()))
+def manifests(name):
+    """Returns the objects of a file in Kubernetes/."""
+    return list(yaml.safe_load_all((ROOT / "Kubernetes" / name).read_text()))

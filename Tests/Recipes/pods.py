@@ -6,7 +6,7 @@ import shlex
 import subprocess
 
 from machines import Network, never, until
-from pages import ROOT, blocks, manifest
+from pages import ROOT, blocks, manifests
 
 # What `kubectl` does for the page's commands. The state of a pod is in the shared directory.
 KUBECTL = """
@@ -22,6 +22,10 @@ cd {shared}
 """
 
 
+def agent_of(pod):
+    return next(one for one in pod.get("initContainers", []) + pod["containers"] if one["name"] == "agent")
+
+
 class Pod:
     """A container with a read-only root, the manifest's user, volumes, variables and arguments."""
 
@@ -29,7 +33,7 @@ class Pod:
         self.name, self.number, shared = name, number, cluster.network.directory
         self.space, self.log = cluster.network.connect(number), shared / f"{name}.log"
         pod = cluster.object["spec"]["template"]["spec"]
-        container, security, root = pod["containers"][0], pod["securityContext"], cluster.image / "rootfs"
+        container, security, root = agent_of(pod), pod["securityContext"], cluster.image / "rootfs"
         variables = {entry["name"]: entry.get("value", name) for entry in container["env"]}
         settings = json.loads((cluster.image / "config.json").read_text())["process"]["env"]
         enter = shlex.join(
@@ -69,7 +73,8 @@ class Pod:
         self.space.run("\n".join(steps))
         self.enter = enter
         (shared / f"{name}.exec").write_text(f'exec {shlex.join(self.space.enter)} {enter} "$@"\n')
-        self.probe = shlex.join(container["readinessProbe"]["exec"]["command"])
+        probe = container.get("startupProbe") or container["readinessProbe"]
+        self.probe = shlex.join(probe["exec"]["command"])
         words = [
             re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], word)
             for word in container["command"] + container["args"]
@@ -102,12 +107,11 @@ class Cluster:
         self.prelude = KUBECTL.format(
             shared=network.directory, program=self.image / "rootfs/usr/bin/grapevine"
         )
-        self.follow(blocks("kubernetes.md", "Deploy")[0].replace("statefulset", kind))
-        service, workload = (network.directory / "applied").read_text().split()
-        self.service, self.object = (manifest((ROOT / path).name) for path in (service, workload))
-        assert self.object["spec"]["template"]["spec"]["containers"][0]["image"].endswith(
-            ":" + packages.version
-        )
+        heading = "Beside your servers" if kind == "sidecar" else "Deploy"
+        self.follow(blocks("kubernetes.md", heading)[0].replace("statefulset", kind))
+        applied = (network.directory / "applied").read_text().split()
+        self.service, self.object = [one for path in applied for one in manifests((ROOT / path).name)][:2]
+        assert agent_of(self.object["spec"]["template"]["spec"])["image"].endswith(":" + packages.version)
 
     def follow(self, text):
         """Runs a block as the operator, who is outside of all pods."""
@@ -190,6 +194,19 @@ def test_a_deployment_keeps_its_tuples_through_an_update_and_its_messages_out_of
         assert code == 0, text
         cluster.stop(3, 4, 5)
         assert not any("confidential" in log.read_text() for log in network.directory.glob("*.log"))
+
+
+def test_redis_clients_in_pods_with_the_sidecar_hear_each_other(packages):
+    with Network("46") as network:
+        cluster = Cluster(network, packages, "sidecar")
+        cluster.begin()
+        server, = cluster.object["spec"]["template"]["spec"]["containers"]
+        cli, heard = f"redis-cli -u {server['env'][0]['value']}", network.directory / "heard"
+        cluster.pods[2].space.start(f"exec {cli} subscribe chat >{heard}")
+        count = f"{cli} pubsub numsub chat"
+        until("the subscriber is counted", lambda: cluster.pods[0].space.attempt(count)[1].endswith("1"))
+        cluster.pods[0].space.run(f"{cli} publish chat hello")
+        until("the message arrives", lambda: "hello" in heard.read_text())
 
 
 def test_the_page_names_the_image_that_is_built_and_a_command_names_the_missing_shell(packages):

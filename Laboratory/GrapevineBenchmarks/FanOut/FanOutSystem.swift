@@ -30,12 +30,12 @@ enum FanOutSystem: String {
     let processes = try (0...shape.receivers).map { try start(shape.words(for: $0), shape, port: port) }
     try connect(processes, senders: shape.senders)
     let all = processes + [broker].compactMap(\.self)
-    let (before, begin) = (cpuSeconds(of: all), MonotonicClock.now().nanoseconds)
+    let (before, begin) = (Self.cpuSeconds(of: all), MonotonicClock.now().nanoseconds)
     for process in processes { try process.say("go") }
     let ends: [(time: Double, delay: Double)] = try processes.map(end)
     let delays: [Double] = (shape.pace == .ask ? ends.prefix(1) : ends.dropFirst()).map(\.delay)
     let seconds = (ends.map(\.time).max() ?? .nan) / 1e9 - Double(begin) / 1e9
-    let cpu = cpuSeconds(of: all) - before
+    let cpu = Self.cpuSeconds(of: all) - before
     if self == .grapevine, getenv("GRAPEVINE_COUNTERS") != nil { try processes.forEach(printCounters) }
     return Outcome(
       deliveriesPerSecond: Double(shape.deliveries) / seconds, cpuSeconds: cpu,
@@ -59,13 +59,16 @@ enum FanOutSystem: String {
     case .nats:
       let path = try System.path(of: ".build/brokers/usr/sbin/nats-server")
       return try Child(path, ["-a", "127.0.0.1", "-p", "\(port)", "-l", "/dev/null"])
-    case .redis:
-      let root = try System.path(of: ".build/brokers/usr")
-      let script = #"LD_LIBRARY_PATH=$(echo "$0"/lib/*-linux-*) exec "$0/bin/redis-server" "$@""#
-      let options = ["--bind", "127.0.0.1", "--port", "\(port)", "--save", "", "--logfile", "/dev/null"]
-      return try Child(
-        "/bin/sh", ["-c", script, root] + options + ["--client-output-buffer-limit", "pubsub 0 0 0"])
+    case .redis: return try Self.startRedis(port: port)
     }
+  }
+
+  static func startRedis(port: UInt16, _ more: [String] = []) throws -> Child {
+    let root = try System.path(of: ".build/brokers/usr")
+    let script = #"LD_LIBRARY_PATH=$(echo "$0"/lib/*-linux-*) exec "$0/bin/redis-server" "$@""#
+    let options = ["--bind", "127.0.0.1", "--port", "\(port)", "--save", "", "--logfile", "/dev/null"]
+    return try Child(
+      "/bin/sh", ["-c", script, root] + options + ["--client-output-buffer-limit", "pubsub 0 0 0"] + more)
   }
 
   /// Gives every process the senders' addresses, and waits a second for subscriptions and links.
@@ -90,7 +93,7 @@ enum FanOutSystem: String {
     System.complain(try process.answer("counters "))
   }
 
-  private func cpuSeconds(of processes: [Child]) -> Double {
+  static func cpuSeconds(of processes: [Child]) -> Double {
     processes.reduce(0) { sum, child in
       var (clock, time) = (clockid_t(), timespec())
       guard clock_getcpuclockid(child.process, &clock) == 0, clock_gettime(clock, &time) == 0 else {

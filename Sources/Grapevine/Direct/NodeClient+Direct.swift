@@ -54,13 +54,13 @@ extension NodeClient {
     }
   }
 
-  /// Sends an inquiry to all agents.
+  /// Sends an inquiry to agents.
   func inquire(
-    _ payload: [UInt8], lifetime: Duration, onEnd: @escaping @Sendable (UInt64) -> Void
+    _ payload: [UInt8], _ audience: Audience, lifetime: Duration, onEnd: @escaping @Sendable (UInt64) -> Void
   ) throws(DirectError) -> Attempt<MemberAnswers> {
     try attempt { node, now throws(DirectError) in
       let question = try payload.withRawBytes { bytes throws(DirectError) in
-        try node.inquire(bytes, lifetime: lifetime, now: now)
+        try node.inquire(bytes, audience, lifetime: lifetime, now: now)
       }
       return directInbox.answers(to: question, until: now + lifetime.asNanoseconds) { onEnd(question.call) }
     }

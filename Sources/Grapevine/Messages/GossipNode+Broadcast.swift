@@ -52,6 +52,20 @@ extension GossipNode {
     guard try stage(EncodedMessage(payload), level: level) else { throw .wouldBlock }
   }
 
+  /// Broadcasts bytes in a topic of any bytes, and waits while neighbours do not keep up.
+  package nonisolated(nonsending) func broadcast(_ payload: [UInt8], topic: [UInt8], order: MessageOrder)
+    async throws
+  {
+    try await stageWaiting(EncodedMessage(payload), topic: topic, order: order, level: .reliable)
+  }
+
+  /// Broadcasts bytes in a topic of any bytes, and returns false when that needs `broadcast`, which waits or names the cause.
+  package nonisolated func tryBroadcast(
+    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, order: MessageOrder
+  ) -> Bool {
+    (try? stage(payload, Outbox.Handling(order: order, topic: topic))) == true
+  }
+
   @usableFromInline
   nonisolated(nonsending) func stageWaiting(
     _ message: EncodedMessage, topic: [UInt8], order: MessageOrder, level: DeliveryLevel
@@ -105,11 +119,15 @@ extension GossipNode {
   {
     var handling: Outbox.Handling = handling
     handling.isTagged = message.isTagged
-    let outcome = try message.bytes.withRawBytes { bytes throws(BroadcastError) in
-      try outbox.push(bytes, handling)
-    }
+    return try message.bytes.withRawBytes { bytes throws(BroadcastError) in try stage(bytes, handling) }
+  }
+
+  @inline(__always)
+  private nonisolated func stage(_ payload: UnsafeRawBufferPointer, _ handling: Outbox.Handling)
+    throws(BroadcastError) -> Bool
+  {
     // A switch, since `==` of a type from another module costs a call.
-    switch outcome {
+    switch try outbox.push(payload, handling) {
     case .first: loop.wake()
     case .behind, .closed: break
     case .full: return false

@@ -32,7 +32,7 @@ final class Inbox: Sendable {
   private let claimCount = Atomic<Int>(0)
   private let ownCount: Atomic<Int> = Atomic(0)
   private let confirms: Atomic<Bool> = Atomic(false)
-  private let totals: ClaimTotals = ClaimTotals()
+  let totals: ClaimTotals = ClaimTotals()
 
   /// Messages dropped because the application has never read any.
   var unreadCount: UInt64 { unreadMessages.load(ordering: .relaxed) }
@@ -48,7 +48,10 @@ final class Inbox: Sendable {
   }
 
   /// Whether there is a reader.
-  var isRead: Bool { claimCount.load(ordering: .relaxed) > 0 || mailbox.isRead }
+  var isRead: Bool { hasClaims || mailbox.isRead }
+
+  /// Whether there is a reader of a tag or a topic.
+  var hasClaims: Bool { claimCount.load(ordering: .relaxed) > 0 }
 
   /// Whether the node must not deliver for now.
   var isFull: Bool { totals.isAnyFull || mailbox.isFull }
@@ -90,6 +93,12 @@ extension Inbox {
     guard let batch = released.take(), isUnique, !batch.isSmall else { return }
     batch.removeAll()
     state.withLock { if $0.spare.count < Self.batchLimit { $0.spare.append(batch) } }
+  }
+
+  /// Releases a batch that no reader has received.
+  func recycle(_ batch: consuming DeliveryBatch) {
+    var released: DeliveryBatch? = consume batch
+    recycle(&released)
   }
 
   /// Notes that a batch was read to its end.

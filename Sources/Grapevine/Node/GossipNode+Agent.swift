@@ -108,11 +108,11 @@ extension GossipNode {
     DirectSequence(mailbox: client.directInbox.inquiries.general)
   }
 
-  /// Sends an inquiry to all agents. Applications do not receive it.
+  /// Sends an inquiry to all agents, or to those with a tag. Applications do not receive it.
   package nonisolated(nonsending) func inquire(
-    _ payload: [UInt8], within time: Duration
+    _ payload: [UInt8], of audience: Audience = .all, within time: Duration
   ) async throws -> MemberAnswers {
     let endCall = callEnder
-    return try await retry { try $0.inquire(payload, lifetime: time, onEnd: endCall) }
+    return try await retry { try $0.inquire(payload, audience, lifetime: time, onEnd: endCall) }
   }
 }

@@ -69,3 +69,10 @@ private enum JoinCauses {
     return latest.withLock { $0.last { storage(of: $0.contacts) == storage(of: contacts) }?.causes ?? [] }
   }
 }
+
+/// How an attempt to join ended.
+struct JoinOutcome {
+  var isConnected: Bool
+  /// The member that has the node's name.
+  var nameHolder: Endpoint?
+}

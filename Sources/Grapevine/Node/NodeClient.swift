@@ -76,6 +76,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   @exclusivity(unchecked) private var hasSmallBuffer = false
   /// Called for every delivery; see `GossipNode.overhear`.
   @exclusivity(unchecked) var overhear: (@Sendable (Overheard) -> Void)?
+  /// Receives a copy of the messages that have a topic.
+  @exclusivity(unchecked) var tap: TopicTap?
 
   /// The most batches of datagrams received before responses are sent. Chosen here: keeps a busy loop
   /// responsive.
@@ -270,7 +272,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
     // Without a reader, messages stay where they are: a batch for each would only cost memory.
-    guard inbox.isRead || driver.effects.deliveries.fill > 0.5 else { return }
+    guard inbox.isRead || tap != nil || driver.effects.deliveries.fill > 0.5 else { return }
     let batch =
       isSlow
       ? DeliveryBatch(messages: patience.takeAllowance(for: driver.effects.deliveries.count))
@@ -280,6 +282,11 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     // Neighbours resend the messages for which there was no room.
     if isSlow { driver.resumeDelivery() }
     if let overhear { batch.tell(overhear) }
+    tap?.note(driver.effects.events, of: &driver.node, areReported: false)
+    // Without another subscription, readers are not woken for messages that only the tap has asked for.
+    if tap?.append(batch, mayWait: !patience.isOver) == true, driver.node.topicCount == 0, !inbox.hasClaims {
+      return inbox.recycle(consume batch)
+    }
     if patience.isOver, missed == nil { missed = MissedMessages() }
     inbox.deliver(consume batch, missed: &missed)
   }
@@ -310,6 +317,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   private func reportEvents() {
+    tap?.note(driver.effects.events, of: &driver.node, areReported: true)
     for event in driver.takeEvents() {
       switch event {
       case .lifecycle(let lifecycle): didEnter(lifecycle)
@@ -378,13 +386,6 @@ extension NodeClient {
     for waiter in readinessWaiters { waiter.resume() }
     readinessWaiters = []
   }
-}
-
-/// How an attempt to join ended.
-struct JoinOutcome {
-  var isConnected: Bool
-  /// The member that has the node's name.
-  var nameHolder: Endpoint?
 }
 
 // Called by the actor, on the loop's thread.
@@ -468,22 +469,6 @@ extension NodeClient {
     _ = driver.advance()
     report()
   }
-
-  /// Waits while readers keep reading messages, so that these are recorded as handled; up to `leaveTimeout`.
-  func waitForReaders() async {
-    let end = MonotonicClock.now() + driver.node.configuration.leaveTimeout.asNanoseconds
-    var (left, pauses) = (inbox.unread(atWork: inbox.isConfirming).count, 0)
-    while left > 0, pauses < Self.pausesOfReaders, MonotonicClock.now() < end {
-      try? await Task.sleep(for: .milliseconds(10))
-      let now = inbox.unread(atWork: inbox.isConfirming).count
-      pauses = now < left ? 0 : pauses + 1
-      left = now
-    }
-  }
-
-  /// Pauses of 10 ms without a read, after which a reader counts as stopped. Chosen here: longer than a busy
-  /// machine stalls.
-  private static var pausesOfReaders: Int { 25 }
 
   /// Closes the descriptors of the transport. Call it after the loop has stopped watching them.
   func closeTransport() {

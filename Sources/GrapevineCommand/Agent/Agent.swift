@@ -9,6 +9,7 @@ import GrapevineCompression
 import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform
+import GrapevineRedis
 import GrapevineSecurity
 import GrapevineTransport
 import Synchronization
@@ -53,6 +54,8 @@ actor Agent {
   private nonisolated let isStopWanted: Atomic<Bool> = Atomic(false)
   /// The control socket, which must be removed however the process exits.
   nonisolated let control = Mutex<ControlSocket?>(nil)
+  /// The server for Redis clients; nil without `--redis`.
+  nonisolated let redis: Mutex<AgentRedis?> = Mutex(nil)
   private var readers: [Task<Void, Never>] = []
   /// The commands that run for events.
   nonisolated let handlers: Handlers
@@ -81,6 +84,7 @@ actor Agent {
       self.listeners = listeners
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)
+      try await prepareRedis(node, listeners)
       try await startControl(node, listeners, tags)
       let path = control.withLock { $0?.path }
       write { [isJSON = options.isJSON] in Report.listening(node, control: path, isJSON, &$0) }
@@ -104,7 +108,7 @@ actor Agent {
       try startAnswering(node)
       followInterface(node)
       watchKeyFile()
-      let inquiries = InquiryAnswers(node: node, keys: keys)
+      let inquiries = InquiryAnswers(node: node, keys: keys, redis: listeners.redis?.service)
       Task(executorPreference: node.executor) { await inquiries.answer() }
       let contacts = await contacts(of: node)
       let way = contacts.isEmpty ? "" : " through \(contacts.joined(separator: ", "))"
@@ -116,6 +120,7 @@ actor Agent {
       if let fault = DirectoryCluster(options)?.record() {
         log.complain("the cluster's name is not recorded: \(fault)")
       }
+      await startRedis()
       Task { await tellReadiness(of: node) }
       listeners.didJoin()
       try startInput(node, listeners)
@@ -318,6 +323,7 @@ actor Agent {
     parting.withLock { task in
       if let task { return task }
       let new = Task(executorPreference: node.executor) { [log, handlers] in
+        await self.redis.withLock { $0 }?.service.stop()
         await handlers.stop()
         var farewell = Farewell()
         farewell.isHandedOver = await AgentInput.waitForLimits(of: node, longest: Self.longestHandover)
@@ -376,6 +382,7 @@ actor Agent {
   /// Removes the control socket, and the node's own if that is one, even while the output is blocked.
   nonisolated func removeSockets() {
     removeControl()
+    redis.withLock { $0 }?.socket?.remove()
     reachable.withLock { $0 }?.releaseSeat()
   }
 

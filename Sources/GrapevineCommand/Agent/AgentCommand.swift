@@ -140,7 +140,7 @@ enum AgentCommand {
           "What is sent and accepted with --keys: require-plain, send-plain (accepts both), send-sealed (accepts both) or "
           + "require-sealed. A running cluster moves from plain to sealed step by step, each on all members before the next"
       ),
-    ] + tupleOptions + handlerOptions + [
+    ] + RedisOptions.options + tupleOptions + handlerOptions + [
       Option(
         name: "--topic", placeholder: "NAME", value: .list,
         help:
@@ -248,6 +248,7 @@ enum AgentCommand {
 
         listening      the agent has its address
         page           the web page of --http is served at "url"
+        redis          Redis clients can connect at "address"
         snapshot       the members that were in the directory of --data
         tuples         the tuples that were there; damagedTuple is one that was left out
         lifecycle      the agent joins, is a member, leaves
@@ -297,7 +298,7 @@ enum AgentCommand {
       counters to the log.
 
       The agent notifies systemd when it is ready (Type=notify), and sends heartbeats (WatchdogSec=). For a service with
-      LoadCredential=, --keys, --identity and --http-token may be $CREDENTIALS_DIRECTORY/NAME in a file of --config.
+      LoadCredential=, --keys, --identity, --http-token and --redis-password may be $CREDENTIALS_DIRECTORY/NAME in a file of --config.
       """,
     exitCodes: [
       (
@@ -306,7 +307,7 @@ enum AgentCommand {
       ),
       (
         ExitCode.failure,
-        "the address cannot be bound, no contact answered, another member has the name, or --control, --http or --keys is unusable; "
+        "the address cannot be bound, no contact answered, another member has the name, or --control, --http, --redis or --keys is unusable; "
           + "with --exit-at-end also when other members may lack a line"
       ),
       (
@@ -320,6 +321,7 @@ enum AgentCommand {
       grapevine agent --bind 127.0.0.1:7946
       grapevine agent --bind 127.0.0.1:0 --join 127.0.0.1:7946
       grapevine agent --join lan --cluster shop
+      grapevine agent --join lan --redis 127.0.0.1:6379
       grapevine agent --join srv:_grapevine._udp.example.org --join-timeout forever
       grapevine agent --bind unix:/run/user/1000/cluster --join unix:/run/user/1000/cluster/1
       grapevine agent --dialect gossip-python --bind 127.0.0.1:7070 --join 127.0.0.1:8080

@@ -9,6 +9,8 @@ import GrapevineStore
 struct AgentMemory {
   /// The bytes for the whole process.
   let limit: Int
+  /// Whether the agent serves Redis clients.
+  var hasRedis: Bool = false
 
   /// The bytes for all but tuples and large messages. Measured: a flood of lines takes 11 MiB, and a store 3 MiB.
   static let reserve: Int = 16 << 20
@@ -18,7 +20,10 @@ struct AgentMemory {
   private static let leastBudget: Int = 4 << 20
 
   /// The bytes that tuples and large messages share.
-  var budget: Int { max(Self.leastBudget, limit - Self.reserve) }
+  var budget: Int { max(Self.leastBudget, limit - Self.reserve - redis) }
+
+  /// The bytes of Redis clients. Chosen here: half of all that is not reserved.
+  var redis: Int { hasRedis ? max(Self.leastBudget, limit - Self.reserve) / 2 : 0 }
 
   /// Lowers the limits of a node to what fits.
   func apply(to core: inout Configuration) {
@@ -29,8 +34,8 @@ struct AgentMemory {
 
   /// Returns the check of a store against this limit.
   func fit(_ core: Configuration) -> StoreFit {
-    StoreFit(budget: budget, rules: core.tuples ?? TupleRules()) { [limit] needed in
-      "the agent has \(limit >> 20) MiB, and needs \((needed + Self.reserve) >> 20 + 1); raise the limit of its container or unit, or --memory"
+    StoreFit(budget: budget, rules: core.tuples ?? TupleRules()) { [limit, hasRedis] needed in
+      "the agent has \(limit >> 20) MiB, and needs \((needed * (hasRedis ? 2 : 1) + Self.reserve) >> 20 + 1); raise the limit of its container or unit, or --memory"
     }
   }
 
@@ -69,7 +74,7 @@ struct AgentMemory {
         limits += ["max", "high"].compactMap { Int(text("\(group)/memory.\($0)").filter { !$0.isNewline }) }
       }
     }
-    return limits.filter { $0 < 1 << 60 }.min().map(AgentMemory.init)
+    return limits.filter { $0 < 1 << 60 }.min().map { AgentMemory(limit: $0) }
   }
 }
 

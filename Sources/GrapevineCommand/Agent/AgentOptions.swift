@@ -25,6 +25,8 @@ struct AgentOptions: Sendable {
   /// Where the web page is, and the file of its secret; nil without.
   var webAddress: PageAddress?
   var webTokenFile: String?
+  /// Where Redis clients connect; nil when none do.
+  var redis: RedisOptions?
   /// The interface of `--bind`, whose address the agent follows; nil for a fixed address.
   var interface: String?
   /// The command that answers questions; nil when none does.
@@ -120,6 +122,7 @@ struct AgentOptions: Sendable {
     case let path: control = .path(path)
     }
     try readWeb(arguments)
+    redis = try RedisOptions(arguments)
     try keepData(arguments)
     try readSealing(arguments)
     try Self.check("--bind", node.bind)
@@ -175,8 +178,9 @@ struct AgentOptions: Sendable {
     let length: Int = arguments.integer("--message-limit")
     core.transfers?.limit = length
     core.transfers?.memory = max(length, TransferRules().memory)
-    let memory: AgentMemory? =
+    var memory: AgentMemory? =
       arguments.has("--memory") ? AgentMemory(limit: arguments.integer("--memory")) : .ofControlGroup()
+    memory?.hasRedis = arguments.has("--redis")
     memory?.apply(to: &core)
     return memory
   }
@@ -290,7 +294,7 @@ struct AgentOptions: Sendable {
 
   /// Returns a file name, expanding the directory of systemd's credentials (systemd.exec(5),
   /// LoadCredential=). No shell expands variables in a settings file.
-  private static func secret(_ name: String, _ arguments: Arguments) throws(UsageError) -> String {
+  static func secret(_ name: String, _ arguments: Arguments) throws(UsageError) -> String {
     let (text, variable) = (arguments.text(name), "CREDENTIALS_DIRECTORY")
     guard text.hasPrefix("$\(variable)/") else { return text }
     guard let directory = ControlPlace.variable(variable) else {
@@ -375,7 +379,8 @@ struct AgentOptions: Sendable {
     }
     do throws(TagError) {
       let region = arguments.has("--region") ? ["region=\(arguments.text("--region"))"] : []
-      rules.tags = try Tags.parse(arguments.list("--tag") + region)
+      let redis: [String] = arguments.has("--redis") ? [RedisOptions.tag] : []
+      rules.tags = try Tags.parse(arguments.list("--tag") + region + redis)
     } catch {
       throw AgentCommand.table.failure("--tag: \(error)")
     }

@@ -1,11 +1,12 @@
 // Questions between agents, and their answers.
 //
-// An inquiry is a kind and its fields; the answer is JSON. Nodes without an agent, and agents of commit
+// An inquiry is a kind and its fields; the answer is JSON, but for `SubscriberCounts`. Nodes without an agent, and agents of commit
 // 1868684, forward inquiries and do not answer.
 
 import Grapevine
 import GrapevineConsole
 import GrapevineCore
+import GrapevineRedis
 import GrapevineSecurity
 import GrapevineTransport
 import Synchronization
@@ -41,10 +42,13 @@ enum Inquiry: Equatable {
 struct InquiryAnswers: Sendable {
   let node: GossipNode
   let keys: ClusterKeys?
+  private let redis: RedisService?
   private let sealers = SealerMemory()
   private let log = FailureLog()
 
-  init(node: GossipNode, keys: ClusterKeys?) { (self.node, self.keys) = (node, keys) }
+  init(node: GossipNode, keys: ClusterKeys?, redis: RedisService? = nil) {
+    (self.node, self.keys, self.redis) = (node, keys, redis)
+  }
 
   /// Answers until the node leaves; does not block.
   func answer() async {
@@ -58,6 +62,9 @@ struct InquiryAnswers: Sendable {
   }
 
   private func answer(to question: MemberQuestion) async -> [UInt8] {
+    if let redis, question.payload.first == SubscriberCounts.kind {
+      return await redis.answer(to: question.payload)
+    }
     var writer = JSONWriter()
     switch Inquiry(question.payload) {
     case .links?:

@@ -4,11 +4,22 @@ import GrapevineConsole
 import GrapevinePlatform
 import GrapevineTransport
 
-/// A listening Unix socket that only its user may connect to.
+/// A listening Unix socket that only its user may connect to, or also its group.
 struct ControlSocket: Sendable {
   let path: String
   let descriptor: Int32
   private let identity: FileIdentity
+
+  /// What a socket is for.
+  struct Use {
+    let noun: String
+    let option: String
+    let mode: mode_t
+
+    static let control: Use = Use(noun: "control socket", option: "--control", mode: 0o600)
+    /// Programs usually run as other users than the agent, so its group may connect.
+    static let redis: Use = Use(noun: "socket for Redis clients", option: "--redis", mode: 0o660)
+  }
 
   /// Connections that wait to be accepted. Chosen here: more than arrive at once.
   private static let backlog: Int32 = 128
@@ -16,33 +27,33 @@ struct ControlSocket: Sendable {
   /// Listens at the path. The socket of a dead process is replaced.
   ///
   /// - Throws: `ControlFailure` when a living process listens there, or the system refuses.
-  static func create(at path: String) throws(ControlFailure) -> ControlSocket {
+  static func create(at path: String, for use: Use = .control) throws(ControlFailure) -> ControlSocket {
     try UnixSocket.check(path: path)
     let lock = Self.lockDirectory(of: path)
     defer { if lock >= 0 { close(lock) } }
-    try Self.removeDead(path)
+    try Self.removeDead(path, use)
     let descriptor = UnixSocket.make()
-    guard descriptor >= 0 else { throw ControlFailure("a control socket cannot be made", error: -descriptor) }
+    guard descriptor >= 0 else { throw ControlFailure("a \(use.noun) cannot be made", error: -descriptor) }
     do throws(ControlFailure) {
       let error = UnixSocket.bind(descriptor, to: path)
       guard error == 0 else {
-        throw ControlFailure("no control socket can be made at \(path)", error: -error)
+        throw ControlFailure("no \(use.noun) can be made at \(path)", error: -error)
       }
       // Before any client can connect, which needs `listen`.
-      let (identity, refusal) = UnixRights.give(toSocket: path, mode: 0o600, group: nil)
+      let (identity, refusal) = UnixRights.give(toSocket: path, mode: use.mode, group: nil)
       guard identity != nil || refusal == EPERM || refusal == ENOENT else {
-        throw ControlFailure("the control socket \(path) cannot be inspected", error: refusal)
+        throw ControlFailure("the \(use.noun) \(path) cannot be inspected", error: refusal)
       }
       guard let identity else {
         throw ControlFailure(
-          "another process replaced the control socket \(path) while it was created: choose a directory of this user with "
-            + "--control")
+          "another process replaced the \(use.noun) \(path) while it was created: choose a directory of this user with "
+            + use.option)
       }
       guard refusal == 0 else {
-        throw ControlFailure("the control socket \(path) cannot be used", error: refusal)
+        throw ControlFailure("the \(use.noun) \(path) cannot be used", error: refusal)
       }
       guard listen(descriptor, Self.backlog) == 0 else {
-        throw ControlFailure("the control socket \(path) cannot be used", error: errno)
+        throw ControlFailure("the \(use.noun) \(path) cannot be used", error: errno)
       }
       UnixSocket.makeNonBlocking(descriptor)
       return ControlSocket(path: path, descriptor: descriptor, identity: identity)
@@ -61,14 +72,14 @@ struct ControlSocket: Sendable {
   }
 
   /// Makes room for a socket where a dead process left one.
-  private static func removeDead(_ path: String) throws(ControlFailure) {
+  private static func removeDead(_ path: String, _ use: Use) throws(ControlFailure) {
     var status = stat()
     guard lstat(path, &status) == 0 else { return }
     guard status.st_mode & S_IFMT == S_IFSOCK else {
-      throw ControlFailure("\(path) is there and is no socket: choose another path with --control")
+      throw ControlFailure("\(path) is there and is no socket: choose another path with \(use.option)")
     }
     guard UnixSocket.isDead(path) else {
-      throw ControlFailure("another process listens at \(path): choose another path with --control")
+      throw ControlFailure("another process listens at \(path): choose another path with \(use.option)")
     }
     guard unlink(path) == 0 || errno == ENOENT else {
       throw ControlFailure("\(path), which a dead process left, cannot be removed", error: errno)

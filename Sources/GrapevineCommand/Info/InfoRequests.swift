@@ -11,11 +11,11 @@ extension ControlRequest {
   static func info(
     of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners
   ) -> [ControlRequest] {
-    [info(node, configuration), counters(node, listeners)]
+    [info(node, configuration, listeners), counters(node, listeners)]
   }
 
   private static func info(
-    _ node: GossipNode, _ configuration: GossipNode.Configuration
+    _ node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners
   ) -> ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
@@ -27,6 +27,7 @@ extension ControlRequest {
         writer.object { object in
           object.field("end", true)
           state.write(to: &object)
+          listeners.redis?.writeState(to: &object)
         }
       }
     }
@@ -41,6 +42,7 @@ extension ControlRequest {
           object.field("end", true)
           object.field("messagesSent", listeners.sentCount)
           Report.fields(of: statistics, &object)
+          listeners.redis?.writeCounters(to: &object)
         }
       }
     }

@@ -33,6 +33,7 @@ enum InfoText {
     add("gateway", info["gateway"]?.text.map { "\($0) passes messages between this region and others" })
     add("tuples", number(info["tuples"]))
     add("removals", removals(info["removals"]))
+    add("redis", info["redis"].map { "\($0["address"]?.text ?? ""): \(pairs($0) ?? "")" })
     add("data", info["data"]?.text)
     add("member", [info["id"]?.text, info["member"]?.text].compactMap { $0 }.joined(separator: ", run "))
     add(

@@ -3,6 +3,7 @@
 import Grapevine
 import GrapevineConsole
 import GrapevineCore
+import GrapevineRedis
 import GrapevineTransport
 import Synchronization
 
@@ -15,6 +16,7 @@ final class Listeners: Sendable {
   private let subscriptions: Subscriptions = Subscriptions()
   private let joining = JoiningTime()
   private let sentMessages = Atomic<UInt64>(0)
+  private let redisClients: Mutex<AgentRedis?> = Mutex(nil)
 
   /// Registers for the node's deliveries and losses. Call it before the node joins.
   init(_ node: GossipNode, _ handlers: Handlers) async {
@@ -25,6 +27,12 @@ final class Listeners: Sendable {
     Task(executorPreference: node.executor) { [weak self] in
       for await update in updates { self?.post(HeardGap(update)) }
     }
+  }
+
+  /// The agent's server for Redis clients; nil without one.
+  var redis: AgentRedis? {
+    get { redisClients.withLock { $0 } }
+    set { redisClients.withLock { $0 = newValue } }
   }
 
   /// Notes that the agent has joined.
@@ -89,6 +97,15 @@ final class Listeners: Sendable {
   func sent(_ payload: [UInt8], topic: String? = nil) {
     sentMessages.wrappingAdd(1, ordering: .relaxed)
     take(count: 1) { _ in HeardMessage(own: payload, topic: topic, by: node.identity) }
+    if let topic { redis?.service.deliver(payload, topic: topic) }
+  }
+
+  /// The same for the message of a Redis client.
+  func published(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer) {
+    sentMessages.wrappingAdd(1, ordering: .relaxed)
+    take(count: 1) { _ in
+      HeardMessage(own: Array(payload), topic: String(decoding: topic, as: UTF8.self), by: node.identity)
+    }
   }
 
   /// The number of broadcasts sent through this agent. The core's `broadcasts` also counts internal ones,

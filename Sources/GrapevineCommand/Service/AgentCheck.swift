@@ -49,6 +49,7 @@ struct AgentCheck {
     add("limits", limits, orElse: "none: the agent sends as fast as others can receive")
     let memory: String? = options.memory.map {
       "\($0.limit) bytes, \($0.budget) for tuples and large messages"
+        + ($0.redis > 0 ? ", \($0.redis) for Redis clients" : "")
     }
     if let memory { add("memory", memory, orElse: "") }
     if let limit = options.node.core.transfers?.limit { add("messages", "up to \(limit) bytes") }
@@ -57,6 +58,7 @@ struct AgentCheck {
     data()
     control()
     webPage()
+    redis()
     add("commands", options.handlers.map(\.name).joined(separator: ", "), orElse: "none")
   }
 
@@ -198,6 +200,26 @@ struct AgentCheck {
     } catch {
       guard error.reason == ListeningPlace.inUse else { return faults.append("\(error)") }
       add("web page", address.text + Self.held)
+    }
+  }
+
+  private mutating func redis() {
+    guard let redis = options.redis else { return }
+    if let file = redis.passwordFile {
+      secret("redis password", file) { _ in try redis.readPassword().map { _ in "must be sent by clients" } }
+    }
+    switch redis.place {
+    case .path(let path):
+      if let fault = paths.fault(ofControl: path, for: .redis) { return faults.append(fault) }
+      add("redis", "unix:\(path)")
+    case .port(let address):
+      do throws(ControlFailure) {
+        try ListeningPlace(address).stop()
+        add("redis", address.text)
+      } catch {
+        guard error.reason == ListeningPlace.inUse else { return faults.append("\(error)") }
+        add("redis", address.text + Self.held)
+      }
     }
   }
 

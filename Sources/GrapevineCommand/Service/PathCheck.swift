@@ -49,14 +49,14 @@ struct PathCheck {
   /// Returns why no control socket can be created at a path; nil when one can.
   ///
   /// An existing socket is no fault: it may belong to the running agent.
-  func fault(ofControl path: String) -> String? {
+  func fault(ofControl path: String, for use: ControlSocket.Use = .control) -> String? {
     var status = stat()
     if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFSOCK {
-      return "\(path) is there and is no socket: choose another path with --control"
+      return "\(path) is there and is no socket: choose another path with \(use.option)"
     }
     let directory = Self.parent(of: path)
     if !isCreated(directory), let error = Self.refusal(of: directory) {
-      return "\(ControlFailure("no control socket can be made at \(path)", error: error))"
+      return "\(ControlFailure("no \(use.noun) can be made at \(path)", error: error))"
     }
     return sandbox?.fault(of: directory, isWritten: true)
   }

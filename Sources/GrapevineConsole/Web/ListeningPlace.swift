@@ -1,4 +1,4 @@
-// The address at which browsers connect.
+// The address at which browsers or Redis clients connect.
 
 import GrapevinePlatform
 import GrapevineTransport
@@ -65,7 +65,7 @@ package struct ListeningPlace {
     }
     guard descriptors.isEmpty else { return descriptors }
     guard reason != EADDRINUSE else {
-      throw ControlFailure("\(text) is in use: choose another port with --http", reason: inUse)
+      throw ControlFailure("\(text) is in use: choose another port with \(place.option.name)", reason: inUse)
     }
     throw ControlFailure(
       "nobody can listen at \(text)", error: reason,
@@ -88,7 +88,7 @@ package struct ListeningPlace {
     let failure = getaddrinfo(name, "\(place.port)", &hints, &list)
     guard failure == 0 else {
       throw ControlFailure(
-        "--http is \(quoted(place.text)): the host is unknown, \(String(cString: gai_strerror(failure)))",
+        "\(place.option.name) is \(quoted(place.text)): the host is unknown, \(String(cString: gai_strerror(failure)))",
         reason: ControlFailure.networkMissing)
     }
     return list

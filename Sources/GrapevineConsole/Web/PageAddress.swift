@@ -1,9 +1,22 @@
-// The value of `--http`, as the agent, the demo and `grapevine web` accept it.
+// The value of `--http`, as the agent, the demo and `grapevine web` accept it; and that of `--redis`.
 
 import GrapevineCore
 import GrapevineTransport
 
-/// Where the web page is to be.
+/// An option with the address of a server.
+package struct ServerOption: Sendable {
+  let name: String
+  /// The option with the file of its secret.
+  let secret: String
+  /// Its usual port.
+  let port: UInt16
+
+  package static let http: ServerOption = ServerOption(name: "--http", secret: "--http-token", port: 7_980)
+  package static let redis: ServerOption = ServerOption(
+    name: "--redis", secret: "--redis-password", port: 6_379)
+}
+
+/// Where the web page or another server is to be.
 package struct PageAddress: Sendable {
   /// The protection of the page against other machines.
   package enum Guard: Sendable {
@@ -18,19 +31,21 @@ package struct PageAddress: Sendable {
   package let host: String
   package let port: UInt16
   let access: Guard
+  let option: ServerOption
 
   /// Reads `HOST:PORT`, or a port of 127.0.0.1. No name is looked up.
   ///
   /// - Throws: `ControlFailure` when it is neither, or other machines reach the address and nothing guards it.
-  package init(_ given: String, _ access: Guard) throws(ControlFailure) {
+  package init(_ given: String, _ access: Guard, of option: ServerOption = .http) throws(ControlFailure) {
     let text = UInt16(given) == nil ? given : "127.0.0.1:\(given)"
     guard let colon = text.lastIndex(of: ":"), colon != text.startIndex,
       let port = UInt16(text[text.index(after: colon)...])
     else {
       throw ControlFailure(
-        "--http is \(quoted(text)); it must be HOST:PORT, such as 127.0.0.1:7980, or a port up to 65535")
+        "\(option.name) is \(quoted(text)); it must be HOST:PORT, such as 127.0.0.1:\(option.port), or a port up to 65535"
+      )
     }
-    (host, self.port, self.access) = (String(text[..<colon]), port, access)
+    (host, self.port, self.access, self.option) = (String(text[..<colon]), port, access, option)
     if let numeric { try check(isLocal: Self.isLocal(numeric)) }
   }
 
@@ -56,8 +71,8 @@ package struct PageAddress: Sendable {
     let remedy =
       access == .demo
       ? "the page of a demo can only be on this machine, such as at 127.0.0.1:\(port)"
-      : "add --http-token FILE, a file with a secret"
-    throw ControlFailure("--http is \(text), which others than this machine reach: \(remedy)")
+      : "add \(option.secret) FILE, a file with a secret"
+    throw ControlFailure("\(option.name) is \(text), which others than this machine reach: \(remedy)")
   }
 
   /// Returns the page's URL at the bound port. For a wildcard address it has the first address that other

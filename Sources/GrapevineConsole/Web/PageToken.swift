@@ -1,16 +1,17 @@
-// The secret of the web page.
+// The secret of the web page, or the password of Redis clients.
 
 import GrapevinePlatform
 import GrapevineTransport
 
-/// Reads the file of `--http-token`.
+/// Reads the file of `--http-token` or `--redis-password`.
 package enum PageToken {
   /// Bytes of the file that are read. Chosen here: far beyond one line.
   private static let limit = 4_096
 
   /// Returns the secret, which is the only line of a file that others can neither read nor replace.
-  package static func read(_ path: String) throws(ControlFailure) -> String {
-    let text = String(decoding: try content(of: path), as: UTF8.self).split {
+  package static func read(_ path: String, for option: ServerOption = .http) throws(ControlFailure) -> String
+  {
+    let text = String(decoding: try content(of: path, option), as: UTF8.self).split {
       $0.isWhitespace || $0 == "\u{feff}"
     }
     let shortest = CommandLineTable.shortestToken
@@ -18,24 +19,24 @@ package enum PageToken {
       token.utf8.allSatisfy({ isPlain($0) })
     else {
       throw ControlFailure(
-        "--http-token is \(quoted(path)); it must hold one line of at least \(shortest) letters, digits, - or _, "
+        "\(option.secret) is \(quoted(path)); it must hold one line of at least \(shortest) letters, digits, - or _, "
           + "such as openssl rand -hex 16 prints")
     }
     return String(token)
   }
 
-  private static func content(of path: String) throws(ControlFailure) -> [UInt8] {
+  private static func content(of path: String, _ option: ServerOption) throws(ControlFailure) -> [UInt8] {
     let descriptor = path.utf8.contains(0) ? -ENOENT : SecretPlace.open(path)
     guard descriptor >= 0 else {
-      throw ControlFailure("--http-token is \(quoted(path)), \(FileFailure(code: -descriptor).reason)")
+      throw ControlFailure("\(option.secret) is \(quoted(path)), \(FileFailure(code: -descriptor).reason)")
     }
     defer { close(descriptor) }
     // The same rules as for the files of `--keys`.
     if let fault = SecretPlace.fault(of: descriptor, at: path) {
-      throw ControlFailure("--http-token: \(fault)")
+      throw ControlFailure("\(option.secret): \(fault)")
     }
     do throws(FileFailure) { return try readAll(descriptor, limit: limit) } catch {
-      throw ControlFailure("--http-token is \(quoted(path)), \(error.reason)")
+      throw ControlFailure("\(option.secret) is \(quoted(path)), \(error.reason)")
     }
   }
 

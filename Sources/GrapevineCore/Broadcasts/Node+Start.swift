@@ -49,6 +49,18 @@ extension Node {
     return isFirst ? high : 0
   }
 
+  /// Returns the latest time at which a message can have been sent, also one that never arrived here.
+  package mutating func latestSending(of sequence: UInt64, by origin: MemberID, now: Instant) -> Instant {
+    guard let place = broadcasts.streams.find(origin.value, .reliable) else { return now }
+    let dated: (high: UInt64, sentAt: CoarseTime) = broadcasts.streams[place].dated
+    var latest: Instant = sequence <= dated.high ? dated.sentAt.latest(at: now) : now
+    for number in [sequence, sequence &+ 1] {
+      guard let index = broadcasts.log.find(stream: place, sequence: number) else { continue }
+      latest = min(latest, broadcasts.log[index].sentAt.latest(at: now))
+    }
+    return latest
+  }
+
   /// Whether an age, in units of `CoarseTime`, proves that a message was sent before this member first joined, or in a cluster
   /// that it has just met.
   func isHistory(of origin: UInt64, age: UInt32, now: Instant) -> Bool {

@@ -70,15 +70,15 @@ extension Node {
     return AskedQuestion(call: asking.call, expected: expected)
   }
 
-  /// Sends all agents a question about themselves; see `ask`.
+  /// Sends all agents, or those with a tag, a question about themselves; see `ask`.
   package mutating func inquire(
-    _ payload: UnsafeRawBufferPointer, lifetime: Duration, now: Instant
+    _ payload: UnsafeRawBufferPointer, _ audience: Audience = .all, lifetime: Duration, now: Instant
   ) throws(DirectError) -> AskedQuestion {
     try checkDirect()
     guard direct.calls.canAsk(now: now) else { throw .wouldBlock }
     let milliseconds = min(max(1, lifetime.asNanoseconds / 1_000_000), SayHeader.lifetimeLimit)
     let asking = Asking(call: direct.calls.nextCall(), isTagged: false, milliseconds: milliseconds, now: now)
-    let expected = try broadcastQuestion(payload, .all, kind: SystemMessage.inquiry, asking)
+    let expected = try broadcastQuestion(payload, audience, kind: SystemMessage.inquiry, asking)
     direct.calls.ask(asking.call, until: asking.until, now: now)
     return AskedQuestion(call: asking.call, expected: expected)
   }

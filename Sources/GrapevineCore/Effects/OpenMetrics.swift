@@ -97,7 +97,9 @@ package struct OpenMetrics: Sendable {
     families.append(Family(name: name, type: type, help: help, samples: samples))
   }
 
-  private static var gauges: [String] { ["pending", "peersByStream", "connections"] }
+  private static var gauges: [String] {
+    ["pending", "peersByStream", "connections", "subscriptions", "memoryBytes"]
+  }
 
   /// Returns a metric's name: `transport`, `datagramsSent` becomes `transport_datagrams_sent`.
   private static func name(_ path: [String]) -> String { words(path, separator: "_") }

@@ -20,6 +20,12 @@ public struct CoarseTime: Equatable, Sendable, BitwiseCopyable {
   /// Returns the whole units that have passed at least, so that the ages that several members add up are never too long.
   func leastUnits(until instant: Instant) -> UInt32 { max(1, units(until: instant)) &- 1 }
 
+  /// Returns the latest instant that it can stand for.
+  package func latest(at now: Instant) -> Instant {
+    Instant(
+      nanoseconds: now.nanoseconds - min(now.nanoseconds, Nanoseconds(leastUnits(until: now)) << Self.shift))
+  }
+
   /// Returns the duration from this time to an instant, accurate to one unit.
   public func age(at instant: Instant) -> Nanoseconds { Nanoseconds(units(until: instant)) << Self.shift }
 }

@@ -7,18 +7,18 @@ import GrapevinePlatform
 #endif
 
 /// System calls for streams.
-enum StreamSockets {
+package enum StreamSockets {
   /// Connections that may wait to be accepted. Chosen here: Linux caps it at `net.core.somaxconn`, which is 4,096 by
   /// default.
   private static let backlog: Int32 = 1_024
 
   /// Begins to accept connections; returns 0 or minus the error number.
-  static func startListening(_ socket: Int32) -> Int32 {
+  package static func startListening(_ socket: Int32) -> Int32 {
     listen(socket, backlog) == 0 ? 0 : -errno
   }
 
   /// Accepts one pending connection; returns it with the peer's address.
-  static func accept(on listener: Int32) -> (descriptor: Int32, peer: Endpoint?) {
+  package static func accept(on listener: Int32) -> (descriptor: Int32, peer: Endpoint?) {
     var address = sockaddr_storage()
     var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
     return withUnsafeMutablePointer(to: &address) { pointer in
@@ -36,7 +36,7 @@ enum StreamSockets {
 
   /// Begins to connect from an address of this machine. Returns a descriptor, even before the connection is
   /// established.
-  static func open(from local: Endpoint, to remote: Endpoint, isStream: Bool = true) -> Int32 {
+  package static func open(from local: Endpoint, to remote: Endpoint, isStream: Bool = true) -> Int32 {
     var source = local
     source.port = 0
     guard let socket = try? BoundSocket(bind: source, isStream: isStream) else { return -EADDRNOTAVAIL }
@@ -81,6 +81,18 @@ enum StreamSockets {
     setsockopt(socket, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout.size(ofValue: value)))
   }
 
+  /// Has the system probe an idle TCP connection, so that one whose peer has vanished ends: tcp(7), TCP_KEEPIDLE.
+  package static func keepAlive(_ socket: Int32, after seconds: Int32) {
+    SystemCalls.turnOn(socket, SOL_SOCKET, SO_KEEPALIVE)
+    var value: Int32 = seconds
+    #if os(Linux)
+      let option: Int32 = TCP_KEEPIDLE
+    #else
+      let option: Int32 = TCP_KEEPALIVE
+    #endif
+    setsockopt(socket, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout<Int32>.size))
+  }
+
   /// Returns the error of an attempt to connect; 0 when it succeeded.
   static func outcome(of socket: Int32) -> Int32 {
     var error: Int32 = 0
@@ -90,7 +102,7 @@ enum StreamSockets {
   }
 
   /// Whether the other end has accepted the connection: getpeername(2), ENOTCONN.
-  static func isConnected(_ socket: Int32) -> Bool {
+  package static func isConnected(_ socket: Int32) -> Bool {
     var address = sockaddr_storage()
     var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
     return withUnsafeMutablePointer(to: &address) { pointer in
@@ -100,13 +112,14 @@ enum StreamSockets {
   }
 
   /// Receives up to `room` bytes; 0 at the end of the stream.
-  static func receive(_ socket: Int32, into memory: UnsafeMutableRawPointer, room: Int) -> Int {
+  package static func receive(_ socket: Int32, into memory: UnsafeMutableRawPointer, room: Int) -> Int {
     let length = recv(socket, memory, room, 0)
     return length >= 0 ? length : -Int(errno)
   }
 
   /// Sends as much of two pieces as the system accepts.
-  static func send(_ socket: Int32, _ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Int
+  package static func send(_ socket: Int32, _ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer)
+    -> Int
   {
     var parts = (
       iovec(iov_base: UnsafeMutableRawPointer(mutating: first.baseAddress), iov_len: first.count),
@@ -129,7 +142,7 @@ enum StreamSockets {
   /// Ends a connection, or listening, and closes the descriptor.
   ///
   /// Closing alone ends nothing while a forked child has a copy of the descriptor (close(2)); `shutdown` does.
-  static func shut(_ socket: Int32) {
+  package static func shut(_ socket: Int32) {
     _ = shutdown(socket, Int32(SHUT_RDWR))
     close(socket)
   }
@@ -146,7 +159,7 @@ enum StreamSockets {
   static func release(_ memory: UnsafeMutableRawPointer) { free(memory) }
 
   /// Whether an error only means that nothing can be sent or received right now.
-  static func isTransient(_ error: Int) -> Bool {
+  package static func isTransient(_ error: Int) -> Bool {
     error == Int(EAGAIN) || error == Int(EWOULDBLOCK) || error == Int(EINTR)
   }
 
@@ -154,7 +167,7 @@ enum StreamSockets {
   static func isSilence(_ error: Int) -> Bool { error == Int(ETIMEDOUT) }
 
   /// Whether an error of `accept` means that there are no descriptors or memory left.
-  static func isShortage(_ error: Int32) -> Bool {
+  package static func isShortage(_ error: Int32) -> Bool {
     error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM
   }
 

@@ -6,8 +6,10 @@ import Synchronization
 
 /// The queues that have a reader and messages, so that the node's thread visits no idle one.
 final class ClaimTotals: Sendable {
-  fileprivate let full: Atomic<Int> = Atomic(0)
+  private let full: Atomic<Int> = Atomic(0)
   fileprivate let busy: Mutex<[ObjectIdentifier: ClaimQueue]> = Mutex([:])
+  /// The items of a `TopicTap` that are not read.
+  private let tapped: Atomic<Int> = Atomic(0)
   private let onRoom: Mutex<Callback?> = Mutex(nil)
 
   /// A bare closure in a `Mutex` would be wrapped in another thunk at each access, until the stack overflows (Swift 6.3).
@@ -17,7 +19,12 @@ final class ClaimTotals: Sendable {
 
   var isAnyFull: Bool { full.load(ordering: .acquiring) > 0 }
   var queues: [ClaimQueue] { busy.withLock { Array($0.values) } }
-  var count: Int { queues.reduce(0) { $0 + $1.count } }
+  var count: Int { queues.reduce(tapped.load(ordering: .relaxed)) { $0 + $1.count } }
+
+  func countTapped(_ change: Int) { tapped.wrappingAdd(change, ordering: .relaxed) }
+
+  /// Records that a queue has become full, or with -1 that it has room again.
+  func countFull(_ change: Int) { full.wrappingAdd(change, ordering: .releasing) }
 
   func setOnRoom(_ body: (@Sendable () -> Void)?) { onRoom.withLock { $0 = body.map(Callback.init) } }
 
@@ -74,7 +81,7 @@ final class ClaimQueue: Sendable {
     state.counted = now
     if now.0 != before.isBusy { totals.busy.withLock { $0[ObjectIdentifier(self)] = now.0 ? self : nil } }
     guard now.1 != before.isFull else { return false }
-    totals.full.wrappingAdd(now.1 ? 1 : -1, ordering: .releasing)
+    totals.countFull(now.1 ? 1 : -1)
     return before.isFull
   }
 

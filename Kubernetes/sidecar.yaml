@@ -1,0 +1,87 @@
+# An application whose pods each have an agent, at redis://127.0.0.1:6379. It needs the secret `grapevine` with the file `keys`.
+# The agents find each other through this headless service.
+apiVersion: v1
+kind: Service
+metadata:
+  name: web-gossip
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app: web
+  ports:
+    - { name: gossip, protocol: UDP, port: 7946 }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: web
+spec:
+  replicas: 3
+  selector:
+    matchLabels:
+      app: web
+  template:
+    metadata:
+      labels:
+        app: web
+    spec:
+      # The agent stops after your container, and may need 60 s to hand its messages over.
+      terminationGracePeriodSeconds: 90
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7946
+        runAsGroup: 7946
+        fsGroup: 7946
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: server
+          image: registry.example.org/your-server:1.0
+          env:
+            - { name: REDIS_URL, value: "redis://127.0.0.1:6379" }
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+      initContainers:
+        - name: agent
+          # This makes it a sidecar: see "Sidecar Containers" in the documentation of Kubernetes.
+          restartPolicy: Always
+          # Docs/kubernetes.md shows how to build it, and to name your registry here.
+          image: registry.example.org/grapevine:0.5.0
+          command: [/usr/bin/grapevine, agent]
+          args:
+            - --bind=[::]:7946
+            - --name=$(POD_NAME)
+            - --cluster=web
+            - --join=web-gossip:7946
+            - --join-timeout=forever
+            - --wait-for-contacts
+            - --keys=/run/secrets/grapevine/keys
+            - --control=/run/grapevine/control
+            - --redis=127.0.0.1:6379
+            - --log-level=info
+            - --no-deliveries
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
+          ports:
+            - { name: gossip, protocol: UDP, containerPort: 7946 }
+          resources: { limits: { memory: 128Mi } }
+          startupProbe:
+            exec: { command: [/usr/bin/grapevine, health] }
+            periodSeconds: 1
+            failureThreshold: 300
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: keys, mountPath: /run/secrets/grapevine, readOnly: true }
+            - { name: control, mountPath: /run/grapevine }
+      volumes:
+        - name: keys
+          secret: { secretName: grapevine }
+        - name: control
+          emptyDir: {}

@@ -1,0 +1,72 @@
+// The state of one connection.
+
+import GrapevineCore
+
+/// A client of a server.
+final class RedisClient {
+  /// What its next request waits for. Only a ready client is read.
+  enum Phase {
+    case ready
+    /// Its next turn, after others had theirs.
+    case yielded
+    /// Memory that other requests hold.
+    case awaitingRoom
+    /// The node, which has not accepted its message or an earlier one.
+    case publishing
+    /// The counts of other agents.
+    case counting
+    /// It receives its last replies.
+    case closing
+    case closed
+  }
+
+  /// The commands since MULTI.
+  struct Transaction {
+    var commands: RequestParser = RequestParser()
+    var count: Int = 0
+    var hasFailed: Bool = false
+    /// Messages that arrive while EXEC runs. They must not stand between its replies.
+    var messages: ClientOutput?
+  }
+
+  /// Its number, which no other client has had.
+  let id: Int
+  /// Its address, for people.
+  let peer: String
+  let output: ClientOutput
+  @exclusivity(unchecked) var input: RequestParser = RequestParser()
+  @exclusivity(unchecked) var phase: Phase = .ready
+  @exclusivity(unchecked) var subscriptions: ClientSubscriptions = ClientSubscriptions()
+  @exclusivity(unchecked) var transaction: Transaction?
+  var name: String = ""
+  @exclusivity(unchecked) var isVersion3: Bool = false
+  /// The commands that it may still send without the password; nil when it needs none.
+  @exclusivity(unchecked) var loginCommands: Int?
+  /// The channels that other agents are counting.
+  var counted: (kind: SubscriptionKind, names: [[UInt8]]) = (.channel, [])
+
+  /// For `RedisClients`: the memory of its requests when that was last counted, and what the host watches.
+  var inputCharge: Int = 0
+  @exclusivity(unchecked) var watched: (reading: Bool, writing: Bool) = (true, false)
+  @exclusivity(unchecked) var isTouched: Bool = false
+
+  init(id: Int, peer: String, _ meter: OutputMeter) {
+    (self.id, self.peer, output) = (id, peer, ClientOutput(meter))
+  }
+
+  var isOpen: Bool { phase != .closing && phase != .closed }
+
+  /// Whether EXEC runs.
+  var isExecuting: Bool { transaction?.messages != nil }
+
+  /// The queue for its messages.
+  var messages: ClientOutput { transaction?.messages ?? output }
+
+  var unread: Int { output.count + (transaction?.messages?.count ?? 0) }
+
+  /// The memory of its requests.
+  var footprint: Int { input.footprint + (transaction?.commands.footprint ?? 0) + 320 * counted.names.count }
+
+  /// What logs call it.
+  var label: String { "Redis client \(id) (\(peer)\(name.isEmpty ? "" : ", named \(name)"))" }
+}

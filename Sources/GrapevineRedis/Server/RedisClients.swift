@@ -1,0 +1,166 @@
+// The connections of a server: their output, their deadlines and their memory.
+
+import GrapevineCore
+
+/// All clients. It closes those that leave too much unread.
+final class RedisClients {
+  private let rules: RedisRules
+  private unowned let host: any RedisHost
+  private let meter: OutputMeter = OutputMeter()
+  @exclusivity(unchecked) private var all: [Int: RedisClient] = [:]
+  private var lastID: Int = 0
+  /// Clients with new output or a new phase, and closed ones that still have their subscriptions.
+  private var touched: [RedisClient] = []
+  private var closed: [RedisClient] = []
+  private var deadlines: [Int: Instant] = [:]
+  /// No deadline is earlier.
+  private(set) var nextDeadline: Instant = .never
+  /// The clients that have not sent the password.
+  private(set) var strangers: Set<Int> = []
+  /// The memory of requests, and of subscriptions.
+  @exclusivity(unchecked) private(set) var inputBytes: Int = 0
+  @exclusivity(unchecked) var subscriptionBytes: Int = 0
+  private(set) var closedSlow: Int = 0
+
+  /// The least time between two scans of the deadlines. Chosen here.
+  private static let tick: Nanoseconds = 100_000_000
+
+  init(_ rules: RedisRules, host: any RedisHost) { (self.rules, self.host) = (rules, host) }
+
+  var count: Int { all.count }
+  var values: [RedisClient] { Array(all.values) }
+  var tableBytes: Int { subscriptionBytes + all.count * RedisRules.clientBytes }
+  var memory: Int { tableBytes + inputBytes + meter.bytes }
+
+  subscript(id: Int) -> RedisClient? { all[id] }
+
+  func add(peer: String) -> RedisClient {
+    lastID += 1
+    let client: RedisClient = RedisClient(id: lastID, peer: peer, meter)
+    all[lastID] = client
+    return client
+  }
+
+  /// Sets whether a client must send the password.
+  func setStranger(_ isStranger: Bool, _ client: RedisClient, now: Instant) {
+    guard isStranger != (client.loginCommands != nil) else { return }
+    client.loginCommands = isStranger ? RedisRules.loginCommands : nil
+    if isStranger { strangers.insert(client.id) } else { strangers.remove(client.id) }
+    setDeadline(isStranger ? now + RedisRules.loginTime : nil, of: client)
+  }
+
+  func setDeadline(_ deadline: Instant?, of client: RedisClient) {
+    deadlines[client.id] = deadline
+    nextDeadline = min(nextDeadline, deadline ?? .never)
+  }
+
+  /// Removes the deadlines that have passed, and returns their clients.
+  func takeOverdue(now: Instant) -> [RedisClient] {
+    guard now >= nextDeadline else { return [] }
+    let overdue: [Int] = deadlines.filter { $0.value <= now }.keys.sorted()
+    for id in overdue { deadlines[id] = nil }
+    nextDeadline = max(deadlines.values.min() ?? .never, now + Self.tick)
+    return overdue.compactMap { all[$0] }
+  }
+
+  /// Counts the memory of a client's requests anew.
+  func charge(_ client: RedisClient) {
+    let footprint: Int = client.footprint
+    (inputBytes, client.inputCharge) = (inputBytes + footprint - client.inputCharge, footprint)
+  }
+
+  /// Counts memory of a request that no client holds any more.
+  func charge(bytes: Int) { inputBytes += bytes }
+
+  /// Schedules a client for `flush`.
+  func touch(_ client: RedisClient) {
+    guard !client.isTouched else { return }
+    client.isTouched = true
+    touched.append(client)
+  }
+
+  /// Closes a connection at once. `takeClosed` returns the client, so a loop over subscribers may call this.
+  func close(_ client: RedisClient) {
+    guard all.removeValue(forKey: client.id) != nil else { return }
+    (client.phase, client.input, client.transaction, client.counted.names) = (
+      .closed, RequestParser(), nil, []
+    )
+    client.output.removeAll()
+    charge(client)
+    deadlines[client.id] = nil
+    strangers.remove(client.id)
+    closed.append(client)
+    host.close(client.id)
+  }
+
+  func takeClosed() -> RedisClient? { closed.popLast() }
+}
+
+// Output.
+extension RedisClients {
+  func makeOutput() -> ClientOutput { ClientOutput(meter) }
+
+  /// Copies a long message for all its subscribers; returns nil when it cannot fit.
+  func makeBlock(_ bytes: UnsafeRawBufferPointer) -> OutputBlock? {
+    guard tableBytes + inputBytes + bytes.count <= rules.memory else { return nil }
+    makeRoom(for: bytes.count)
+    return OutputBlock(Array(bytes), meter)
+  }
+
+  /// Returns whether a client may get more output. One that has left too much unread is closed.
+  func admitsOutput(_ client: RedisClient) -> Bool {
+    if client.unread > RedisRules.unread { send(client) }
+    if client.unread > RedisRules.unread { closeSlow(client, "the limit is \(RedisRules.unread)") }
+    return client.isOpen
+  }
+
+  /// Handles new output of a client.
+  func didAppend(to client: RedisClient) {
+    touch(client)
+    if client.output.count >= ClientOutput.blockBytes, !client.watched.writing { send(client) }
+    if memory > rules.memory { makeRoom(for: 0) }
+  }
+
+  /// Sends what the clients have been given, and updates what the host watches.
+  func flush() {
+    while !touched.isEmpty {
+      for client in exchange(&touched, with: []) {
+        client.isTouched = false
+        if client.watched.writing { watch(client) } else { send(client) }
+      }
+    }
+  }
+
+  /// Sends as much of a client's output as its connection accepts.
+  func send(_ client: RedisClient) {
+    guard client.phase != .closed else { return }
+    let isIntact: Bool = client.output.send { host.write($0, to: client.id) }
+    if !isIntact || client.phase == .closing && client.output.count == 0 { close(client) }
+    watch(client)
+  }
+
+  private func watch(_ client: RedisClient) {
+    let wanted: (reading: Bool, writing: Bool) = (client.phase == .ready, client.output.count > 0)
+    guard client.phase != .closed, wanted != client.watched else { return }
+    client.watched = wanted
+    host.watch(client.id, reading: wanted.reading, writing: wanted.writing)
+  }
+
+  /// Sends all output, and then closes the clients with the most unread until some bytes fit.
+  private func makeRoom(for bytes: Int) {
+    guard memory + bytes > rules.memory else { return }
+    let waiting: [RedisClient] = all.values.filter { $0.unread > 0 }
+    waiting.forEach(send)
+    for client in waiting.sorted(by: { $0.unread > $1.unread }) where client.unread > 0 {
+      // An eighth more, so that the next message does not scan all clients again.
+      guard memory + bytes > rules.memory - rules.memory / 8 else { return }
+      closeSlow(client, "all clients together have \(rules.memory) (--memory)")
+    }
+  }
+
+  private func closeSlow(_ client: RedisClient, _ limit: String) {
+    host.report("\(client.label) was closed: it has left \(client.unread) bytes unread, and \(limit)")
+    closedSlow += 1
+    close(client)
+  }
+}

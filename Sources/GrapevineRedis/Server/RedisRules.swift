@@ -1,0 +1,85 @@
+// The limits of a server, and its counters.
+
+import GrapevineCore
+
+/// Who may use a server, and how much. Docs/redis.md lists the limits.
+package struct RedisRules: Sendable {
+  /// The memory of all clients. Default: 1 GiB, chosen here: as Redis allows the input of one.
+  package let memory: Int
+  /// The longest message, and the longest word of any command.
+  package let message: Int
+  let password: [UInt8]?
+
+  /// The longest password. Chosen here: it fits a request that needs no room.
+  package static let passwordLimit: Int = 512
+  /// The most clients. Source: `maxclients` of Redis.
+  static let clients: Int = 10_000
+  /// The memory of an idle client. Chosen here: its own, a short request and a short reply.
+  static let clientBytes: Int = 4_096
+  /// The most words of a command. Chosen here: one SUBSCRIBE for 100,000 channels.
+  static let words: Int = 131_072
+  /// The bytes that a client may leave unread. Source: `client-output-buffer-limit pubsub` of Redis.
+  static let unread: Int = 32 << 20
+  /// The most channels that one command counts in the cluster. Chosen here: 64 datagrams at most.
+  static let countedChannels: Int = 256
+  /// The time and the commands that a client has for its password. Chosen here: several round trips of any network, and more
+  /// than client libraries send first.
+  static let loginTime: Nanoseconds = 10_000_000_000
+  static let loginCommands: Int = 16
+  /// The time for which a request waits for memory that other requests hold. Chosen here: below the timeouts of most clients.
+  static let roomTime: Nanoseconds = 4_000_000_000
+
+  /// - Parameter message: The longest message that the node accepts.
+  package init(memory: Int? = nil, message: Int, password: String? = nil) {
+    self.memory = memory ?? 1 << 30
+    self.message = min(message, self.memory / 10)
+    self.password = password.map { Array($0.utf8) }
+  }
+
+  /// The longest command, and the longest transaction.
+  var request: Int { max(message + RequestParser.allowance, min(4 << 20, memory / 10)) }
+  /// The memory for clients and subscriptions, and that for requests. Unread output has the rest.
+  var tables: Int { memory / 2 }
+  var input: Int { memory / 4 }
+  /// The most clients that have not sent the password yet.
+  var strangers: Int { min(1_024, tables / Self.clientBytes / 4) }
+
+  /// Compares a password in a time that depends on nothing but its own length.
+  func accepts(_ given: UnsafeRawBufferPointer) -> Bool {
+    guard let password else { return true }
+    var difference: Int = given.count ^ password.count
+    for index in given.indices { difference |= Int(given[index] ^ password[index % password.count]) }
+    return difference == 0
+  }
+}
+
+/// What a server holds and has counted.
+package struct RedisCounters: Sendable {
+  package var connections: Int = 0
+  package var subscriptions: Int = 0
+  package var memoryBytes: Int = 0
+  package var published: Int = 0
+  package var delivered: Int = 0
+  package var commandsRefused: Int = 0
+  package var connectionsRefused: Int = 0
+  package var loginsFailed: Int = 0
+  /// Gaps and late messages that closed a subscriber.
+  package var losses: Int = 0
+  package var closedForLoss: Int = 0
+  package var closedSlow: Int = 0
+  package var closedInvalid: Int = 0
+  package var countsIncomplete: Int = 0
+
+  package init() {}
+
+  /// All of them, by name.
+  package var fields: KeyValuePairs<String, Int> {
+    [
+      "connections": connections, "subscriptions": subscriptions, "memoryBytes": memoryBytes,
+      "published": published, "delivered": delivered, "commandsRefused": commandsRefused,
+      "connectionsRefused": connectionsRefused, "loginsFailed": loginsFailed, "losses": losses,
+      "closedForLoss": closedForLoss, "closedSlow": closedSlow, "closedInvalid": closedInvalid,
+      "countsIncomplete": countsIncomplete,
+    ]
+  }
+}

@@ -1,0 +1,151 @@
+// Messages from publishers to the node, and from both to subscribers.
+
+import GrapevineCore
+import GrapevineTransport
+
+/// The message that waits for the node, and the publishers behind it.
+struct Publishing {
+  fileprivate var message: (client: RedisClient, topic: [UInt8], payload: [UInt8])?
+  fileprivate var queue: FrontQueue<RedisClient> = FrontQueue()
+  /// The audiences of the message that is being delivered; kept for its memory.
+  fileprivate var found: [Subscribers] = []
+
+  var isWaiting: Bool { message != nil }
+}
+
+extension RedisServer {
+  /// The length from which subscribers share one copy of a message. Chosen here: a copy for each costs more than a system call.
+  private static let sharedLength: Int = 32 << 10
+
+  /// Publishes a request's message, and returns false when it must wait behind another one.
+  ///
+  /// Subscribers here get it once the node has accepted it, so they see the order that other agents see.
+  func publish(_ request: Request, _ kind: SubscriptionKind, of client: RedisClient) -> Bool {
+    if let fault = ChannelTopics.fault(of: request[1], kind) {
+      refuse(client, fault)
+      return true
+    }
+    guard !publishing.isWaiting else {
+      client.phase = .publishing
+      publishing.queue.append(client)
+      return false
+    }
+    ChannelTopics.withTopic(of: request[1], kind) { topic in
+      if host.tryPublishing(request[2], topic: topic) { return confirm(request[2], topic: topic, to: client) }
+      let (topic, payload): ([UInt8], [UInt8]) = (Array(topic), Array(request[2]))
+      (publishing.message, client.phase) = ((client, topic, payload), .publishing)
+      clients.charge(bytes: payload.count)
+      host.publish(payload, topic: topic)
+    }
+    return true
+  }
+
+  /// Answers the publisher whose message has waited, and gives the others their turns.
+  ///
+  /// - Parameter fault: Why the node has refused the message; nil when it has accepted it.
+  func didPublish(fault: String?) {
+    guard let (client, topic, payload) = publishing.message.take() else { return }
+    clients.charge(bytes: -payload.count)
+    if let fault {
+      refuse(client, "ERR the message was not sent: \(fault)")
+    } else {
+      topic.withUnsafeBytes { topic in payload.withUnsafeBytes { confirm($0, topic: topic, to: client) } }
+    }
+    publishing.queue.append(client)
+    while !publishing.isWaiting, let next = publishing.queue.popFirst() { resume(next, from: .publishing) }
+  }
+
+  private func confirm(
+    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, to client: RedisClient
+  ) {
+    counted.published += 1
+    let count: Int = deliver(payload, topic: topic, sentBy: .never)
+    answer(client) { $0.integer(count) }
+  }
+
+  /// Sends a message to those who had subscribed when it was sent, and returns their number.
+  ///
+  /// - Parameters:
+  ///   - sentBy: The latest time at which it can have been sent.
+  ///   - isLate: Whether a message that belongs behind it was delivered already. Its subscribers are then closed.
+  @discardableResult
+  func deliver(
+    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, sentBy: Instant, isLate: Bool = false
+  ) -> Int {
+    let (channel, kind): (UnsafeRawBufferPointer, SubscriptionKind) = ChannelTopics.channel(of: topic)
+    work += 1 + table.find(channel, kind, into: &publishing.found)
+    guard !publishing.found.isEmpty else { return 0 }
+    defer { publishing.found.removeAll(keepingCapacity: true) }
+    let isLong: Bool = payload.count >= Self.sharedLength
+    let block: OutputBlock? = isLong && !isLate ? clients.makeBlock(payload) : nil
+    guard !isLate, !isLong || block != nil else {
+      let members: [Subscribers.Member] = publishing.found.flatMap(\.members).filter { $0.since <= sentBy }
+      let cause: String = isLate ? "came out of order" : "has \(payload.count) bytes, too many for --memory"
+      close(
+        members.map(\.client), because: "a message of '\(String(decoding: channel, as: UTF8.self))' \(cause)")
+      return 0
+    }
+    var count: Int = 0
+    for audience in publishing.found {
+      var version3: Bool?
+      for member in audience.members where member.since <= sentBy && clients.admitsOutput(member.client) {
+        if exchange(&version3, with: member.client.isVersion3) != member.client.isVersion3 {
+          write(payload, isLong: isLong, channel: channel, audience, isVersion3: member.client.isVersion3)
+        }
+        append(block, to: member.client)
+        count += 1
+      }
+    }
+    work += count * (1 + min(payload.count, Self.sharedLength) / 1_024)
+    counted.delivered += count
+    return count
+  }
+
+  /// Writes a message into `reply`; a long one only up to its payload.
+  private func write(
+    _ payload: UnsafeRawBufferPointer, isLong: Bool, channel: UnsafeRawBufferPointer, _ audience: Subscribers,
+    isVersion3: Bool
+  ) {
+    reply.begin(isVersion3: isVersion3)
+    reply.push(audience.kind == .pattern ? 4 : 3)
+    reply.bulk(audience.kind == .channel ? "message" : audience.kind == .pattern ? "pmessage" : "smessage")
+    if audience.kind == .pattern { reply.bulk(audience.name) }
+    reply.bulk(channel)
+    if isLong { reply.beginBulk(payload.count) } else { reply.bulk(payload) }
+  }
+
+  /// Appends the message in `reply`, and the payload of a long one.
+  private func append(_ block: OutputBlock?, to client: RedisClient) {
+    let output: ClientOutput = client.messages
+    reply.bytes.withUnsafeBytes(output.append)
+    if let block {
+      output.append(block)
+      withUnsafeBytes(of: (13 as UInt8, 10 as UInt8), output.append)
+    }
+    clients.didAppend(to: client)
+  }
+
+  /// Closes the subscribers that may have missed messages. Nobody knows the channel of a lost one.
+  ///
+  /// - Parameter sentBy: The latest time at which those can have been sent.
+  func didLose(sentBy: Instant) {
+    work += clients.count
+    let subscribers: [RedisClient] = clients.values.filter {
+      $0.subscriptions.count > 0 && $0.subscriptions.since <= sentBy
+    }
+    close(subscribers, because: "this agent has missed messages")
+  }
+
+  private func close(_ subscribers: [RedisClient], because cause: String) {
+    var count: Int = 0
+    for client in subscribers where client.isOpen {
+      clients.send(client)
+      clients.close(client)
+      count += 1
+    }
+    guard count > 0 else { return }
+    (counted.losses, counted.closedForLoss) = (counted.losses + 1, counted.closedForLoss + count)
+    host.report(
+      "\(count) Redis subscriber\(count == 1 ? " was" : "s were") closed, as a sign of loss: \(cause)")
+  }
+}

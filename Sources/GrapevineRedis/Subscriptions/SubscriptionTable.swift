@@ -1,0 +1,145 @@
+// Who has subscribed to what.
+
+import GrapevineCore
+
+/// The three name spaces of subscriptions.
+enum SubscriptionKind: Int, CaseIterable {
+  case channel, pattern, shard
+
+  /// The letter before "subscribe", "unsubscribe" and "message".
+  var letter: String { self == .channel ? "" : self == .pattern ? "p" : "s" }
+}
+
+/// The subscribers of one channel or pattern.
+final class Subscribers: Hashable {
+  struct Member {
+    let client: RedisClient
+    let since: Instant
+  }
+
+  let kind: SubscriptionKind
+  let name: [UInt8]
+  @exclusivity(unchecked) fileprivate(set) var members: [Member] = []
+  /// Where `PatternIndex` has it.
+  var groupIndex: Int = 0
+
+  fileprivate init(_ kind: SubscriptionKind, _ name: [UInt8]) { (self.kind, self.name) = (kind, name) }
+
+  static func == (one: Subscribers, other: Subscribers) -> Bool { one === other }
+
+  func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+}
+
+/// The subscriptions of one client.
+struct ClientSubscriptions {
+  /// For each kind, the client's index among the members of each audience.
+  fileprivate var indices: [[Subscribers: Int]] = [[:], [:], [:]]
+  private(set) var count: Int = 0
+  /// Since when it has had one at least.
+  private(set) var since: Instant = .never
+
+  func audiences(_ kind: SubscriptionKind) -> [Subscribers] { Array(indices[kind.rawValue].keys) }
+
+  /// The number that confirmations state. Shard channels are counted by themselves.
+  func count(beside kind: SubscriptionKind) -> Int {
+    let shards: Int = indices[SubscriptionKind.shard.rawValue].count
+    return kind == .shard ? shards : count - shards
+  }
+
+  fileprivate mutating func add(_ audience: Subscribers, at index: Int, now: Instant) {
+    indices[audience.kind.rawValue][audience] = index
+    (count, since) = (count + 1, min(since, now))
+  }
+
+  fileprivate mutating func remove(_ audience: Subscribers) -> Int? {
+    guard let index = indices[audience.kind.rawValue].removeValue(forKey: audience) else { return nil }
+    indices[audience.kind.rawValue].shrink()
+    count -= 1
+    if count == 0 { since = .never }
+    return index
+  }
+}
+
+/// All subscriptions. Each change and each look-up of a channel takes constant time.
+struct SubscriptionTable {
+  private var audiences: [[ByteKey: Subscribers]] = [[:], [:], [:]]
+  private var patterns: PatternIndex = PatternIndex()
+  private var key: ByteKey = ByteKey()
+  private(set) var count: Int = 0
+  /// The memory that they use.
+  private(set) var bytes: Int = 0
+
+  /// The memory of a subscription, and below that of an audience. Measured, with tables that are half full.
+  private static let memberBytes: Int = 96
+
+  private static func audienceBytes(_ kind: SubscriptionKind, length: Int) -> Int {
+    (192 + length) * (kind == .pattern ? 2 : 1)
+  }
+
+  /// Returns the memory that a subscription would add.
+  mutating func cost(of name: UnsafeRawBufferPointer, _ kind: SubscriptionKind, for client: RedisClient)
+    -> Int
+  {
+    guard let audience = audience(name, kind) else {
+      return Self.memberBytes + Self.audienceBytes(kind, length: name.count)
+    }
+    return client.subscriptions.indices[kind.rawValue][audience] == nil ? Self.memberBytes : 0
+  }
+
+  func all(_ kind: SubscriptionKind) -> Dictionary<ByteKey, Subscribers>.Values {
+    audiences[kind.rawValue].values
+  }
+
+  mutating func audience(_ name: UnsafeRawBufferPointer, _ kind: SubscriptionKind) -> Subscribers? {
+    key.set(name)
+    return audiences[kind.rawValue].isEmpty ? nil : audiences[kind.rawValue][key]
+  }
+
+  /// Appends the audiences of a channel's messages, and returns the work that it took.
+  mutating func find(
+    _ channel: UnsafeRawBufferPointer, _ kind: SubscriptionKind, into found: inout [Subscribers]
+  )
+    -> Int
+  {
+    if let exact = audience(channel, kind) { found.append(exact) }
+    return kind == .channel && !patterns.isEmpty ? patterns.find(channel, into: &found) : 0
+  }
+
+  mutating func add(
+    _ client: RedisClient, to name: UnsafeRawBufferPointer, _ kind: SubscriptionKind, now: Instant
+  ) {
+    let audience: Subscribers = audience(name, kind) ?? addAudience(kind)
+    guard client.subscriptions.indices[kind.rawValue][audience] == nil else { return }
+    client.subscriptions.add(audience, at: audience.members.count, now: now)
+    audience.members.append(Subscribers.Member(client: client, since: now))
+    (count, bytes) = (count + 1, bytes + Self.memberBytes)
+  }
+
+  /// Adds the audience whose look-up has just failed.
+  private mutating func addAudience(_ kind: SubscriptionKind) -> Subscribers {
+    let name: ByteKey = key.copy
+    let audience: Subscribers = Subscribers(kind, name.bytes)
+    audiences[kind.rawValue][name] = audience
+    if kind == .pattern { patterns.insert(audience) }
+    bytes += Self.audienceBytes(kind, length: name.bytes.count)
+    return audience
+  }
+
+  mutating func remove(_ client: RedisClient, from audience: Subscribers) {
+    guard let index = client.subscriptions.remove(audience) else { return }
+    let kind: SubscriptionKind = audience.kind
+    audience.members.removeUnordered(at: index)?.client.subscriptions.indices[kind.rawValue][audience] = index
+    (count, bytes) = (count - 1, bytes - Self.memberBytes)
+    guard audience.members.isEmpty else { return }
+    audiences[kind.rawValue][ByteKey(bytes: audience.name)] = nil
+    audiences[kind.rawValue].shrink()
+    if kind == .pattern { patterns.remove(audience) }
+    bytes -= Self.audienceBytes(kind, length: audience.name.count)
+  }
+
+  mutating func removeAll(of client: RedisClient) {
+    for kind in SubscriptionKind.allCases {
+      for audience in client.subscriptions.audiences(kind) { remove(client, from: audience) }
+    }
+  }
+}

@@ -1,0 +1,36 @@
+// Real agents, real clients and a real Redis. The checks are in Tests/Redis.
+
+import Foundation
+import TestSupport
+import Testing
+
+private let hasClients = ["/usr/bin/redis-cli", "/usr/lib/python3/dist-packages/redis"].allSatisfy {
+  FileManager.default.fileExists(atPath: $0)
+}
+
+private func run(_ check: String) throws {
+  let script = Repository.root.appending(path: "Tests/Redis/run.py").path
+  let running = try RunningProgram(
+    ["-B", script, RunningProgram.grapevine.path, check], program: URL(filePath: "/usr/bin/python3"))
+  let result = running.finish()
+  #expect(result.code == 0, "\(result.output)\(result.error)")
+}
+
+@Suite(.enabled(if: hasClients, "there are no Redis clients: apt-get install python3-redis redis-tools"))
+struct RedisClientTests {
+  @Test(arguments: [
+    "the first steps of the manual work",
+    "redis-cli and the commands of grapevine share topics",
+    "redis-py gets every length in order despite loss",
+    "replies are those of Redis",
+    "replies are those of Redis with a password",
+    "subscribers are counted at all agents",
+    "a password guards an agent and costs strangers their connection",
+    "a thousand clients have a hundred thousand subscriptions",
+    "input past each limit is refused in an agent of 64 MiB",
+    "a cut of twenty seconds and a restart close nobody",
+    "a gap closes those that had subscribed before it",
+    "random faults lose nothing in silence",
+  ])
+  func `with real clients`(check: String) throws { try run(check) }
+}

@@ -1,0 +1,206 @@
+import GrapevineCore
+import Testing
+
+@testable import GrapevineRedis
+
+/// A server whose connections and node the test controls.
+private final class Bench: RedisHost {
+  var server: RedisServer!
+  /// The clients that read nothing, and whether the node accepts messages at once.
+  var stuck: Set<Int> = []
+  var hasRoom = true
+  private(set) var closed: [Int] = []
+  private(set) var published: [String] = []
+  private(set) var reports: [String] = []
+  private var outputs: [Int: [UInt8]] = [:]
+
+  init(memory: Int? = nil, password: String? = nil) {
+    server = RedisServer(RedisRules(memory: memory, message: 1 << 20, password: password), host: self)
+  }
+
+  func write(_ bytes: UnsafeRawBufferPointer, to client: Int) -> Int? {
+    guard !stuck.contains(client) else { return 0 }
+    outputs[client, default: []] += bytes
+    return bytes.count
+  }
+
+  func watch(_ client: Int, reading: Bool, writing: Bool) {}
+  func close(_ client: Int) { closed.append(client) }
+  func countSubscribers(of topics: [[UInt8]], for client: Int) {}
+  func report(_ text: String) { reports.append(text) }
+  func publish(_ payload: [UInt8], topic: [UInt8]) {
+    published.append(String(decoding: payload, as: UTF8.self))
+  }
+
+  func tryPublishing(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer) -> Bool {
+    if hasRoom { publish(Array(payload), topic: []) }
+    return hasRoom
+  }
+
+  /// Connects a client that sends some lines, and drops their replies.
+  func connect(_ lines: String = "") throws -> Int {
+    let client = try #require(server.connect(peer: "here"))
+    _ = send(lines + "\n", from: client)
+    return client
+  }
+
+  func send(_ text: String, from client: Int) -> String {
+    Array(text.utf8).withUnsafeBytes { server.receive($0, from: client) }
+    return read(client)
+  }
+
+  /// Returns what a client has got since the last call, with spaces for line ends.
+  func read(_ client: Int) -> String {
+    repeat { server.advance() } while server.nextDeadline == Instant()
+    let bytes = outputs.removeValue(forKey: client) ?? []
+    return String(decoding: bytes.filter { $0 != 13 }.map { $0 == 10 ? 32 : $0 }, as: UTF8.self)
+  }
+
+  func deliver(_ payload: String, in topic: String, sentAt second: UInt64 = 100, isLate: Bool = false) {
+    Array(payload.utf8).withUnsafeBytes { payload in
+      Array(topic.utf8).withUnsafeBytes {
+        _ = server.deliver(payload, topic: $0, sentBy: at(second), isLate: isLate)
+      }
+    }
+  }
+}
+
+private func at(_ second: UInt64) -> Instant { Instant(nanoseconds: second * 1_000_000_000) }
+
+struct RedisServerTests {
+  @Test(arguments: [1, 2, 7, 1_000])
+  func `requests are found however their bytes are cut`(size: Int) throws {
+    let bench = Bench()
+    let (client, long) = (try bench.connect(), String(repeating: "x", count: 3_000))
+    let bytes = Array(
+      "*2\r\n$4\r\nECHO\r\n$3000\r\n\(long)\r\n*0\r\n\r\necho \"a\\x41\\tb\"\nECHO 'c d'\r\n".utf8)
+    for start in stride(from: 0, to: bytes.count, by: size) {
+      bytes[start...].prefix(size).withUnsafeBytes { bench.server.receive($0, from: client) }
+    }
+    #expect(bench.read(client) == "$3000 \(long) $4 aA\tb $3 c d " && bench.server.clients.inputBytes == 0)
+  }
+
+  @Test func `publishers wait for the node in turn, and others are served`() throws {
+    let bench = Bench()
+    let (first, second, reader) = (try bench.connect(), try bench.connect(), try bench.connect("subscribe c"))
+    bench.hasRoom = false
+    #expect(
+      bench.send("publish c 1\npublish c 3\n", from: first) + bench.send("publish c 2\n", from: second) == "")
+    #expect(bench.send("ping\n", from: reader) == "*2 $4 pong $0  ")
+    bench.server.didPublish(fault: nil)
+    #expect(bench.read(first) == ":1 " && bench.read(reader) == "*3 $7 message $1 c $1 1 ")
+    bench.server.didPublish(fault: "it has left")
+    #expect(bench.read(second) == "-ERR the message was not sent: it has left " && bench.read(reader) == "")
+    #expect(bench.published == ["1", "2", "3"])
+  }
+
+  @Test func `messages follow the reply of a transaction that has to wait`() throws {
+    let bench = Bench()
+    let client = try bench.connect("hello 3\nsubscribe c\nmulti\npublish other 1\nping")
+    bench.hasRoom = false
+    #expect(bench.send("exec\n", from: client) == "*2 ")
+    bench.deliver("news", in: "c")
+    bench.server.didPublish(fault: nil)
+    #expect(bench.read(client) == ":0 +PONG >3 $7 message $1 c $4 news ")
+  }
+
+  @Test(arguments: ["incr n", "publish \"\" x", "subscribe c"])
+  func `a transaction with a refused command publishes nothing`(command: String) throws {
+    let bench = Bench()
+    let client = try bench.connect("multi\npublish c 1\n\(command)\npublish c 2")
+    #expect(bench.send("exec\n", from: client).hasPrefix("-EXECABORT") && bench.published.isEmpty)
+  }
+
+  @Test func `a subscriber gets no message, and no gap, from before its subscription`() throws {
+    let bench = Bench()
+    let (early, idle) = (try bench.connect("subscribe c"), try bench.connect())
+    bench.server.now = at(10)
+    let late = try bench.connect("psubscribe *")
+    bench.deliver("old", in: "c", sentAt: 9)
+    #expect(bench.read(early) == "*3 $7 message $1 c $3 old " && bench.read(late) == "")
+    bench.server.didLose(sentBy: at(9))
+    #expect(bench.closed == [early] && bench.server.counters.closedForLoss == 1 && bench.reports.count == 1)
+    #expect(bench.send("ping\n", from: idle) == "+PONG ")
+  }
+
+  @Test func `a late message closes its subscribers, and reaches none`() throws {
+    let bench = Bench()
+    let (exact, pattern) = (try bench.connect("subscribe c"), try bench.connect("psubscribe c*"))
+    _ = try bench.connect("subscribe other")
+    bench.deliver("late", in: "c", isLate: true)
+    #expect(
+      bench.closed == [exact, pattern] && bench.read(exact) == "" && bench.server.counters.subscriptions == 1)
+  }
+
+  @Test(arguments: [1_000, 100_000])
+  func `a subscriber that reads nothing is closed within the memory, and the others stay`(length: Int) throws
+  {
+    let bench = Bench(memory: 2 << 20)
+    let (stuck, reader) = (try bench.connect("subscribe c"), try bench.connect("subscribe c"))
+    bench.stuck = [stuck]
+    for _ in 0..<(3 << 20) / length {
+      bench.deliver(String(repeating: "x", count: length), in: "c")
+      #expect(bench.server.counters.memoryBytes <= 2 << 20)
+    }
+    #expect(bench.closed == [stuck] && bench.read(reader).utf8.count > 3 << 20 - length)
+  }
+
+  @Test func `a long command waits for the memory of another, and is refused when that stays`() throws {
+    let bench = Bench(memory: 1 << 20)
+    let (clients, head) = (try (0..<4).map { _ in try bench.connect() }, "*2\r\n$4\r\nPING\r\n$100000\r\n")
+    let rest = String(repeating: "x", count: 100_000) + "\r\n"
+    for client in clients { _ = bench.send(head, from: client) }
+    #expect(clients.map { bench.server.readSize(of: $0) > 0 } == [true, true, false, false])
+    _ = bench.send(rest, from: clients[0])
+    #expect(clients.map { bench.server.readSize(of: $0) > 0 } == [true, true, true, false])
+    bench.server.now = at(5)
+    #expect(
+      bench.read(clients[3]).hasPrefix("-OOM") && bench.send(rest + "ping\n", from: clients[3]) == "+PONG ")
+  }
+
+  @Test func `clients without the password displace each other, and no other`() throws {
+    let bench = Bench(memory: 1 << 20, password: "secret")
+    let known = try bench.connect("auth secret")
+    let strangers = try (0..<100).map { _ in try bench.connect() }
+    #expect(bench.closed == Array(strangers.dropLast(bench.server.rules.strangers)))
+    bench.server.now = at(11)
+    #expect(bench.send("ping\n", from: known) == "+PONG " && bench.closed == strangers)
+  }
+
+  @Test func `a publish costs what its matches cost`() throws {
+    let bench = Bench()
+    let client = try bench.connect()
+    for number in 0..<5_000 {
+      _ = bench.send(
+        "subscribe room/\(number)\npsubscribe room/\(number)/* room/*/\(number) *.\(number)\n", from: client)
+    }
+    let before = bench.server.work
+    bench.deliver("x", in: "room/7/8")
+    #expect(bench.server.work - before < 20 && bench.server.counters.delivered == 2)
+    bench.server.closeAll()
+    #expect(bench.server.counters.memoryBytes == 0)
+  }
+
+  @Test func `a long pipeline leaves turns to others`() throws {
+    let bench = Bench()
+    let client = try bench.connect()
+    Array(String(repeating: "publish c x\n", count: 10_000).utf8).withUnsafeBytes {
+      bench.server.receive($0, from: client)
+    }
+    #expect(bench.published.count < 5_000 && bench.server.readSize(of: client) == 0)
+    #expect(bench.read(client).utf8.count == 30_000)
+  }
+
+  @Test func `a pattern with many stars takes no exponential time`() throws {
+    let bench = Bench()
+    let client = try bench.connect("psubscribe " + String(repeating: "*a", count: 100) + "*b*")
+    bench.deliver("x", in: String(repeating: "a", count: 255))
+    #expect(bench.read(client) == "")
+  }
+
+  @Test func `the name of an unknown command cannot forge a reply`() throws {
+    let bench = Bench()
+    let reply = bench.send("*1\r\n$7\r\nx\r\n+OK\u{1b}\r\n", from: try bench.connect())
+    #expect(reply.hasSuffix("has no 'x??+ok?' "))
+  }
+}
