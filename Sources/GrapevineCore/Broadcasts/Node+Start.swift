@@ -32,9 +32,13 @@ extension Node {
       let start: UInt64 = start(in: entry, high: high, from: slot, now: now)
       guard
         let place = broadcasts.onEntry(
-          entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters), place >= 2
+          entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
       else { continue }
-      broadcasts.streams.raiseStart(of: place, to: start)
+      if place >= 2 { broadcasts.streams.raiseStart(of: place, to: start) }
+      if !transfers.occupied.isEmpty, broadcasts.isWaitedFor(slot, in: place, links) {
+        let floor: UInt64 = broadcasts.streams[place, on: slot].floor
+        transfers.didApproach(slot, floor: floor, of: entry.origin, now: now)
+      }
     }
     broadcasts.spareUplink(links, now: now)
   }

@@ -15,6 +15,8 @@ struct TransferLink: BitwiseCopyable {
   var parityLeft: UInt8 = 0
   /// Fragments that the other end has reported.
   var held: UInt32 = 0
+  /// The lower half of the other end's floor in the origin's stream, while that is below the announcement.
+  var approached: UInt32 = 0
   /// When the other end was last sent a STOP.
   var stoppedAt = Instant()
 }

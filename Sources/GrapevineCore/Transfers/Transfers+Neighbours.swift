@@ -1,7 +1,7 @@
 // What neighbours have of a large message: whom it is kept for, and when nobody has it.
 //
 // A member keeps a message while a neighbour still fetches it. Its table then fills, announcements wait, and in the end the
-// sender does. A neighbour that reports no progress for `TransferRules.patience` is no longer waited for.
+// sender does. A neighbour that reports no progress, also in the log before it, for `TransferRules.patience` is no longer waited for.
 
 // Keeping messages for neighbours.
 extension Transfers {
@@ -29,6 +29,22 @@ extension Transfers {
     peers[slot].askedAt = Instant()
     progressAt = now
     if transfer.head.origin == identity || transfer.satisfied.isEmpty { handoverProgress &+= 1 }
+  }
+
+  /// Keeps an origin's messages for a neighbour that is still receiving what precedes their announcements.
+  ///
+  /// - Parameter floor: The number up to which it has the origin's messages.
+  mutating func didApproach(_ slot: Int, floor: UInt64, of origin: UInt64, now: Instant) {
+    for place in occupied {
+      guard let transfer = places[place], transfer.phase == .complete, transfer.head.origin == origin,
+        floor < transfer.id?.sequence ?? 0,
+        transfer.links[slot].approached != UInt32(truncatingIfNeeded: floor)
+      else { continue }
+      transfer.links[slot].approached = UInt32(truncatingIfNeeded: floor)
+      transfer.audience.insert(slot)
+      peers[slot].askedAt = Instant()
+      schedule(transfer, at: now + Self.askInterval)
+    }
   }
 
   /// Whether this node's messages have reached all neighbours, and each message that a neighbour still fetches one of

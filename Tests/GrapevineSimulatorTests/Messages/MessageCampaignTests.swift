@@ -50,6 +50,12 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  @Test("a large message is kept for a slow neighbour that has not reached its announcement")
+  func slowFetcher() throws {
+    let report = try MessageCampaign(seed: 1_210_016).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("messages behind one that a crashed sender never sent do not make all neighbours count as stalled")
   func stranded() throws {
     let report = try MessageCampaign(seed: 1_070_106).run()
