@@ -38,8 +38,11 @@ extension Transfers {
     admitAt = min(admitAt, now + Self.admitDelay)
   }
 
-  /// Schedules the announcements that wait, since an entry has become free.
-  mutating func didMakeRoom(now: Instant) { if !waiting.isEmpty { admitAt = now } }
+  /// Schedules the announcements and the transfers that wait, since an entry or memory has become free.
+  mutating func didMakeRoom(now: Instant) {
+    if !waiting.isEmpty { admitAt = now }
+    for case let transfer? in places where transfer.phase == .waiting { schedule(transfer, at: now) }
+  }
 
   /// Admits the queued announcements for which there is room.
   mutating func admitWaiting(

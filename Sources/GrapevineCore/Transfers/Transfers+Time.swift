@@ -251,6 +251,8 @@ extension Transfers {
 
   /// Whether a message of this length could begin now, after forgetting messages that are only kept.
   func hasRoom(for head: TransferHead) -> Bool {
+    // Under a budget, own messages leave room for those of others.
+    guard room == .max || head.origin != identity || isInShare(head) else { return false }
     var needed = used + TransferStore.bytes(head) - memory
     for case let other? in places where other.store != nil {
       if Self.isOnlyKept(other) || Self.isUnannounced(other) { needed -= TransferStore.bytes(other.head) }

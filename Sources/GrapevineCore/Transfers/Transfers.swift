@@ -325,20 +325,35 @@ extension Transfers {
     return needed
   }
 
-  /// Whether there is memory for it: one origin, and all unannounced messages together, can use only a part of it.
+  /// Whether there is memory for it. All unannounced messages together can use only a part of it.
   private func hasShare(_ transfer: Transfer, _ bytes: Int) -> Bool {
     if transfer.isOwn { return true }
-    var ofOrigin = 0
-    var unannounced = 0
-    for case let other? in places where other !== transfer && other.store != nil {
-      if Self.isOnlyKept(other) { continue }
-      let size = TransferStore.bytes(other.head)
-      if other.head.origin == transfer.head.origin { ofOrigin += size }
-      if other.announcement == nil { unannounced += size }
+    guard isInShare(transfer.head) else { return false }
+    guard transfer.announcement == nil else { return true }
+    var unannounced: Int = 0
+    for case let other? in places where other.store != nil && other.announcement == nil {
+      unannounced += TransferStore.bytes(other.head)
     }
-    guard ofOrigin == 0 || ofOrigin + bytes <= memory / 2 || isWaitedFor(transfer.head) else { return false }
-    return transfer.announcement != nil || unannounced == 0
-      || unannounced + bytes <= memory / Self.unannouncedShare
+    return unannounced == 0 || unannounced + bytes <= memory / Self.unannouncedShare
+  }
+
+  /// Whether a message is the earliest of its origin that is needed here, or else leaves room for such ones: half of the memory,
+  /// and as much as any that waits.
+  ///
+  /// Later messages wait for earlier ones: in their order, or for a neighbour whose memory is used up in the same way.
+  func isInShare(_ head: TransferHead) -> Bool {
+    func precedes(_ other: TransferHead) -> Bool {
+      other.origin == head.origin && Int32(bitPattern: other.number &- head.number) < 0
+    }
+    let all: Int = min(memory, room)
+    var (isFirst, needed, reserve): (Bool, Int, Int) = (!waiting.contains { precedes($0.head) }, 0, all / 2)
+    for case let other? in places where other.head != head && other.phase != .ended {
+      guard !Self.isOnlyKept(other), !Self.isUnannounced(other) else { continue }
+      if precedes(other.head) { isFirst = false }
+      let bytes: Int = TransferStore.bytes(other.head)
+      if other.store == nil { reserve = max(reserve, bytes) } else { needed += bytes }
+    }
+    return isFirst || needed + TransferStore.bytes(head) <= all - reserve
   }
 }
 

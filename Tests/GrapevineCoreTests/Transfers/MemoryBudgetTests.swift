@@ -36,6 +36,23 @@ struct MemoryBudgetTests {
     #expect(small.node.storedTuples.count == 38)
   }
 
+  @Test(arguments: [300_000, 1_200_000])
+  func `later messages of an ordered burst leave room for the one that they wait for`(length: Int) throws {
+    for number in 0..<12 {
+      let bytes = World.bytes(number % 3 == 2 ? 270_000 : length, seed: UInt64(number))
+      try world.broadcast(large: bytes, from: big, order: .fifo)
+    }
+    #expect(world.run(10_000) { small.deliveries.count == 12 } && small.counters.orderGaps == 0)
+  }
+
+  @Test func `own messages leave half of it to those of others`() throws {
+    big.isRunning = false
+    for _ in 0..<3 { try world.broadcast(large: World.bytes(300_000), from: small) }
+    #expect(throws: BroadcastError.wouldBlock) {
+      try world.broadcast(large: World.bytes(300_000), from: small)
+    }
+  }
+
   @Test func `the memory of removed tuples returns, but for a few MiB`() throws {
     var configuration = Configuration()
     configuration.memoryBudget = 16 << 20
