@@ -178,12 +178,13 @@ extension DeliveryLedger {
     // A member that waits for a gap is not waited for, so it loses later messages too.
     let isSequel: Bool =
       relinkedAt[member]?[origin].map { time <= $0.moved(by: MessageVerdict.margin) } ?? false
-    let isKept: Bool = lost.prefix(1).contains { first in
-      neighbours.contains { keeps(first, $0, for: member) }
+    let isUnkept: Bool = lost.prefix(1).contains { first in
+      history.lives.contains { $0[first].run != nil }
+        && !neighbours.contains { keeps(first, $0, for: member) }
     }
-    if !isKept { relinkedAt[member, default: [:]][origin] = time }
+    if isUnkept { relinkedAt[member, default: [:]][origin] = time }
     for message in lost where history.lives[life][message].reportedAt == .never {
-      history.lives[life][message].isBehindNewLinks = isSequel || !isKept
+      history.lives[life][message].isBehindNewLinks = isSequel || isUnkept
       if history.messages[message].sentAt < history.lives[life].joinedAt { earlyLosses += 1 }
       history.lives[life][message].reportedAt = time
       history.lives[life][message].neighboursSince = since
