@@ -29,10 +29,9 @@ spec:
       # The agent stops after your container, and may need 60 s to hand its messages over.
       terminationGracePeriodSeconds: 90
       automountServiceAccountToken: false
+      # This and the containers' contexts meet the Pod Security level `restricted`, so your image needs a numeric user.
       securityContext:
         runAsNonRoot: true
-        runAsUser: 7946
-        runAsGroup: 7946
         fsGroup: 7946
         seccompProfile: { type: RuntimeDefault }
       containers:
@@ -74,6 +73,8 @@ spec:
             periodSeconds: 1
             failureThreshold: 300
           securityContext:
+            runAsUser: 7946
+            runAsGroup: 7946
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }

@@ -22,6 +22,7 @@ struct RedisClientTests {
     "the first steps of the manual work",
     "redis-cli and the commands of grapevine share topics",
     "redis-py gets every length in order despite loss",
+    "bursts of large messages pass between agents with little memory",
     "replies are those of Redis",
     "replies are those of Redis with a password",
     "subscribers are counted at all agents",

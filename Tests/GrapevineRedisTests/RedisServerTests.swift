@@ -145,7 +145,7 @@ struct RedisServerTests {
     #expect(bench.closed == [stuck] && bench.read(reader).utf8.count > 3 << 20 - length)
   }
 
-  @Test func `a long command waits for the memory of another, and is refused when that stays`() throws {
+  @Test func `a long command waits for the memory of another, and is refused while that goes on`() throws {
     let bench = Bench(memory: 1 << 20)
     let (clients, head) = (try (0..<4).map { _ in try bench.connect() }, "*2\r\n$4\r\nPING\r\n$100000\r\n")
     let rest = String(repeating: "x", count: 100_000) + "\r\n"
@@ -154,8 +154,38 @@ struct RedisServerTests {
     _ = bench.send(rest, from: clients[0])
     #expect(clients.map { bench.server.readSize(of: $0) > 0 } == [true, true, true, false])
     bench.server.now = at(5)
+    for client in clients[1...2] {
+      Array("x".utf8).withUnsafeBytes { bench.server.receive($0, from: client) }
+    }
     #expect(
       bench.read(clients[3]).hasPrefix("-OOM") && bench.send(rest + "ping\n", from: clients[3]) == "+PONG ")
+  }
+
+  @Test func `a client that stops within a command loses its memory to one that waits`() throws {
+    let bench = Bench(memory: 1 << 20)
+    let clients = try (0..<3).map { _ in try bench.connect() }
+    for client in clients { _ = bench.send("*2\r\n$4\r\nPING\r\n$100000\r\n", from: client) }
+    bench.server.now = at(5)
+    #expect(
+      bench.read(clients[2]) == "" && bench.closed.count == 1 && bench.server.readSize(of: clients[2]) > 0)
+  }
+
+  @Test func `a command of many words within the limits runs in an empty agent`() throws {
+    let bench = Bench(memory: 1 << 20)
+    let (client, count) = (try bench.connect(), 14_000)
+    var rest = Array(
+      ("*\(count + 1)\r\n$4\r\nINFO\r\n" + String(repeating: "$1\r\nx\r\n", count: count)).utf8)[...]
+    while case let size = bench.server.readSize(of: client), size > 0, !rest.isEmpty {
+      rest.prefix(size).withUnsafeBytes { bench.server.receive($0, from: client) }
+      rest = rest.dropFirst(size)
+    }
+    #expect(bench.read(client) == "$0  ")
+  }
+
+  @Test func `a key that looks like HTTP is refused as any other`() throws {
+    let bench = Bench()
+    let reply = bench.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8\r\nHTTP/1.1\r\n", from: try bench.connect())
+    #expect(reply.hasPrefix("-NOPERM") && bench.closed.isEmpty)
   }
 
   @Test func `clients without the password displace each other, and no other`() throws {
@@ -172,11 +202,12 @@ struct RedisServerTests {
     let client = try bench.connect()
     for number in 0..<5_000 {
       _ = bench.send(
-        "subscribe room/\(number)\npsubscribe room/\(number)/* room/*/\(number) *.\(number)\n", from: client)
+        "subscribe room/\(number)\npsubscribe room/\(number)/* room/*/\(number) *.\(number) *m/\(number)/*\n",
+        from: client)
     }
     let before = bench.server.work
     bench.deliver("x", in: "room/7/8")
-    #expect(bench.server.work - before < 20 && bench.server.counters.delivered == 2)
+    #expect(bench.server.work - before < 40 && bench.server.counters.delivered == 3)
     bench.server.closeAll()
     #expect(bench.server.counters.memoryBytes == 0)
   }

@@ -33,7 +33,8 @@ class Pod:
         self.name, self.number, shared = name, number, cluster.network.directory
         self.space, self.log = cluster.network.connect(number), shared / f"{name}.log"
         pod = cluster.object["spec"]["template"]["spec"]
-        container, security, root = agent_of(pod), pod["securityContext"], cluster.image / "rootfs"
+        container, root = agent_of(pod), cluster.image / "rootfs"
+        security = pod["securityContext"] | container["securityContext"]
         variables = {entry["name"]: entry.get("value", name) for entry in container["env"]}
         settings = json.loads((cluster.image / "config.json").read_text())["process"]["env"]
         enter = shlex.join(

@@ -6,6 +6,7 @@ import resource
 import signal
 import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import redis
@@ -87,6 +88,24 @@ def redis_py_gets_every_length_in_order_despite_loss(cluster):
         assert [(message["channel"], message["data"]) for message in got] == sent
 
 
+def bursts_of_large_messages_pass_between_agents_with_little_memory(cluster):
+    *senders, receiver = cluster.add("--memory", "64MiB", count=4)
+    subscriber, lengths = receiver.subscriber("c"), [2_000_000, 20, 300_000] * 15
+
+    def publish(agent):
+        client = agent.client()
+        return [client("PUBLISH", "c", f"{agent.home.name} {number} ".ljust(length))
+                for number, length in enumerate(lengths)]
+
+    with ThreadPoolExecutor(len(senders)) as pool:
+        replies = pool.map(publish, senders)
+        got = [subscriber.read()[2].decode().split() for _ in lengths * len(senders)]
+        assert list(replies) == [[0] * len(lengths)] * len(senders)
+    for agent in senders:
+        assert [int(number) for name, number in got if name == agent.home.name] == list(range(len(lengths)))
+    assert all(agent.peak_memory() < 64 << 20 for agent in cluster.agents)
+
+
 def subscribers_are_counted_at_all_agents(cluster):
     agents = cluster.add(count=3)
     channels = [b"%03d" % index + b"c" * 200 for index in range(256)]
@@ -96,6 +115,8 @@ def subscribers_are_counted_at_all_agents(cluster):
     client = agents[0].client()
     # A busy machine may miss the second for the answers.
     until(lambda: client("PUBSUB", "NUMSUB", *channels) == wanted)
+    removal = [cluster.program, "tags", "--agent", agents[1].control, "remove", "grapevine.redis"]
+    assert "follows --redis" in subprocess.run(removal, capture_output=True, text=True).stderr
     incomplete = agents[0].counters()["countsIncomplete"]
     cluster.cut([agents[2]])
     assert client("PUBSUB", "NUMSUB", channels[200]) == [channels[200], 0]
@@ -180,10 +201,11 @@ def input_past_each_limit_is_refused_in_an_agent_of_64_mib(cluster):
     except (Closed, ConnectionError):
         pass
     assert len(crowd) > 2_500 and agent.counters()["connectionsRefused"] == 1
-    # Many announce long messages and send only a part. Others are served, or told to try again.
+    # Many announce long messages and send only a part. Others are served.
     for member in crowd[:100]:
         member.socket.sendall(b"*3\r\n$7\r\nPUBLISH\r\n$1\r\na\r\n$%d\r\n" % longest + bytes(20_000))
-    assert client("PING") == "PONG" and crowd[99].read().code == "OOM"
+    assert client("PING") == "PONG"
+    until(lambda: agent.counters()["closedInvalid"] > 8)
     for member in crowd:
         member.close()
     until(lambda: agent.counters()["connections"] == 1)

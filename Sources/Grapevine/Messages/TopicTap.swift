@@ -190,8 +190,9 @@ private struct PassedNumbers {
     guard case .orderGap(let origin, let sequence, let other, let missing) = event else { return true }
     let hasRoom: Bool = numbers.count < Self.limit
     if !hasRoom { numbers = [:] }
-    // Of the passing message's own sender, the event may name only the first one that is missing.
-    numbers[other] = max(numbers[other] ?? 0, other == origin ? max(1, sequence) - 1 : missing)
+    // Of the passing message's own sender, the event may name only the first one that is missing. It names that message
+    // itself when its content has not arrived.
+    numbers[other] = max(numbers[other] ?? 0, other == origin ? max(missing, max(1, sequence) - 1) : missing)
     return hasRoom
   }
 

@@ -57,6 +57,7 @@ final class AgentTags: Sendable {
     try await update(announce) { state in
       try body(&state.present)
       try Tags.check(state.present)
+      try RedisOptions.check(tags: state.present, given: state.given)
     }
   }
 

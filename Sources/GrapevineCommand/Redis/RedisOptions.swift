@@ -24,7 +24,8 @@ struct RedisOptions: Sendable {
     Option(
       name: "--redis-password", placeholder: "FILE", value: .text(default: ""),
       help:
-        "A file, readable only by its owner, with the password that Redis clients must send; required when other machines "
+        "A file, readable only by its owner, with the password that Redis clients must send: 16 or more letters, digits, - or _. "
+        + "It is read at the start, and required when other machines "
         + "can reach --redis",
       defaultText: "none"),
   ]
@@ -48,8 +49,8 @@ struct RedisOptions: Sendable {
   }
 
   private static func place(_ text: String, hasPassword: Bool) throws(ControlFailure) -> Place {
-    guard !text.hasPrefix("redis://") else {
-      throw ControlFailure("--redis is a URL, which is for clients; it must be HOST:PORT or unix:PATH")
+    guard text.hasPrefix("unix:") || !text.contains("/") else {
+      throw ControlFailure("--redis is a URL or a path; it must be HOST:PORT or unix:PATH")
     }
     guard text.hasPrefix("unix:") else {
       return .port(try PageAddress(text, hasPassword ? .token : .none, of: .redis))
@@ -59,6 +60,13 @@ struct RedisOptions: Sendable {
       throw ControlFailure("--redis: \(error)")
     }
     return .path(path)
+  }
+
+  /// Refuses a change of the tag, which would make the counts of subscribers wrong.
+  static func check(tags: [String: String], given: [String: String]) throws(ControlFailure) {
+    let key: String = SubscriberCounts.tag.key
+    guard tags[key] != given[key] else { return }
+    throw ControlFailure("the tag \(key) follows --redis: start the agent with or without that option")
   }
 
   /// Reads the password; returns nil without `--redis-password`.

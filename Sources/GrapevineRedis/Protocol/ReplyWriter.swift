@@ -23,8 +23,19 @@ struct ReplyWriter {
 
   mutating func array(_ count: Int) { head("*", count) }
 
-  /// Begins a message or a confirmation, which no request need precede.
+  /// Begins a confirmation, which no request need precede.
   mutating func push(_ count: Int) { head(isVersion3 ? ">" : "*", count) }
+
+  /// Begins a message: a push, and its first word.
+  mutating func beginMessage(_ kind: SubscriptionKind) {
+    let text: StaticString =
+      switch kind {
+      case .channel: isVersion3 ? ">3\r\n$7\r\nmessage\r\n" : "*3\r\n$7\r\nmessage\r\n"
+      case .pattern: isVersion3 ? ">4\r\n$8\r\npmessage\r\n" : "*4\r\n$8\r\npmessage\r\n"
+      case .shard: isVersion3 ? ">3\r\n$8\r\nsmessage\r\n" : "*3\r\n$8\r\nsmessage\r\n"
+      }
+    text.withUTF8Buffer { bytes.append(contentsOf: $0) }
+  }
 
   mutating func map(_ count: Int) { isVersion3 ? head("%", count) : head("*", 2 * count) }
 

@@ -7,6 +7,8 @@
 struct Request {
   fileprivate let bytes: UnsafeRawBufferPointer
   fileprivate let words: UnsafeBufferPointer<Range<Int>>
+  /// Whether it was a line of words, and not an array.
+  let isInline: Bool
 
   var count: Int { words.count }
 
@@ -71,6 +73,7 @@ struct RequestParser {
   /// The length of the word whose header was read.
   private var wordLength: Int?
   private var isSkipping: Bool = false
+  private var isInline: Bool = false
   /// The room that the latest `lacksRoom` needs.
   private(set) var wantedRoom: Int = 0
 
@@ -89,7 +92,8 @@ struct RequestParser {
 
   /// Calls `body` with the request that `next` has found.
   func withRequest<Result>(_ body: (Request) -> Result) -> Result {
-    bytes.withUnsafeBytes { bytes in words.withUnsafeBufferPointer { body(Request(bytes: bytes, words: $0)) }
+    bytes.withUnsafeBytes { bytes in
+      words.withUnsafeBufferPointer { body(Request(bytes: bytes, words: $0, isInline: isInline)) }
     }
   }
 
@@ -122,7 +126,8 @@ struct RequestParser {
   /// Reads the header of an array, or an inline command. Returns nil to continue.
   private mutating func readHead(_ limits: Limits) -> Finding? {
     guard start < bytes.count else { return .incomplete }
-    guard bytes[start] == UInt8(ascii: "*") else { return readLine(limits) }
+    isInline = bytes[start] != UInt8(ascii: "*")
+    guard !isInline else { return readLine(limits) }
     guard let header = number() else { return .incomplete }
     guard let count = header.value else { return .invalid("invalid multibulk length") }
     guard count <= limits.words else { return .invalid("a command has at most \(limits.words) words") }

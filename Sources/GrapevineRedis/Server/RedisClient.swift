@@ -39,6 +39,8 @@ final class RedisClient {
   @exclusivity(unchecked) var subscriptions: ClientSubscriptions = ClientSubscriptions()
   @exclusivity(unchecked) var transaction: Transaction?
   var name: String = ""
+  /// When it last sent something, or its wait ended.
+  var heardAt: Instant = Instant()
   @exclusivity(unchecked) var isVersion3: Bool = false
   /// The commands that it may still send without the password; nil when it needs none.
   @exclusivity(unchecked) var loginCommands: Int?

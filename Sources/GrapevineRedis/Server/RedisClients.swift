@@ -5,7 +5,7 @@ import GrapevineCore
 /// All clients. It closes those that leave too much unread.
 final class RedisClients {
   private let rules: RedisRules
-  private unowned let host: any RedisHost
+  private unowned(unsafe) let host: any RedisHost
   private let meter: OutputMeter = OutputMeter()
   @exclusivity(unchecked) private var all: [Int: RedisClient] = [:]
   private var lastID: Int = 0
@@ -154,7 +154,7 @@ extension RedisClients {
     for client in waiting.sorted(by: { $0.unread > $1.unread }) where client.unread > 0 {
       // An eighth more, so that the next message does not scan all clients again.
       guard memory + bytes > rules.memory - rules.memory / 8 else { return }
-      closeSlow(client, "all clients together have \(rules.memory) (--memory)")
+      closeSlow(client, "further output would exceed the \(rules.memory) bytes of all clients (--memory)")
     }
   }
 

@@ -27,9 +27,8 @@ extension RedisServer {
   private func admit(_ name: String, _ request: Request, of client: RedisClient) -> RedisCommand? {
     let command: RedisCommand? = RedisCommand(rawValue: name)
     // A web page can make a browser send commands in the body of a request (CVE-2016-10517).
-    if command == nil,
-      name == "post" || name == "host:" || request.keyword(request.count - 1).hasPrefix("http/"),
-      request.count <= 3
+    if command == nil, request.isInline,
+      name == "post" || name == "host:" || request.count == 3 && request.keyword(2).hasPrefix("http/")
     {
       drop(client, "it speaks HTTP. The web page has its own port, see --http")
       return nil

@@ -107,8 +107,7 @@ extension RedisServer {
     isVersion3: Bool
   ) {
     reply.begin(isVersion3: isVersion3)
-    reply.push(audience.kind == .pattern ? 4 : 3)
-    reply.bulk(audience.kind == .channel ? "message" : audience.kind == .pattern ? "pmessage" : "smessage")
+    reply.beginMessage(audience.kind)
     if audience.kind == .pattern { reply.bulk(audience.name) }
     reply.bulk(channel)
     if isLong { reply.beginBulk(payload.count) } else { reply.bulk(payload) }
@@ -133,7 +132,11 @@ extension RedisServer {
     let subscribers: [RedisClient] = clients.values.filter {
       $0.subscriptions.count > 0 && $0.subscriptions.since <= sentBy
     }
-    close(subscribers, because: "this agent has missed messages")
+    close(
+      subscribers,
+      because:
+        "this agent has missed messages. It was away or too slow, or they exceed its --message-limit or --memory"
+    )
   }
 
   private func close(_ subscribers: [RedisClient], because cause: String) {

@@ -9,7 +9,7 @@ import GrapevineTransport
 /// runtime exclusivity checks, which took a sixth of the time.
 final class RedisServer {
   let rules: RedisRules
-  unowned let host: any RedisHost
+  unowned(unsafe) let host: any RedisHost
   let clients: RedisClients
   @exclusivity(unchecked) var table: SubscriptionTable = SubscriptionTable()
   @exclusivity(unchecked) var publishing: Publishing = Publishing()
@@ -82,6 +82,7 @@ final class RedisServer {
   func receive(_ bytes: UnsafeRawBufferPointer, from id: Int) {
     guard let client = clients[id], client.isOpen else { return }
     client.input.append(bytes)
+    client.heardAt = now
     run(client)
   }
 
@@ -155,7 +156,7 @@ extension RedisServer {
   /// Runs the requests of a client whose wait has ended.
   func resume(_ client: RedisClient, from phase: RedisClient.Phase) {
     guard client.phase == phase else { return }
-    client.phase = .ready
+    (client.phase, client.heardAt) = (.ready, now)
     run(client)
   }
 
@@ -178,7 +179,7 @@ extension RedisServer {
     }
     return RequestParser.Limits(
       words: RedisRules.words, word: rules.message, request: rules.request,
-      room: rules.input - clients.inputBytes)
+      room: room(for: client))
   }
 
   /// Handles a client's first request, and returns whether another may follow.
@@ -202,29 +203,50 @@ extension RedisServer {
 
   private var hasNewRoom: Bool { !awaitingRoom.isEmpty && clients.inputBytes <= roomAt }
 
+  /// Returns the bytes by which a client's request may grow. One that is nearly alone may have any length within the limits.
+  private func room(for client: RedisClient) -> Int {
+    clients.inputBytes - client.inputCharge <= rules.input / 8 ? .max : rules.input - clients.inputBytes
+  }
+
   private func awaitRoom(_ client: RedisClient) {
-    let level: Int = rules.input - client.input.wantedRoom
+    let level: Int = max(rules.input - client.input.wantedRoom, client.inputCharge + rules.input / 8)
     (roomAt, client.phase) = (awaitingRoom.isEmpty ? level : max(roomAt, level), .awaitingRoom)
     awaitingRoom.append(client)
   }
 
   private func retry(_ client: RedisClient) {
     guard client.phase == .awaitingRoom else { return }
-    guard clients.inputBytes + client.input.wantedRoom <= rules.input else { return awaitRoom(client) }
+    guard client.input.wantedRoom <= room(for: client) else { return awaitRoom(client) }
     clients.setDeadline(nil, of: client)
     resume(client, from: .awaitingRoom)
   }
 
   private func expire(_ client: RedisClient) {
     if client.phase == .closing { return clients.close(client) }
-    guard client.phase == .awaitingRoom else { return drop(client, "it has not sent the password in time") }
-    // The memory is held by publishers that wait for the node.
-    guard !publishing.isWaiting else { return clients.setDeadline(now + RedisRules.roomTime, of: client) }
+    if client.loginCommands != nil { return drop(client, "it has not sent the password in time") }
+    guard client.phase == .awaitingRoom else { return }
+    dropStalled(for: client)
+    // Publishers that wait for the node release their memory later.
+    guard !publishing.isWaiting, client.input.wantedRoom > room(for: client) else {
+      return clients.setDeadline(now + RedisRules.roomTime, of: client)
+    }
     awaitingRoom.removeAll { $0 === client }
     host.report(
       "\(client.label) has a command refused: others use the \(rules.input) bytes for commands (--memory)")
     refuse(client, "OOM other clients use all memory for commands: try again, or raise --memory")
-    guard client.input.skip() else { return clients.close(client) }
+    guard client.input.skip() else { return finish(client) }
     resume(client, from: .awaitingRoom)
+  }
+
+  /// Closes clients that hold memory for a command and have long sent nothing, until another client has room.
+  private func dropStalled(for waiting: RedisClient) {
+    let stalled: [RedisClient] = clients.values.filter {
+      $0.phase == .ready && $0.inputCharge > 0 && now >= $0.heardAt + RedisRules.roomTime
+    }
+    for client in stalled.sorted(by: { $0.inputCharge > $1.inputCharge }) {
+      guard waiting.input.wantedRoom > room(for: waiting) else { return }
+      drop(
+        client, "it has stopped within a command, whose \(client.inputCharge) bytes others need (--memory)")
+    }
   }
 }

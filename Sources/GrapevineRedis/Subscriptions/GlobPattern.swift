@@ -27,17 +27,19 @@ struct GlobPattern {
     return bytes[index...].allSatisfy { $0 == Self.star }
   }
 
-  /// The numbers of its first and its last bytes that stand for themselves. They do not overlap.
-  var literalEnds: (prefix: Int, suffix: Int) {
-    var (index, prefix, suffixStart): (Int, Int?, Int) = (0, nil, bytes.count)
+  /// The bytes that stand for themselves: at its beginning, the longest run in between, and at its end. They do not overlap.
+  var literals: (prefix: Range<Int>, inner: Range<Int>, suffix: Range<Int>) {
+    var (runs, start, index): ([Range<Int>], Int, Int) = ([], 0, 0)
     while index < bytes.count {
       let next: Int = part(at: index, matches: 0).next
       if [Self.star, Self.any, Self.open, Self.escape].contains(bytes[index]) {
-        (prefix, suffixStart) = (prefix ?? index, next)
+        runs.append(start..<index)
+        start = next
       }
       index = next
     }
-    return (prefix ?? bytes.count, bytes.count - suffixStart)
+    guard let prefix = runs.first else { return (0..<bytes.count, 0..<0, 0..<0) }
+    return (prefix, runs.dropFirst().max { $0.count < $1.count } ?? 0..<0, start..<bytes.count)
   }
 
   /// Returns the end of the part at an index, and whether it matches a byte.

@@ -1,61 +1,73 @@
 // Finds the patterns that match a channel, without trying all.
 
-/// Patterns by their literal beginning and end. A channel is tried only against those that have its own.
+/// Patterns by their literal beginning, middle and end. A channel is tried only against those whose three parts it has.
 struct PatternIndex {
-  private struct Ends: Hashable {
+  /// The lengths of the three parts.
+  private struct Shape: Hashable {
     let prefix: Int
+    let inner: Int
     let suffix: Int
   }
 
   private var groups: [ByteKey: [Subscribers]] = [:]
-  /// The number of patterns with each pair of lengths.
-  private var lengths: [Ends: Int] = [:]
+  /// The number of patterns of each shape.
+  private var shapes: [Shape: Int] = [:]
   private var key: ByteKey = ByteKey()
+  /// The number of the present search. A channel may have a middle part several times.
+  private var search: Int = 0
 
   var isEmpty: Bool { groups.isEmpty }
 
-  mutating func insert(_ audience: Subscribers) {
-    lengths[setKey(of: audience), default: 0] += 1
-    audience.groupIndex = groups[key]?.count ?? 0
-    groups[key.copy, default: []].append(audience)
+  mutating func insert(_ pattern: Subscribers) {
+    shapes[setKey(of: pattern), default: 0] += 1
+    pattern.groupIndex = groups[key]?.count ?? 0
+    groups[key.copy, default: []].append(pattern)
   }
 
-  mutating func remove(_ audience: Subscribers) {
-    let ends: Ends = setKey(of: audience)
-    lengths[ends] = lengths[ends].flatMap { $0 > 1 ? $0 - 1 : nil }
-    groups[key]?.removeUnordered(at: audience.groupIndex)?.groupIndex = audience.groupIndex
+  mutating func remove(_ pattern: Subscribers) {
+    let shape: Shape = setKey(of: pattern)
+    shapes[shape] = shapes[shape].flatMap { $0 > 1 ? $0 - 1 : nil }
+    groups[key]?.removeUnordered(at: pattern.groupIndex)?.groupIndex = pattern.groupIndex
     if groups[key]?.isEmpty == true { groups[key] = nil }
     groups.shrink()
+    shapes.shrink()
   }
 
   /// Appends the patterns that match a channel, and returns the work that it took, in commands.
   mutating func find(_ channel: UnsafeRawBufferPointer, into found: inout [Subscribers]) -> Int {
-    var work: Int = lengths.count
-    for ends in lengths.keys where ends.prefix + ends.suffix <= channel.count {
-      setKey(channel, ends)
-      for audience in groups[key] ?? [] {
-        work += 1 + audience.name.count * channel.count / 256
-        if audience.name.withUnsafeBytes({ GlobPattern(bytes: $0).matches(channel) }) {
-          found.append(audience)
+    var work: Int = shapes.count
+    search += 1
+    for shape in shapes.keys where shape.prefix + shape.inner + shape.suffix <= channel.count {
+      let (end, last): (Int, Int) = (channel.count - shape.suffix, channel.count - shape.suffix - shape.inner)
+      work += shape.inner == 0 ? 0 : (last - shape.prefix) / 8
+      for start in shape.prefix...(shape.inner == 0 ? shape.prefix : last) {
+        setKey(channel, 0..<shape.prefix, start..<start + shape.inner, end..<channel.count)
+        for pattern in groups[key] ?? [] where exchange(&pattern.search, with: search) != search {
+          work += 1 + pattern.name.count * channel.count / 256
+          if pattern.name.withUnsafeBytes({ GlobPattern(bytes: $0).matches(channel) }) {
+            found.append(pattern)
+          }
         }
       }
     }
     return work
   }
 
-  private mutating func setKey(of audience: Subscribers) -> Ends {
-    audience.name.withUnsafeBytes { pattern in
-      let (prefix, suffix): (Int, Int) = GlobPattern(bytes: pattern).literalEnds
-      // No channel is longer, so the length of a prefix fits a byte.
-      let ends: Ends = Ends(prefix: min(prefix, 255), suffix: min(suffix, 255))
-      setKey(pattern, ends)
-      return ends
+  private mutating func setKey(of pattern: Subscribers) -> Shape {
+    pattern.name.withUnsafeBytes { name in
+      let (prefix, inner, suffix): (Range<Int>, Range<Int>, Range<Int>) = GlobPattern(bytes: name).literals
+      setKey(name, prefix, inner, suffix)
+      return Shape(prefix: prefix.count, inner: inner.count, suffix: suffix.count)
     }
   }
 
-  private mutating func setKey(_ name: UnsafeRawBufferPointer, _ ends: Ends) {
-    key.set(UnsafeRawBufferPointer(rebasing: name.prefix(ends.prefix)))
-    key.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: name.suffix(ends.suffix)))
-    key.bytes.append(UInt8(truncatingIfNeeded: ends.prefix))
+  private mutating func setKey(
+    _ name: UnsafeRawBufferPointer, _ prefix: Range<Int>, _ inner: Range<Int>, _ suffix: Range<Int>
+  ) {
+    key.set(UnsafeRawBufferPointer(rebasing: name[prefix]))
+    key.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: name[inner]))
+    key.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: name[suffix]))
+    key.bytes.append(UInt8(truncatingIfNeeded: prefix.count))
+    key.bytes.append(UInt8(truncatingIfNeeded: suffix.count))
   }
 }

@@ -6,7 +6,7 @@ import GrapevineCore
 enum SubscriptionKind: Int, CaseIterable {
   case channel, pattern, shard
 
-  /// The letter before "subscribe", "unsubscribe" and "message".
+  /// The letter before "subscribe" and "unsubscribe".
   var letter: String { self == .channel ? "" : self == .pattern ? "p" : "s" }
 }
 
@@ -20,8 +20,9 @@ final class Subscribers: Hashable {
   let kind: SubscriptionKind
   let name: [UInt8]
   @exclusivity(unchecked) fileprivate(set) var members: [Member] = []
-  /// Where `PatternIndex` has it.
+  /// Where `PatternIndex` has it, and the last search of that which has tried it.
   var groupIndex: Int = 0
+  var search: Int = 0
 
   fileprivate init(_ kind: SubscriptionKind, _ name: [UInt8]) { (self.kind, self.name) = (kind, name) }
 
@@ -65,6 +66,8 @@ struct SubscriptionTable {
   private var audiences: [[ByteKey: Subscribers]] = [[:], [:], [:]]
   private var patterns: PatternIndex = PatternIndex()
   private var key: ByteKey = ByteKey()
+  /// The result of the last look-up.
+  private var recent: Subscribers?
   private(set) var count: Int = 0
   /// The memory that they use.
   private(set) var bytes: Int = 0
@@ -91,8 +94,14 @@ struct SubscriptionTable {
   }
 
   mutating func audience(_ name: UnsafeRawBufferPointer, _ kind: SubscriptionKind) -> Subscribers? {
+    // A flood has one channel, or none that has a subscriber here.
+    if let recent, recent.kind == kind, recent.name.withUnsafeBytes({ $0.hasBytes(of: name) }) {
+      return recent
+    }
+    guard !audiences[kind.rawValue].isEmpty else { return nil }
     key.set(name)
-    return audiences[kind.rawValue].isEmpty ? nil : audiences[kind.rawValue][key]
+    recent = audiences[kind.rawValue][key]
+    return recent
   }
 
   /// Appends the audiences of a channel's messages, and returns the work that it took.
@@ -108,16 +117,17 @@ struct SubscriptionTable {
   mutating func add(
     _ client: RedisClient, to name: UnsafeRawBufferPointer, _ kind: SubscriptionKind, now: Instant
   ) {
-    let audience: Subscribers = audience(name, kind) ?? addAudience(kind)
+    let audience: Subscribers = audience(name, kind) ?? addAudience(name, kind)
     guard client.subscriptions.indices[kind.rawValue][audience] == nil else { return }
     client.subscriptions.add(audience, at: audience.members.count, now: now)
     audience.members.append(Subscribers.Member(client: client, since: now))
     (count, bytes) = (count + 1, bytes + Self.memberBytes)
   }
 
-  /// Adds the audience whose look-up has just failed.
-  private mutating func addAudience(_ kind: SubscriptionKind) -> Subscribers {
-    let name: ByteKey = key.copy
+  private mutating func addAudience(_ channel: UnsafeRawBufferPointer, _ kind: SubscriptionKind)
+    -> Subscribers
+  {
+    let name: ByteKey = ByteKey(bytes: Array(channel))
     let audience: Subscribers = Subscribers(kind, name.bytes)
     audiences[kind.rawValue][name] = audience
     if kind == .pattern { patterns.insert(audience) }
@@ -131,6 +141,7 @@ struct SubscriptionTable {
     audience.members.removeUnordered(at: index)?.client.subscriptions.indices[kind.rawValue][audience] = index
     (count, bytes) = (count - 1, bytes - Self.memberBytes)
     guard audience.members.isEmpty else { return }
+    recent = nil
     audiences[kind.rawValue][ByteKey(bytes: audience.name)] = nil
     audiences[kind.rawValue].shrink()
     if kind == .pattern { patterns.remove(audience) }
