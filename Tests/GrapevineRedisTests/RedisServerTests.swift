@@ -5,7 +5,8 @@ import Testing
 
 /// A server whose connections and node the test controls.
 private final class Bench: RedisHost {
-  var server: RedisServer!
+  private let rules: RedisRules
+  private(set) lazy var server = RedisServer(rules, host: self)
   /// The clients that read nothing, and whether the node accepts messages at once.
   var stuck: Set<Int> = []
   var hasRoom = true
@@ -15,7 +16,7 @@ private final class Bench: RedisHost {
   private var outputs: [Int: [UInt8]] = [:]
 
   init(memory: Int? = nil, password: String? = nil) {
-    server = RedisServer(RedisRules(memory: memory, message: 1 << 20, password: password), host: self)
+    rules = RedisRules(memory: memory, message: 1 << 20, password: password)
   }
 
   func write(_ bytes: UnsafeRawBufferPointer, to client: Int) -> Int? {
