@@ -205,7 +205,7 @@ def test_redis_clients_in_pods_with_the_sidecar_hear_each_other(packages):
         cli, heard = f"redis-cli -u {server['env'][0]['value']}", network.directory / "heard"
         cluster.pods[2].space.start(f"exec {cli} subscribe chat >{heard}")
         count = f"{cli} pubsub numsub chat"
-        until("the subscriber is counted", lambda: cluster.pods[0].space.attempt(count)[1].endswith("1"))
+        until("the subscriber is counted", lambda: cluster.pods[0].space.run(count).split() == ["chat", "1"])
         cluster.pods[0].space.run(f"{cli} publish chat hello")
         until("the message arrives", lambda: "hello" in heard.read_text())
 
