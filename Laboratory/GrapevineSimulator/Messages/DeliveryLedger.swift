@@ -18,9 +18,6 @@ final class DeliveryLedger {
   private var streams: [MemberID: [Int]] = [:]
   /// The latest run of each member.
   private var latest: [Int: Int] = [:]
-  /// For each member, when its links began, and when it last reported a message of an origin behind new links.
-  private var linkedAt: [Int: [Int: Instant]] = [:]
-  private var relinkedAt: [Int: [MemberID: Instant]] = [:]
 
   func fail(_ kind: MessageFailure, _ example: @autoclosure () -> String) { failures.add(kind, example()) }
 
@@ -103,10 +100,6 @@ extension DeliveryLedger {
     return begins
   }
 
-  func didLink(_ member: Int, to other: Int, at time: Instant) {
-    linkedAt[member, default: [:]][other] = time
-  }
-
   func note(_ outage: Outage) { history.outages.append(outage) }
 }
 
@@ -174,32 +167,11 @@ extension DeliveryLedger {
     guard let run = latest[member] else { return }
     let life = history.runs[run].life
     let since = neighbours.compactMap { latest[$0].map { history.runs[$0].connectedAt } }.min() ?? .never
-    let lost: ArraySlice<Int> = indices(of: origin, numbers)
-    // A member that waits for a gap is not waited for, so it loses later messages too.
-    let isSequel: Bool =
-      relinkedAt[member]?[origin].map { time <= $0.moved(by: MessageVerdict.margin) } ?? false
-    let isUnkept: Bool = lost.prefix(1).contains { first in
-      history.lives.contains { $0[first].run != nil }
-        && !neighbours.contains { keeps(first, $0, for: member) }
-    }
-    if isUnkept { relinkedAt[member, default: [:]][origin] = time }
-    for message in lost where history.lives[life][message].reportedAt == .never {
-      history.lives[life][message].isBehindNewLinks = isSequel || isUnkept
+    for message in indices(of: origin, numbers) where history.lives[life][message].reportedAt == .never {
       if history.messages[message].sentAt < history.lives[life].joinedAt { earlyLosses += 1 }
       history.lives[life][message].reportedAt = time
       history.lives[life][message].neighboursSince = since
     }
-  }
-
-  /// Whether a neighbour must keep a message for a member: it got it while they were linked.
-  private func keeps(_ message: Int, _ neighbour: Int, for member: Int) -> Bool {
-    guard let run = latest[neighbour] else { return false }
-    let (sent, life): (SentMessage, Int) = (history.messages[message], history.runs[run].life)
-    let fate: Fate = history.lives[life][message]
-    // Without a subscription it passes the message on, and delivers nothing.
-    let isUnseen: Bool = history.lives[life].topics[sent.shape.topic] == nil
-    let gotAt: Instant = run == sent.run || isUnseen ? sent.sentAt : fate.deliveredAt
-    return gotAt != .never && linkedAt[member]?[neighbour] ?? Instant() <= gotAt
   }
 
   /// Enters an `orderGap`. A number that no application sent carries dependencies ahead of the next message.

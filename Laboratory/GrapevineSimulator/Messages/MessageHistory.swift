@@ -44,8 +44,6 @@ struct Fate {
   /// When a gap or a failed transfer named it, and since when the oldest neighbour of that time had run.
   var reportedAt: Instant = .never
   var neighboursSince: Instant = .never
-  /// Whether all neighbours of that time that had it had got it before their link began.
-  var isBehindNewLinks: Bool = false
 }
 
 /// The runs of a member that share a data directory; one run of a member without.

@@ -259,11 +259,7 @@ extension MessageRun {
       ledger.didPass(
         MessageID(origin: origin, sequence: sequence), without: MessageID(origin: other, sequence: missing),
         at: member, time: simulation.now)
-    case .neighbourUp(let other, _):
-      log?("member \(member): link to \(other)")
-      if let peer = plan.members.indices.first(where: { simulation.identity(of: $0) == other }) {
-        ledger.didLink(member, to: peer, at: simulation.now)
-      }
+    case .neighbourUp(let other, _): log?("member \(member): link to \(other)")
     case .neighbourDown(let other, _, let cause):
       log?("member \(member): link to \(other) \(cause)")
       hasLinkChanges = true

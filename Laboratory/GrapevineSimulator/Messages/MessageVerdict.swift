@@ -7,7 +7,7 @@ struct MessageVerdict {
   /// The longest message that logs hold; longer ones are kept for `TransferRules.linger`.
   private static let longestLogged: Int = 256 << 10
   /// Seconds before and after an absence in which a member may still be catching up. Chosen here: twice `linkTimeout`.
-  static let margin: Double = 10
+  private static let margin: Double = 10
   /// Seconds that a message may take between healthy members, besides the time for the traffic around it. Chosen here.
   private static let stallLimit: Double = 3
   /// The round trips of the longest access links that it may take in addition. Chosen here: a few hops, and a repair.
@@ -154,18 +154,10 @@ extension MessageVerdict {
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
     let away = absences[life].filter { $0.overlaps(time) }
     if let end = away.map(\.upperBound).max(), !isKept(message, until: min(end, fate.reportedAt)) { return }
-    // "A log keeps a message only for the neighbours that it has when the message arrives."
-    let isShared: Bool = history.lives.contains { $0[message].run != nil }
-    if fate.isBehindNewLinks, isShared, overruns(message, until: fate.reportedAt) { return }
     failures.add(
       away.isEmpty ? .lossWhileHealthy : .lossAfterAbsence,
       "member \(history.lives[life].member) reported \(history.name(message)) at \(fate.reportedAt.text); "
         + text(ofRuns: life))
-  }
-
-  /// Whether a message is short enough for the log, and the traffic around it exceeds half of that.
-  private func overruns(_ message: Int, until end: Instant) -> Bool {
-    history.messages[message].shape.length <= Self.longestLogged && !isKept(message, until: end)
   }
 
   /// Whether members surely still have a message when an absence ends: all traffic since then and soon after fills at most

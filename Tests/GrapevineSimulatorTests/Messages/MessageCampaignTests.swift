@@ -126,7 +126,7 @@ struct MessageCampaignTests {
 /// A history in which member 0 has sent two FIFO messages, at 10 s, that member 1 has yet to get.
 private struct TwoMessages {
   private static let planned: PlannedMember = PlannedMember(hasDirectory: true, topics: [0])
-  let ledger: DeliveryLedger = DeliveryLedger()
+  private let ledger: DeliveryLedger = DeliveryLedger()
 
   init() {
     for member in 0...1 { start(member, at: 0) }
@@ -200,26 +200,6 @@ struct MessageOracleTests {
     history.deliver([0])
     history.reportGap(2...2)
     #expect(history.broken == [.lossWhileHealthy])
-  }
-
-  @Test(
-    "a gap in a flood is allowed only where the link began after the neighbour had the message",
-    arguments: [(5.0, true, false), (15, false, false), (15, true, true)])
-  func gapBehindNewLink(linkedAt: Double, isShared: Bool, isAllowed: Bool) {
-    let (ledger, time) = (history.ledger, Instant(second: 10))
-    history.start(2, at: 0)
-    for number in UInt64(1)...30 {
-      let shape = Burst.Message(length: 100_000, topic: 0, order: .unordered)
-      ledger.didSend(MessageID(origin: MemberID(8), sequence: number), shape, from: 0, waiting: time...time)
-    }
-    for message in 0..<32 {
-      for member in 1...2 where message != 2 || member == 2 && isShared {
-        ledger.didDeliver(message, to: member, isIntact: true, traits: [], at: Instant(second: 11))
-      }
-    }
-    ledger.didLink(1, to: 0, at: Instant(second: linkedAt))
-    history.reportGap(1...1, of: 8)
-    #expect(history.broken.contains(.lossWhileHealthy) != isAllowed)
   }
 
   @Test("a gap is allowed where no neighbour can have the message")
