@@ -145,13 +145,17 @@ extension Node {
   /// Notifies all engines of links that were established or closed.
   @inline(__always)
   mutating func applyViewChanges(now: Instant, into effects: inout Effects) {
-    guard links.hasChanges || lifecycle == .joining || broadcasts.strategy == .rumour else { return }
+    guard
+      links.hasChanges || now >= links.parting.checkAt || lifecycle == .joining
+        || broadcasts.strategy == .rumour
+    else { return }
     applyChanges(now: now, into: &effects)
   }
 
   private mutating func applyChanges(now: Instant, into effects: inout Effects) {
     while true {
       // The overlay's reaction to one change can cause another.
+      if links.parting.beginCheck(now: now) { closeDrainedLinks(now: now, into: &effects) }
       let changes = links.takeChanges()
       guard !(changes.down | changes.up).isEmpty else { break }
       var known = (links.up - changes.up) | changes.down

@@ -63,9 +63,17 @@ struct MessageCampaignTests {
   }
 
   @Test(
-    "four members with three neighbours each that a join or a crash closed off find the others again",
-    arguments: [24_641, 1_060_035])
+    "members with three neighbours each that a join, a trade or a crash closed off find the others again",
+    arguments: [24_641, 1_060_035, 1_102_055])
   func closedGroup(seed: UInt64) throws {
+    let report = try MessageCampaign(seed: seed).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
+  @Test(
+    "a member that is far behind in a flood loses nothing when its links are replaced",
+    arguments: [1_021_964, 1_103_169])
+  func replacedLinks(seed: UInt64) throws {
     let report = try MessageCampaign(seed: seed).run()
     #expect(report.holds, "\(report.failures)")
   }

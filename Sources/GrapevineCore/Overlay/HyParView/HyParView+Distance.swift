@@ -19,7 +19,9 @@ extension HyParView {
   static var tradePause: Nanoseconds { 500_000_000 }
 
   /// The neighbours in the view.
-  func viewed(_ links: borrowing Links) -> SlotSet { links.up - links.surroundings.bridges }
+  func viewed(_ links: borrowing Links) -> SlotSet {
+    links.up - links.surroundings.bridges - links.parting.slots
+  }
 
   /// Far links that can be traded for near ones.
   private func surplus(_ links: borrowing Links) -> SlotSet {
@@ -49,7 +51,7 @@ extension HyParView {
   /// - Parameter isNear: Whether that one is near.
   func leastWanted(_ links: borrowing Links, except kept: SlotSet = []) -> Int? {
     let far = surplus(links) - kept
-    return links.youngestNeighbour(except: far.isEmpty ? kept | links.surroundings.bridges : ~far)
+    return links.youngestNeighbour(except: far.isEmpty ? kept | ~viewed(links) : ~far)
   }
 
   /// Whether an asker is accepted though it can do without: it is near, and a far link is one too many.
@@ -68,14 +70,12 @@ extension HyParView {
   }
 
   /// Asks a near member, and the gateways without a link, for one.
-  mutating func trade(
-    _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
-  ) {
+  mutating func trade(_ links: inout Links, now: Instant) {
     nextTrade = now + links.jittered(tradePace.next())
     greetGateways(&links, now: now)
     if viewed(links).count > capacity, let victim = leastWanted(links) {
       // A gateway that is none any more.
-      links.close(victim, now: now, counters: &counters, into: &effects)
+      links.parting.insert(victim)
     } else if !surplus(links).isEmpty, let next = takeNear(&links) {
       let isNeeded = links.surroundings.near.count < Self.nearInsisted
       links.greet(next.endpoint, peer: next.id, need: isNeeded ? .high : .low, now: now)

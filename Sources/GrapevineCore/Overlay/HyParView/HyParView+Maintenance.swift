@@ -8,9 +8,7 @@ extension HyParView {
     if now >= nextShuffle { shuffle(&links, now: now, counters: &counters, into: &effects) }
     if now >= nextExplore { explore(&links, now: now) }
     if now >= rescue.at { askForWalk(&links, now: now) }
-    if links.surroundings.isDivided, now >= nextTrade {
-      trade(&links, now: now, counters: &counters, into: &effects)
-    }
+    if links.surroundings.isDivided, now >= nextTrade { trade(&links, now: now) }
   }
 
   /// Asks a contact for a link with the member at the end of a random walk.
@@ -121,7 +119,8 @@ extension HyParView {
   }
 
   /// Tries a lost member again, and now and then trades a neighbour: members that are full of each other
-  /// would else never meet others. A full view drops one when the trade succeeds.
+  /// would else never meet others, and neither would those whose last slot all others refuse. A full view drops one when the
+  /// trade succeeds.
   private mutating func explore(_ links: inout Links, now: Instant) {
     if links.lost.count > 0 { explorePace.stir() }
     let pause = explorePace.next()
@@ -133,8 +132,8 @@ extension HyParView {
       let contact = links.freeContact()
     {
       links.greet(contact, peer: 0, need: .low, now: now)
-    } else if links.generator.chance(tradeChance(links, pause: pause)), links.neighbourCount >= target,
-      let peer = links.passive.pick(now: now, using: &links.generator)
+    } else if links.generator.chance(tradeChance(links, pause: pause)), links.neighbourCount + 1 >= target,
+      links.parting.slots.isEmpty, let peer = links.passive.pick(now: now, using: &links.generator)
     {
       links.greet(peer.endpoint, peer: peer.id, need: .high, now: now)
     }
@@ -143,9 +142,10 @@ extension HyParView {
   /// Cliques happen where few know each other; many that trade would only shake the tree that messages
   /// travel on. Where nothing has happened for a while, members have mixed. Chosen here.
   private func tradeChance(_ links: borrowing Links, pause: Nanoseconds) -> Double {
-    // With two neighbours each, members easily stand in several rings. With three, one join can close a group of four.
-    let areFew = links.passive.count < 3 * target || target < 4
-    let usual = areFew && !isWhole(links) ? 1.0 / 6 : 1.0 / 2_400
+    // With two neighbours each, members easily stand in several rings. With three, any change can close a group of three or
+    // four, also the last one before a quiet time.
+    if target < 4, !isWhole(links) { return 1.0 / 6 }
+    let usual = links.passive.count < 3 * target && !isWhole(links) ? 1.0 / 6 : 1.0 / 2_400
     return usual * Double(exploreInterval) / Double(pause)
   }
 }

@@ -14,7 +14,8 @@
 // - A member that loses most neighbours at once asks a contact for a random walk to another member.
 // - The records of a shuffle displace random ones, not those that were sent.
 // - Where members are in several regions, near ones are preferred: `HyParView+Distance.swift`.
-// - A view displaces its youngest neighbour, and only so often, so that newcomers in numbers displace each other.
+// - A view displaces its youngest neighbour, and only so often, so that newcomers in numbers displace each other. The
+//   link is closed once it is drained: `PartingLinks.swift`.
 
 /// The rules and timers of HyParView.
 struct HyParView: OverlayAlgorithm {
@@ -146,7 +147,7 @@ struct HyParView: OverlayAlgorithm {
         links.refuse(connect, reason, to: source, counters: &counters, into: &effects)
         return
       }
-      links.close(victim, now: now, counters: &counters, into: &effects)
+      links.parting.insert(victim)
     }
     let slot = links.establish(connect, from: source, now: now, counters: &counters, into: &effects)
     guard let slot, connect.need == .join, !links.didReplace, !ablations.contains(.walks) else { return }
@@ -204,10 +205,12 @@ struct HyParView: OverlayAlgorithm {
     guard viewed(links).count > capacity, let victim = leastWanted(links, except: SlotSet(slot))
     else { return }
     if links[slot].handshake.isAdopted { nextAdoption = now + Self.adoptionPause }
-    links.close(victim, now: now, counters: &counters, into: &effects)
+    links.parting.insert(victim)
   }
 
   mutating func linkLost(_ links: inout Links, now: Instant) {
+    // A link that is still open is the best replacement.
+    for slot in links.parting.slots where viewed(links).count < target { links.parting.remove(slot) }
     let isLoss = links.neighbourCount < counted
     counted = links.neighbourCount
     vacancy.didLoseLink(wasNeighbour: isLoss, lost: links.lost.count)

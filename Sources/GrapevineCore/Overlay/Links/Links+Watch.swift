@@ -59,7 +59,7 @@ extension Links {
 
   /// The earliest time at which `advance` has work.
   var nextDeadline: Instant {
-    var first = watchAt
+    var first = min(watchAt, parting.checkAt)
     for slot in timed { first = min(first, deadline(of: slot)) }
     return first
   }

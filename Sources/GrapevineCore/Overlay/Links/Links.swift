@@ -58,11 +58,12 @@ struct Links: ~Copyable {
   private(set) var up: SlotSet = []
   /// Of these, the ones on which an answer may be missing.
   var awaiting: SlotSet = []
+  /// Of these, the ones that the overlay has given up.
+  var parting: PartingLinks = PartingLinks()
   /// Only SCAMP uses it.
   var arcs: Arcs
   /// Links that were established or closed since the last `takeChanges`.
-  private var cameUp: SlotSet = []
-  private var wentDown: SlotSet = []
+  private var changes: (down: SlotSet, up: SlotSet) = ([], [])
   /// Links that were closed because the other end did not answer.
   private(set) var fellSilent: SlotSet = []
 
@@ -143,17 +144,16 @@ struct Links: ~Copyable {
   }
 
   /// Whether `takeChanges` would return any.
-  var hasChanges: Bool { @inline(__always) get { !(wentDown | cameUp).isEmpty } }
+  var hasChanges: Bool { @inline(__always) get { !(changes.down | changes.up).isEmpty } }
 
   /// Returns the slots closed and established since the last call; a replaced link is in both.
   mutating func takeChanges() -> (down: SlotSet, up: SlotSet) {
-    defer { (wentDown, cameUp) = ([], []) }
-    return (wentDown, cameUp)
+    exchange(&changes, with: ([], []))
   }
 
   mutating func didComeUp(_ slot: Int, counters: inout Counters, into effects: inout Effects) {
     up.insert(slot)
-    cameUp.insert(slot)
+    changes.up.insert(slot)
     watchAt = min(watchAt, links[slot].upSince + jittered(keepalive))
     arcs.update(slot, links[slot].arc, up: up)
     counters.linksUp &+= 1
@@ -170,11 +170,12 @@ struct Links: ~Copyable {
     let link = links[slot]
     guard link.phase == .up else { return }
     up.remove(slot)
+    parting.remove(slot)
     arcs.update(slot, Arc(), up: up)
-    if cameUp.contains(slot) {
-      cameUp.remove(slot)
+    if changes.up.contains(slot) {
+      changes.up.remove(slot)
     } else {
-      wentDown.insert(slot)
+      changes.down.insert(slot)
     }
     if loss == .timedOut { checkPace.stir() }
     fellSilent = loss == .timedOut ? fellSilent | SlotSet(slot) : fellSilent - SlotSet(slot)

@@ -1,0 +1,33 @@
+// How far the ends of a link are behind, in bytes of the log. A short message counts as its entry's share of the log.
+
+extension Broadcasts {
+  /// The backlog that any other member can still supply. Chosen here: a quarter of the lead that a hop may have in a flood.
+  var drainedBacklog: UInt64 { UInt64(log.byteCount) / 32 }
+
+  private var entryShare: UInt64 { UInt64(log.byteCount / log.messageCount) }
+
+  /// Returns how much the log keeps for a neighbour.
+  func backlog(of slot: Int, _ links: borrowing Links) -> UInt64 {
+    var backlog: UInt64 = 0
+    for index in log.needed..<log.head {
+      let entry: MessageLog.Entry = log[index]
+      let place: Int = Int(entry.stream)
+      guard streams[place].level == .reliable, entry.sequence > streams[place, on: slot].floor,
+        isWaitedFor(slot, in: place, links)
+      else { continue }
+      backlog &+= max(UInt64(entry.length), entryShare)
+    }
+    return backlog
+  }
+
+  /// Whether this node may have a backlog at its neighbours. They do not announce messages that wait to be pushed, so a
+  /// queue counts too.
+  func isBehind(now: Instant) -> Bool {
+    var missing: UInt64 = 0
+    for position in 0..<streams.incompleteCount {
+      let place: Int = Int(streams.incomplete[position])
+      missing &+= min(streams[place].knownHigh &- streams[place].floor, UInt64(log.messageCount))
+    }
+    return tree.queue.lasts(now: now) || missing &* max(log.meanSize, entryShare) >= drainedBacklog
+  }
+}

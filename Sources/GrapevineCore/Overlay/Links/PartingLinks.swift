@@ -1,0 +1,56 @@
+// Links that the overlay has given up, and that stay open while they have a backlog.
+//
+// A log keeps a message for the neighbours that it has. The next neighbour of a member that is far behind may have evicted what
+// that member lacks. So a link is drained before it is closed, as a connection of HTTP/2 is after GOAWAY (RFC 9113 §6.8). The
+// other end notices nothing until then.
+
+/// The links that stand beside the view until they are drained.
+struct PartingLinks {
+  private(set) var slots: SlotSet = []
+  /// When to look at their backlogs; `never` without any.
+  private(set) var checkAt: Instant = .never
+
+  /// The most links that wait. They use slots of handshakes, and the other half of those stays free for new neighbours.
+  static var limit: Int { Configuration.handshakeSlots / 2 }
+  /// The time between two looks. Chosen here: a look may read the whole log, and a late one only keeps a link for longer.
+  private static var pause: Nanoseconds { 250_000_000 }
+
+  /// Adds a link. Without a backlog, it is closed in the same step.
+  mutating func insert(_ slot: Int) {
+    slots.insert(slot)
+    checkAt = Instant()
+  }
+
+  /// Removes a link that is closed, or returns to the view.
+  mutating func remove(_ slot: Int) {
+    slots.remove(slot)
+    if slots.isEmpty { checkAt = .never }
+  }
+
+  /// Schedules the next look, and returns whether one is due.
+  @inline(__always)
+  mutating func beginCheck(now: Instant) -> Bool {
+    guard now >= checkAt else { return false }
+    checkAt = now + Self.pause
+    return true
+  }
+}
+
+extension Node {
+  /// Closes the parting links that are drained. Beyond their limit, the one with the least backlog is closed too.
+  @inline(never)
+  mutating func closeDrainedLinks(now: Instant, into effects: inout Effects) {
+    let isBehind: Bool = broadcasts.isBehind(now: now)
+    var least: (slot: Int, backlog: UInt64)?
+    for slot in links.parting.slots {
+      let backlog: UInt64 = broadcasts.backlog(of: slot, links)
+      if !isBehind, backlog < broadcasts.drainedBacklog {
+        links.close(slot, now: now, counters: &counters, into: &effects)
+      } else if backlog < least?.backlog ?? .max {
+        least = (slot, backlog)
+      }
+    }
+    guard links.parting.slots.count > PartingLinks.limit, let least else { return }
+    links.close(least.slot, now: now, counters: &counters, into: &effects)
+  }
+}
