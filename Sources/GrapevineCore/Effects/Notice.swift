@@ -37,7 +37,7 @@ public struct Notice: Sendable, Equatable, CustomStringConvertible {
   /// How many things it is about; nil for notices without a number.
   public var count: Int?
   /// Words about a thing that is no member.
-  var subject: String?
+  package var subject: String?
 
   /// Creates a notice.
   public init(_ kind: Kind, member: MemberID? = nil, name: String? = nil, amount: Duration? = nil) {

@@ -162,7 +162,9 @@ extension Membership {
       doubt.change(by: -1)
       return
     }
-    if onClaimAnswer(number, from: sender) { return }
+    if onClaimAnswer(number, from: sender) || prober.roll.onAnswer(number, from: sender.run, now: now) {
+      return
+    }
     guard let call = calls.take(number, run: sender.run) else {
       counters.droppedUnproven &+= 1
       return

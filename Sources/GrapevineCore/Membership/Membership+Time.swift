@@ -7,7 +7,7 @@ extension Membership {
   /// The timers, in the order in which they fire within a step.
   private enum Timer: UInt8 {
     case claim, probe, calls, period, verdicts, suspects, reconnect, hints, sync, syncRetry, address,
-      refutation
+      roll, refutation
 
     /// The number of cases; `allCases` would allocate.
     static var count: UInt8 { refutation.rawValue + 1 }
@@ -63,6 +63,7 @@ extension Membership {
     case .sync: sync.isNewcomer && linkCount > 0 ? Instant() : sync.at
     case .syncRetry: sync.deadline
     case .address: addresses.askAt
+    case .roll: prober.roll.deadline
     case .refutation: refutations.deadline
     }
   }
@@ -95,6 +96,7 @@ extension Membership {
     case .sync: beginSync(links, now: now)
     case .syncRetry: retrySync(&links, now: now, counters: &counters, into: &effects)
     case .address: askAddress(&links, now: now, counters: &counters, into: &effects)
+    case .roll: callRoll(now: now, counters: &counters, into: &effects)
     case .refutation:
       if let accused = refutations.pending { refute(above: accused, now: now, counters: &counters) }
     }

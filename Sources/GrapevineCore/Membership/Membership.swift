@@ -72,8 +72,7 @@ struct Membership: ~Copyable {
     addresses = SeenAddresses(links: links)
     news = NewsQueue(capacity: capacity)
     linkNews = LinkNews(links: links)
-    prober = Prober(
-      capacity: capacity, period: period, keepalive: configuration.keepaliveInterval.asNanoseconds)
+    prober = Prober(capacity: capacity, rules, keepalive: configuration.keepaliveInterval.asNanoseconds)
     suspects = SuspectList(capacity: capacity)
     calls = CallTable(capacity: isEnabled ? CallTable.usualCapacity : 1)
     doubt = SelfDoubt(timeout: rules.probeTimeout.asNanoseconds, period: period)

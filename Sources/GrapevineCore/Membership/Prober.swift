@@ -22,6 +22,7 @@ struct Prober: ~Copyable {
   var order: ProbeOrder
   var roundTrips: RoundTrips = RoundTrips()
   var probe: Probe = Probe()
+  var roll: RollCall
   /// The end of the current period.
   var periodAt: Instant = .never
 
@@ -34,9 +35,10 @@ struct Prober: ~Copyable {
   /// The last acknowledged probe, until `takeAnswer` returns it.
   private var answered: (run: UInt64, roundTrip: Nanoseconds)?
 
-  init(capacity: Int, period: Nanoseconds, keepalive: Nanoseconds) {
+  init(capacity: Int, _ rules: MembershipRules, keepalive: Nanoseconds) {
     order = ProbeOrder(capacity: capacity)
-    pace = Pace(usual: period)
+    roll = RollCall(rules)
+    pace = Pace(usual: rules.probeInterval.asNanoseconds)
     self.keepalive = keepalive
   }
 

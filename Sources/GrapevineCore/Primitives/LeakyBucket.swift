@@ -3,10 +3,10 @@
 /// A leaky bucket, kept as the time at which it is empty again (ITU-T I.371, annex A).
 ///
 /// The caller knows the rate: it passes the time that an event costs, and the depth of the bucket as a time.
-struct LeakyBucket: BitwiseCopyable {
+package struct LeakyBucket: BitwiseCopyable {
   private var emptyAt: Instant = Instant()
 
-  init() {}
+  package init() {}
 
   /// Whether the bucket is filled to `depth` at most.
   @inline(__always)
@@ -39,7 +39,7 @@ struct LeakyBucket: BitwiseCopyable {
   }
 
   /// Charges one more event if it is allowed, and returns whether it was.
-  mutating func pay(interval: Nanoseconds, burst: UInt64, now: Instant) -> Bool {
+  package mutating func pay(interval: Nanoseconds, burst: UInt64, now: Instant) -> Bool {
     guard allows(interval: interval, burst: burst, now: now) else { return false }
     charge(interval, now: now)
     return true

@@ -3,13 +3,13 @@
 /// The attempts that were made in vain, each of which doubles the wait for the next (RFC 6298 §5.5).
 ///
 /// It has no time of its own: the caller passes the timeout, which for an answer is that of a `Path`.
-struct Retry: BitwiseCopyable {
+package struct Retry: BitwiseCopyable {
   private(set) var count: UInt8 = 0
 
   /// The longest wait unless a caller names another. Chosen here: a day, beyond every limit of a caller.
-  private static var longest: Nanoseconds { 86_400_000_000_000 }
+  package static var longest: Nanoseconds { 86_400_000_000_000 }
 
-  init() {}
+  package init() {}
 
   /// Returns the wait after the attempts so far. It stops growing at `limit`, but is never shorter than `timeout`.
   func wait(timeout: Nanoseconds, limit: Nanoseconds = Self.longest) -> Nanoseconds {
@@ -18,7 +18,7 @@ struct Retry: BitwiseCopyable {
   }
 
   /// Returns the wait as `wait` does, and counts an attempt.
-  mutating func next(timeout: Nanoseconds, limit: Nanoseconds = Self.longest) -> Nanoseconds {
+  package mutating func next(timeout: Nanoseconds, limit: Nanoseconds = Self.longest) -> Nanoseconds {
     defer { fail() }
     return wait(timeout: timeout, limit: limit)
   }
