@@ -11,7 +11,7 @@ ZGOSSIP_PACKAGES := libsodium-dev libssl-dev libzmq3-dev
 ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES)
 
 # Programs that tests start. Only root can run the tests that need nftables and curl.
-TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure openssl python3 python3-redis redis-tools \
+TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libpq5 libreadline8 libxml2 openssl python3 python3-redis redis-tools tzdata \
   $(if $(filter 0,$(shell id -u)),curl nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
@@ -79,7 +79,7 @@ web: toolchain  ## Build the web page of agents beside `grapevine`
 	@Scripts/need $(WEB_PACKAGES)
 	$(RELEASE) --product grapevine-web
 
-examples: toolchain  ## Build the programs of Examples into .build/release
+examples: agent-packages  ## Build the programs of Examples into .build/release
 	for name in $(EXAMPLES); do $(RELEASE) --product $$name || exit 1; done
 
 # Most of the build waits for the core, which uses one processor. The other one prepares the programs that tests start.
@@ -93,12 +93,14 @@ test-build:
 
 test-programs: test-tools libpittacus
 
-# Without one of these, its tests are skipped. The packages of Prometheus, for its checker, and of the proxies would start
-# servers, so they are only unpacked, with the libraries that HAProxy needs.
+# Without one of these, its tests are skipped. The packages of Prometheus, for its checker, of the proxies and of PostgreSQL
+# would start servers, so they are only unpacked, with the libraries that HAProxy needs.
 test-tools: all-packages
 	-@Scripts/need $(TEST_PACKAGES)
 	-@Scripts/unpack .build/prometheus prometheus
 	-@Scripts/unpack .build/proxies nginx caddy haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
+	-@Scripts/unpack .build/postgresql $$(apt-cache depends postgresql 2>/dev/null | \
+	  sed -n 's/.*Depends: postgresql-\([0-9][0-9]*\)$$/postgresql-\1 postgresql-client-\1/p')
 	@$(MAKE) --no-print-directory zgossip-peers
 
 # The library for C, and programs that `test` runs: one drives all of it, with either of its files, and one is in Swift.

@@ -89,7 +89,9 @@ let package = Package(
       providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite3"])]),
     .target(
       name: "GrapevineStore",
-      dependencies: ["GrapevinePlatform", "Grapevine", "GrapevineCore", "CGrapevineSQLite"],
+      dependencies: [
+        "GrapevinePlatform", "Grapevine", "GrapevineCore", "GrapevineTransport", "CGrapevineSQLite",
+      ],
       swiftSettings: settings
     ),
     .systemLibrary(
@@ -228,7 +230,8 @@ let package = Package(
       name: "CacheServer", dependencies: library + ["GrapevineServer"], path: "Examples/CacheServer"),
     .executableTarget(
       name: "Workers", dependencies: library + ["GrapevineActors"], path: "Examples/Workers"),
-    .executableTarget(name: "Rooms", dependencies: library + ["GrapevineActors"], path: "Examples/Rooms"),
+    .executableTarget(
+      name: "Rooms", dependencies: library + ["GrapevineActors", "GrapevineStore"], path: "Examples/Rooms"),
     .executableTarget(name: "OwnLoop", dependencies: library, path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.
@@ -247,7 +250,7 @@ let package = Package(
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineActorsTests",
-      dependencies: ["TestSupport", "GrapevineActors", "Grapevine", "GrapevineSecurity"],
+      dependencies: ["TestSupport", "GrapevineActors", "Grapevine", "GrapevineSecurity", "GrapevineStore"],
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineStoreTests",

@@ -1,43 +1,37 @@
 // A chat back end: one actor for each room, presence, and a nightly job. Each line of input is a room and a post.
 //
 // Usage: swift run Rooms NAME [ADDRESS OF A MEMBER]...
+//
+// All members share the file that ROOMS_FILE names, by default rooms.sqlite. Docs/state.md has a store for PostgreSQL.
 
 import Foundation
 import Grapevine
 import GrapevineActors
+import GrapevineStore
 
-/// Stands for a database. Tuples cannot check `term`, so a partition could number a post twice. A real store
-/// refuses an old term, with the two statements of Docs/actors.md.
-struct Store {
-  let tuples: Tuples
-
-  func posts(in room: String) async -> Int { await tuples.text("rooms/\(room)").flatMap { Int($0) } ?? 0 }
-
-  func save(_ posts: Int, in room: String, term: OwnerTerm) async throws {
-    try await tuples.publish("rooms/\(room)", "\(posts)")
-  }
+/// What a room keeps when it moves, or when all members restart.
+struct History: Codable {
+  var posts: Int = 0
 }
 
 distributed actor Room {
   typealias ActorSystem = GossipActorSystem
 
   private let name: String
-  private let term: OwnerTerm
-  private let store: Store
-  private var posts: Int
+  private let history: StoredState<History>
 
-  init(_ name: String, term: OwnerTerm, store: Store, actorSystem: ActorSystem) async {
-    (self.name, self.term, self.store) = (name, term, store)
+  init(_ name: String, history: StoredState<History>, actorSystem: ActorSystem) {
+    (self.name, self.history) = (name, history)
     self.actorSystem = actorSystem  // not in the tuple: Swift 6.3.1 never finishes compiling that
-    posts = await store.posts(in: name)
   }
 
-  /// Numbers a post, and sends it to all members.
+  /// Numbers a post, and sends it to all members once its number is saved.
   distributed func post(_ text: String) async throws {
-    posts += 1
-    let line: String = "\(name) #\(posts) \(text)"
-    try await store.save(posts, in: name, term: term)
-    try await actorSystem.node.broadcast(line, topic: "posts", order: .causal)
+    let number: Int = try await history.update { history in
+      history.posts += 1
+      return history.posts
+    }
+    try await actorSystem.node.broadcast("\(name) #\(number) \(text)", topic: "posts", order: .causal)
   }
 }
 
@@ -51,16 +45,24 @@ let posts: TopicSubscription = try await node.subscription("posts", includesOwn:
 try await node.join(Array(arguments.dropFirst()))
 
 let system: GossipActorSystem = try await GossipActorSystem(node)
-let rooms: Entities<Room> = try await system.entities(Room.self, idleAfter: .seconds(300)) {
-  [node, system] name, term in
-  await Room(name, term: term, store: Store(tuples: node.tuples), actorSystem: system)
+let rooms: Entities<Room>
+do {
+  rooms = try await system.entities(
+    Room.self, as: "rooms", storing: History(),
+    in: SQLiteStateStore(path: ProcessInfo.processInfo.environment["ROOMS_FILE"] ?? "rooms.sqlite"),
+    idleAfter: .seconds(300), rules: RoleRules(startTimeout: .seconds(10))
+  ) { [system] name, history in Room(name, history: history, actorSystem: system) }
+} catch {
+  print(error)
+  await node.leave()
+  exit(1)
 }
 print("Others join with: swift run Rooms NAME 127.0.0.1:\(node.localEndpoint.port)")
 
 // Presence: an ephemeral tuple vanishes with its member.
 try await node.tuples.publish("online/\(user)", "", lifetime: .ephemeral)
 
-try await withThrowingDiscardingTaskGroup { [node] group in
+try await withThrowingDiscardingTaskGroup { [node, rooms] group in
   group.addTask { [posts] in
     for await post in posts where !post.isHistory { print(String(decoding: post.payload, as: UTF8.self)) }
   }
@@ -69,13 +71,14 @@ try await withThrowingDiscardingTaskGroup { [node] group in
       print(change.key, change.isPresent ? "came" : "went")
     }
   }
+  group.addTask { for await notice in node.notices { print("notice:", notice) } }
   group.addTask {
-    try await node.runAsOwner(of: "nightly") { _ in
+    try await node.runAsOwner(of: "nightly", restartAfter: .seconds(1)) { _ in
       print("the nightly job runs here")
       while true {
         // Until midnight UTC, so that a takeover does not postpone the job.
         try await Task.sleep(for: .seconds(86_400 - time(nil) % 86_400))
-        print("\(await node.tuples.all(prefix: "rooms/").count) rooms tonight")
+        try await rooms["lobby"].post("good night")
       }
     }
   }

@@ -8,11 +8,14 @@ final class Connection {
 
   /// Opens a file. The name is always a path, and never read as a URI.
   ///
-  /// - Parameter isReadOnly: Whether the file must not change.
-  init(_ path: String, isReadOnly: Bool = false) throws(StoreFault) {
+  /// - Parameters:
+  ///   - isReadOnly: Whether the file must not change.
+  ///   - creates: Whether a missing file is created.
+  init(_ path: String, isReadOnly: Bool = false, creates: Bool = false) throws(StoreFault) {
     var handle: OpaquePointer?
     // One thread at a time uses it, so it needs none of SQLite's own locks.
-    let access = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE
+    let access =
+      isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | (creates ? SQLITE_OPEN_CREATE : 0)
     let code = sqlite3_open_v2(path, &handle, access | SQLITE_OPEN_NOMUTEX, nil)
     guard let handle else { throw StoreFault(code: SQLITE_NOMEM, "cannot be opened: there is no memory") }
     guard code == SQLITE_OK else {

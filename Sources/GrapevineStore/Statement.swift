@@ -42,6 +42,17 @@ struct Statement: ~Copyable {
     try check(sqlite3_bind_blob64(handle, index, base, UInt64(bytes.count), nil))
   }
 
+  /// Binds a copy of bytes to the parameter at `index`.
+  func bind(copying bytes: [UInt8], at index: Int32) throws(StoreFault) {
+    guard !bytes.isEmpty else { return try check(sqlite3_bind_zeroblob(handle, index, 0)) }
+    let copied: sqlite3_destructor_type = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
+    try check(sqlite3_bind_blob64(handle, index, bytes, UInt64(bytes.count), copied))
+  }
+
+  /// Ends the statement before its last row. One with RETURNING has made all its changes by its first
+  /// (https://sqlite.org/lang_returning.html, 2.1).
+  func reset() { sqlite3_reset(handle) }
+
   /// Runs the statement to its end, so that it can be bound again.
   func run() throws(StoreFault) {
     var code = SQLITE_ROW

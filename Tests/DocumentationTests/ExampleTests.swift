@@ -11,9 +11,10 @@ import Testing
 
     let program: RunningProgram
 
-    init(_ name: String, _ arguments: String...) throws {
+    init(_ name: String, _ arguments: String..., environment: [String: String] = [:]) throws {
       let path = RunningProgram.grapevine.deletingLastPathComponent().appending(path: name).path
-      program = try RunningProgram(["-oL", path] + arguments, program: URL(filePath: "/usr/bin/stdbuf"))
+      program = try RunningProgram(
+        ["-oL", path] + arguments, environment: environment, program: URL(filePath: "/usr/bin/stdbuf"))
     }
 
     /// Reads the address from the line that says how others join.
@@ -106,12 +107,19 @@ import Testing
 
     @Test("rooms keep their numbers, and the job finds a new member, when a member leaves")
     func rooms() throws {
-      let ann = try Example("Rooms", "ann")
+      let folder = try TemporaryDirectory()
+      defer { folder.remove() }
+      let file = ["ROOMS_FILE": folder.file("rooms.sqlite")]
+      let ann = try Example("Rooms", "ann", environment: file)
       let address = try ann.address()
       ann.shows("the nightly job runs here")
       ann.type("lobby hello")
       ann.shows("lobby #1 ann: hello")
-      let bob = try Example("Rooms", "bob", address)
+      let stranger = try Example(
+        "Rooms", "eve", address, environment: ["ROOMS_FILE": folder.file("other.sqlite")])
+      let (output, _, code) = stranger.program.finish()
+      #expect(code == 1 && output.contains("another store"))
+      let bob = try Example("Rooms", "bob", address, environment: file)
       ann.shows("online/bob came")
       ann.end()
       bob.shows("the nightly job runs here")

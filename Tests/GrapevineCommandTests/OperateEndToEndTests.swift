@@ -101,6 +101,36 @@ struct OperateEndToEndTests {
     end(watcher)
   }
 
+  @Test("the manual's crontab line runs on one agent, and on none that is cut off or was paused")
+  func cron() throws {
+    let place = try Place()
+    let (first, address) = try place.agent("a", ["--offer", "db"])
+    var agents = ["a": first]
+    let page = try String(contentsOf: Repository.root.appending(path: "Docs/members.md"), encoding: .utf8)
+    let words = try #require(page.firstMatch(of: #/0 3 \* \* \* grapevine (.*) &&/#)).1.split(separator: " ")
+    try #require(words == ["owner", "--role", "db", "--least", "3", "backup"])
+    func cron(at name: String) throws -> Result {
+      try place.run("owner", "--role", "db", "--least", "3", "backup", at: name)
+    }
+    #expect(try blockUntil { try cron(at: "a").error.contains("knows only 1 member of") })
+    for name in ["b", "c"] { agents[name] = try place.agent(name, join: address, ["--offer", "db"]).0 }
+    var owner = ""
+    func runsOnce() throws -> Bool {
+      let codes = try agents.keys.map { (name: $0, code: try cron(at: $0).code) }
+      owner = codes.first { $0.code == 0 }?.name ?? ""
+      return codes.map(\.code).sorted() == [0, 3, 3]
+    }
+    #expect(try blockUntil(runsOnce))
+    let (paused, other) = (owner, try #require(agents.keys.first { $0 != owner }))
+    agents[paused]?.signal(SIGSTOP)
+    #expect(try blockUntil { try cron(at: other).error.contains("knows only 2 members") })
+    agents[paused]?.signal(SIGCONT)
+    let late = try place.run("owner", "backup", at: paused)
+    #expect(late.code == 1 && late.error.contains("was paused"), "\(late)")
+    #expect(try blockUntil(runsOnce))
+    for agent in agents.values { end(agent) }
+  }
+
   @Test("the first member lists itself, wherever it is bound")
   func founder() throws {
     let place = try Place()

@@ -7,7 +7,7 @@ import GrapevineTransport
 import Synchronization
 
 /// Tasks that wait until the node has made progress.
-final class BackPressure: Sendable {
+package final class BackPressure: Sendable {
   private struct State: ~Copyable, WaitedFor {
     var epoch: UInt64 = 0
     var waiters = Waiters<Void>()
@@ -16,14 +16,16 @@ final class BackPressure: Sendable {
 
   private let state = Mutex(State())
 
+  package init() {}
+
   /// How often the node has made progress.
   var epoch: UInt64 { state.withLock { $0.epoch } }
 
   /// Whether the node has ended.
-  var isFinished: Bool { state.withLock { $0.isFinished } }
+  package var isFinished: Bool { state.withLock { $0.isFinished } }
 
   /// Waits for the end of an epoch or of the node, or until the task is cancelled.
-  nonisolated(nonsending) func wait(_ epoch: UInt64) async {
+  package nonisolated(nonsending) func wait(_ epoch: UInt64) async {
     await state.wait(cancelled: ()) { $0.epoch == epoch && !$0.isFinished ? nil : () }
   }
 
@@ -31,7 +33,7 @@ final class BackPressure: Sendable {
   func open() { take(finishing: false) }
 
   /// Resumes all waiting tasks; later ones do not wait.
-  func finish() { take(finishing: true) }
+  package func finish() { take(finishing: true) }
 
   private func take(finishing: Bool) {
     let waiting = state.withLock { state in

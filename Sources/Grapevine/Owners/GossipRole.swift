@@ -45,6 +45,8 @@ public final class GossipRole: Sendable {
   private let pauses: PauseWatch
   private let notices: Feed<Notice>
   private let node: WeakNode
+  /// Limits the notices about single keys.
+  private let reports: Mutex<LeakyBucket> = Mutex(LeakyBucket())
 
   fileprivate init(_ name: String, of node: GossipNode) {
     (self.name, self.node) = (name, WeakNode(node: node))
@@ -69,7 +71,7 @@ public final class GossipRole: Sendable {
   /// Makes this node one of the members, until `withdraw` or until it leaves. Waits until the node is ready.
   ///
   /// - Throws: `TupleError` when the offer cannot be published; `CancellationError`.
-  public func offer() async throws { _ = try await offer(ownership.withLock { $0.rules }) }
+  public func offer() async throws { _ = try await offer(rules) }
 
   /// Ends this node's offer. It returns when its instances have ended, or after `handoverTimeout`.
   public func withdraw() async {
@@ -86,17 +88,28 @@ public final class GossipRole: Sendable {
   }
 
   /// Offers the role, and returns false when this node does that already.
-  package func offer(_ rules: RoleRules) async throws -> Bool {
-    guard rules.leastMembers >= 1, rules.handoverTimeout > .zero else {
-      throw ConfigurationError(
-        description: "leastMembers must be at least 1, and handoverTimeout greater than 0")
-    }
+  ///
+  /// - Parameter store: The identity of the store that has the state of its keys.
+  package func offer(_ rules: RoleRules, store: UInt64? = nil) async throws -> Bool {
+    try rules.validate()
     guard let node = node.node, await node.waitUntilReady() else {
       try Task.checkCancellation()
       throw TupleError.ended
     }
-    return try await node.withClient { try $0.roles.offer(self, rules, driver: $0.driver) }
+    let isNew: Bool = try await node.withClient {
+      try $0.roles.offer(self, rules, store: store, driver: $0.driver)
+    }
+    if let storeConflict { throw storeConflict }
+    return isNew
   }
+
+  /// The error of a member whose offer has ended because the others use another store.
+  var storeConflict: ConfigurationError? {
+    ownership.withLock { $0.hasOtherStore }
+      ? ConfigurationError(description: "\(Notice(.otherStore, name: name))") : nil
+  }
+
+  var coding: CodingContext? { node.node?.coding }
 
   func report(_ notice: Notice) { notices.send(notice) }
 
@@ -113,6 +126,18 @@ extension GossipRole {
   package var epoch: UInt64 { changes.epoch }
   /// Whether the node was paused, and has not ended its instances yet.
   package var isPaused: Bool { pauses.pause(now: PauseWatch.now()) != nil }
+
+  /// Whether too few hosts answer. Instances must then end at once, since a majority may soon take over.
+  package var isCutOff: Bool { ownership.withLock { $0.isCutOff } }
+  /// The rules of the last offer.
+  package var rules: RoleRules { ownership.withLock { $0.rules } }
+
+  /// Gives a notice about one key, unless there are many. Chosen here: 16 at once and then one a second, since a database that
+  /// is down fails all keys. Their callers get errors all the same.
+  package func reportKey(_ notice: Notice) {
+    let now: Instant = MonotonicClock.now()
+    if reports.withLock({ $0.pay(interval: 1_000_000_000, burst: 15, now: now) }) { report(notice) }
+  }
 
   /// Waits for the end of an epoch, or until the task is cancelled.
   package nonisolated(nonsending) func waitForChange(after epoch: UInt64) async { await changes.wait(epoch) }

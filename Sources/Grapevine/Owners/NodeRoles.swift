@@ -31,12 +31,18 @@ final class NodeRoles {
   let due: DueRoles = DueRoles()
   @exclusivity(unchecked) private var deadlines: [String: Instant] = [:]
   private var hasEnded: Bool = false
+  private var lapsedAt: Instant?
 
   /// Returns the least time from a write to one that only changes the ending keys. Chosen here: 250 KB/s at most.
   private static func writePause(ending count: Int) -> Nanoseconds { 20_000 * Nanoseconds(max(1_000, count)) }
   /// The time in which members that offer a new role together learn of each other, besides four round trips. Chosen here.
   private static var introductionTime: Nanoseconds { 200_000_000 }
 
+  /// The time after a pause or a return in which another member may just have begun the work of a key. Chosen here: machines start
+  /// the same cron job a few seconds apart.
+  private static var lapseTime: Nanoseconds { 5_000_000_000 }
+
+  var hasJustLapsed: Bool { lapsedAt.map { MonotonicClock.now() < $0 + Self.lapseTime } ?? false }
   var isEmpty: Bool { entries.isEmpty }
   var offered: [GossipRole] { entries.values.compactMap(\.offered) }
 
@@ -55,14 +61,16 @@ final class NodeRoles {
   }
 
   /// Offers a role, and returns false when it is offered already.
-  func offer(_ role: GossipRole, _ rules: RoleRules, driver: NodeDriver) throws(TupleError) -> Bool {
+  func offer(_ role: GossipRole, _ rules: RoleRules, store: UInt64?, driver: NodeDriver) throws(TupleError)
+    -> Bool
+  {
     guard !hasEnded, driver.node.lifecycle == .connected else { throw .ended }
     guard let own = driver.ownMember else { throw .membershipNeeded }
     guard !role.ownership.withLock({ $0.isOffering }) else { return false }
     let introducedAt: Instant =
       MonotonicClock.now() + (Self.introductionTime + 4 * (driver.node.roundTrips.values.max() ?? 0))
     role.ownership.withLock {
-      $0.offer(as: KeyOwner(id: own.id, run: own.run), rules, introducedAt: introducedAt)
+      $0.offer(as: KeyOwner(id: own.id, run: own.run), rules, store: store, introducedAt: introducedAt)
     }
     guard let failure = step(role, driver: driver), failure != .wouldBlock else { return true }
     role.ownership.withLock { $0.withdraw(now: MonotonicClock.now()) }
@@ -79,6 +87,7 @@ final class NodeRoles {
 
   /// Ends all instances, since other members may have taken over their keys.
   func lapse(driver: NodeDriver) {
+    if !offered.isEmpty { lapsedAt = MonotonicClock.now() }
     for role in offered {
       role.ownership.withLock { $0.lapse() }
       _ = step(role, driver: driver)
@@ -97,7 +106,9 @@ final class NodeRoles {
       _ = step(role, driver: driver)
       if entries[name]?.written != entry.written { hasWritten = true }
     }
-    return hasWritten ? now : deadlines.values.min() ?? .never
+    // The roll call may have pings to send.
+    return hasWritten
+      ? now : min(deadlines.values.min() ?? .never, names.isEmpty ? .never : driver.node.nextDeadline)
   }
 
   /// Steps one role, and returns why its record was not written.
@@ -108,6 +119,7 @@ final class NodeRoles {
     let (record, key, ends, notices) = role.ownership.withLock { ownership in
       ownership.step(driver.node, now: now, milliseconds: WallClock.milliseconds())
       deadline = ownership.deadline
+      driver.node.callRoll(of: ownership.calledHosts, now: now)
       return (ownership.record, ownership.key, ownership.takeEnds(), ownership.takeNotices())
     }
     for end in ends { end() }

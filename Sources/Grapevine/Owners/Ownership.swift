@@ -2,31 +2,13 @@
 //
 // Each member announces the view, the set of offers, that it knows. It first ends the instances that this view gives to others,
 // and names those that take longer. A member starts a key that it has gained once all others announce the same view and none
-// names the key, or after a limit. Keys that stay with it never wait.
+// names the key, or after a limit. Keys that stay with it never wait. The limit does not apply while the others announce that they
+// have divided all keys without it: they refuse its offer.
 //
 // A member that reads that another one has taken over keys in a view that it never knew was left out: both sides of a partition
 // do, and a member that was paused. It ends its instances, since greater terms may exist, and starts them anew.
 
 import GrapevineCore
-
-/// The limits of a member that offers a role.
-public struct RoleRules: Sendable, Equatable {
-  /// The least number of members that offer the role; with fewer, this member runs no key. More than half of the usual number
-  /// stops the minority of a partition, once it has noticed.
-  ///
-  /// Default: 1, chosen here: every side of a partition continues.
-  public var leastMembers: Int = 1
-
-  /// The time that a new owner waits for the confirmation of the others, and that a leaving one waits for its instances.
-  ///
-  /// Default: 10 s, chosen here: a failed member is detected by then.
-  public var handoverTimeout: Duration = .seconds(10)
-
-  /// Creates rules.
-  public init(leastMembers: Int = 1, handoverTimeout: Duration = .seconds(10)) {
-    (self.leastMembers, self.handoverTimeout) = (leastMembers, handoverTimeout)
-  }
-}
 
 /// One member's part in a role.
 package struct Ownership {
@@ -46,11 +28,26 @@ package struct Ownership {
     var isSuperseded: Bool = false
   }
 
+  /// Whether the others have divided all keys among themselves for longer than a handover takes.
+  private enum Exclusion {
+    case none
+    case announced
+    /// They no longer announce that, and have not confirmed this member's view either.
+    case unresolved
+  }
+
   private var records: RoleRecords
   private(set) var rules: RoleRules = RoleRules()
   private var own: KeyOwner?
   package private(set) var stance: Stance = .watching
+  /// The offers of the present view; without this member's own while that is refused.
   package private(set) var placement: KeyPlacement = KeyPlacement([])
+  private var exclusion: Exclusion = .none
+  private var lease: RoleLease = RoleLease()
+  private var hasReportedShortage: Bool = false
+  private var store: UInt64?
+  /// Whether the last offer has ended because the others use another store.
+  private(set) var hasOtherStore: Bool = false
   private var generation: UInt64 = 0
   /// The fingerprints of the latest views, the present one last.
   private var views: [UInt64] = []
@@ -84,21 +81,28 @@ package struct Ownership {
       ? nil
       : RoleRecord(
         generation: generation, isLeaving: !isOffering, view: confirmed.view, ending: confirmed.ending,
-        agreed: agreed,
-        ceiling: terms.ceiling)
+        agreed: agreed, ceiling: terms.ceiling, store: store)
   }
+
+  /// The members whose answers renew the lease. Pass them to `Node.callRoll` after each step.
+  package var calledHosts: [MemberID] {
+    stance != .watching && rules.leastMembers > 1 ? placement.members.filter { $0 != own }.map(\.run) : []
+  }
+
+  /// Whether too few hosts answer, so that a majority may soon take over.
+  package var isCutOff: Bool { lease.isLost }
 
   /// When `step` is due without news.
   package var deadline: Instant {
     switch stance {
     case .watching: .never
-    case .offering(let introducedAt): min(waitsUntil, introducedAt ?? .never)
-    case .leaving(let until): until
+    case .offering(let introducedAt): min(waitsUntil, introducedAt ?? .never, lease.deadline)
+    case .leaving(let until): min(until, lease.deadline)
     }
   }
 
   /// Removes and returns the notices of the last steps.
-  mutating func takeNotices() -> [Notice] { exchange(&notices, with: []) }
+  package mutating func takeNotices() -> [Notice] { exchange(&notices, with: []) }
 
   /// Removes and returns the requests to end instances; call them outside of locks.
   package mutating func takeEnds() -> [@Sendable () -> Void] { exchange(&dueEnds, with: []) }
@@ -106,11 +110,16 @@ package struct Ownership {
 
 // Offering.
 extension Ownership {
-  /// Begins to offer the role.
+  /// Begins to offer the role, unless the others use another store.
   ///
   /// - Parameter introducedAt: When members that begin at the same time know of each other.
-  package mutating func offer(as owner: KeyOwner, _ rules: RoleRules, introducedAt: Instant) {
-    (own, self.rules, stance) = (owner, rules, .offering(introducedAt: introducedAt))
+  package mutating func offer(
+    as owner: KeyOwner, _ rules: RoleRules, store: UInt64? = nil, introducedAt: Instant
+  ) {
+    hasOtherStore = store.map { records.hasStore(before: $0, hasRun: nil) } ?? false
+    guard !hasOtherStore else { return }
+    (own, self.rules, self.store, stance) = (owner, rules, store, .offering(introducedAt: introducedAt))
+    (exclusion, lease, hasReportedShortage) = (.none, RoleLease(), false)
     lapse()
   }
 
@@ -153,7 +162,13 @@ extension Ownership {
   /// Whether the present view gives a key to this member, which may still have to wait for it.
   package func isOwner(of key: String) -> Bool { isActive && placement.owner(of: key) == own }
 
-  private var isActive: Bool { isOffering && placement.members.count >= rules.leastMembers }
+  private var isActive: Bool { isOffering && placement.members.count >= rules.leastMembers && !lease.isLost }
+
+  /// Whether this member is among the first owners of a key by the present view, but not by the last confirmed one.
+  func awaitsConfirmation(of key: String, count: Int) -> Bool {
+    guard let own, placement.owners(of: key, count: count).contains(own) else { return false }
+    return earlier?.allSatisfy { $0.owners(of: key, count: count).contains(own) } != true
+  }
 
   /// Starts an instance of a key, if this member may run it now.
   ///
@@ -201,28 +216,99 @@ extension Ownership {
 extension Ownership {
   /// Reads the records of the others, and updates this member's own.
   package mutating func step(_ node: borrowing Node, now: Instant, milliseconds: UInt64) {
+    // Before news: a host that has just joined has not answered yet.
+    renewLease(node, now: now)
     let news: [RoleRecord] = records.read(from: node, except: own?.id, notices: &notices)
     for entry in records.entries.values { terms.hear(of: entry.record.ceiling) }
     if node.lifecycle != .connected { withdraw(now: now) }
+    yieldToOtherStore(now: now)
     adoptView(now: now)
     for record in news where record.agreed != 0 && !views.contains(record.agreed) {
       (earlier, waitsUntil) = (nil, now + rules.handoverTimeout.asNanoseconds)
       end(asSuperseded: true) { _, term in term <= record.ceiling }
     }
-    if endingKeys.count <= RoleRecord.endingLimit(valueLimit: node.configuration.tuples?.valueLimit ?? 0) {
-      confirmed = (views.last ?? 0, Set(endingKeys.values))
+    if now >= waitsUntil { waitsUntil = .never }
+    let limit: Int = RoleRecord.endingLimit(valueLimit: node.configuration.tuples?.valueLimit ?? 0)
+    if endingKeys.count <= limit || waitsUntil == .never {
+      confirmed = (views.last ?? 0, Set(endingKeys.values.prefix(limit)))
     }
     if case .leaving(let until) = stance, tenures.isEmpty || now >= until { endOffer() }
     if case .offering(let at?) = stance, now >= at { stance = .offering(introducedAt: nil) }
-    if now >= waitsUntil { waitsUntil = .never }
+    reportShortage()
+    followExclusion(now: now)
     if earlier?.isEmpty != true, mayTakeOver {
       (earlier, agreed, stance) = ([], views.last ?? 0, .offering(introducedAt: nil))
       terms.raise(milliseconds: milliseconds)
     }
   }
 
+  /// Ends all instances when too few hosts answer. They start again when the others have confirmed that.
+  private mutating func renewLease(_ node: borrowing Node, now: Instant) {
+    guard stance != .watching, rules.leastMembers > 1 else { return }
+    let hosts: [MemberID] = calledHosts
+    // Below the least number no key runs, and the hosts that are there must be ready for the next one.
+    guard lease.renew(needing: min(rules.leastMembers - 1, hosts.count), of: hosts, node, now: now) else {
+      return
+    }
+    guard lease.isLost else { return lapse() }
+    endAll(asSuperseded: true)
+    let limit: Nanoseconds = node.configuration.membership?.absenceLimit ?? 0
+    notices.append(
+      Notice(.hostsUnreachable, name: records.role, amount: .nanoseconds(Int64(clamping: limit))))
+  }
+
+  private mutating func yieldToOtherStore(now: Instant) {
+    guard isOffering, let store, records.hasStore(before: store, hasRun: agreed != 0) else { return }
+    withdraw(now: now)
+    hasOtherStore = true
+    notices.append(Notice(.otherStore, name: records.role))
+  }
+
+  /// Reports once that there are too few hosts, when others have had the time to start.
+  private mutating func reportShortage() {
+    if placement.members.count >= rules.leastMembers {
+      hasReportedShortage = false
+      return
+    }
+    guard isOffering, exclusion == .none, waitsUntil == .never, !exchange(&hasReportedShortage, with: true)
+    else {
+      return
+    }
+    var notice: Notice = Notice(.tooFewHosts, name: records.role)
+    notice.count = placement.members.count
+    notices.append(notice)
+  }
+
+  /// Extends the wait for confirmations while the others announce that they run all keys, and leaves the keys to them.
+  private mutating func followExclusion(now: Instant) {
+    guard isOffering, earlier?.isEmpty != true, waitsUntil == .never || exclusion != .none else { return }
+    // A group below the least number runs nothing, so it counts only when it has most of the others.
+    let least: Int = min(rules.leastMembers, records.offers.count / 2 + 1)
+    let before: Exclusion = exclusion
+    if records.hasClosedGroup(of: least) {
+      exclusion = .announced
+    } else if isConfirmed || before == .unresolved && waitsUntil == .never {
+      exclusion = .none
+    } else if before == .announced {
+      exclusion = .unresolved
+    }
+    if exclusion == .announced || before == .announced {
+      waitsUntil = now + rules.handoverTimeout.asNanoseconds
+    }
+    guard (before == .none) != (exclusion == .none) else { return }
+    placeKeys()
+    guard before == .none else { return }
+    endAll(asSuperseded: true)
+    notices.append(Notice(.offerRefused, name: records.role))
+  }
+
+  private mutating func placeKeys() {
+    let isAmongThem: Bool = isOffering && exclusion == .none
+    placement = KeyPlacement(records.offers.map(\.owner) + (own.flatMap { isAmongThem ? [$0] : nil } ?? []))
+  }
+
   private mutating func endOffer() {
-    stance = .watching
+    (stance, lease) = (.watching, RoleLease())
     guard !tenures.isEmpty else { return }
     var notice: Notice = Notice(.handoverTimedOut, name: records.role, amount: rules.handoverTimeout)
     notice.count = tenures.count
@@ -231,36 +317,27 @@ extension Ownership {
 
   /// Computes the view, and ends the instances that it gives to others.
   private mutating func adoptView(now: Instant) {
-    var offers: [(owner: KeyOwner, generation: UInt64)] = records.entries.values.filter {
-      !$0.record.isLeaving
+    var offers: [(run: MemberID, generation: UInt64)] = records.offers.map {
+      ($0.owner.run, $0.record.generation)
     }
-    .map { ($0.owner, $0.record.generation) }
-    if let own, isOffering { offers.append((own, generation)) }
-    let view: UInt64 = offers.reduce(1) { sum, offer in
-      var hash: SipHash = SipHash(key: SecretKey(first: offer.owner.run.value, second: offer.generation))
-      return sum &+ hash.finish()
-    }
+    if let own, isOffering { offers.append((own.run, generation)) }
+    let view: UInt64 = RoleRecords.view(of: offers)
     guard view != views.last else { return }
     views = views.suffix(Self.viewLimit) + [view]
     earlier = earlier.flatMap { $0.count < Self.viewLimit ? $0 + [placement] : nil }
-    placement = KeyPlacement(offers.map(\.owner))
+    placeKeys()
     waitsUntil = now + rules.handoverTimeout.asNanoseconds
     guard isActive else { return endAll(asSuperseded: isOffering) }
     end(asSuperseded: false) { [placement, own] key, _ in placement.owner(of: key) != own }
   }
 
   private var mayTakeOver: Bool {
-    guard isActive, case .offering(let introducedAt) = stance else { return false }
-    let others: [RoleRecord] = records.entries.values.map(\.record)
-    guard introducedAt == nil || others.contains(where: { $0.agreed != 0 }) else { return false }
-    return waitsUntil == .never || others.allSatisfy { $0.view == views.last }
+    guard isActive, exclusion == .none, case .offering(let introducedAt) = stance else { return false }
+    guard introducedAt == nil || records.entries.values.contains(where: { $0.record.agreed != 0 }) else {
+      return false
+    }
+    return waitsUntil == .never || isConfirmed
   }
-}
 
-extension Notice.Kind {
-  /// This member has given up the role `name` after `amount`, while `count` instances still ran.
-  public static let handoverTimedOut: Notice.Kind = Notice.Kind("handoverTimedOut") { notice in
-    "\(notice.count ?? 0) of the instances of \((notice.name ?? "").debugDescription) did not end within \(notice.amountText), and others "
-      + "now take over their keys: let them end sooner, or raise handoverTimeout"
-  }
+  private var isConfirmed: Bool { records.entries.values.allSatisfy { $0.record.view == views.last } }
 }

@@ -7,12 +7,9 @@ import Synchronization
 /// The time of a node's next step, which any thread can compare with `PauseWatch.now()`.
 final class PauseWatch: Sendable {
   private let due: Atomic<UInt64> = Atomic(.max)
-  /// The shortest suspicion, less the period by which a pause may have begun before a step was due.
   private let limit: Nanoseconds
 
-  init(_ rules: MembershipRules?) {
-    limit = rules.map { $0.probeInterval.asNanoseconds &* UInt64(max(1, $0.suspicionFactor - 1)) } ?? .max
-  }
+  init(_ rules: MembershipRules?) { limit = rules?.absenceLimit ?? .max }
 
   /// The limit with the default rules.
   static let usualLimit: Nanoseconds = PauseWatch(MembershipRules()).limit

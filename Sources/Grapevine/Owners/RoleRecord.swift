@@ -16,6 +16,8 @@ package struct RoleRecord: Codable, Equatable {
   var agreed: UInt64 = 0
   /// No term of the member exceeds it.
   var ceiling: Int64 = 0
+  /// The identity of its `StateStore`; left out without one.
+  var store: UInt64?
 
   /// The beginning of the keys of all roles.
   static let root: [UInt8] = Array("owners/".utf8)
@@ -83,9 +85,37 @@ struct RoleRecords {
   }
 }
 
-extension Notice.Kind {
-  /// A tuple below `owners/` has the key of an offer, but is none; `name` is that key.
-  public static let offerUnreadable: Notice.Kind = Notice.Kind("offerUnreadable") { notice in
-    "the tuple \((notice.name ?? "").debugDescription) is no offer of a role, and is ignored: remove it, and write nothing below owners/"
+// What the records say together.
+extension RoleRecords {
+  /// The records of the members that take keys.
+  var offers: [Entry] { entries.values.filter { !$0.record.isLeaving } }
+
+  /// Returns the fingerprint of a set of offers.
+  static func view(of offers: [(run: MemberID, generation: UInt64)]) -> UInt64 {
+    offers.reduce(1) { sum, offer in
+      var hash: SipHash = SipHash(key: SecretKey(first: offer.run.value, second: offer.generation))
+      return sum &+ hash.finish()
+    }
+  }
+
+  /// Returns whether so many members announce the view that consists of themselves. They then divide all keys among
+  /// themselves, and know nothing of this member's offer.
+  func hasClosedGroup(of least: Int) -> Bool {
+    Dictionary(grouping: offers, by: \.record.view).contains { view, group in
+      group.count >= least && Self.view(of: group.map { ($0.owner.run, $0.record.generation) }) == view
+    }
+  }
+
+  /// Returns whether members with another store go before one with this store. A store with which keys have run goes
+  /// first, and otherwise the greater number.
+  ///
+  /// - Parameter hasRun: Whether this member has taken over keys; nil before its offer, when any other store goes first.
+  func hasStore(before own: UInt64, hasRun: Bool?) -> Bool {
+    let records: [RoleRecord] = offers.map(\.record)
+    let isUsed: Bool = hasRun == true || records.contains { $0.store == own && $0.agreed != 0 }
+    return records.contains { record in
+      guard let store = record.store, store != own else { return false }
+      return !isUsed && hasRun == nil || (record.agreed != 0 ? 1 : 0, store) > (isUsed ? 1 : 0, own)
+    }
   }
 }

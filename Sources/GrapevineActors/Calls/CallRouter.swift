@@ -12,6 +12,7 @@ final class CallRouter: ActorHost, @unchecked Sendable {
     case call(UInt64, OutgoingCall)
     case cancel(UInt64)
     case reply(IncomingKey, Packet)
+    case interrupt(Set<IncomingKey>)
     case statistics(CheckedContinuation<GossipActorSystem.Statistics, Never>)
     case drain(CheckedContinuation<Void, Never>, from: IncomingKey?)
   }
@@ -104,6 +105,9 @@ extension CallRouter {
 
   func reply(_ message: MessageWriter, to key: IncomingKey) { submit(.reply(key, message.packet(limits))) }
 
+  /// Cancels the tasks of calls. Their callers still get the replies.
+  func interrupt(_ calls: Set<IncomingKey>) { submit(.interrupt(calls)) }
+
   func statistics() async -> GossipActorSystem.Statistics {
     await withCheckedContinuation { continuation in
       guard !submit(.statistics(continuation)) else { return }
@@ -163,6 +167,7 @@ extension CallRouter {
     case .call(let number, let call): accept(call, as: number)
     case .cancel(let number): cancel(number, &node)
     case .reply(let key, let packet): complete(key, with: packet)
+    case .interrupt(let calls): for key in calls { incoming[key]?.task.cancel() }
     case .statistics(let continuation): continuation.resume(returning: counters)
     case .drain(let waiter, let call): beginDrain(waiter, from: call, node)
     }
@@ -210,7 +215,7 @@ extension CallRouter {
     case .call(_, let call): call.caller.resume(throwing: RemoteCallError(.notConnected))
     case .statistics(let continuation): continuation.resume(returning: counters)
     case .drain(let waiter, _): waiter.resume()
-    case .cancel, .reply: break
+    case .cancel, .reply, .interrupt: break
     }
   }
 }

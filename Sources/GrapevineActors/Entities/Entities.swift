@@ -18,12 +18,21 @@ public struct Entities<Act: DistributedActor>: Sendable where Act.ActorSystem ==
 
 /// An entity that has work to do before it ends, such as saving its state.
 public protocol StoppingEntity: DistributedActor where ActorSystem == GossipActorSystem {
-  /// Called after its last call has returned. The next instance waits for it, up to `RoleRules.handoverTimeout`.
+  /// Called after its last call has returned. The next instance waits for it up to `RoleRules.handoverTimeout`, when it is
+  /// cancelled.
   func entityWillStop() async
 }
 
+/// An entity with work that lives as long as its instance, such as a timer.
+public protocol RunningEntity: DistributedActor where ActorSystem == GossipActorSystem {
+  /// Starts with the instance, and is cancelled when that is to stop. It does not keep an idle entity alive. An error gives the
+  /// notice `runFailed`, and starts it again after a second, and after twice as long each further time.
+  func run() async throws
+}
+
 extension GossipActorSystem {
-  /// Makes this member a host of entities, and returns them. Waits until the node is ready.
+  /// Makes this member a host of entities, and returns them. Waits until the node is ready; if that has not begun to join within a
+  /// second, it returns, and offers the role later.
   ///
   /// ```swift
   /// import GrapevineActors
@@ -42,27 +51,61 @@ extension GossipActorSystem {
   ///   - type: The actor.
   ///   - name: The name of the kind, by default that of the type. The hosts offer the role `entities/NAME`.
   ///   - idleAfter: An entity ends when it has had no call for this time, at most a quarter later; nil for never.
-  ///   - rules: The least number of hosts, and the timeout of a handover.
+  ///   - rules: The least number of hosts, and the timeouts.
   ///   - make: Creates the actor of a key, with a term for fencing. It must return the first actor of that type that it
   ///     creates. Its error goes to the calls that wait for it: as it is if it is `Codable`, and
-  ///     otherwise as `unknownActor` with its text. It is cancelled when the key moves.
+  ///     otherwise as `unknownActor` with its text. It is cancelled when the key moves, and at `RoleRules.startTimeout`.
   /// - Throws: `ConfigurationError` when this system hosts the kind already; the errors of `GossipRole.offer()`.
   public func entities<Act: DistributedActor>(
     _ type: Act.Type, as name: String? = nil, idleAfter: Duration? = nil, rules: RoleRules = RoleRules(),
     make: @escaping @Sendable (_ key: String, _ term: OwnerTerm) async throws -> Act
   ) async throws -> Entities<Act> where Act.ActorSystem == GossipActorSystem {
-    guard idleAfter ?? .seconds(1) > .zero else {
-      throw ConfigurationError(description: "idleAfter must be greater than 0")
+    try await host(entities(type, as: name), idleAfter: idleAfter, rules, store: nil) { key, term, _ in
+      EntityInstance(try await make(key, term))
     }
+  }
+
+  /// Makes this member a host of entities with stored state, as ``entities(_:as:idleAfter:rules:make:)`` does for others.
+  ///
+  /// ```swift
+  /// distributed actor Counter {
+  ///   typealias ActorSystem = GossipActorSystem
+  ///   let count: StoredState<Int>
+  ///   init(_ count: StoredState<Int>, actorSystem: ActorSystem) {
+  ///     self.count = count
+  ///     self.actorSystem = actorSystem
+  ///   }
+  ///   distributed func add() async throws -> Int { try await count.update { $0 += 1; return $0 } }
+  /// }
+  ///
+  /// let counters = try await system.entities(Counter.self, as: "counters", storing: 0, in: MemoryStateStore()) { key, count in
+  ///   Counter(count, actorSystem: system)
+  /// }
+  /// ```
+  ///
+  /// Each start claims the key in the store, and loads its value. A save that fails or is refused stops the entity.
+  ///
+  /// - Parameters:
+  ///   - type: The actor.
+  ///   - name: The name of the kind, which is part of each `StateKey`. It must never change, so it has no default.
+  ///   - initial: The value of a key before its first save.
+  ///   - store: The same on all hosts.
+  ///   - idleAfter: An entity ends when it has had no call for this time; nil for never.
+  ///   - rules: The least number of hosts, and the timeouts.
+  ///   - make: Creates the actor of a key.
+  /// - Throws: The store's errors. `ConfigurationError` also when the other hosts use another store.
+  public func entities<Act: DistributedActor, Value: Codable & Sendable>(
+    _ type: Act.Type, as name: String, storing initial: Value, in store: any StateStore,
+    idleAfter: Duration? = nil, rules: RoleRules = RoleRules(),
+    make: @escaping @Sendable (_ key: String, _ state: StoredState<Value>) async throws -> Act
+  ) async throws -> Entities<Act> where Act.ActorSystem == GossipActorSystem {
     let entities: Entities<Act> = try await entities(type, as: name)
-    let host: EntityHost = EntityHost(entities.role, kind: entities.kind, of: self, make: make)
-    try entityKinds.add(host, as: entities.kind)
-    do { _ = try await entities.role.offer(rules) } catch {
-      entityKinds.removeHost(of: entities.kind)
-      throw error
+    return try await host(entities, idleAfter: idleAfter, rules, store: store) {
+      [role = entities.role] key, _, didFail in
+      let state: StoredState<Value> = try await StoredState(
+        claiming: key, of: role, in: store, initial: initial, didFail: didFail)
+      return EntityInstance(try await make(key, state)) { await state.close() }
     }
-    if let idleAfter { host.stopEntities(idleFor: idleAfter) }
-    return entities
   }
 
   /// Returns the entities that other members host.
@@ -80,6 +123,53 @@ extension GossipActorSystem {
   /// An entity calls it when its store has refused its term.
   public func stopEntity<Act: DistributedActor>(_ actor: Act) where Act.ActorSystem == GossipActorSystem {
     if let kind = actor.id.entity?.kind { entityKinds.host(of: kind)?.supersede(actor.id) }
+  }
+}
+
+// Hosting.
+extension GossipActorSystem {
+  /// The looks for a node to begin to join, and the time between them. Chosen here: a task that was started beside the caller's
+  /// has begun within a second.
+  private static var joinLooks: (count: Int, pause: Duration) { (100, .milliseconds(10)) }
+
+  private func host<Act>(
+    _ entities: Entities<Act>, idleAfter: Duration?, _ rules: RoleRules, store: (any StateStore)?,
+    make: @escaping EntityHost.Make
+  ) async throws -> Entities<Act> {
+    guard idleAfter ?? .seconds(1) > .zero else {
+      throw ConfigurationError(description: "idleAfter must be greater than 0")
+    }
+    try rules.validate()
+    let host: EntityHost = EntityHost(
+      entities.role, kind: entities.kind, type: Act.self, of: self, rules, make: make)
+    try entityKinds.add(host, as: entities.kind)
+    do {
+      let identity: UInt64? = try await store?.identity(for: entities.role.name, within: rules.storeTimeout)
+      try await offer(entities.role, rules, store: identity)
+    } catch {
+      entityKinds.removeHost(of: entities.kind)
+      throw error
+    }
+    if let idleAfter { host.stopEntities(idleFor: idleAfter) }
+    return entities
+  }
+
+  /// Offers a role. If the node does not join, the caller may be about to run it: the offer is then made in another task.
+  private func offer(_ role: GossipRole, _ rules: RoleRules, store: UInt64?) async throws {
+    for _ in 0..<Self.joinLooks.count {
+      guard await node.lifecycle == .initialized else {
+        _ = try await role.offer(rules, store: store)
+        return
+      }
+      try await Task.sleep(for: Self.joinLooks.pause)
+    }
+    Task {
+      do { _ = try await role.offer(rules, store: store) } catch {
+        if error as? TupleError != .ended {
+          role.reportKey(Notice(.offerFailed, name: role.name, cause: "\(error)"))
+        }
+      }
+    }
   }
 }
 

@@ -15,22 +15,32 @@ enum OwnerCommand {
       Option(
         name: "--count", placeholder: "N", value: .integer(1...1_024, default: 1),
         help: "Print so many members: the owner, and those that would follow it. It succeeds on each of them"),
+      Option(
+        name: "--least", placeholder: "N", value: .integer(1...16_384, default: 1),
+        help:
+          "Fail unless so many members of the role answer, this one included, and the others have confirmed a key that has "
+          + "moved here. Give more than half of the usual number",
+        defaultText: "the agent answers by its own view"),
       .agent, .agentJSON,
     ],
     operands: [Operand(name: "KEY", help: "Any text, such as the name of a job")],
     notes: """
-      Agents that were started with --offer ROLE share all keys evenly. A key moves only when its owner comes or goes. This is
-      no lock: two agents may both own a key while the news of a change travels, and in a partition each side has an owner.
-      A key whose owner was killed has none until that is detected.
+      Agents that were started with --offer ROLE share all keys evenly. A key moves only when its owner comes or goes. Without
+      --least, two agents may both own a key while the news of a change travels, and in a partition each side has an owner.
+      A key whose owner was killed has none until that is detected. An agent that was paused or declared failed names no owner
+      for 5 s.
       """,
     exitCodes: [
       (ExitCode.success, "the agent is the owner"),
-      (ExitCode.failure, "no agent answers, it is not ready, or no member offers the role"),
+      (
+        ExitCode.failure,
+        "no agent answers, it is not ready or cannot vouch for the owner, or no member offers the role"
+      ),
       (ExitCode.nothing, "another member is the owner"),
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: """
-      grapevine owner backup && ./backup.sh
+      grapevine owner --least 3 backup && ./backup.sh
       grapevine owner --role cache --count 2 user/7
       """)
 
@@ -40,8 +50,9 @@ enum OwnerCommand {
   static func main(_ list: [String]) throws(UsageError) -> Int32 {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     guard let key = arguments.operands.first else { throw table.failure("KEY is missing") }
-    let role: [String] = arguments.has("--role") ? [arguments.text("--role")] : []
-    let request: String = ControlLine.line(["owner", key, "\(arguments.integer("--count"))"] + role)
+    let least: [String] = arguments.has("--least") ? ["\(arguments.integer("--least"))"] : []
+    let role: [String] = arguments.has("--role") || !least.isEmpty ? [arguments.text("--role")] : []
+    let request: String = ControlLine.line(["owner", key, "\(arguments.integer("--count"))"] + role + least)
     return DirectCall("owner", arguments).run((request, []), patience: patience) { line, _ in
       guard case .array(let names)? = line["owners"] else { return (nil, ExitCode.failure) }
       let text: String = names.compactMap(\.text).map { Terminal.printable($0) + "\n" }.joined()
@@ -52,21 +63,28 @@ enum OwnerCommand {
 
 extension ControlRequest {
   static func owner(_ node: GossipNode) -> ControlRequest {
-    let usage: String = "owner KEY COUNT [ROLE]"
+    let usage: String = "owner KEY COUNT [ROLE [LEAST]]"
     return ControlRequest(name: "owner", usage: usage) { words, answer in
-      guard (2...3).contains(words.count), let count = Int(words[1]), count > 0 else {
+      let least: Int? = words.count == 4 ? Int(words[3]) ?? 0 : nil
+      guard (2...4).contains(words.count), let count = Int(words[1]), min(count, least ?? 1) > 0 else {
         throw ControlFailure("usage: \(usage)")
       }
       guard await node.isReady else {
         throw ControlFailure("the agent is not ready: it may not know all members yet")
       }
       let offered: [String] = await node.offeredRoles
-      guard let name = words.count == 3 ? words[2] : offered.count == 1 ? offered.first : nil else {
+      let isNamed: Bool = words.count == 3 || words.count == 4 && !words[2].isEmpty
+      guard let name = isNamed ? words[2] : offered.count == 1 ? offered.first : nil else {
         throw ControlFailure(
           "the agent offers \(counted(offered.count, "role")): name one with --role, or start it with --offer ROLE"
         )
       }
-      let owners: [KeyOwner] = try await node.role(name).owners(of: words[0], count: count)
+      let owners: [KeyOwner]
+      do {
+        owners = try await node.owners(of: words[0], count: count, in: node.role(name), least: least)
+      } catch let doubt as OwnerDoubt {
+        throw ControlFailure("the agent cannot vouch for the owner: \(doubt)")
+      }
       guard !owners.isEmpty else {
         throw ControlFailure("no member offers the role \(quoted(name)): start agents with --offer")
       }

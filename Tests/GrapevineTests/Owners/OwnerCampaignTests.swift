@@ -14,7 +14,7 @@ private let seeds: ClosedRange<UInt64> = {
 struct OwnerCampaignTests {
   private static let second: Nanoseconds = 1_000_000_000
 
-  /// Five members whose clocks differ by up to an hour. Every third seed has round trips of 600 ms, the others of 20 ms.
+  /// Five members, each with its own time of day, whose terms differ by up to an hour. Every third seed has round trips of 600 ms, the others of 20 ms.
   private func cluster(_ seed: UInt64, least: Int = 1) throws -> (OwnerWorld, latency: Nanoseconds) {
     let latency = (seed % 3 == 0 ? 300 : 10) * OwnerWorld.millisecond
     let world = OwnerWorld(seed: seed, latency: latency, rules: RoleRules(leastMembers: least))
@@ -93,12 +93,14 @@ struct OwnerCampaignTests {
     seed: UInt64, least: Int
   ) throws {
     let (world, _) = try cluster(seed, least: least)
-    let (cut, minority) = (world.now, world.members.suffix(1 + Int(seed % 2)))
+    let minority = world.members.suffix(1 + Int(seed % 2))
     for member in minority { member.side = 1 }
     world.run(50_000)
     if least == 3 {
       #expect(minority.allSatisfy { $0.instances.isEmpty } && world.isSettled)
-      #expect(world.findings.overlapAt ?? cut <= cut + 40 * Self.second)
+      #expect(world.findings.overlapAt == nil)
+      #expect(
+        minority.allSatisfy { $0.notices.contains(.hostsUnreachable) && $0.notices.contains(.tooFewHosts) })
     } else {
       #expect(world.findings.servedTwiceAt == world.now)
     }
@@ -109,5 +111,147 @@ struct OwnerCampaignTests {
     world.run(6_000)
     #expect(world.isSettled && world.findings.overlapAt ?? met <= met + OwnerWorld.endTime)
     if least == 3 { #expect(world.findings.overlapAt == nil) }
+  }
+
+  @Test(arguments: seeds)
+  func `the minority stops first, however long the cut and however many callers it has`(
+    seed: UInt64
+  ) throws {
+    let (world, _) = try cluster(seed, least: 3)
+    let (hosts, callers) = (world.members, try (0..<3).map { _ in try world.start(isHost: false) })
+    world.run(8_000)
+    for _ in 0..<3 {
+      let minority = hosts.shuffled(using: &world.generator).prefix(1 + world.generator.below(2)) + callers
+      for member in minority { member.side = 1 }
+      world.run(2_000 + world.generator.next() % 12_000)
+      for member in minority { member.side = 0 }
+      world.run(90_000) { world.isWhole(hosts: 5) && world.isSettled }
+      world.run(5_000)
+      #expect(world.isSettled && world.findings.overlapAt == nil)
+    }
+  }
+
+  @Test(arguments: seeds) func `the least number stops nothing at 5 percent loss, or in a deploy`(
+    seed: UInt64
+  ) throws {
+    let (world, _) = try cluster(seed, least: 3)
+    for member in world.members.suffix(2) { world.leave(member) }
+    world.loss = 0.05
+    world.run(60_000)
+    for old in world.members {
+      let new = try world.start()
+      world.run(60_000) {
+        world.members.allSatisfy { $0.ownership.placement.members.count == 4 } && new.hasOffered
+      }
+      world.leave(old)
+      #expect(!old.notices.contains(.hostsUnreachable))
+    }
+    world.run(12_000)
+    #expect(world.isSettled && world.members.allSatisfy { $0.notices.isEmpty })
+  }
+
+  @Test(arguments: seeds) func `hosts that reach each other only through others keep their keys`(seed: UInt64)
+    throws
+  {
+    let world = OwnerWorld(
+      seed: seed, latency: 10 * OwnerWorld.millisecond, rules: RoleRules(leastMembers: 3))
+    world.isBlocked = { $0.isHost && $1.isHost }
+    try world.start(isHost: false)
+    for _ in 0..<3 { try world.start() }
+    world.run(15_000)
+    let starts = world.findings.starts
+    world.run(30_000)
+    #expect(world.isSettled && world.findings.starts == starts)
+  }
+
+  @Test(arguments: seeds, [1, 2]) func `hosts whose clocks are ahead own nothing, and say so`(
+    seed: UInt64, count: Int
+  )
+    throws
+  {
+    let (world, _) = try cluster(seed)
+    let right = KeyPlacement(world.members[0].ownership.placement.members)
+    let ahead = try (0..<count).map { _ in try world.start(clockError: seed % 2 == 0 ? 120_000 : 3_600_000) }
+    world.run(25_000)
+    #expect(ahead.allSatisfy { $0.notices == [.offerRefused] })
+    if count == 1 { #expect(ahead[0].ownership.placement == right) }
+    world.kill(world.members[1])
+    world.run(25_000)
+    #expect(world.isSettled && world.findings.overlapAt == nil && ahead.allSatisfy { $0.instances.isEmpty })
+    for member in ahead { member.clockError = 0 }
+    world.run(120_000) { world.isWhole(hosts: 4 + count) }
+    world.run(5_000)
+    #expect(world.isWhole(hosts: 4 + count) && world.isSettled && world.findings.overlapAt == nil)
+  }
+
+  @Test(arguments: seeds)
+  func `stored state loses no acknowledged update and numbers none twice, under all faults`(
+    seed: UInt64
+  ) throws {
+    let (world, _) = try cluster(seed, least: seed % 4 == 0 ? 3 : 1)
+    let store = OwnerStore(seed: seed)
+    world.store = store
+    for fault in Fault.allCases.shuffled(using: &world.generator) {
+      try inflict(fault, on: world)
+      world.run(world.generator.next() % 6_000)
+    }
+    let before = store.acknowledged
+    world.run(120_000) { OwnerWorld.keys.allSatisfy { store.acknowledged[$0] != before[$0] } }
+    #expect(OwnerWorld.keys.allSatisfy { store.acknowledged[$0] != before[$0] }, "a key is dead")
+    #expect(store.violations == [] && store.refusals > 0)
+  }
+
+  @Test func `a store that ignores claims is caught`() throws {
+    let (world, _) = try cluster(1)
+    let store = OwnerStore(seed: 1)
+    (store.checksClaims, world.store) = (false, store)
+    try inflict(.partition, on: world)
+    #expect(!store.violations.isEmpty)
+  }
+
+  private enum Fault: CaseIterable {
+    case deploy, kill, pause, partition, restartAll, toOne, wrongClock, databaseDown
+  }
+
+  private func inflict(_ fault: Fault, on world: OwnerWorld) throws {
+    let time = 8_000 + world.generator.next() % 8_000
+    switch fault {
+    case .deploy:
+      for old in world.members.prefix(2) {
+        world.leave(old)
+        try world.start()
+        world.run(2_000)
+      }
+    case .kill:
+      world.kill(pick(world))
+      world.run(world.generator.chance(0.5) ? time : 0)
+      try world.start()
+    case .pause:
+      pick(world).pausedUntil = world.now + time * OwnerWorld.millisecond
+      world.run(time + 100)
+    case .partition:
+      for member in world.members.suffix(1 + world.generator.below(2)) { member.side = 1 }
+      world.run(25_000 + time)
+      for member in world.members { member.side = 0 }
+    case .restartAll:
+      for member in world.members { world.kill(member) }
+      // Terms would now be less than the stored ones.
+      let error: Int64 = world.generator.chance(0.5) ? -3_600_000 : 0
+      for _ in 0..<5 { try world.start(clockError: error) }
+      world.run(time)
+      for member in world.members { member.clockError = 0 }
+    case .toOne:
+      for member in world.members.dropFirst() { world.leave(member) }
+      world.run(2_000)
+      for _ in 0..<4 { try world.start() }
+    case .wrongClock:
+      let member = try world.start(clockError: world.generator.chance(0.7) ? 3_600_000 : -300_000)
+      world.run(time)
+      world.kill(member)
+    case .databaseDown:
+      world.store?.isDown = true
+      world.run(1_000)
+      world.store?.isDown = false
+    }
   }
 }

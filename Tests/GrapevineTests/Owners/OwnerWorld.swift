@@ -15,8 +15,12 @@ final class OwnerWorld {
     var effects = Effects(for: Configuration())
     var ownership = Ownership(role: "rooms")
     let endpoint: Endpoint
-    /// The error of the clock from which its terms begin, in milliseconds.
+    /// The error of its time of day, and a further one of the clock from which its terms begin, in milliseconds.
+    var clockError: Int64
     let skew: UInt64
+    /// Whether it offers the role, or only calls.
+    var isHost = true
+    var notices: [Notice.Kind] = []
     var instances: [String: (instance: Instance, term: OwnerTerm, endsAt: Instant)] = [:]
     var written: RoleRecord?
     var isDue = true
@@ -28,6 +32,8 @@ final class OwnerWorld {
       var configuration = Configuration()
       configuration.membership?.name = name
       (endpoint, skew) = (Endpoint(ipv4: 0x0a00_0000 + number, port: 7946), seed % 3_600_000)
+      // Any two are within `clockSkew` of each other.
+      clockError = Int64(seed >> 32) % 50_000 - 25_000
       node = try Node(
         configuration: configuration, identity: MemberID(seed), seed: seed, receiveWindow: 512,
         advertised: endpoint)
@@ -44,6 +50,11 @@ final class OwnerWorld {
   private(set) var members: [Member] = []
   var generator: Generator
   var introductionTime = 200 * millisecond
+  /// The share of datagrams that are lost, and the pairs of members that cannot reach each other.
+  var loss = 0.0
+  var isBlocked: (Member, Member) -> Bool = { _, _ in false }
+  /// The database and the updates of the instances; nil for none.
+  var store: OwnerStore?
   private let rules: RoleRules
   private let latency: Nanoseconds
   private var packets: [(at: Instant, from: Member, to: Endpoint, bytes: [UInt8])] = []
@@ -67,11 +78,19 @@ final class OwnerWorld {
     (generator, self.latency, self.rules) = (Generator(seed: seed), latency, rules)
   }
 
-  func start(_ name: String? = nil) throws {
+  @discardableResult
+  func start(clockError: Int64? = nil, isHost: Bool = true) throws -> Member {
     started += 1
-    let member = try Member(started, name: name ?? "m\(started)", seed: generator.next())
+    let member = try Member(started, name: "m\(started)", seed: generator.next())
+    (member.clockError, member.isHost) = (clockError ?? member.clockError, isHost)
+    member.node.setTimeOfDay(milliseconds: timeOfDay(member), now: now)
     member.node.join(members.prefix(1).map(\.endpoint), now: now, into: &member.effects)
     members.append(member)
+    return member
+  }
+
+  private func timeOfDay(_ member: Member) -> UInt64 {
+    UInt64(86_400_000 + member.clockError) + now.nanoseconds / Self.millisecond
   }
 
   func kill(_ member: Member) { members.removeAll { $0 === member } }
@@ -94,11 +113,17 @@ final class OwnerWorld {
     }
   }
 
+  /// Whether all members know so many hosts.
+  func isWhole(hosts: Int) -> Bool {
+    members.allSatisfy { $0.ownership.placement.members.count == hosts && !$0.ownership.isCutOff }
+  }
+
   func run(_ milliseconds: UInt64, until isDone: () -> Bool = { false }) {
     let end = now + milliseconds * Self.millisecond
     while now < end, !isDone() {
       now = now + 10 * Self.millisecond
       for member in members where now >= member.pausedUntil { step(member) }
+      store?.step(now: now)
       packets.removeAll { $0.at + 20_000 * Self.millisecond < now }
       for key in Self.keys { judge(key) }
     }
@@ -110,8 +135,9 @@ final class OwnerWorld {
     member.pausedUntil = Instant()
     let arrived = packets.filter { $0.to == member.endpoint && $0.at <= now }
     packets.removeAll { $0.to == member.endpoint && $0.at <= now }
-    member.node.setTimeOfDay(milliseconds: 86_400_000 + now.nanoseconds / Self.millisecond, now: now)
-    for packet in arrived where packet.from.side == member.side {
+    member.node.setTimeOfDay(milliseconds: timeOfDay(member), now: now)
+    for packet in arrived where packet.from.side == member.side && !isBlocked(packet.from, member) {
+      if loss > 0, generator.chance(loss) { continue }
       packet.bytes.withUnsafeBytes {
         member.node.receive($0.bytes, from: packet.from.endpoint, now: now, into: &member.effects)
       }
@@ -122,6 +148,7 @@ final class OwnerWorld {
       member.isDue = true
     }
     follow(member)
+    store?.serve(on: member, now: now)
     member.effects.removeNotices()
     member.effects.removeEvents()
     var hasMore = true
@@ -137,7 +164,7 @@ final class OwnerWorld {
 
   /// Does the work of `NodeRoles` and of a host of entities.
   private func follow(_ member: Member) {
-    if !member.hasOffered, member.node.isReady, let own = member.node.ownMember {
+    if member.isHost, !member.hasOffered, member.node.isReady, let own = member.node.ownMember {
       member.ownership.offer(
         as: KeyOwner(id: own.id, run: own.run), rules,
         introducedAt: now + (introductionTime + 8 * latency))
@@ -151,8 +178,9 @@ final class OwnerWorld {
       return checkDeadline(of: member)
     }
     member.effects.removeChanges()
-    member.ownership.step(
-      member.node, now: now, milliseconds: member.skew + now.nanoseconds / Self.millisecond)
+    member.ownership.step(member.node, now: now, milliseconds: member.skew + timeOfDay(member))
+    member.node.callRoll(of: member.ownership.calledHosts, now: now)
+    member.notices += member.ownership.takeNotices().map(\.kind)
     for end in member.ownership.takeEnds() { end() }
     for (key, entry) in member.instances
     where entry.endsAt == .never && entry.instance.isAskedToEnd.load(ordering: .relaxed) {
@@ -164,8 +192,10 @@ final class OwnerWorld {
 
   /// A step without news and before the deadline must change nothing, since a node would not make it.
   private func checkDeadline(of member: Member) {
+    // A lost lease is looked at four times a second. The long runs with a store leave this check to the others.
+    guard !member.ownership.isCutOff, store == nil else { return }
     var copy = member.ownership
-    copy.step(member.node, now: now, milliseconds: member.skew + now.nanoseconds / Self.millisecond)
+    copy.step(member.node, now: now, milliseconds: member.skew + timeOfDay(member))
     let starts = Self.keys.contains { copy.acquire($0, end: {}) != nil }
     if starts || copy.record != member.ownership.record { Issue.record("a step was due at \(now)") }
   }

@@ -1,0 +1,62 @@
+// The notices about roles, jobs and their state.
+
+import GrapevineCore
+
+extension Notice {
+  /// The name in quotes: it is a user's text.
+  package var quotedName: String { (name ?? "").debugDescription }
+
+  /// Creates a notice about a key that has failed.
+  package init(_ kind: Kind, name: String, cause: String, amount: Duration? = nil) {
+    self.init(kind, name: name, amount: amount)
+    subject = cause.excerpt.debugDescription
+  }
+}
+
+extension Notice.Kind {
+  /// This member has given up the role `name` after `amount`, while `count` instances still ran.
+  public static let handoverTimedOut: Notice.Kind = Notice.Kind("handoverTimedOut") { notice in
+    "\(notice.count ?? 0) of the instances of \(notice.quotedName) did not end within \(notice.amountText), and others "
+      + "now take over their keys: let them end sooner, or raise handoverTimeout"
+  }
+
+  /// A tuple below `owners/` has the key of an offer, but is none; `name` is that key.
+  public static let offerUnreadable: Notice.Kind = Notice.Kind("offerUnreadable") { notice in
+    "the tuple \(notice.quotedName) is no offer of a role, and is ignored: remove it, and write nothing below owners/"
+  }
+
+  /// The other hosts of the role `name` have not accepted this member's offer, so it owns no key until they do.
+  public static let offerRefused: Notice.Kind = Notice.Kind("offerRefused") { notice in
+    "the other hosts of \(notice.quotedName) have not accepted this member's offer, so it runs no key: check that its clock is "
+      + "not ahead, and that their maps of tuples have room"
+  }
+
+  /// Only `count` members offer the role `name`. That is below `leastMembers`, so this member runs no key.
+  public static let tooFewHosts: Notice.Kind = Notice.Kind("tooFewHosts") { notice in
+    "\(notice.quotedName) has only \(counted(notice.count ?? 0, "host")), which is below leastMembers, so this member runs no "
+      + "key: start more hosts, or look for a partition"
+  }
+
+  /// Too few hosts of the role `name` have answered for `amount`, so this member has stopped its instances.
+  public static let hostsUnreachable: Notice.Kind = Notice.Kind("hostsUnreachable") { notice in
+    "this member has reached too few hosts of \(notice.quotedName) for \(notice.amountText), and has stopped its instances until "
+      + "leastMembers answer: look for a partition"
+  }
+
+  /// The other hosts of the role `name` keep its state in another store, so this member has withdrawn its offer.
+  public static let otherStore: Notice.Kind = Notice.Kind("otherStore") { notice in
+    "the other hosts of \(notice.quotedName) keep its state in another store, so this member runs no key: give all hosts the same "
+      + "database or file"
+  }
+
+  /// The job `name` has failed, and starts again after `amount`.
+  public static let jobFailed: Notice.Kind = Notice.Kind("jobFailed") { notice in
+    "the job \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.amountText)"
+  }
+
+  /// The entity or job `name` has not ended within `amount`.
+  public static let slowStop: Notice.Kind = Notice.Kind("slowStop") { notice in
+    "\(notice.quotedName) has not stopped within \(notice.amountText), and its next instance no longer waits: let it end when "
+      + "it is cancelled, or raise handoverTimeout"
+  }
+}

@@ -1,0 +1,74 @@
+// The order of updates and saves. It has no task and no clock, so tests run it in virtual time.
+
+/// An update of stored state was not confirmed. Its entity or job has been stopped, unless only the caller was cancelled.
+public struct StateError: Error, Codable, Equatable, CustomStringConvertible {
+  /// Whether the store may have the update all the same. When this is false, the update can be repeated.
+  public let mayHaveCounted: Bool
+  /// The cause.
+  public let cause: String
+
+  /// Creates an error, for tests of code that handles them.
+  public init(mayHaveCounted: Bool, cause: String) {
+    (self.mayHaveCounted, self.cause) = (mayHaveCounted, cause)
+  }
+
+  /// The outcome, the cause and the remedy.
+  public var description: String {
+    mayHaveCounted
+      ? "the update may have counted, so read the state before you repeat it (\(cause))"
+      : "the update has not counted, so repeat it (\(cause))"
+  }
+
+  /// The store has returned false.
+  package static let refused: StateError = StateError(
+    mayHaveCounted: false, cause: "another instance has claimed the key")
+}
+
+/// A value with its numbered updates. One save runs at a time, and takes all updates before it.
+package struct SaveQueue<Value: Sendable>: Sendable {
+  private var value: Value
+  /// The number of the last update; of the last that a save has taken; and of the last that the store has accepted.
+  package private(set) var updated: UInt64 = 0
+  private var taken: UInt64 = 0
+  package private(set) var accepted: UInt64 = 0
+  /// Why a save has failed. Nothing is saved after that: the store may have another value than this queue assumes.
+  package private(set) var failure: StateError?
+
+  package init(_ value: Value) { self.value = value }
+
+  /// Applies an update, which gets the number `updated`. One that throws changes nothing, and gets no number.
+  package mutating func update<Output, Failure: Error>(_ change: (inout Value) throws(Failure) -> Output)
+    throws(Failure) -> Output
+  {
+    // A copy would make each change of a large collection linear.
+    let before: Value? = Failure.self == Never.self ? nil : value
+    do {
+      let output: Output = try change(&value)
+      updated += 1
+      return output
+    } catch {
+      if let before { value = before }
+      throw error
+    }
+  }
+
+  /// Returns the value to save; nil while a save runs, or none is needed.
+  package mutating func beginSave() -> Value? {
+    guard failure == nil, taken == accepted, taken < updated else { return nil }
+    taken = updated
+    return value
+  }
+
+  /// Records the outcome of the save that runs; nil when it was accepted.
+  package mutating func endSave(_ failure: StateError?) {
+    if let failure { self.failure = failure } else { accepted = taken }
+  }
+
+  /// Returns the outcome of an update; nil while that is open.
+  package func outcome(of number: UInt64) -> Result<Void, StateError>? {
+    guard number > accepted else { return .success(()) }
+    return failure.map {
+      .failure(StateError(mayHaveCounted: $0.mayHaveCounted && number <= taken, cause: $0.cause))
+    }
+  }
+}

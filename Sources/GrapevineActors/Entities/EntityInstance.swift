@@ -1,0 +1,55 @@
+// One instance of an entity, with the work and the state that end with it.
+
+import Distributed
+import Grapevine
+
+/// The actor of a key, as its closure has made it.
+struct EntityInstance {
+  let actor: any DistributedActor
+  /// Closes its stored state.
+  var closeState: (@Sendable () async -> Void)?
+  private var work: Task<Void, Never>?
+
+  /// The first pause after a failure of `run`. Chosen here, as for jobs.
+  private static var restartPause: Duration { .seconds(1) }
+
+  init(_ actor: any DistributedActor, closeState: (@Sendable () async -> Void)? = nil) {
+    (self.actor, self.closeState) = (actor, closeState)
+  }
+
+  /// Starts its `run`, if it has one, and starts that again whenever it throws.
+  mutating func startWork(reportingTo role: GossipRole) {
+    guard let entity = actor as? any RunningEntity else { return }
+    work = Task.detached {
+      var backoff: RestartBackoff = RestartBackoff(first: Self.restartPause)
+      while case let start = ContinuousClock.now, !Task.isCancelled {
+        do { return try await entity.runLocally() } catch {
+          guard !Task.isCancelled else { return }
+          let pause: Duration = backoff.pause(afterStartAt: start)
+          role.reportKey(Notice(.runFailed, name: "\(entity.id)", cause: "\(error)", amount: pause))
+          await Task.pause(for: pause)
+        }
+      }
+    }
+  }
+
+  func cancelWork() { work?.cancel() }
+
+  /// Waits for its `run`, its `entityWillStop` and its last save, one after the other.
+  func end(as address: EntityAddress) async {
+    work?.cancel()
+    await work?.value
+    if let entity = actor as? any StoppingEntity {
+      await ChainScope(CallChain().entering(address)).run { await entity.notifyOfStop() }
+    }
+    await closeState?()
+  }
+}
+
+extension StoppingEntity {
+  fileprivate nonisolated func notifyOfStop() async { await whenLocal { await $0.entityWillStop() } }
+}
+
+extension RunningEntity {
+  fileprivate nonisolated func runLocally() async throws { try await whenLocal { try await $0.run() } }
+}

@@ -1,0 +1,90 @@
+// The state of entities and jobs in a file that all hosts share.
+
+import CGrapevineSQLite
+public import Grapevine
+import GrapevinePlatform
+import GrapevineTransport
+import Synchronization
+
+/// A `StateStore` in a file of SQLite, for hosts that all open that one file.
+///
+/// They may be processes or containers of one machine, or share a network filesystem whose locks work. A host with another file, or
+/// with a copy, is refused. Values are CBOR. The claims and saves that wait share one transaction, on a thread of the store.
+public final class SQLiteStateStore: StateStore {
+  /// The file cannot be used.
+  public struct Failure: Error, CustomStringConvertible {
+    /// The file, the cause and the remedy.
+    public let description: String
+
+    fileprivate init(_ fault: StoreFault, path: String) {
+      description =
+        fault.isDamage
+        ? "the state store \(path) \(fault.text); restore it from a backup, or name a file of its own"
+        : "\(fault.error(path, "state store"))"
+    }
+  }
+
+  private typealias Call = (
+    request: StateFile.Request, caller: CheckedContinuation<StateFile.Row?, any Error>
+  )
+
+  private let path: String
+  private let file: Mutex<StateFile>
+  /// The calls that wait; nil while no thread runs.
+  private let queue: Mutex<[Call]?> = Mutex(nil)
+
+  /// Microseconds between two transactions, in which another process can lock the file. Chosen here: two of its attempts.
+  private static var turnPause: UInt32 { 2_000 }
+
+  /// Opens a file, and creates it if need be. It waits for up to 30 s while another process has locked the file.
+  public init(path: String) throws(Failure) {
+    self.path = path
+    do { file = Mutex(try StateFile(path)) } catch { throw Failure(error, path: path) }
+  }
+
+  /// Counts a new claim of a key, and returns it with the saved value.
+  public func claim<Value: Codable & Sendable>(_ key: StateKey, as type: Value.Type) async throws
+    -> (claim: Int64, value: Value?)
+  {
+    guard let row = try await submit(.claim(key)) else {
+      throw Failure(StoreFault(code: SQLITE_CORRUPT, "has not counted a claim"), path: path)
+    }
+    return (row.claim, try row.value.map { try StateCoding.decode(type, from: $0) })
+  }
+
+  /// Replaces the value of a key, and returns false unless `claim` is its latest claim.
+  public func save<Value: Codable & Sendable>(_ value: Value, at key: StateKey, claim: Int64) async throws
+    -> Bool
+  {
+    try await submit(.save(key, BinaryCoding.encode(value), claim: claim)) != nil
+  }
+
+  private func submit(_ request: StateFile.Request) async throws -> StateFile.Row? {
+    try await withCheckedThrowingContinuation { caller in
+      let isIdle: Bool = queue.withLock { queue in
+        guard queue?.append((request, caller)) == nil else { return false }
+        queue = [(request, caller)]
+        return true
+      }
+      if isIdle, startThread(name: "grapevine-state", stackBytes: 256 << 10, serve) != 0 { serve() }
+    }
+  }
+
+  /// Runs the calls that wait, until none is left.
+  @Sendable private func serve() {
+    while let calls = queue.withLock({
+      $0?.isEmpty == false ? exchange(&$0, with: []) : exchange(&$0, with: nil)
+    }),
+      !calls.isEmpty
+    {
+      let requests: [StateFile.Request] = calls.map(\.request)
+      do throws(StoreFault) {
+        let rows: [StateFile.Row?] = try file.withLock { file throws(StoreFault) in try file.run(requests) }
+        for (call, row) in zip(calls, rows) { call.caller.resume(returning: row) }
+      } catch {
+        for call in calls { call.caller.resume(throwing: Failure(error, path: path)) }
+      }
+      usleep(Self.turnPause)
+    }
+  }
+}
