@@ -15,6 +15,10 @@ distributed actor Sleeper: StoppingEntity, RunningEntity {
     actorSystem = system
     (self.key, self.log) = (key, log)
     if key == "slow start", !log.entries.contains("start begins") { await log.hang("start") }
+    if key == "stubborn start", !log.entries.contains("start begins") {
+      log.add("start begins")
+      _ = await Task { await log.gets("done") }.value
+    }
     try Task.checkCancellation()
     log.add("started \(key)")
   }
@@ -75,6 +79,36 @@ struct EntityDelayTests {
     await system.node.leave()
   }
 
+  @Test func `a start that ignores its cancellation is left behind`() async throws {
+    let system = try await Pair.system()
+    try await host(on: system, RoleRules(startTimeout: .milliseconds(200)))["stubborn start"].ping()
+    #expect(await system.node.notices.first { $0.kind == .slowStart }?.description.contains("200 ms") == true)
+    log.add("done")
+    await system.node.leave()
+  }
+
+  @Test func `the next instance on the same host waits for a call only until the timeout`() async throws {
+    let system = try await Pair.system()
+    let sleeper = try await host(on: system, brief)["a"]
+    let call = Task { try await sleeper.hang() }
+    #expect(await log.gets("call begins"))
+    try await sleeper.close()
+    try await sleeper.ping()
+    call.cancel()
+    #expect(await log.gets("stopped a"))
+    try await sleeper.ping()
+    #expect(log.entries.count { $0 == "started a" } == 2)
+    await system.node.leave()
+  }
+
+  @Test func `run starts again after an error, in the same instance`() async throws {
+    let system = try await Pair.system()
+    try await host(on: system, .patient)["timer that fails"].ping()
+    #expect(await log.gets("run begins") && log.entries.count { $0.hasPrefix("started") } == 1)
+    #expect(await name(in: .runFailed, of: system) == "Sleeper/timer that fails")
+    await system.node.leave()
+  }
+
   @Test func `without a limit a slow start is reported, and callers that gave up free their places`()
     async throws
   {
@@ -127,19 +161,11 @@ struct EntityDelayTests {
     await system.node.leave()
   }
 
-  @Test func `run starts with the instance, again after an error, and ends before an idle instance stops`()
-    async throws
-  {
+  @Test func `run does not keep an idle instance alive, and ends before it stops`() async throws {
     let system = try await Pair.system()
-    let sleepers = try await host(on: system, .patient, idleAfter: .milliseconds(200))
-    #expect(
-      try await eventually {
-        try await sleepers["timer that fails"].ping()
-        return log.entries.contains("run begins")
-      })
-    #expect(await eventually { await system.statistics.entities == 0 })
-    #expect(log.entries.suffix(2) == ["run is cancelled", "stopped timer that fails"])
-    #expect(await name(in: .runFailed, of: system) == "Sleeper/timer that fails")
+    try await host(on: system, .patient, idleAfter: .milliseconds(200))["timer"].ping()
+    #expect(await log.gets("stopped timer"))
+    #expect(log.entries == ["started timer", "run begins", "run is cancelled", "stopped timer"])
     await system.node.leave()
   }
 

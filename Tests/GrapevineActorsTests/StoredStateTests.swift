@@ -16,6 +16,7 @@ distributed actor Tally {
   typealias ActorSystem = GossipActorSystem
 
   private let state: StoredState<Posts>
+  private var count = 0
 
   init(_ state: StoredState<Posts>, _ system: GossipActorSystem) {
     actorSystem = system
@@ -24,11 +25,13 @@ distributed actor Tally {
 
   distributed func post() async throws -> Int {
     try await state.update {
+      count += 1
       $0.posts += 1
       return $0.posts
     }
   }
 
+  distributed func updates() -> Int { count }
   distributed func read() -> Int { state.value.posts }
   distributed func befriend(_ other: Tally) async throws { try await state.update { $0.friend = other } }
   distributed func askFriend() async throws -> Int? { try await state.value.friend?.read() }
@@ -101,11 +104,11 @@ struct StoredStateTests {
     let tally = try await system.tallies(in: store)["a"]
     let first = try await stalledPost(to: tally)
     let others = Task { try await posts(1_000, to: tally) }
-    #expect(await eventually { await system.statistics.incoming.pending == 1_001 })
+    #expect(try await eventually { try await tally.updates() == 1_001 })
     #expect(try await tally.read() == 0)
     store.mode = .working
     #expect(try await [first.value] + others.value == Array(1...1_001))
-    #expect(try await tally.read() == 1_001 && store.saves < 20)
+    #expect(try await tally.read() == 1_001 && store.saves == 2)
     await system.node.leave()
   }
 
@@ -117,6 +120,9 @@ struct StoredStateTests {
     _ = try store.rows.save(Posts(posts: 40), at: key, claim: store.rows.claim(key, as: Posts.self).claim)
     #expect(await stateError(Task { try await tally.post() })?.mayHaveCounted == false)
     #expect(try await tally.post() == 41)
+    _ = try store.rows.claim(key, as: Posts.self)
+    // Its own error would rest on a value that may be out of date.
+    await #expect(throws: StateError.refused) { try await tally.postAndFail() }
     #expect(await system.node.notices.first { $0.kind == .saveFailed }?.name == "rooms/a")
     await system.node.leave()
   }
@@ -126,12 +132,10 @@ struct StoredStateTests {
     let tally = try await system.tallies(in: store)["a"]
     let first = try await stalledPost(to: tally)
     let second = Task { try await tally.post() }
-    #expect(await eventually { await system.statistics.incoming.pending == 2 })
-    // The entity handles calls in turn, so the update has been made.
-    _ = try await [tally.read(), tally.read()]
+    #expect(try await eventually { try await tally.updates() == 2 })
     store.mode = .down
     #expect(await stateError(first)?.mayHaveCounted == true)
-    if let error = await stateError(second) { #expect(!error.mayHaveCounted) }
+    #expect(await stateError(second)?.mayHaveCounted == false)
     #expect(await failure { try await tally.post() }?.didNotRun(on: tally) == true)
     store.mode = .working
     #expect(try await tally.post() == 1)

@@ -129,6 +129,8 @@ extension GossipRole {
 
   /// Whether too few hosts answer. Instances must then end at once, since a majority may soon take over.
   package var isCutOff: Bool { ownership.withLock { $0.isCutOff } }
+  /// For how long an answer of the others renews the lease; see `RoleLease`.
+  package var leaseTime: Nanoseconds { pauses.limit }
   /// The rules of the last offer.
   package var rules: RoleRules { ownership.withLock { $0.rules } }
 

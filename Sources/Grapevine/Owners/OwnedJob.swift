@@ -23,6 +23,9 @@ package struct RestartBackoff: Sendable {
 
 /// One call of `runAsOwner`.
 struct OwnedJob {
+  /// Ends the present term of a job with an error.
+  private typealias Abort = @Sendable (any Error) -> Void
+
   private let key: String
   private let role: GossipRole
   private let rules: RoleRules
@@ -42,21 +45,27 @@ struct OwnedJob {
   }
 
   /// Offers the role, and runs the job in each term, until the node leaves or the task is cancelled.
-  func run(store: UInt64? = nil, _ job: @escaping @Sendable (OwnerTerm) async throws -> Void) async throws {
+  func run(_ job: @escaping @Sendable (OwnerTerm) async throws -> Void) async throws {
+    try await run(store: nil) { term, _ in try await job(term) }
+  }
+
+  private func run(
+    store: UInt64?, _ job: @escaping @Sendable (OwnerTerm, @escaping Abort) async throws -> Void
+  ) async throws {
     guard try await role.offer(rules, store: store) else {
       throw ConfigurationError(
         description: "this node runs the job \"\(key)\" already: call runAsOwner once for each key")
     }
     var (backoff, failure): (RestartBackoff?, (any Error)?) = (backoff, nil)
     while case let epoch = role.epoch, !Task.isCancelled, !role.hasEnded, failure == nil {
-      let (ended, end) = AsyncStream<Never>.makeStream()
+      let (ended, end) = AsyncStream<any Error>.makeStream()
       guard let term = role.acquire(key, end: { end.finish() }) else {
         failure = role.storeConflict
         if failure == nil { await role.waitForChange(after: epoch) }
         continue
       }
       let start: ContinuousClock.Instant = .now
-      failure = await run(until: ended) { try await job(term) }
+      failure = await run(until: ended) { try await job(term) { end.yield($0) } }
       role.release(key)
       guard let error = failure, let pause = backoff?.pause(afterStartAt: start) else { continue }
       // The job's own store may have refused the term.
@@ -68,8 +77,9 @@ struct OwnedJob {
     if let failure { throw failure }
   }
 
-  /// Runs a job until a stream ends, and returns the error that it has thrown before.
-  private func run(until ended: AsyncStream<Never>, _ job: @escaping @Sendable () async throws -> Void) async
+  /// Runs a job until a stream ends or has an error, and returns the first error.
+  private func run(until ended: AsyncStream<any Error>, _ job: @escaping @Sendable () async throws -> Void)
+    async
     -> (any Error)?
   {
     await withTaskGroup(of: (any Error)?.self) { group in
@@ -79,7 +89,7 @@ struct OwnedJob {
         return nil
       }
       group.addTask {
-        for await _ in ended {}
+        for await error in ended { return error }
         return nil
       }
       let failure: (any Error)? = await group.next() ?? nil
@@ -117,19 +127,11 @@ extension OwnedJob {
     _ job: @escaping @Sendable (StoredState<Value>) async throws -> Void
   ) async throws {
     guard let identity = try await identify(store) else { return }
-    try await run(store: identity) { _ in
-      let (failures, fail) = AsyncStream<StateError>.makeStream()
+    try await run(store: identity) { _, abort in
       let state: StoredState<Value> = try await StoredState(
-        claiming: key, of: role, in: store, initial: initial, didFail: { fail.yield($0) })
-      try await withThrowingTaskGroup(of: Void.self) { group in
-        group.addTask {
-          try await job(state)
-          await state.close()
-          fail.finish()
-        }
-        group.addTask { for await failure in failures { throw failure } }
-        for try await _ in group {}
-      }
+        claiming: key, of: role, in: store, initial: initial, didFail: { abort($0) })
+      try await job(state)
+      await state.close()
     }
   }
 

@@ -119,7 +119,8 @@ extension Ownership {
     hasOtherStore = store.map { records.hasStore(before: $0, hasRun: nil) } ?? false
     guard !hasOtherStore else { return }
     (own, self.rules, self.store, stance) = (owner, rules, store, .offering(introducedAt: introducedAt))
-    (exclusion, lease, hasReportedShortage) = (.none, RoleLease(), false)
+    // Others that return to a view from before this offer have left this member out.
+    (views, exclusion, lease, hasReportedShortage) = ([], .none, RoleLease(), false)
     lapse()
   }
 
@@ -227,6 +228,11 @@ extension Ownership {
       (earlier, waitsUntil) = (nil, now + rules.handoverTimeout.asNanoseconds)
       end(asSuperseded: true) { _, term in term <= record.ceiling }
     }
+    let isExcluded: Bool = isOffering && records.hasClosedGroup
+    if isExcluded, earlier != nil {
+      endAll(asSuperseded: true)
+      waitsUntil = now + rules.handoverTimeout.asNanoseconds
+    }
     if now >= waitsUntil { waitsUntil = .never }
     let limit: Int = RoleRecord.endingLimit(valueLimit: node.configuration.tuples?.valueLimit ?? 0)
     if endingKeys.count <= limit || waitsUntil == .never {
@@ -235,7 +241,7 @@ extension Ownership {
     if case .leaving(let until) = stance, tenures.isEmpty || now >= until { endOffer() }
     if case .offering(let at?) = stance, now >= at { stance = .offering(introducedAt: nil) }
     reportShortage()
-    followExclusion(now: now)
+    followExclusion(isAnnounced: isExcluded, now: now)
     if earlier?.isEmpty != true, mayTakeOver {
       (earlier, agreed, stance) = ([], views.last ?? 0, .offering(introducedAt: nil))
       terms.raise(milliseconds: milliseconds)
@@ -280,12 +286,10 @@ extension Ownership {
   }
 
   /// Extends the wait for confirmations while the others announce that they run all keys, and leaves the keys to them.
-  private mutating func followExclusion(now: Instant) {
+  private mutating func followExclusion(isAnnounced: Bool, now: Instant) {
     guard isOffering, earlier?.isEmpty != true, waitsUntil == .never || exclusion != .none else { return }
-    // A group below the least number runs nothing, so it counts only when it has most of the others.
-    let least: Int = min(rules.leastMembers, records.offers.count / 2 + 1)
     let before: Exclusion = exclusion
-    if records.hasClosedGroup(of: least) {
+    if isAnnounced {
       exclusion = .announced
     } else if isConfirmed || before == .unresolved && waitsUntil == .never {
       exclusion = .none
@@ -297,9 +301,7 @@ extension Ownership {
     }
     guard (before == .none) != (exclusion == .none) else { return }
     placeKeys()
-    guard before == .none else { return }
-    endAll(asSuperseded: true)
-    notices.append(Notice(.offerRefused, name: records.role))
+    if before == .none { notices.append(Notice(.offerRefused, name: records.role)) }
   }
 
   private mutating func placeKeys() {

@@ -7,7 +7,7 @@ import Synchronization
 /// The time of a node's next step, which any thread can compare with `PauseWatch.now()`.
 final class PauseWatch: Sendable {
   private let due: Atomic<UInt64> = Atomic(.max)
-  private let limit: Nanoseconds
+  let limit: Nanoseconds
 
   init(_ rules: MembershipRules?) { limit = rules?.absenceLimit ?? .max }
 

@@ -6,6 +6,12 @@ extension Notice {
   /// The name in quotes: it is a user's text.
   package var quotedName: String { (name ?? "").debugDescription }
 
+  /// The amount, in milliseconds when it is short and no whole number of seconds.
+  package var timeText: String {
+    let milliseconds: Nanoseconds = (amount ?? .zero).asNanoseconds / 1_000_000
+    return milliseconds < 10_000 && milliseconds % 1_000 != 0 ? "\(milliseconds) ms" : amountText
+  }
+
   /// Creates a notice about a key that has failed.
   package init(_ kind: Kind, name: String, cause: String, amount: Duration? = nil) {
     self.init(kind, name: name, amount: amount)
@@ -16,7 +22,7 @@ extension Notice {
 extension Notice.Kind {
   /// This member has given up the role `name` after `amount`, while `count` instances still ran.
   public static let handoverTimedOut: Notice.Kind = Notice.Kind("handoverTimedOut") { notice in
-    "\(notice.count ?? 0) of the instances of \(notice.quotedName) did not end within \(notice.amountText), and others "
+    "\(notice.count ?? 0) of the instances of \(notice.quotedName) did not end within \(notice.timeText), and others "
       + "now take over their keys: let them end sooner, or raise handoverTimeout"
   }
 
@@ -39,7 +45,7 @@ extension Notice.Kind {
 
   /// Too few hosts of the role `name` have answered for `amount`, so this member has stopped its instances.
   public static let hostsUnreachable: Notice.Kind = Notice.Kind("hostsUnreachable") { notice in
-    "this member has reached too few hosts of \(notice.quotedName) for \(notice.amountText), and has stopped its instances until "
+    "this member has reached too few hosts of \(notice.quotedName) for \(notice.timeText), and has stopped its instances until "
       + "leastMembers answer: look for a partition"
   }
 
@@ -51,12 +57,12 @@ extension Notice.Kind {
 
   /// The job `name` has failed, and starts again after `amount`.
   public static let jobFailed: Notice.Kind = Notice.Kind("jobFailed") { notice in
-    "the job \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.amountText)"
+    "the job \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.timeText)"
   }
 
   /// The entity or job `name` has not ended within `amount`.
   public static let slowStop: Notice.Kind = Notice.Kind("slowStop") { notice in
-    "\(notice.quotedName) has not stopped within \(notice.amountText), and its next instance no longer waits: let it end when "
+    "\(notice.quotedName) has not stopped within \(notice.timeText), and its next instance no longer waits: let it end when "
       + "it is cancelled, or raise handoverTimeout"
   }
 }

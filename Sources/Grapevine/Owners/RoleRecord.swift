@@ -98,24 +98,27 @@ extension RoleRecords {
     }
   }
 
-  /// Returns whether so many members announce the view that consists of themselves. They then divide all keys among
-  /// themselves, and know nothing of this member's offer.
-  func hasClosedGroup(of least: Int) -> Bool {
-    Dictionary(grouping: offers, by: \.record.view).contains { view, group in
-      group.count >= least && Self.view(of: group.map { ($0.owner.run, $0.record.generation) }) == view
+  /// Whether at least half of the hosts, this member counted, announce the view that consists of themselves. They then divide all
+  /// keys among themselves, and know nothing of this member's offer. A smaller group is the odd one out, as with a full map.
+  var hasClosedGroup: Bool {
+    let offers: [Entry] = offers
+    return Dictionary(grouping: offers, by: \.record.view).contains { view, group in
+      2 * group.count > offers.count
+        && Self.view(of: group.map { ($0.owner.run, $0.record.generation) }) == view
     }
   }
 
-  /// Returns whether members with another store go before one with this store. A store with which keys have run goes
-  /// first, and otherwise the greater number.
+  /// Returns whether members with another store go before one with this store. A store with which keys have been taken over goes
+  /// first, then the one with more hosts, and then the greater number.
   ///
   /// - Parameter hasRun: Whether this member has taken over keys; nil before its offer, when any other store goes first.
   func hasStore(before own: UInt64, hasRun: Bool?) -> Bool {
-    let records: [RoleRecord] = offers.map(\.record)
-    let isUsed: Bool = hasRun == true || records.contains { $0.store == own && $0.agreed != 0 }
-    return records.contains { record in
-      guard let store = record.store, store != own else { return false }
-      return !isUsed && hasRun == nil || (record.agreed != 0 ? 1 : 0, store) > (isUsed ? 1 : 0, own)
+    let groups: [UInt64?: [RoleRecord]] = Dictionary(grouping: offers.map(\.record), by: \.store)
+    func rank(_ store: UInt64) -> (Int, Int, UInt64) {
+      let (hosts, isOwn): ([RoleRecord], Bool) = (groups[store] ?? [], store == own && hasRun != nil)
+      let isUsed: Bool = isOwn && hasRun == true || hosts.contains { $0.agreed != 0 }
+      return (isUsed ? 1 : 0, hosts.count + (isOwn ? 1 : 0), store)
     }
+    return groups.keys.contains { $0.map { rank($0) > rank(own) } ?? false }
   }
 }

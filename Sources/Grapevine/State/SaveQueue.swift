@@ -36,17 +36,15 @@ package struct SaveQueue<Value: Sendable>: Sendable {
 
   package init(_ value: Value) { self.value = value }
 
-  /// Applies an update, which gets the number `updated`. One that throws changes nothing, and gets no number.
+  /// Applies an update, which gets the number `updated`. One that throws changes nothing, but needs a save too: only that shows
+  /// that it has seen the current value.
   package mutating func update<Output, Failure: Error>(_ change: (inout Value) throws(Failure) -> Output)
     throws(Failure) -> Output
   {
     // A copy would make each change of a large collection linear.
     let before: Value? = Failure.self == Never.self ? nil : value
-    do {
-      let output: Output = try change(&value)
-      updated += 1
-      return output
-    } catch {
+    updated += 1
+    do { return try change(&value) } catch {
       if let before { value = before }
       throw error
     }

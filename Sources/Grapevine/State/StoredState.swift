@@ -55,8 +55,8 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
   /// Changes the value, and returns once the store has accepted a save that contains the change.
   ///
   /// - Parameter change: Runs at once, on the value with all earlier updates. When it throws, its changes are dropped.
-  /// - Throws: `StateError`, which says whether the update may have counted. The error of `change`, once the updates that it has
-  ///   seen are saved.
+  /// - Throws: `StateError`, which says whether the update may have counted. The error of `change`, once a save has confirmed the
+  ///   value that it has seen.
   @discardableResult
   public nonisolated(nonsending) func update<Output: Sendable, Failure: Error>(
     _ change: (inout Value) throws(Failure) -> Output

@@ -14,88 +14,89 @@ struct EntityDelays {
 
   /// What the host is to do about an entity.
   enum Measure {
-    case report(Notice.Kind)
-    /// Cancels its start, its calls or its end.
-    case cancel(Step)
-    /// Releases its key, although its end has ignored the cancellation.
+    case report(Notice.Kind, after: Duration)
+    /// Cancels its start or its end.
+    case cancel
+    case cancelCalls
+    /// Releases its key, although it has not ended.
     case abandon
   }
 
   private struct Entry {
-    var step: Step
-    var since: Instant
+    let entity: Entity
+    let step: Step
+    let since: Instant
     var isReported: Bool = false
   }
 
-  private var entries: [ExactKey: Entry] = [:]
+  private var entries: [ObjectIdentifier: Entry] = [:]
   private let rules: RoleRules
+  /// The time that a stop has when too few hosts answer. Chosen here: with the default rules, a quarter of the time from the end of
+  /// a lease to the earliest verdict.
+  private let cutOffTime: Nanoseconds
 
-  /// The time that a stop has when too few hosts answer. Chosen here: a quarter of the time from the end of a lease to the
-  /// earliest verdict.
-  private static var cutOffTime: Nanoseconds { 250_000_000 }
-  /// The time that an end has after its cancellation. Chosen here.
+  /// The time that a start or an end has after its cancellation. Chosen here.
   private static var cancelledTime: Nanoseconds { 1_000_000_000 }
-  /// The time between two looks. Chosen here: a look reads all entries.
-  static var pause: Duration { .milliseconds(100) }
 
-  init(_ rules: RoleRules) { self.rules = rules }
-
-  var isEmpty: Bool { entries.isEmpty }
-
-  /// Records the next step of an entity. Its end has the time that its calls have left, or a new one if they have used up all.
-  mutating func begin(_ step: Step, of key: String, now: Instant) {
-    let before: Entry? = entries[ExactKey(key)]
-    let since: Instant? = before.flatMap { $0.step == .draining && !$0.isReported ? $0.since : nil }
-    entries[ExactKey(key)] = Entry(step: step, since: since ?? now)
+  init(_ rules: RoleRules, lease: Nanoseconds) {
+    (self.rules, cutOffTime) = (rules, min(lease / 12, 250_000_000))
   }
 
-  mutating func remove(_ key: String) { entries[ExactKey(key)] = nil }
+  var isEmpty: Bool { entries.isEmpty }
+  /// The time between two looks. Chosen here: a look reads all entries.
+  var pause: Duration { .nanoseconds(Int64(max(cutOffTime, 10_000_000)) / 5 * 2) }
+
+  /// Records the next step of an entity. Its end has the time that its calls have left, or a new one if they have used up all.
+  mutating func begin(_ step: Step, of entity: Entity, now: Instant) {
+    let before: Entry? = entries[ObjectIdentifier(entity)]
+    let since: Instant? = before.flatMap { $0.step == .draining && !$0.isReported ? $0.since : nil }
+    entries[ObjectIdentifier(entity)] = Entry(entity: entity, step: step, since: since ?? now)
+  }
+
+  mutating func remove(_ entity: Entity) { entries[ObjectIdentifier(entity)] = nil }
 
   /// Returns the measures that are due. Only notices are returned once.
-  mutating func measures(isCutOff: Bool, now: Instant) -> [(key: String, measure: Measure)] {
-    var due: [(key: String, measure: Measure)] = []
+  mutating func measures(isCutOff: Bool, now: Instant) -> [(Entity, Measure)] {
+    var due: [(Entity, Measure)] = []
     for index in Array(entries.indices) {
-      let measures: [Measure] = Self.judge(&entries.values[index], rules, isCutOff: isCutOff, now: now)
-      due += measures.map { (entries[index].key.text, $0) }
+      let entry: Entry = entries.values[index]
+      let age: Nanoseconds = now.since(entry.since)
+      let limit: Duration? = entry.step == .starting ? rules.startTimeout : rules.handoverTimeout
+      let reportTime: Duration = min(limit ?? rules.handoverTimeout, rules.handoverTimeout)
+      if age >= reportTime.asNanoseconds, !exchange(&entries.values[index].isReported, with: true) {
+        due.append((entry.entity, .report(entry.step.notice, after: reportTime)))
+      }
+      let overdue: Nanoseconds? = limit.flatMap { age >= $0.asNanoseconds ? age - $0.asNanoseconds : nil }
+      if isCutOff && age >= cutOffTime || overdue != nil && entry.step != .draining {
+        due.append((entry.entity, entry.step == .draining ? .cancelCalls : .cancel))
+      }
+      if overdue ?? 0 >= Self.cancelledTime { due.append((entry.entity, .abandon)) }
     }
     return due
   }
+}
 
-  private static func judge(_ entry: inout Entry, _ rules: RoleRules, isCutOff: Bool, now: Instant)
-    -> [Measure]
-  {
-    let (age, handover): (Nanoseconds, Nanoseconds) = (
-      now.since(entry.since), rules.handoverTimeout.asNanoseconds
-    )
-    let (kind, limit): (Notice.Kind, Nanoseconds) =
-      switch entry.step {
-      case .starting: (.slowStart, rules.startTimeout?.asNanoseconds ?? .max)
-      case .draining: (.callOutlastsStop, isCutOff ? cutOffTime : .max)
-      case .ending: (.slowStop, isCutOff ? min(cutOffTime, handover) : handover)
-      }
-    var measures: [Measure] = []
-    if age >= (entry.step == .starting ? min(limit, handover) : handover),
-      !exchange(&entry.isReported, with: true)
-    {
-      measures.append(.report(kind))
+extension EntityDelays.Step {
+  fileprivate var notice: Notice.Kind {
+    switch self {
+    case .starting: .slowStart
+    case .draining: .callOutlastsStop
+    case .ending: .slowStop
     }
-    if age >= limit { measures.append(.cancel(entry.step)) }
-    if entry.step == .ending, age > handover, age - handover >= cancelledTime { measures.append(.abandon) }
-    return measures
   }
 }
 
 extension Notice.Kind {
   /// The entity `name` has not started within `amount`.
   public static let slowStart: Notice.Kind = Notice.Kind("slowStart") { notice in
-    "the entity \(notice.quotedName) has not started within \(notice.amountText), and its calls wait: look at what its closure "
+    "the entity \(notice.quotedName) has not started within \(notice.timeText), and its calls wait: look at what its closure "
       + "awaits. RoleRules.startTimeout cancels such a start"
   }
 
   /// A call to the entity `name` still runs `amount` after that was to stop.
   public static let callOutlastsStop: Notice.Kind = Notice.Kind("callOutlastsStop") { notice in
-    "a call to the entity \(notice.quotedName) still runs \(notice.amountText) after that was to stop, so a new owner may run a "
-      + "second instance: make calls shorter, or raise handoverTimeout"
+    "a call to the entity \(notice.quotedName) still runs \(notice.timeText) after that was to stop, so the next "
+      + "instance may run beside it: make calls shorter, or raise handoverTimeout"
   }
 
   /// The store has not accepted a save of the entity `name`, which has stopped.
@@ -106,7 +107,7 @@ extension Notice.Kind {
 
   /// The `run` of the entity `name` has thrown, and starts again after `amount`.
   public static let runFailed: Notice.Kind = Notice.Kind("runFailed") { notice in
-    "run() of the entity \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.amountText)"
+    "run() of the entity \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.timeText)"
   }
 
   /// The role `name` of entities could not be offered when the node had joined.

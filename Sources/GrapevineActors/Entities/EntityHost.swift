@@ -11,27 +11,8 @@ final class EntityHost: Sendable {
     @Sendable (_ key: String, OwnerTerm, _ didFail: @escaping @Sendable (StateError) -> Void) async throws ->
     EntityInstance
 
-  private typealias Start = Task<any DistributedActor, any Error>
-
-  private struct Entity {
-    enum Phase {
-      /// Callers wait at the gate, since a wait for the task could not be cancelled.
-      case starting(Start, ChainScope, gate: BackPressure)
-      case running(EntityInstance)
-      /// No call is left.
-      case ending(Task<Void, Never>)
-    }
-
-    var phase: Phase
-    /// The number of its term, which tells it from later instances.
-    let term: Int64
-    /// The calls that run on it or wait for its start; the start counts as one.
-    var calls: Int = 2
-    /// The sweeps since its last call.
-    var idleSweeps: UInt8 = 0
-    /// Whether it takes no more calls.
-    var isStopping: Bool = false
-  }
+  /// A call that runs on an actor, until it is passed to `endCall`.
+  typealias Call = (actor: any DistributedActor, entity: Entity)
 
   private struct State {
     var entities: [ExactKey: Entity] = [:]
@@ -62,46 +43,42 @@ final class EntityHost: Sendable {
   ) {
     (self.role, self.kind, self.type, self.system) = (role, kind, ObjectIdentifier(type), system)
     (self.rules, self.make) = (rules, make)
-    state = Mutex(State(delays: EntityDelays(rules)))
+    state = Mutex(State(delays: EntityDelays(rules, lease: role.leaseTime)))
   }
 
-  /// Returns the actor of a key, which stays until `endCall`. While the key is handed over, a call without a chain
-  /// waits here. Other callers ask again, since they may have to turn to the old instance.
+  /// Begins a call to the actor of a key. While the key is handed over, a call without a chain waits here. Other callers ask
+  /// again, since they may have to turn to the old instance.
   ///
   /// - Throws: `Refusal` when another member is to have the call; the error of `make`.
-  nonisolated(nonsending) func beginCall(to key: String, from chain: CallChain) async throws
-    -> any DistributedActor
-  {
+  nonisolated(nonsending) func beginCall(to key: String, from chain: CallChain) async throws -> Call {
     guard key.utf8.count <= GossipActorSystem.keyLimit else {
       throw Refusal(.badArguments, "the key is too long")
     }
     while case let epoch = role.epoch, !role.isPaused, !Task.isCancelled {
-      switch try enter(key, from: chain) {
-      case .running(let instance): return instance.actor
-      case .starting(let start, let scope, let gate):
-        scope.add(chain)
-        await gate.wait(0)
-        let result: Result<any DistributedActor, any Error>? = gate.isFinished ? await start.result : nil
-        if case .success(let actor) = result,
-          state.withLock({ $0.entities[ExactKey(key)]?.isStopping == false }),
-          !role.isPaused, !Task.isCancelled
-        {
-          return actor
-        }
-        endCall(to: key)
-        if !start.isCancelled { _ = try result?.get() }
-      case .ending, nil:
+      guard let (entity, phase) = try enter(key, from: chain) else {
         guard chain.isEmpty, role.isOwner(of: key) else { throw Refusal(.unknownActor) }
         await role.waitForChange(after: epoch)
+        continue
       }
+      if case .running(let instance) = phase { return (instance.actor, entity) }
+      if case .starting(_, let scope, let gate) = phase {
+        scope.add(chain)
+        await gate.wait(0)
+      }
+      let (next, isStopping): (Entity.Phase, Bool) = state.withLock { _ in (entity.phase, entity.isStopping) }
+      if case .running(let instance) = next, !isStopping, !role.isPaused, !Task.isCancelled {
+        return (instance.actor, entity)
+      }
+      endCall(to: entity)
+      if case .failed(let error?) = next { throw error }
     }
     throw Refusal(.unknownActor)
   }
 
-  /// Returns an actor that has running calls, also if it is ending; see `CallChain`. It stays until `endCall`.
+  /// Begins a call to an actor that has running calls, also if it is ending; see `CallChain`.
   ///
   /// - Throws: `Refusal`; with a text when the caller must not wait, since the entity may be waiting for it.
-  func joinCalls(to key: String) throws -> any DistributedActor {
+  func joinCalls(to key: String) throws -> Call {
     try state.withLock { state in
       guard !role.isPaused, let entity = state.entities[ExactKey(key)], entity.calls > 0,
         case .running(let instance) = entity.phase
@@ -112,75 +89,89 @@ final class EntityHost: Sendable {
           "the entity was stopped or may have been replaced, and may be waiting for this call: let the outermost call fail, and repeat it if that is harmless"
         )
       }
-      state.entities[ExactKey(key)]?.calls += 1
-      noteCall(in: &state)
-      return instance.actor
+      countCall(to: entity, in: &state)
+      return (instance.actor, entity)
+    }
+  }
+
+  func endCall(to entity: Entity) {
+    state.withLock { state in
+      if rules.leastMembers > 1, let call = IncomingKey.current { state.calls.remove(call) }
+      (entity.calls, entity.idleSweeps) = (entity.calls - 1, 0)
+      if entity.isStopping, entity.calls == 0 { end(entity, in: &state) }
     }
   }
 
   /// Counts a call of an entity, which it starts if need be; nil when the key cannot run here now.
-  private func enter(_ key: String, from chain: CallChain) throws -> Entity.Phase? {
+  private func enter(_ key: String, from chain: CallChain) throws -> (Entity, Entity.Phase)? {
     try state.withLock { state in
-      if let index = state.entities.index(forKey: ExactKey(key)) {
-        guard !state.entities.values[index].isStopping else {
-          // The caller may be moving, and then the calls of an idle entity's stop hold up that move.
-          if !chain.isEmpty { role.announceEnd(of: key) }
-          return nil
-        }
-        state.entities.values[index].calls += 1
-        noteCall(in: &state)
-        return state.entities.values[index].phase
+      guard let entity = try state.entities[ExactKey(key)] ?? start(key, from: chain, in: &state) else {
+        return nil
       }
-      guard system.entityKinds.entityCount < system.configuration.entityLimit else {
-        throw Refusal(.overloaded, RemoteCallError.manyEntities)
+      guard !entity.isStopping else {
+        // The caller may be moving, and then the calls of an idle entity's stop hold up that move.
+        if !chain.isEmpty { role.announceEnd(of: key) }
+        return nil
       }
-      guard let term = role.acquire(key, end: { self.move(key) }) else { return nil }
-      system.entityKinds.count.add(1, ordering: .relaxed)
-      let address: EntityAddress = EntityAddress(kind: kind, key: key)
-      let scope: ChainScope = ChainScope(chain.entering(address))
-      let gate: BackPressure = BackPressure()
-      let start: Start = Task.detached {
-        defer { gate.finish() }
-        return try await scope.run { try await self.start(address, term) }
-      }
-      let phase: Entity.Phase = .starting(start, scope, gate: gate)
-      state.entities[ExactKey(key)] = Entity(phase: phase, term: term.number)
-      noteCall(in: &state)
-      time(.starting, of: key, in: &state)
-      return phase
+      countCall(to: entity, in: &state)
+      return (entity, entity.phase)
     }
   }
 
-  /// Records the call that the present task runs, so that it can be cancelled when the role is cut off.
-  private func noteCall(in state: inout State) {
+  /// Counts the call that the present task runs, and records it so that it can be cancelled when the role is cut off.
+  private func countCall(to entity: Entity, in state: inout State) {
+    entity.calls += 1
     if rules.leastMembers > 1, let call = IncomingKey.current { state.calls.insert(call) }
   }
+}
 
-  private func start(_ address: EntityAddress, _ term: OwnerTerm) async throws -> any DistributedActor {
-    let key: String = address.key
-    defer { endCall(to: key) }
+// Starting.
+extension EntityHost {
+  private func start(_ key: String, from chain: CallChain, in state: inout State) throws -> Entity? {
+    guard system.entityKinds.entityCount < system.configuration.entityLimit else {
+      throw Refusal(.overloaded, RemoteCallError.manyEntities)
+    }
+    let entity: Entity = Entity(key)
+    guard let term = role.acquire(key, end: { self.move(entity) }) else { return nil }
+    system.entityKinds.count.add(1, ordering: .relaxed)
+    let scope: ChainScope = ChainScope(chain.entering(EntityAddress(kind: kind, key: key)))
+    let gate: BackPressure = BackPressure()
+    let start: Task<Void, Never> = Task.detached {
+      await scope.run { await self.start(entity, term) }
+      gate.finish()
+    }
+    (entity.phase, state.entities[ExactKey(key)]) = (.starting(start, scope, gate: gate), entity)
+    time(.starting, of: entity, in: &state)
+    return entity
+  }
+
+  private func start(_ entity: Entity, _ term: OwnerTerm) async {
+    defer { endCall(to: entity) }
     do {
-      var instance: EntityInstance = try await create(address, term)
+      var instance: EntityInstance = try await create(entity, term)
       state.withLock { state in
-        if state.entities[ExactKey(key)]?.isStopping == false { instance.startWork(reportingTo: role) }
-        state.entities[ExactKey(key)]?.phase = .running(instance)
-        state.delays.remove(key)
+        if !entity.isStopping { instance.startWork(reportingTo: role) }
+        entity.phase = .running(instance)
+        state.delays.remove(entity)
       }
-      return instance.actor
     } catch {
       raiseTermsAfterFailure()
-      stop(key)
-      throw error is any Encodable
+      let failure: any Error =
+        error is any Encodable
         ? error : Refusal(.unknownActor, "the entity could not start: " + "\(error)".excerpt)
+      state.withLock { _ in
+        (entity.phase, entity.isStopping) = (.failed(Task.isCancelled ? nil : failure), true)
+      }
     }
   }
 
-  private func create(_ address: EntityAddress, _ term: OwnerTerm) async throws -> EntityInstance {
+  private func create(_ entity: Entity, _ term: OwnerTerm) async throws -> EntityInstance {
+    let address: EntityAddress = EntityAddress(kind: kind, key: entity.key)
     let birth: EntityBirth = EntityBirth(of: address, type: type)
     defer { birth.finish() }
     let instance: EntityInstance = try await EntityBirth.$current.withValue(birth) {
-      try await make(address.key, term) { [weak self] in
-        self?.didFail($0, toSave: address.key, term: term.number)
+      try await make(entity.key, term) { [weak self, weak entity] error in
+        if let self, let entity { didFail(error, toSave: entity) }
       }
     }
     guard let id = instance.actor.id as? GossipActorID, id.entity == address,
@@ -203,18 +194,6 @@ final class EntityHost: Sendable {
     }
     if isDue { role.raiseTerms() }
   }
-
-  func endCall(to key: String) {
-    state.withLock { state in
-      if rules.leastMembers > 1, let call = IncomingKey.current { state.calls.remove(call) }
-      guard let index = state.entities.index(forKey: ExactKey(key)) else { return }
-      state.entities.values[index].calls -= 1
-      state.entities.values[index].idleSweeps = 0
-      if state.entities.values[index].isStopping, state.entities.values[index].calls == 0 {
-        end(key, in: &state)
-      }
-    }
-  }
 }
 
 // Ending.
@@ -228,84 +207,66 @@ extension EntityHost {
     }
   }
 
-  private func didFail(_ error: StateError, toSave key: String, term: Int64) {
-    role.reportKey(Notice(.saveFailed, name: "\(kind)/\(key)", cause: error.cause))
-    supersede(key) { $0.term == term }
+  private func didFail(_ error: StateError, toSave entity: Entity) {
+    role.reportKey(Notice(.saveFailed, name: "\(kind)/\(entity.key)", cause: error.cause))
+    supersede(entity.key) { $0 === entity }
   }
 
   private func supersede(_ key: String, if isMeant: (Entity) -> Bool) {
     let phase: Entity.Phase? = state.withLock { state in
       guard let entity = state.entities[ExactKey(key)], isMeant(entity) else { return nil }
       role.supersede(key)
-      return stop(key, in: &state)
+      return stop(entity, in: &state)
     }
-    if case .running(let instance) = phase { instance.cancelWork() }
+    if case .running = phase { phase?.cancel() }
   }
 
   /// Stops an entity whose key moves, and cancels its start.
-  private func move(_ key: String) { cancel(state.withLock { stop(key, in: &$0) }) }
-
-  /// Stops an entity that has failed to start.
-  private func stop(_ key: String) { _ = state.withLock { stop(key, in: &$0) } }
+  private func move(_ entity: Entity) { state.withLock { stop(entity, in: &$0) }?.cancel() }
 
   /// Lets an entity take no more calls, and ends it after those that run.
   ///
   /// - Returns: Its phase until now; nil when it was ending.
-  private func stop(_ key: String, in state: inout State) -> Entity.Phase? {
-    guard let entity = state.entities[ExactKey(key)] else { return nil }
-    if case .ending = entity.phase { return nil }
-    guard !entity.isStopping else { return entity.phase }
-    state.entities[ExactKey(key)]?.isStopping = true
+  private func stop(_ entity: Entity, in state: inout State) -> Entity.Phase? {
+    let phase: Entity.Phase = entity.phase
+    if case .ending = phase { return nil }
+    guard !exchange(&entity.isStopping, with: true) else { return phase }
     if entity.calls == 0 {
-      end(key, in: &state)
-    } else if case .running = entity.phase {
-      time(.draining, of: key, in: &state)
+      end(entity, in: &state)
+    } else if case .running = phase {
+      time(.draining, of: entity, in: &state)
     }
-    return entity.phase
-  }
-
-  /// Cancels the task of a phase. That runs handlers of the program, so call it outside of the lock.
-  private func cancel(_ phase: Entity.Phase?) {
-    switch phase {
-    case .starting(let start, _, _): start.cancel()
-    case .running(let instance): instance.cancelWork()
-    case .ending(let end): end.cancel()
-    case nil: break
-    }
+    return phase
   }
 
   /// Notifies an entity without calls, and its watchers, of its end.
-  private func end(_ key: String, in state: inout State) {
-    guard let entity = state.entities[ExactKey(key)] else { return }
-    time(.ending, of: key, in: &state)
-    let end: Task<Void, Never> = Task.detached { [self] in
-      if case .running(let instance) = entity.phase, let id = instance.actor.id as? GossipActorID {
-        system.resignID(id)
-        await instance.end(as: EntityAddress(kind: kind, key: key))
-      }
-      release(key, term: entity.term)
-    }
-    state.entities[ExactKey(key)]?.phase = .ending(end)
+  private func end(_ entity: Entity, in state: inout State) {
+    time(.ending, of: entity, in: &state)
+    entity.phase = .ending(
+      Task.detached { [self, phase = entity.phase] in
+        if case .running(let instance) = phase, let id = instance.actor.id as? GossipActorID {
+          system.resignID(id)
+          await instance.end(as: EntityAddress(kind: kind, key: entity.key))
+        }
+        self.state.withLock { state in
+          state.delays.remove(entity)
+          release(entity, in: &state)
+        }
+      })
   }
 
-  /// Lets the next instance of a key start, unless that was done.
-  private func release(_ key: String, term: Int64) {
-    // All under the lock, so that no call starts the key in between.
-    state.withLock { state in
-      guard state.entities[ExactKey(key)]?.term == term else { return }
-      state.entities[ExactKey(key)] = nil
-      state.delays.remove(key)
-      system.entityKinds.count.subtract(1, ordering: .relaxed)
-      role.release(key)
-    }
+  /// Lets the next instance of a key start, unless that was done. Under the lock, no call starts the key in between.
+  private func release(_ entity: Entity, in state: inout State) {
+    guard state.entities[ExactKey(entity.key)] === entity else { return }
+    state.entities[ExactKey(entity.key)] = nil
+    system.entityKinds.count.subtract(1, ordering: .relaxed)
+    role.release(entity.key)
   }
 
   /// Stops entities that have had no call for some time, from now on.
   func stopEntities(idleFor time: Duration) {
     let sweeper: Task<Void, Never> = Task.detached { [self] in
-      while (try? await Task.sleep(for: time / Int(Self.sweeps))) != nil, !role.hasEnded {
-        sweep()
-      }
+      while await Task.pause(for: time / Int(Self.sweeps)), !role.hasEnded { sweep() }
     }
     state.withLock { $0.sweeper = sweeper }
   }
@@ -313,18 +274,9 @@ extension EntityHost {
   /// Ends the idle entities.
   private func sweep() {
     state.withLock { state in
-      var idle: [String] = []
-      for index in Array(state.entities.indices) {
-        guard state.entities.values[index].calls == 0, !state.entities.values[index].isStopping else {
-          continue
-        }
-        if state.entities.values[index].idleSweeps < Self.sweeps {
-          state.entities.values[index].idleSweeps += 1
-        } else {
-          idle.append(state.entities[index].key.text)
-        }
+      for entity in state.entities.values where entity.calls == 0 && !entity.isStopping {
+        if entity.idleSweeps < Self.sweeps { entity.idleSweeps += 1 } else { _ = stop(entity, in: &state) }
       }
-      for key in idle { _ = stop(key, in: &state) }
     }
   }
 
@@ -334,41 +286,34 @@ extension EntityHost {
 
 // Starts and stops that take long.
 extension EntityHost {
-  private func time(_ step: EntityDelays.Step, of key: String, in state: inout State) {
-    state.delays.begin(step, of: key, now: MonotonicClock.now())
+  private func time(_ step: EntityDelays.Step, of entity: Entity, in state: inout State) {
+    state.delays.begin(step, of: entity, now: MonotonicClock.now())
     guard !exchange(&state.isTiming, with: true) else { return }
-    Task.detached { [self] in
-      repeat { await Task.pause(for: EntityDelays.pause) } while takeMeasures()
+    Task.detached { [self, pause = state.delays.pause] in
+      repeat { await Task.pause(for: pause) } while takeMeasures()
     }
   }
 
   /// Takes the measures that are due, and returns whether any entity is still timed.
   private func takeMeasures() -> Bool {
     let isCutOff: Bool = role.isCutOff
-    var (due, calls): ([(key: String, measure: EntityDelays.Measure, entity: Entity)], Set<IncomingKey>) = (
-      [], []
-    )
+    var (notices, cancelled, calls): ([Notice], [Entity.Phase], Set<IncomingKey>) = ([], [], [])
     let isTiming: Bool = state.withLock { state in
-      for (key, measure) in state.delays.measures(isCutOff: isCutOff, now: MonotonicClock.now()) {
-        if case .cancel(.starting) = measure { _ = stop(key, in: &state) }
-        if case .cancel(.draining) = measure, calls.isEmpty { calls = exchange(&state.calls, with: []) }
-        if let entity = state.entities[ExactKey(key)] { due.append((key, measure, entity)) }
+      for (entity, measure) in state.delays.measures(isCutOff: isCutOff, now: MonotonicClock.now()) {
+        switch measure {
+        case .report(let notice, let time):
+          notices.append(Notice(notice, name: "\(kind)/\(entity.key)", amount: time))
+        case .cancelCalls: calls.formUnion(exchange(&state.calls, with: []))
+        case .cancel: cancelled.append(stop(entity, in: &state) ?? entity.phase)
+        case .abandon: release(entity, in: &state)
+        }
       }
       state.isTiming = !state.delays.isEmpty
       return state.isTiming
     }
+    for notice in notices { role.reportKey(notice) }
+    for phase in cancelled { phase.cancel() }
     if !calls.isEmpty { system.router.interrupt(calls) }
-    for (key, measure, entity) in due {
-      switch measure {
-      case .report(let notice):
-        let limit: Duration = min(rules.handoverTimeout, rules.startTimeout ?? rules.handoverTimeout)
-        role.reportKey(
-          Notice(notice, name: "\(kind)/\(key)", amount: notice == .slowStart ? limit : rules.handoverTimeout)
-        )
-      case .cancel: cancel(entity.phase)
-      case .abandon: release(key, term: entity.term)
-      }
-    }
     return isTiming
   }
 }

@@ -22,14 +22,15 @@ struct EntityInstance {
     guard let entity = actor as? any RunningEntity else { return }
     work = Task.detached {
       var backoff: RestartBackoff = RestartBackoff(first: Self.restartPause)
-      while case let start = ContinuousClock.now, !Task.isCancelled {
+      repeat {
+        let start: ContinuousClock.Instant = .now
         do { return try await entity.runLocally() } catch {
           guard !Task.isCancelled else { return }
           let pause: Duration = backoff.pause(afterStartAt: start)
           role.reportKey(Notice(.runFailed, name: "\(entity.id)", cause: "\(error)", amount: pause))
           await Task.pause(for: pause)
         }
-      }
+      } while !Task.isCancelled
     }
   }
 

@@ -119,16 +119,16 @@ extension GossipActorSystem {
     let address: EntityAddress = try EntityAddress(kind: message.readText(), key: message.readText())
     guard let host = entityKinds.host(of: address.kind) else { throw Refusal(.unknownActor) }
     var call: Invocation = try Invocation(message)
-    let actor: any DistributedActor
+    let running: EntityHost.Call
     if message.kind == .join {
       guard let chain = call.chain.joining(address) else { throw Refusal(.unknownActor) }
-      (actor, call.chain) = (try host.joinCalls(to: address.key), chain)
+      (running, call.chain) = (try host.joinCalls(to: address.key), chain)
     } else {
-      actor = try await host.beginCall(to: address.key, from: call.chain)
+      running = try await host.beginCall(to: address.key, from: call.chain)
       call.chain = call.chain.entering(address)
     }
-    defer { host.endCall(to: address.key) }
-    try await invoke(call, on: actor, coder: coder, handler: handler)
+    defer { host.endCall(to: running.entity) }
+    try await invoke(call, on: running.actor, coder: coder, handler: handler)
   }
 
   /// Runs the function that a call names.

@@ -20,6 +20,8 @@ final class OwnerWorld {
     let skew: UInt64
     /// Whether it offers the role, or only calls.
     var isHost = true
+    var readsRecords = true
+    var store: UInt64?
     var notices: [Notice.Kind] = []
     var instances: [String: (instance: Instance, term: OwnerTerm, endsAt: Instant)] = [:]
     var written: RoleRecord?
@@ -53,6 +55,8 @@ final class OwnerWorld {
   /// The share of datagrams that are lost, and the pairs of members that cannot reach each other.
   var loss = 0.0
   var isBlocked: (Member, Member) -> Bool = { _, _ in false }
+  /// Whether members learn that they were declared failed. A refutation may overtake that news.
+  var reportsVerdicts = true
   /// The database and the updates of the instances; nil for none.
   var store: OwnerStore?
   private let rules: RoleRules
@@ -143,11 +147,12 @@ final class OwnerWorld {
       }
     }
     member.node.advance(now: now, into: &member.effects)
-    if wasPaused || member.effects.notices.contains(where: { $0.kind == .declaredFailed }) {
+    if wasPaused || reportsVerdicts && member.effects.notices.contains(where: { $0.kind == .declaredFailed })
+    {
       member.ownership.lapse()
       member.isDue = true
     }
-    follow(member)
+    if member.readsRecords { follow(member) } else { member.effects.removeChanges() }
     store?.serve(on: member, now: now)
     member.effects.removeNotices()
     member.effects.removeEvents()
@@ -166,7 +171,7 @@ final class OwnerWorld {
   private func follow(_ member: Member) {
     if member.isHost, !member.hasOffered, member.node.isReady, let own = member.node.ownMember {
       member.ownership.offer(
-        as: KeyOwner(id: own.id, run: own.run), rules,
+        as: KeyOwner(id: own.id, run: own.run), rules, store: member.store,
         introducedAt: now + (introductionTime + 8 * latency))
       (member.hasOffered, member.isDue) = (true, true)
     }
@@ -182,7 +187,7 @@ final class OwnerWorld {
     member.node.callRoll(of: member.ownership.calledHosts, now: now)
     member.notices += member.ownership.takeNotices().map(\.kind)
     for end in member.ownership.takeEnds() { end() }
-    for (key, entry) in member.instances
+    for (key, entry) in member.instances.sorted(by: { $0.key < $1.key })
     where entry.endsAt == .never && entry.instance.isAskedToEnd.load(ordering: .relaxed) {
       member.instances[key]?.endsAt = now + generator.next() % Self.endTime
     }
