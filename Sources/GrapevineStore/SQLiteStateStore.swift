@@ -17,10 +17,16 @@ public final class SQLiteStateStore: StateStore {
     public let description: String
 
     fileprivate init(_ fault: StoreFault, path: String) {
-      description =
-        fault.isDamage
-        ? "the state store \(path) \(fault.text); restore it from a backup, or name a file of its own"
-        : "\(fault.error(path, "state store"))"
+      let cause: String? =
+        switch fault.code {
+        // SQLITE_READONLY_DBMOVED, which Swift does not import (https://sqlite.org/rescode.html#readonly_dbmoved).
+        case SQLITE_READONLY | 4 << 8: "was deleted or replaced while it was open: restart all hosts"
+        case let code where code & 0xff == SQLITE_BUSY:
+          "stays locked by another process, such as a host that is paused: resume or end that one. `lslocks` names it"
+        case _ where fault.isDamage: "\(fault.text); restore it from a backup, or name a file of its own"
+        default: nil
+        }
+      description = cause.map { "the state store \(path) \($0)" } ?? "\(fault.error(path, "state store"))"
     }
   }
 
@@ -36,7 +42,9 @@ public final class SQLiteStateStore: StateStore {
   /// Microseconds between two transactions, in which another process can lock the file. Chosen here: two of its attempts.
   private static var turnPause: UInt32 { 2_000 }
 
-  /// Opens a file, and creates it if need be. It waits for up to 30 s while another process has locked the file.
+  /// Opens a file, and creates it if need be. It waits for about 8 s while another process has locked the file.
+  ///
+  /// - Parameter path: Always that of a file, also when it is `:memory:`. Tests can use `MemoryStateStore`.
   public init(path: String) throws(Failure) {
     self.path = path
     do { file = Mutex(try StateFile(path)) } catch { throw Failure(error, path: path) }

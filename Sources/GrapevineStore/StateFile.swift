@@ -26,8 +26,9 @@ final class StateFile {
     // SQLite gives the empty name and ":memory:" a database of their own (https://sqlite.org/c3ref/open.html).
     let name: String = path.hasPrefix("/") ? path : "./" + path
     let connection: Connection = try Connection(name, creates: true)
-    // Its own handler sleeps up to 100 ms at a time, and would seldom find a busy file free. Chosen here: 30 s in all.
-    sqlite3_busy_handler(connection.handle, { _, count in count < 30_000 && usleep(1_000) <= 0 ? 1 : 0 }, nil)
+    // Its own handler sleeps up to 100 ms at a time, and would seldom find a busy file free. Chosen here: about 8 s in all, so
+    // that callers learn of the lock before `RoleRules.storeTimeout`.
+    sqlite3_busy_handler(connection.handle, { _, count in count < 7_000 && usleep(1_000) <= 0 ? 1 : 0 }, nil)
     // The default journal stays: a write-ahead log "does not work over a network filesystem" (https://sqlite.org/wal.html). With
     // it, only EXTRA makes a commit durable at once (https://sqlite.org/pragma.html#pragma_synchronous).
     try connection.run("PRAGMA synchronous=EXTRA")

@@ -75,14 +75,15 @@ struct EntityDelayTests {
     let system = try await Pair.system()
     try await host(on: system, RoleRules(startTimeout: .milliseconds(200)))["slow start"].ping()
     #expect(log.entries.starts(with: ["start begins", "start is cancelled"]))
-    #expect(await name(in: .slowStart, of: system) == "Sleeper/slow start")
+    #expect(await name(in: .startTimedOut, of: system) == "Sleeper/slow start")
     await system.node.leave()
   }
 
   @Test func `a start that ignores its cancellation is left behind`() async throws {
     let system = try await Pair.system()
     try await host(on: system, RoleRules(startTimeout: .milliseconds(200)))["stubborn start"].ping()
-    #expect(await system.node.notices.first { $0.kind == .slowStart }?.description.contains("200 ms") == true)
+    #expect(
+      await system.node.notices.first { $0.kind == .startTimedOut }?.description.contains("200 ms") == true)
     log.add("done")
     await system.node.leave()
   }

@@ -152,7 +152,7 @@ struct EntityTests {
     }
     #expect(
       error?.reason == .timedOut && error?.didNotRun(on: room) == true
-        && error?.detail.contains("0 host Room") == true)
+        && error?.detail.contains("\"Room\" has 0 hosts") == true)
     let rooms = try await host(on: system)
     await #expect(throws: Shortage(missing: 1)) { try await rooms["broken"].post() }
     #expect(

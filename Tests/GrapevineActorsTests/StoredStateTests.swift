@@ -189,6 +189,20 @@ struct StoredStateTests {
     await second.node.leave()
   }
 
+  @Test func `errors name a value of another type, and a file that was deleted`() async throws {
+    let folder = try TemporaryDirectory()
+    let (system, file) = (try await Pair.system(), try SQLiteStateStore(path: folder.file("state")))
+    let key = StateKey(role: "entities/rooms", name: "old")
+    #expect(try await file.save("text", at: key, claim: file.claim(key, as: String.self).claim))
+    let rooms = try await system.tallies(in: file)
+    let error = await failure { try await rooms["old"].post() }
+    #expect(error?.description.contains("\"entities/rooms/old\" is no Posts") == true)
+    folder.remove()
+    #expect(
+      await failure { try await rooms["new"].post() }?.description.contains("deleted or replaced") == true)
+    await system.node.leave()
+  }
+
   @Test func `a file that is no store of states is named, and stays as it is`() throws {
     let folder = try TemporaryDirectory()
     defer { folder.remove() }

@@ -32,7 +32,14 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
   ) async throws {
     let (key, limit): (StateKey, Duration) = (StateKey(role: role.name, name: name), role.rules.storeTimeout)
     let (claim, loaded): (Int64, Value?) = try await StateCoding.$context.withValue(role.coding) {
-      try await withStoreTimeout(limit) { try await store.claim(key, as: Value.self) }
+      do {
+        return try await withStoreTimeout(limit) { try await store.claim(key, as: Value.self) }
+      } catch  where error is CodingFailure || error is DecodingError {
+        throw ConfigurationError(
+          description:
+            "the stored state of \(key.description.debugDescription) is no \(Value.self) (\(error)): make new fields optional"
+        )
+      }
     }
     state = Mutex(State(queue: SaveQueue(loaded ?? initial)))
     saved = Mutex(loaded ?? initial)

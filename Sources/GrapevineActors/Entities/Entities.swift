@@ -196,7 +196,10 @@ extension GossipActorSystem {
     -> MessageReader
   {
     guard entity.key.utf8.count <= Self.keyLimit, let role = try? await role(ofKind: entity.kind) else {
-      throw RemoteCallError(.badArguments, "a key has at most \(Self.keyLimit) bytes, and a kind 191")
+      throw RemoteCallError(
+        .badArguments,
+        "the key has \(entity.key.utf8.count) bytes, and its kind \(entity.kind.utf8.count); \(Self.keyLimit) and 191 are allowed"
+      )
     }
     let deadline: Instant = MonotonicClock.now() + timeout.asNanoseconds
     var pause: Duration = Self.pauses.first
@@ -215,8 +218,11 @@ extension GossipActorSystem {
       try await Task.sleep(for: pause)
       pause = min(pause * 2, Self.pauses.longest)
     }
+    let hosts: String = counted(role.placement.members.count, "host")
     throw RemoteCallError(
-      .timedOut, "no member has taken the key; \(role.placement.members.count) host \(entity.kind)")
+      .timedOut,
+      "no member has taken the key: \(entity.kind.debugDescription) has \(hosts); compare that with leastMembers, and see their notices"
+    )
   }
 
   /// Sends a call to one member, and returns nil when that does not have the key now.

@@ -62,9 +62,9 @@ struct EntityDelays {
       let entry: Entry = entries.values[index]
       let age: Nanoseconds = now.since(entry.since)
       let limit: Duration? = entry.step == .starting ? rules.startTimeout : rules.handoverTimeout
-      let reportTime: Duration = min(limit ?? rules.handoverTimeout, rules.handoverTimeout)
+      let reportTime: Duration = limit ?? rules.handoverTimeout
       if age >= reportTime.asNanoseconds, !exchange(&entries.values[index].isReported, with: true) {
-        due.append((entry.entity, .report(entry.step.notice, after: reportTime)))
+        due.append((entry.entity, .report(entry.step.notice(hasLimit: limit != nil), after: reportTime)))
       }
       let overdue: Nanoseconds? = limit.flatMap { age >= $0.asNanoseconds ? age - $0.asNanoseconds : nil }
       if isCutOff && age >= cutOffTime || overdue != nil && entry.step != .draining {
@@ -77,9 +77,9 @@ struct EntityDelays {
 }
 
 extension EntityDelays.Step {
-  fileprivate var notice: Notice.Kind {
+  fileprivate func notice(hasLimit: Bool) -> Notice.Kind {
     switch self {
-    case .starting: .slowStart
+    case .starting: hasLimit ? .startTimedOut : .slowStart
     case .draining: .callOutlastsStop
     case .ending: .slowStop
     }
@@ -91,6 +91,12 @@ extension Notice.Kind {
   public static let slowStart: Notice.Kind = Notice.Kind("slowStart") { notice in
     "the entity \(notice.quotedName) has not started within \(notice.timeText), and its calls wait: look at what its closure "
       + "awaits. RoleRules.startTimeout cancels such a start"
+  }
+
+  /// The start of the entity `name` was cancelled after `amount`.
+  public static let startTimedOut: Notice.Kind = Notice.Kind("startTimedOut") { notice in
+    "the start of the entity \(notice.quotedName) was cancelled after \(notice.timeText), and its calls try again: look at what "
+      + "its closure and its store await, or raise startTimeout"
   }
 
   /// A call to the entity `name` still runs `amount` after that was to stop.

@@ -18,7 +18,7 @@ enum OwnerCommand {
       Option(
         name: "--least", placeholder: "N", value: .integer(1...16_384, default: 1),
         help:
-          "Fail unless so many members of the role answer, this one included, and the others have confirmed a key that has "
+          "Fail unless so many members of the role have answered within 1.5 s, this one included, and the others have confirmed a key that has "
           + "moved here. Give more than half of the usual number",
         defaultText: "the agent answers by its own view"),
       .agent, .agentJSON,
