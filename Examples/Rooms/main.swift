@@ -49,7 +49,7 @@ let rooms: Entities<Room>
 do {
   rooms = try await system.entities(
     Room.self, as: "rooms", storing: History(),
-    in: SQLiteStateStore(path: ProcessInfo.processInfo.environment["ROOMS_FILE"] ?? "rooms.sqlite"),
+    in: SQLiteStateStore(path: getenv("ROOMS_FILE").map { String(cString: $0) } ?? "rooms.sqlite"),
     idleAfter: .seconds(300), rules: RoleRules(startTimeout: .seconds(10))
   ) { [system] name, history in Room(name, history: history, actorSystem: system) }
 } catch {
