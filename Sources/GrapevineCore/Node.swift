@@ -180,6 +180,7 @@ extension Node {
         if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
         if lifecycle == .leaving, lane.links.contains(slot) { lane.broadcasts.handOver(to: slot, now: now) }
         announceMeeting(on: slot, now: now)
+        if links.neighbourCount > configuration.viewCapacity { findBacklogs(now: now) }
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)

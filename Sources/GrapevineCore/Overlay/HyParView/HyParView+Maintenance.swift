@@ -119,7 +119,7 @@ extension HyParView {
   }
 
   /// Tries a lost member again, and now and then trades a neighbour: members that are full of each other
-  /// would else never meet others, and neither would those whose last slot all others refuse. A full view drops one when the
+  /// would else never meet others, and neither would three whose last slot all others refuse. A full view drops one when the
   /// trade succeeds.
   private mutating func explore(_ links: inout Links, now: Instant) {
     if links.lost.count > 0 { explorePace.stir() }
@@ -132,7 +132,8 @@ extension HyParView {
       let contact = links.freeContact()
     {
       links.greet(contact, peer: 0, need: .low, now: now)
-    } else if links.generator.chance(tradeChance(links, pause: pause)), links.neighbourCount + 1 >= target,
+    } else if links.generator.chance(tradeChance(links, pause: pause)),
+      links.neighbourCount + (target < 4 ? 1 : 0) >= target,
       links.parting.slots.isEmpty, let peer = links.passive.pick(now: now, using: &links.generator)
     {
       links.greet(peer.endpoint, peer: peer.id, need: .high, now: now)

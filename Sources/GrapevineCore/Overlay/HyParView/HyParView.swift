@@ -147,7 +147,7 @@ struct HyParView: OverlayAlgorithm {
         links.refuse(connect, reason, to: source, counters: &counters, into: &effects)
         return
       }
-      links.parting.insert(victim)
+      links.displace(victim, now: now, counters: &counters, into: &effects)
     }
     let slot = links.establish(connect, from: source, now: now, counters: &counters, into: &effects)
     guard let slot, connect.need == .join, !links.didReplace, !ablations.contains(.walks) else { return }
@@ -182,7 +182,7 @@ struct HyParView: OverlayAlgorithm {
     _ newcomer: PeerRecord, except slot: Int, links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) {
-    for other in links.up - SlotSet(slot) {
+    for other in links.up - links.parting.slots - SlotSet(slot) {
       let walk = ForwardJoin(ttl: activeWalk, newcomer: newcomer)
       links.send(on: other, now: now, counters: &counters, into: &effects) {
         walk.write(to: &$1)
@@ -205,7 +205,7 @@ struct HyParView: OverlayAlgorithm {
     guard viewed(links).count > capacity, let victim = leastWanted(links, except: SlotSet(slot))
     else { return }
     if links[slot].handshake.isAdopted { nextAdoption = now + Self.adoptionPause }
-    links.parting.insert(victim)
+    links.displace(victim, now: now, counters: &counters, into: &effects)
   }
 
   mutating func linkLost(_ links: inout Links, now: Instant) {

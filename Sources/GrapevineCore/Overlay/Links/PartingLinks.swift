@@ -7,6 +7,8 @@
 /// The links that stand beside the view until they are drained.
 struct PartingLinks {
   private(set) var slots: SlotSet = []
+  /// The links with a backlog, as the node has found them before the overlay's present decision.
+  fileprivate var backlogged: SlotSet = []
   /// When to look at their backlogs; `never` without any.
   private(set) var checkAt: Instant = .never
 
@@ -36,7 +38,29 @@ struct PartingLinks {
   }
 }
 
+extension Links {
+  /// Gives up a link for a new one: at once, unless `Node.findBacklogs` has found a backlog on it.
+  mutating func displace(_ slot: Int, now: Instant, counters: inout Counters, into effects: inout Effects) {
+    guard parting.backlogged.contains(slot) else {
+      return close(slot, now: now, counters: &counters, into: &effects)
+    }
+    parting.insert(slot)
+  }
+}
+
 extension Node {
+  /// Finds the links with a backlog, if the overlay may be about to displace one.
+  mutating func findBacklogs(now: Instant) {
+    guard links.neighbourCount >= configuration.viewCapacity, case .hyParView = configuration.overlay else {
+      return
+    }
+    var backlogged: SlotSet = broadcasts.isBehind(now: now) ? links.up : []
+    for slot in links.up - backlogged where broadcasts.backlog(of: slot, links) >= broadcasts.drainedBacklog {
+      backlogged.insert(slot)
+    }
+    links.parting.backlogged = backlogged
+  }
+
   /// Closes the parting links that are drained. Beyond their limit, the one with the least backlog is closed too.
   @inline(never)
   mutating func closeDrainedLinks(now: Instant, into effects: inout Effects) {
