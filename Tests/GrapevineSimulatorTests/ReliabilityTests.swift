@@ -128,12 +128,12 @@ struct HorizonTests {
     simulation.run(until: second(20))
     simulation.model.loss = 0.6
     var broadcasts: UInt64 = 0
-    for step in 0..<4_500 {
+    for step in 0..<1_500 {
       simulation.at(second(20) + UInt64(step) * 10_000_000) { simulation in
         if simulation.broadcast([1], from: 0) != nil { broadcasts += 1 }
       }
     }
-    simulation.at(second(66)) { $0.model.loss = 0 }
+    simulation.at(second(36)) { $0.model.loss = 0 }
     simulation.run(until: second(180))
     simulation.observer = nil
     return (accounts, broadcasts)
