@@ -97,6 +97,7 @@ private struct Account: Sendable {
 @Suite("Beyond the horizon: what cannot be repaired is reported")
 struct HorizonTests {
   private static let nodes = 12
+  private static let messages: UInt64 = 1_500
 
   private static func second(_ count: UInt64) -> Instant { Instant(nanoseconds: count * 1_000_000_000) }
 
@@ -110,7 +111,7 @@ struct HorizonTests {
     return configuration
   }
 
-  /// Broadcasts far more than the logs hold while most datagrams are lost.
+  /// Broadcasts far more than the logs hold while most datagrams are lost. The sender must make 20 messages a second.
   private static func run(seed: UInt64) throws -> (accounts: [Account], broadcasts: UInt64) {
     let simulation = try Simulation(seed: seed, configuration: configuration)
     simulation.start(contacts: [])
@@ -128,23 +129,23 @@ struct HorizonTests {
     simulation.run(until: second(20))
     simulation.model.loss = 0.6
     var broadcasts: UInt64 = 0
-    for step in 0..<1_500 {
-      simulation.at(second(20) + UInt64(step) * 10_000_000) { simulation in
-        if simulation.broadcast([1], from: 0) != nil { broadcasts += 1 }
-      }
+    while broadcasts < messages, simulation.now < second(20 + messages / 20) {
+      if simulation.broadcast([1], from: 0) != nil { broadcasts += 1 }
+      simulation.run(until: simulation.now + 10_000_000)
     }
-    simulation.at(second(36)) { $0.model.loss = 0 }
-    simulation.run(until: second(180))
+    simulation.run(until: simulation.now + 1_000_000_000)
+    simulation.model.loss = 0
+    simulation.run(until: simulation.now + 144_000_000_000)
     simulation.observer = nil
     return (accounts, broadcasts)
   }
 
   @Test(
     "with a log far too small, every message is delivered or reported as a gap",
-    arguments: 1...3 as ClosedRange<UInt64>)
+    arguments: 1...5 as ClosedRange<UInt64>)
   func crippled(seed: UInt64) throws {
     let (accounts, broadcasts) = try Self.run(seed: seed)
-    #expect(broadcasts > 300)
+    #expect(broadcasts == Self.messages)
     #expect(accounts.map(\.lost).reduce(0, +) > 0, "the log was large enough: nothing was tested")
     for (node, account) in accounts.enumerated().dropFirst() {
       #expect(account.areGapsSane && account.deliveries.values.allSatisfy { $0 == 1 })
