@@ -2,9 +2,17 @@
 
 extension Broadcasts {
   /// The backlog that any other member can still supply. Chosen here: a quarter of the lead that a hop may have in a flood.
-  var drainedBacklog: UInt64 { UInt64(log.byteCount) / 32 }
+  private var drainedBacklog: UInt64 { UInt64(log.byteCount) / 32 }
 
   private var entryShare: UInt64 { UInt64(log.byteCount / log.messageCount) }
+
+  /// Returns the links on which either end may be further behind than any other member can supply.
+  func backlogged(among slots: SlotSet, _ links: borrowing Links, now: Instant) -> SlotSet {
+    guard !isBehind(now: now) else { return slots }
+    var found: SlotSet = []
+    for slot in slots where backlog(of: slot, links) >= drainedBacklog { found.insert(slot) }
+    return found
+  }
 
   /// Returns how much the log keeps for a neighbour.
   func backlog(of slot: Int, _ links: borrowing Links) -> UInt64 {
@@ -22,7 +30,7 @@ extension Broadcasts {
 
   /// Whether this node may have a backlog at its neighbours. They do not announce messages that wait to be pushed, so a
   /// queue counts too.
-  func isBehind(now: Instant) -> Bool {
+  private func isBehind(now: Instant) -> Bool {
     var missing: UInt64 = 0
     for position in 0..<streams.incompleteCount {
       let place: Int = Int(streams.incomplete[position])

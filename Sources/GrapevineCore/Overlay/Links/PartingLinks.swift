@@ -54,27 +54,20 @@ extension Node {
     guard links.neighbourCount >= configuration.viewCapacity, case .hyParView = configuration.overlay else {
       return
     }
-    var backlogged: SlotSet = broadcasts.isBehind(now: now) ? links.up : []
-    for slot in links.up - backlogged where broadcasts.backlog(of: slot, links) >= broadcasts.drainedBacklog {
-      backlogged.insert(slot)
-    }
-    links.parting.backlogged = backlogged
+    links.parting.backlogged = broadcasts.backlogged(among: links.up, links, now: now)
   }
 
   /// Closes the parting links that are drained. Beyond their limit, the one with the least backlog is closed too.
   @inline(never)
   mutating func closeDrainedLinks(now: Instant, into effects: inout Effects) {
-    let isBehind: Bool = broadcasts.isBehind(now: now)
-    var least: (slot: Int, backlog: UInt64)?
-    for slot in links.parting.slots {
-      let backlog: UInt64 = broadcasts.backlog(of: slot, links)
-      if !isBehind, backlog < broadcasts.drainedBacklog {
-        links.close(slot, now: now, counters: &counters, into: &effects)
-      } else if backlog < least?.backlog ?? .max {
-        least = (slot, backlog)
-      }
+    for slot in links.parting.slots - broadcasts.backlogged(among: links.parting.slots, links, now: now) {
+      links.close(slot, now: now, counters: &counters, into: &effects)
     }
-    guard links.parting.slots.count > PartingLinks.limit, let least else { return }
-    links.close(least.slot, now: now, counters: &counters, into: &effects)
+    guard links.parting.slots.count > PartingLinks.limit,
+      let least = links.parting.slots.min(by: {
+        broadcasts.backlog(of: $0, links) < broadcasts.backlog(of: $1, links)
+      })
+    else { return }
+    links.close(least, now: now, counters: &counters, into: &effects)
   }
 }
