@@ -53,8 +53,12 @@ struct OutgoingValues: ~Copyable {
 
 // Pieces.
 extension OutgoingValues {
-  /// Queues the value of a record that was just written.
-  func follow(_ hash: UInt64, on slot: Int) { progress[slot] = Progress(hash: hash) }
+  /// Queues the value of a record that was just written, unless the neighbour already fetches it in parts.
+  func follow(_ hash: UInt64, on slot: Int) {
+    let isFetched: Bool =
+      askers.contains(slot) && Self.indices(of: slot).contains { questions[$0].hash == hash }
+    if !isFetched { progress[slot] = Progress(hash: hash) }
+  }
 
   /// Whether a value is still to follow its record.
   func isSending(_ slot: Int) -> Bool { progress[slot].hash != 0 }
