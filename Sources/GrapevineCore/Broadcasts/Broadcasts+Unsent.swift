@@ -41,6 +41,16 @@ extension Broadcasts {
       && isPending(streams[0].floor, of: 0, on: slot)
   }
 
+  /// Returns the links for our next message. One that has joined the tree gets it with the unsent ones, or it would overtake them.
+  @inline(__always)
+  mutating func ownTargets(level: DeliveryLevel, _ links: borrowing Links, now: Instant) -> SlotSet {
+    followTree(links, now: now)
+    guard !(tree.eager - unsent.links).isEmpty, level == .reliable, strategy == .plumtree,
+      unsent.first <= streams[0].floor, let last = log.find(stream: 0, sequence: streams[0].floor)
+    else { return pushTargets(except: [], hops: 0, level: level, links) }
+    return log[last].targets
+  }
+
   /// Queues the unsent messages on links that have joined the tree.
   @inline(__always)
   mutating func followTree(_ links: borrowing Links, now: Instant) {

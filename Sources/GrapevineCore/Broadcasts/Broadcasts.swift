@@ -348,10 +348,9 @@ extension Broadcasts {
       refusals &+= 1
       throw .wouldBlock
     }
-    followTree(links, now: now)
+    let targets: SlotSet = ownTargets(level: level, links, now: now)
     log.append(
-      stream: place, sequence: sequence, targets: pushTargets(except: [], hops: 0, level: level, links),
-      hops: 0,
+      stream: place, sequence: sequence, targets: targets, hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
       payload: payload, rest: long)
     if log[log.head &- 1].targets.isEmpty { unsent.didPush(log[log.head &- 1]) }

@@ -21,6 +21,18 @@ struct PathScenarioTests {
     #expect(report.holds, "\(report.verdicts.filter { !$0.holds })")
   }
 
+  @Test(arguments: [1_270_002, 1_270_015] as [UInt64])
+  func `a new message does not overtake unsent ones on a link that has joined the tree`(seed: UInt64) throws {
+    let report = try Shipped.read(try Shipped.bytes("paths/uplink.txt")).run(seed: seed)
+    #expect(report.holds, "\(report.verdicts.filter { !$0.holds })")
+  }
+
+  @Test(arguments: [1_270_001, 1_270_005] as [UInt64])
+  func `a comparison does not send a long value that is being fetched`(seed: UInt64) throws {
+    let report = try Shipped.read(try Shipped.bytes("paths/long-value.txt")).run(seed: seed)
+    #expect(report.holds, "\(report.verdicts.filter { !$0.holds })")
+  }
+
   @Test func `a flood with an outage takes 45 s at most in the median`() throws {
     let scenario = try Shipped.read(try Shipped.bytes("paths/outage.txt"))
     let seconds = try (1...9).map { try #require(try scenario.run(seed: $0).load).seconds }
