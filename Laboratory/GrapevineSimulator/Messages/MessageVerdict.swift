@@ -6,6 +6,8 @@ import GrapevineCore
 struct MessageVerdict {
   /// The longest message that logs hold; longer ones are kept for `TransferRules.linger`.
   private static let longestLogged: Int = 256 << 10
+  /// The longer messages that a member keeps: "large messages" in Docs/limits.md.
+  private static let mostTransfers: Int = 64
   /// Seconds before and after an absence in which a member may still be catching up. Chosen here: twice `linkTimeout`.
   private static let margin: Double = 10
   /// Seconds that a message may take between healthy members, besides the time for the traffic around it. Chosen here.
@@ -153,11 +155,22 @@ extension MessageVerdict {
     if sent.hasLostHolder, holders.allSatisfy({ $0.end <= fate.reportedAt }) { return }
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
     let away = absences[life].filter { $0.overlaps(time) }
-    if let end = away.map(\.upperBound).max(), !isKept(message, until: min(end, fate.reportedAt)) { return }
+    if let end = away.map(\.upperBound).max(),
+      !isKept(message, until: min(end, fate.reportedAt)) || isDisplaced(message, at: fate.reportedAt)
+    {
+      return
+    }
     failures.add(
       away.isEmpty ? .lossWhileHealthy : .lossAfterAbsence,
       "member \(history.lives[life].member) reported \(history.name(message)) at \(fate.reportedAt.text); "
         + text(ofRuns: life))
+  }
+
+  /// Whether a message is a transfer, and later ones have filled the table of transfers.
+  private func isDisplaced(_ message: Int, at time: Instant) -> Bool {
+    func isTransfer(_ index: Int) -> Bool { history.messages[index].shape.length > Self.longestLogged }
+    let later: Range<Int> = messages(in: history.messages[message].sentAt...time)
+    return isTransfer(message) && later.count { $0 > message && isTransfer($0) } >= Self.mostTransfers
   }
 
   /// Whether members surely still have a message when an absence ends: all traffic since then and soon after fills at most

@@ -78,6 +78,12 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(report.failures)")
   }
 
+  @Test("members that were away for more large messages than a table holds report the oldest ones")
+  func fullTable() throws {
+    let report = try MessageCampaign(seed: 1_290_429).run()
+    #expect(report.holds, "\(report.failures)")
+  }
+
   @Test("nodes that deliver messages in order of arrival are detected")
   func ablation() throws {
     let isCaught = try (1...12 as ClosedRange<UInt64>).contains { seed in
