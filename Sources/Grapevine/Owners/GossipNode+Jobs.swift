@@ -83,6 +83,7 @@ extension GossipNode {
         for role in roles { group.addTask { await role.withdraw() } }
         await host?.drain()
       }
+      await finishClaims()
     }.value
   }
 }

@@ -32,34 +32,70 @@ extension GossipNode {
 
   /// Returns the first owners of a key, unless the node was paused or declared failed just now.
   ///
+  /// The owners are those at the time of the question, however long the answers of the others take. So of members that are asked
+  /// at the same time, only one names itself.
+  ///
   /// - Parameter least: The members of the role that must have heard this node just now, itself among them. The others must
   ///   also have confirmed a key that it has gained.
   package func owners(of key: String, count: Int, in role: GossipRole, least: Int?) async throws -> [KeyOwner]
   {
+    try checkLapse(of: role)
+    guard let least else { return role.owners(of: key, count: count) }
     let deadline: Instant = MonotonicClock.now() + Self.vouchingTime
-    var hasWaitedForObjections: Bool = least == nil
+    let placement: KeyPlacement = try await settled(
+      role, for: key, count: count, least: least, until: deadline)
+    let owners: [KeyOwner] = placement.owners(of: key, count: count)
+    let own: Int = owners.count { $0.run == identity }
+    client.roles.pendingClaims += own
+    defer { client.roles.pendingClaims -= own }
+    while !isHeard(by: least, of: placement) {
+      guard MonotonicClock.now() < deadline else { throw OwnerDoubt.unreachable }
+      try await Task.sleep(for: Self.vouchingPause)
+    }
+    try await Task.sleep(for: Self.objectionTime)
+    try checkLapse(of: role)
+    return owners
+  }
+
+  /// Returns the present placement. For a key that nobody else has, it waits for the confirmations.
+  private func settled(_ role: GossipRole, for key: String, count: Int, least: Int, until deadline: Instant)
+    async throws -> KeyPlacement
+  {
     while true {
-      guard !role.isPaused, !client.roles.hasJustLapsed else { throw OwnerDoubt.lapsed }
-      let doubt: OwnerDoubt? = least.flatMap { self.doubt(about: key, count: count, in: role, least: $0) }
-      if doubt == nil, exchange(&hasWaitedForObjections, with: true) {
-        return role.owners(of: key, count: count)
+      let (placement, standing): (KeyPlacement, Ownership.Standing) = role.ownership.withLock {
+        ($0.placement, $0.standing(of: key, count: count))
       }
-      if let doubt, MonotonicClock.now() >= deadline { throw doubt }
-      try await Task.sleep(for: doubt == nil ? Self.objectionTime : Self.vouchingPause)
+      guard placement.members.count >= least else { throw OwnerDoubt.tooFew(hosts: placement.members.count) }
+      guard standing != .settled else { return placement }
+      guard standing == .unconfirmed, MonotonicClock.now() < deadline else { throw OwnerDoubt.unconfirmed }
+      callRoll(of: placement)
+      try await Task.sleep(for: Self.vouchingPause)
     }
   }
 
-  private func doubt(about key: String, count: Int, in role: GossipRole, least: Int) -> OwnerDoubt? {
-    let (hosts, now): ([MemberID], Instant) = (role.placement.members.map(\.run), MonotonicClock.now())
-    guard hosts.count >= least else { return .tooFew(hosts: hosts.count) }
-    let others: [MemberID] = hosts.filter { $0 != identity }
-    client.driver.node.callRoll(of: others, now: now)
+  /// Returns when the questions are answered that this node was the owner for. No other member would answer them with itself.
+  func finishClaims() async {
+    while client.roles.pendingClaims > 0, (try? await Task.sleep(for: Self.vouchingPause)) != nil {}
+  }
+
+  private func checkLapse(of role: GossipRole) throws(OwnerDoubt) {
+    if role.isPaused || client.roles.hasJustLapsed { throw .lapsed }
+  }
+
+  /// Pings the other members of a placement, and returns them.
+  @discardableResult
+  private func callRoll(of placement: KeyPlacement) -> [MemberID] {
+    let others: [MemberID] = placement.members.map(\.run).filter { $0 != identity }
+    client.driver.node.callRoll(of: others, now: MonotonicClock.now())
     loop.wake()
+    return others
+  }
+
+  private func isHeard(by least: Int, of placement: KeyPlacement) -> Bool {
+    let (others, now): ([MemberID], Instant) = (callRoll(of: placement), MonotonicClock.now())
     let heardAt: Instant = client.driver.node.lastHeard(
-      by: least - (hosts.count - others.count), of: others, now: now)
+      by: least - (placement.members.count - others.count), of: others, now: now)
     // Half of the lease remains for machines that ask a little later.
-    let limit: Nanoseconds = client.driver.node.configuration.membership?.absenceLimit ?? .max
-    guard now.since(heardAt) <= limit / 2 else { return .unreachable }
-    return role.ownership.withLock { $0.awaitsConfirmation(of: key, count: count) } ? .unconfirmed : nil
+    return now.since(heardAt) <= (client.driver.node.configuration.membership?.absenceLimit ?? .max) / 2
   }
 }

@@ -32,6 +32,8 @@ final class NodeRoles {
   @exclusivity(unchecked) private var deadlines: [String: Instant] = [:]
   private var hasEnded: Bool = false
   private var lapsedAt: Instant?
+  /// The questions for an owner that this node will answer with itself, once the others have answered.
+  var pendingClaims: Int = 0
 
   /// Returns the least time from a write to one that only changes the ending keys. Chosen here: 250 KB/s at most.
   private static func writePause(ending count: Int) -> Nanoseconds { 20_000 * Nanoseconds(max(1_000, count)) }

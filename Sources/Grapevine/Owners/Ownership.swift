@@ -19,6 +19,15 @@ package struct Ownership {
     case leaving(until: Instant)
   }
 
+  /// How sure this member is of a key's owners.
+  package enum Standing {
+    case settled
+    /// It has gained a key that nobody has any more, and the others have not confirmed that.
+    case unconfirmed
+    /// It has gained a key by its own offer, which the last owner may not know yet.
+    case contested
+  }
+
   /// A running instance of a key.
   private struct Tenure {
     let term: Int64
@@ -165,10 +174,11 @@ extension Ownership {
 
   private var isActive: Bool { isOffering && placement.members.count >= rules.leastMembers && !lease.isLost }
 
-  /// Whether this member is among the first owners of a key by the present view, but not by the last confirmed one.
-  func awaitsConfirmation(of key: String, count: Int) -> Bool {
-    guard let own, placement.owners(of: key, count: count).contains(own) else { return false }
-    return earlier?.allSatisfy { $0.owners(of: key, count: count).contains(own) } != true
+  /// Returns whether another member may take itself for one of the first owners of a key in place of this one.
+  package func standing(of key: String, count: Int) -> Standing {
+    guard let own, placement.owners(of: key, count: count).contains(own) else { return .settled }
+    guard let earlier else { return isRunByOthers ? .contested : .unconfirmed }
+    return earlier.allSatisfy { $0.owners(of: key, count: count).contains(own) } ? .settled : .unconfirmed
   }
 
   /// Starts an instance of a key, if this member may run it now.
@@ -335,11 +345,10 @@ extension Ownership {
 
   private var mayTakeOver: Bool {
     guard isActive, exclusion == .none, case .offering(let introducedAt) = stance else { return false }
-    guard introducedAt == nil || records.entries.values.contains(where: { $0.record.agreed != 0 }) else {
-      return false
-    }
-    return waitsUntil == .never || isConfirmed
+    return (introducedAt == nil || isRunByOthers) && (waitsUntil == .never || isConfirmed)
   }
+
+  private var isRunByOthers: Bool { records.entries.values.contains { $0.record.agreed != 0 } }
 
   private var isConfirmed: Bool { records.entries.values.allSatisfy { $0.record.view == views.last } }
 }

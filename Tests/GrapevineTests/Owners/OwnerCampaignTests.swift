@@ -34,6 +34,7 @@ struct OwnerCampaignTests {
 
   @Test(arguments: seeds) func `in a deploy, instances never overlap, and terms grow`(seed: UInt64) throws {
     let (world, latency) = try cluster(seed)
+    world.judgesClaims = true
     for old in world.members {
       try world.start()
       world.run(60_000) { world.members.last?.hasOffered == true }
@@ -43,6 +44,7 @@ struct OwnerCampaignTests {
     world.run(5_000)
     #expect(world.isSettled && world.findings.starts >= OwnerWorld.keys.count)
     #expect(world.findings.overlapAt == nil && world.findings.lesserTerms == 0)
+    #expect(world.findings.claimedTwiceAt == nil)
     if seed % 3 != 0 { #expect(world.findings.longestGap <= Self.second / 2, "\(latency)") }
   }
 

@@ -41,6 +41,10 @@ final class OwnerWorld {
         advertised: endpoint)
       effects.wantChanges(true)
     }
+
+    func claims(_ key: String) -> Bool {
+      ownership.isOwner(of: key) && ownership.standing(of: key, count: 1) != .contested
+    }
   }
 
   static let keys = (0..<12).map { "room/\($0)" }
@@ -57,6 +61,7 @@ final class OwnerWorld {
   var isBlocked: (Member, Member) -> Bool = { _, _ in false }
   /// Whether members learn that they were declared failed. A refutation may overtake that news.
   var reportsVerdicts = true
+  var judgesClaims = false
   /// The database and the updates of the instances; nil for none.
   var store: OwnerStore?
   private let rules: RoleRules
@@ -73,6 +78,8 @@ final class OwnerWorld {
     /// When two instances of a key last existed, and when two last took calls.
     var overlapAt: Instant?
     var servedTwiceAt: Instant?
+    /// When two members would last have answered `grapevine owner --least` with themselves.
+    var claimedTwiceAt: Instant?
     var longestGap: Nanoseconds = 0
     var lesserTerms = 0
     var starts = 0
@@ -235,6 +242,7 @@ final class OwnerWorld {
       existing += 1
       if entry.endsAt == .never, member.pausedUntil == Instant() { serving += 1 }
     }
+    if judgesClaims, members.count(where: { $0.claims(key) }) > 1 { findings.claimedTwiceAt = now }
     if existing > 1 { findings.overlapAt = now }
     if serving > 1 { findings.servedTwiceAt = now }
     guard serving > 0 else { return }
