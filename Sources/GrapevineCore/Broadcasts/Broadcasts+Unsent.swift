@@ -44,11 +44,12 @@ extension Broadcasts {
   /// Returns the links for our next message. One that has joined the tree gets it with the unsent ones, or it would overtake them.
   @inline(__always)
   mutating func ownTargets(level: DeliveryLevel, _ links: borrowing Links, now: Instant) -> SlotSet {
+    // Without one of the earlier links, it would have no way out during the pause.
+    if (tree.eager & unsent.links).isEmpty { unsent.extendsAt = now }
     followTree(links, now: now)
-    guard !(tree.eager - unsent.links).isEmpty, level == .reliable, strategy == .plumtree,
-      unsent.first <= streams[0].floor, let last = log.find(stream: 0, sequence: streams[0].floor)
-    else { return pushTargets(except: [], hops: 0, level: level, links) }
-    return log[last].targets
+    let targets: SlotSet = pushTargets(except: [], hops: 0, level: level, links)
+    let isQueued: Bool = level == .reliable && strategy == .plumtree && unsent.first <= streams[0].floor
+    return isQueued ? targets & unsent.links : targets
   }
 
   /// Queues the unsent messages on links that have joined the tree.
