@@ -156,7 +156,8 @@ extension MessageVerdict {
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
     let away = absences[life].filter { $0.overlaps(time) }
     if let end = away.map(\.upperBound).max(),
-      !isKept(message, until: min(end, fate.reportedAt)) || isDisplaced(message, at: fate.reportedAt)
+      !isKept(message, until: min(end, fate.reportedAt))
+        || isDisplaced(message, at: min(end.moved(by: Self.margin), fate.reportedAt))
     {
       return
     }
