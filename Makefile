@@ -24,6 +24,7 @@ CAMPAIGN_RUNS ?= 200
 TUPLE_RUNS ?= 10000
 ORDER_RUNS ?= 10000
 MESSAGE_RUNS ?= 1000
+OWNER_SEEDS ?= 1-200
 TRACE_SEEDS ?= 200
 LIFE_ARGUMENTS ?=
 SEED ?= 1
@@ -247,6 +248,9 @@ messages: toolchain  ## Check messages of every length and rate in 1,000 simulat
 	$(RELEASE) --product grapevine-simulate
 	$(SIMULATE) --messages --runs $(MESSAGE_RUNS)
 
+owners: all-packages  ## Check stored state under all faults in 200 simulated clusters (OWNER_SEEDS=1-200)
+	OWNER_SEEDS=$(OWNER_SEEDS) ONLY='stored state loses' Scripts/run-tests 7200
+
 traces: toolchain  ## Print checksums of simulated runs, which a refactoring leaves unchanged (TRACE_SEEDS=200)
 	@$(RELEASE) --product grapevine-simulate >&2
 	@Scripts/traces $(SIMULATE) $(TRACE_SEEDS)
@@ -364,4 +368,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released deb image recipes release race fuzz fuzz-short campaign tuples order messages traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released deb image recipes release race fuzz fuzz-short campaign tuples order messages owners traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages
