@@ -10,12 +10,16 @@ package enum OwnerDoubt: Error, CustomStringConvertible {
   case tooFew(hosts: Int)
   case unreachable
   case unconfirmed
+  case contested
 
   package var description: String {
     switch self {
     case .lapsed: "it was paused or declared failed just now, so another member may have owned the key"
+    case .tooFew(0): "no member offers the role: check its name, or start agents with --offer"
     case .tooFew(let hosts): "it knows only \(counted(hosts, "member")) of the role: look for a partition"
     case .unreachable: "too few members of the role answer: look for a partition"
+    case .contested:
+      "it has just joined or returned, so another member may still own the key. If this lasts, check the agent's clock"
     case .unconfirmed:
       "the other members of the role have not confirmed that the key is its own: check their state, and its clock"
     }
@@ -62,13 +66,12 @@ extension GossipNode {
     async throws -> KeyPlacement
   {
     while true {
-      let (placement, standing): (KeyPlacement, Ownership.Standing) = role.ownership.withLock {
-        ($0.placement, $0.standing(of: key, count: count))
+      let placement: KeyPlacement? = try role.ownership.withLock {
+        try $0.settledPlacement(for: key, count: count, least: least)
       }
-      guard placement.members.count >= least else { throw OwnerDoubt.tooFew(hosts: placement.members.count) }
-      guard standing != .settled else { return placement }
-      guard standing == .unconfirmed, MonotonicClock.now() < deadline else { throw OwnerDoubt.unconfirmed }
-      callRoll(of: placement)
+      if let placement { return placement }
+      guard MonotonicClock.now() < deadline else { throw OwnerDoubt.unconfirmed }
+      callRoll(of: role.placement)
       try await Task.sleep(for: Self.vouchingPause)
     }
   }

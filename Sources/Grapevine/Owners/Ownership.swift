@@ -19,15 +19,6 @@ package struct Ownership {
     case leaving(until: Instant)
   }
 
-  /// How sure this member is of a key's owners.
-  package enum Standing {
-    case settled
-    /// It has gained a key that nobody has any more, and the others have not confirmed that.
-    case unconfirmed
-    /// It has gained a key by its own offer, which the last owner may not know yet.
-    case contested
-  }
-
   /// A running instance of a key.
   private struct Tenure {
     let term: Int64
@@ -174,11 +165,14 @@ extension Ownership {
 
   private var isActive: Bool { isOffering && placement.members.count >= rules.leastMembers && !lease.isLost }
 
-  /// Returns whether another member may take itself for one of the first owners of a key in place of this one.
-  package func standing(of key: String, count: Int) -> Standing {
-    guard let own, placement.owners(of: key, count: count).contains(own) else { return .settled }
-    guard let earlier else { return isRunByOthers ? .contested : .unconfirmed }
-    return earlier.allSatisfy { $0.owners(of: key, count: count).contains(own) } ? .settled : .unconfirmed
+  /// Returns the placement, if no other member can take itself for one of a key's first owners in place of this one.
+  ///
+  /// - Returns: Nil while the others have to confirm a key that none of them has any more.
+  package func settledPlacement(for key: String, count: Int, least: Int) throws(OwnerDoubt) -> KeyPlacement? {
+    guard placement.members.count >= least else { throw .tooFew(hosts: placement.members.count) }
+    guard let own, placement.owners(of: key, count: count).contains(own) else { return placement }
+    if earlier == nil, isRunByOthers { throw .contested }
+    return earlier?.allSatisfy { $0.owners(of: key, count: count).contains(own) } == true ? placement : nil
   }
 
   /// Starts an instance of a key, if this member may run it now.

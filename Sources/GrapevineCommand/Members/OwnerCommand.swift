@@ -18,7 +18,7 @@ enum OwnerCommand {
       Option(
         name: "--least", placeholder: "N", value: .integer(1...16_384, default: 1),
         help:
-          "Fail unless so many members of the role have answered within 1.5 s, this one included, and the others have confirmed a key that has "
+          "Fail unless so many members of the role have answered in the last 1.5 s, this one included, and the others have confirmed a key that has "
           + "moved here. Give more than half of the usual number",
         defaultText: "the agent answers by its own view"),
       .agent, .agentJSON,
@@ -27,8 +27,8 @@ enum OwnerCommand {
     notes: """
       Agents that were started with --offer ROLE share all keys evenly. A key moves only when its owner comes or goes. Without
       --least, two agents may both own a key while the news of a change travels, and in a partition each side has an owner.
-      A key whose owner was killed has none until that is detected. An agent that was paused or declared failed names no owner
-      for 5 s.
+      A key whose owner was killed has none until that is detected. An agent that was paused for over 3 s or declared failed
+      names no owner for 5 s.
       """,
     exitCodes: [
       (ExitCode.success, "the agent is the owner"),

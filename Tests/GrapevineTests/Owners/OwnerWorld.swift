@@ -43,7 +43,8 @@ final class OwnerWorld {
     }
 
     func claims(_ key: String) -> Bool {
-      ownership.isOwner(of: key) && ownership.standing(of: key, count: 1) != .contested
+      do { _ = try ownership.settledPlacement(for: key, count: 1, least: 3) } catch { return false }
+      return ownership.isOwner(of: key)
     }
   }
 

@@ -53,7 +53,7 @@ struct OutgoingValues: ~Copyable {
 
 // Pieces.
 extension OutgoingValues {
-  /// Queues the value of a record that was just written, unless the neighbour already fetches it in parts.
+  /// Queues the value of a record that was just written, unless the neighbour has requested parts of it. It then requests the rest too.
   func follow(_ hash: UInt64, on slot: Int) {
     let isFetched: Bool =
       askers.contains(slot) && Self.indices(of: slot).contains { questions[$0].hash == hash }
