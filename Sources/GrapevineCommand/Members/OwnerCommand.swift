@@ -64,7 +64,7 @@ enum OwnerCommand {
 extension ControlRequest {
   static func owner(_ node: GossipNode) -> ControlRequest {
     let usage: String = "owner KEY COUNT [ROLE [LEAST]]"
-    return ControlRequest(name: "owner", usage: usage) { words, answer in
+    var request: ControlRequest = ControlRequest(name: "owner", usage: usage) { words, answer in
       let least: Int? = words.count == 4 ? Int(words[3]) ?? 0 : nil
       guard (2...4).contains(words.count), let count = Int(words[1]), min(count, least ?? 1) > 0 else {
         throw ControlFailure("usage: \(usage)")
@@ -98,5 +98,8 @@ extension ControlRequest {
         }
       }
     }
+    // It waits for members, and a question that queued behind others would be answered for a later moment.
+    request.isLong = true
+    return request
   }
 }

@@ -1,6 +1,7 @@
 // A control socket and its clients, well-behaved and not.
 
 import Foundation
+import Grapevine
 import GrapevineConsole
 import GrapevineCore
 import Synchronization
@@ -179,6 +180,22 @@ struct ControlServerTests {
     endless.close()
     #expect(try served.ask("echo here\n") == "{\"words\":\"here\"}\n")
     await served.end()
+  }
+
+  @Test("a question for an owner is read at once, however many others are being answered")
+  func owner() async throws {
+    var busy = Self.quiet
+    (busy.name, busy.isLong) = ("busy", false)
+    var configuration = GossipNode.Configuration()
+    configuration.bind = "127.0.0.1:0"
+    let node = try await GossipNode(configuration)
+    let served = try await Served([busy, .owner(node)])
+    let crowd = try (0..<ControlServer.clientLimit).map { _ in try TestClient(served.path) }
+    for client in crowd { client.write(Array("busy\n".utf8)) }
+    for client in crowd { #expect(client.nextBytes().contains("end")) }
+    #expect(try served.ask("owner backup 1 db 3\n").contains("the agent is not ready"))
+    await served.end()
+    await node.leave()
   }
 
   @Test(
