@@ -34,6 +34,8 @@ final class NodeRoles {
   private var lapsedAt: Instant?
   /// The questions for an owner that this node will answer with itself, once the others have answered.
   var pendingClaims: Int = 0
+  /// When a least number of some hosts last heard this node, and none objected.
+  var accepted: (hosts: KeyPlacement, least: Int, heardAt: Instant)?
 
   /// Returns the least time from a write to one that only changes the ending keys. Chosen here: 250 KB/s at most.
   private static func writePause(ending count: Int) -> Nanoseconds { 20_000 * Nanoseconds(max(1_000, count)) }
@@ -44,9 +46,11 @@ final class NodeRoles {
   /// the same cron job a few seconds apart.
   private static var lapseTime: Nanoseconds { 5_000_000_000 }
 
-  var hasJustLapsed: Bool { lapsedAt.map { MonotonicClock.now() < $0 + Self.lapseTime } ?? false }
   var isEmpty: Bool { entries.isEmpty }
   var offered: [GossipRole] { entries.values.compactMap(\.offered) }
+
+  /// Returns whether the node has lapsed shortly before an instant, or since.
+  func hasLapsed(around instant: Instant) -> Bool { lapsedAt.map { instant < $0 + Self.lapseTime } ?? false }
 
   /// Returns the role of a name, which `make` creates when the program holds none.
   func role(_ name: String, driver: NodeDriver, make: () -> GossipRole) -> GossipRole {

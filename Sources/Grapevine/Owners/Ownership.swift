@@ -57,6 +57,8 @@ package struct Ownership {
   /// The earlier placements from the last agreed one on. A key that all of them give to this member has not left it. It is
   /// empty while the present view is agreed, and nil when no key has stayed.
   private var earlier: [KeyPlacement]?
+  private var takeover: Takeover = Takeover(isUnderWay: false)
+  private var departures: Departures = Departures()
   private var terms: TermRange = TermRange()
   private var tenures: [ExactKey: Tenure] = [:]
   private var endingKeys: [ExactKey: KeyMark] = [:]
@@ -66,7 +68,7 @@ package struct Ownership {
   private var notices: [Notice] = []
 
   /// Views that are remembered. Chosen here: more than a rolling update makes while one record travels.
-  private static var viewLimit: Int { 64 }
+  static var viewLimit: Int { 64 }
 
   package init(role: String) { records = RoleRecords(role: role) }
 
@@ -122,6 +124,7 @@ extension Ownership {
     // Others that return to a view from before this offer have left this member out.
     (views, exclusion, lease, hasReportedShortage) = ([], .none, RoleLease(), false)
     lapse()
+    takeover = Takeover(isUnderWay: true)
   }
 
   /// Ends all instances, and then the offer.
@@ -133,7 +136,7 @@ extension Ownership {
 
   /// Ends all instances, since others may have taken over. They start again when the others have confirmed that.
   package mutating func lapse() {
-    generation += 1
+    (generation, takeover) = (generation + 1, Takeover(isUnderWay: false))
     endAll(asSuperseded: true)
   }
 
@@ -165,14 +168,28 @@ extension Ownership {
 
   private var isActive: Bool { isOffering && placement.members.count >= rules.leastMembers && !lease.isLost }
 
-  /// Returns the placement, if no other member can take itself for one of a key's first owners in place of this one.
+  /// Returns the placement at the instant of a question, if no other member can have named itself in place of this one.
   ///
-  /// - Returns: Nil while the others have to confirm a key that none of them has any more.
-  package func settledPlacement(for key: String, count: Int, least: Int) throws(OwnerDoubt) -> KeyPlacement? {
-    guard placement.members.count >= least else { throw .tooFew(hosts: placement.members.count) }
-    guard let own, placement.owners(of: key, count: count).contains(own) else { return placement }
-    if earlier == nil, isRunByOthers { throw .contested }
-    return earlier?.allSatisfy { $0.owners(of: key, count: count).contains(own) } == true ? placement : nil
+  /// - Returns: Nil while it waits: for the confirmation of a new offer or of the last owner's failure, or for a withdrawal that
+  ///   may be on its way.
+  package mutating func answer(_ question: OwnerQuestion, _ node: borrowing Node, now: Instant)
+    throws(OwnerDoubt) -> KeyPlacement?
+  {
+    departures.date(by: records, node, now: now)
+    let (key, count): (String, Int) = (question.key, question.count)
+    let then: KeyPlacement = departures.placement(at: question.askedAt, present: placement)
+    let owners: [KeyOwner] = then.owners(of: key, count: count)
+    let isOwn: Bool = own.map(owners.contains) ?? false
+    if !isOwn || !takeover.isUnderWay {
+      guard then.members.count >= question.least else { throw .tooFew(hosts: then.members.count) }
+      guard let own, isOwn else { return isOffering && now < question.newsAt ? nil : then }
+      guard let earlier, takeover.wasFree(question, for: owners, departures) else { throw .contested }
+      if !departures.hasFailure || earlier.allSatisfy({ $0.owners(of: key, count: count).contains(own) }) {
+        return then
+      }
+    }
+    guard now < question.deadline else { throw .unconfirmed }
+    return nil
   }
 
   /// Starts an instance of a key, if this member may run it now.
@@ -227,7 +244,11 @@ extension Ownership {
     for entry in records.entries.values { terms.hear(of: entry.record.ceiling) }
     if node.lifecycle != .connected { withdraw(now: now) }
     yieldToOtherStore(now: now)
+    departures.follow(placement.members.filter { $0 != own }, records, node, now: now)
     adoptView(now: now)
+    if isOffering, takeover.isUnderWay, let view = views.last {
+      takeover.follow(records, view: view, node, now: now)
+    }
     for record in news where record.agreed != 0 && !views.contains(record.agreed) {
       (earlier, waitsUntil) = (nil, now + rules.handoverTimeout.asNanoseconds)
       end(asSuperseded: true) { _, term in term <= record.ceiling }
@@ -247,6 +268,8 @@ extension Ownership {
     reportShortage()
     followExclusion(isAnnounced: isExcluded, now: now)
     if earlier?.isEmpty != true, mayTakeOver {
+      if earlier == nil { takeover.didAgree(on: isConfirmed ? views.last : nil, now: now) }
+      departures.didAgree()
       (earlier, agreed, stance) = ([], views.last ?? 0, .offering(introducedAt: nil))
       terms.raise(milliseconds: milliseconds)
     }

@@ -55,6 +55,16 @@ struct RoleRecords {
 
   func member(ending key: KeyMark) -> MemberID? { entries.first { $1.record.ending.contains(key) }?.key }
 
+  /// Returns when a host has ended its offer itself; nil while it lasts, or when the host has failed.
+  func withdrawal(of host: KeyOwner, in node: borrowing Node) -> TupleClock? {
+    if let entry = entries[host.run] { return entry.record.isLeaving ? entry.version.clock : nil }
+    guard let stored = key(of: host.id).bytes.withUnsafeBytes({ node.storedTuple(at: $0) }),
+      stored.isTombstone,
+      stored.tuple.version.writer == host.run
+    else { return nil }
+    return stored.tuple.version.clock
+  }
+
   /// Reads the tuples of the role, and returns the records whose `agreed` is new here.
   mutating func read(from node: borrowing Node, except own: StableID?, notices: inout [Notice])
     -> [RoleRecord]

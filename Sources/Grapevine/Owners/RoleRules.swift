@@ -5,7 +5,7 @@ import GrapevineCore
 /// The limits of a member that offers a role.
 public struct RoleRules: Sendable, Equatable {
   /// The least number of members that offer the role and can reach each other; with fewer, this member runs no key. With more than
-  /// half of the usual number, the minority of a partition stops before the majority takes over.
+  /// half of the most that run at once, the minority of a partition stops before the majority takes over.
   ///
   /// Default: 1, chosen here: every side of a partition continues.
   public var leastMembers: Int = 1

@@ -18,8 +18,8 @@ enum OwnerCommand {
       Option(
         name: "--least", placeholder: "N", value: .integer(1...16_384, default: 1),
         help:
-          "Fail unless so many members of the role have answered in the last 1.5 s, this one included, and the others have confirmed a key that has "
-          + "moved here. Give more than half of the usual number",
+          "Fail unless so many members of the role have answered in the last 1.5 s, this one included. Wait a few round trips for news of "
+          + "a move, and answer for the moment of the question. Give more than half of the most that run at once",
         defaultText: "the agent answers by its own view"),
       .agent, .agentJSON,
     ],
@@ -40,7 +40,7 @@ enum OwnerCommand {
       (ExitCode.usage, "the command line cannot be understood"),
     ],
     example: """
-      grapevine owner --least 3 backup && ./backup.sh
+      grapevine owner --role db --least 3 backup && ./backup.sh
       grapevine owner --role cache --count 2 user/7
       """)
 
@@ -76,7 +76,9 @@ extension ControlRequest {
       let isNamed: Bool = words.count == 3 || words.count == 4 && !words[2].isEmpty
       guard let name = isNamed ? words[2] : offered.count == 1 ? offered.first : nil else {
         throw ControlFailure(
-          "the agent offers \(counted(offered.count, "role")): name one with --role, or start it with --offer ROLE"
+          offered.isEmpty
+            ? "the agent offers no role now: name one with --role, or start it with --offer ROLE"
+            : "the agent offers \(offered.count) roles: name one with --role"
         )
       }
       let owners: [KeyOwner]

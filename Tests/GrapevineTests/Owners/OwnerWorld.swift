@@ -29,6 +29,8 @@ final class OwnerWorld {
     var hasOffered = false
     var pausedUntil = Instant()
     var side = 0
+    /// What its datagrams take longer than those of the others.
+    var delay: Nanoseconds = 0
 
     init(_ number: UInt32, name: String, seed: UInt64) throws {
       var configuration = Configuration()
@@ -40,11 +42,6 @@ final class OwnerWorld {
         configuration: configuration, identity: MemberID(seed), seed: seed, receiveWindow: 512,
         advertised: endpoint)
       effects.wantChanges(true)
-    }
-
-    func claims(_ key: String) -> Bool {
-      do { _ = try ownership.settledPlacement(for: key, count: 1, least: 3) } catch { return false }
-      return ownership.isOwner(of: key)
     }
   }
 
@@ -62,7 +59,8 @@ final class OwnerWorld {
   var isBlocked: (Member, Member) -> Bool = { _, _ in false }
   /// Whether members learn that they were declared failed. A refutation may overtake that news.
   var reportsVerdicts = true
-  var judgesClaims = false
+  /// The questions of `grapevine owner`; nil for none.
+  var cron: OwnerCron?
   /// The database and the updates of the instances; nil for none.
   var store: OwnerStore?
   private let rules: RoleRules
@@ -79,8 +77,6 @@ final class OwnerWorld {
     /// When two instances of a key last existed, and when two last took calls.
     var overlapAt: Instant?
     var servedTwiceAt: Instant?
-    /// When two members would last have answered `grapevine owner --least` with themselves.
-    var claimedTwiceAt: Instant?
     var longestGap: Nanoseconds = 0
     var lesserTerms = 0
     var starts = 0
@@ -138,6 +134,7 @@ final class OwnerWorld {
       store?.step(now: now)
       packets.removeAll { $0.at + 20_000 * Self.millisecond < now }
       for key in Self.keys { judge(key) }
+      cron?.step(members.filter { now >= $0.pausedUntil }, now: now + 5 * Self.millisecond)
     }
   }
 
@@ -169,7 +166,8 @@ final class OwnerWorld {
       hasMore = member.node.flush(now: now, into: &member.effects)
       for index in 0..<member.effects.datagrams.count {
         let destination = member.effects.datagrams.record(index).destination
-        packets.append((now + latency, member, destination, Array(member.effects.datagrams.bytes(index))))
+        packets.append(
+          (now + (latency + member.delay), member, destination, Array(member.effects.datagrams.bytes(index))))
       }
       member.effects.removeDatagrams()
     }
@@ -243,7 +241,6 @@ final class OwnerWorld {
       existing += 1
       if entry.endsAt == .never, member.pausedUntil == Instant() { serving += 1 }
     }
-    if judgesClaims, members.count(where: { $0.claims(key) }) > 1 { findings.claimedTwiceAt = now }
     if existing > 1 { findings.overlapAt = now }
     if serving > 1 { findings.servedTwiceAt = now }
     guard serving > 0 else { return }
