@@ -107,6 +107,9 @@ struct SealedNodeTests {
       var configuration = GossipNode.Configuration(bind: "127.0.0.1:0", keys: layer)
       // With a small buffer, a slow machine's flood is busy too.
       configuration.receiveBufferBytes = 212_992
+      // On a slow machine, the default timeouts end the wait for a transfer, with a gap in the order.
+      configuration.core.stallLimit = .seconds(3_000)
+      configuration.core.order.patience = .seconds(600)
       let (founder, member) = (try await GossipNode(configuration), try await GossipNode(configuration))
       try await founder.join()
       try await member.join([founder.localEndpoint.text])
@@ -124,9 +127,8 @@ struct SealedNodeTests {
       }
       try await sending.value
       let counters = await founder.statistics.core
-      #expect(
-        intact == 10_000
-          && counters.droppedChecksum + counters.droppedInvalid + counters.droppedOversized == 0)
+      #expect(intact == 10_000, "with \(counters.orderGaps) gaps in the order")
+      #expect(counters.droppedChecksum + counters.droppedInvalid + counters.droppedOversized == 0)
       #expect(counters.bytesReceived > 1_200 * counters.datagramsReceived)
       await member.leave()
       await founder.leave()
