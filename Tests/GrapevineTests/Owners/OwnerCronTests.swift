@@ -55,6 +55,23 @@ struct OwnerCronTests {
     #expect(cron.twice == [] && cron.skipped.least <= cron.skipped.plain)
   }
 
+  @Test(arguments: ownerSeeds) func `a withdrawal that overtakes an earlier one does not double a cron line`(
+    seed: UInt64
+  ) throws {
+    let (world, cron) = (try cluster(seed), OwnerCron())
+    let (slow, fast) = (world.members[3], world.members[4])
+    (slow.delay, fast.delay) = (300 * OwnerWorld.millisecond, 0)
+    world.run(10_000)
+    world.cron = cron
+    for member in [slow, fast] {
+      member.ownership.withdraw(now: world.now)
+      member.isDue = true
+      world.run(150 + world.generator.next() % 100)
+    }
+    world.run(5_000)
+    #expect(cron.twice == [] && cron.skipped.least <= cron.skipped.plain && cron.runs > 0)
+  }
+
   /// Each next owner's clock is ahead of the last one's where the line starts by the time of day, and behind where it starts at one
   /// instant. Otherwise a move can fall between the starts, as the manual says.
   @Test(arguments: ownerSeeds, [false, true])

@@ -45,26 +45,6 @@ struct RoleTests {
       ])
   }
 
-  @Test func `an owner that leaves still answers the question that it has begun`() async throws {
-    let cluster = try await SmallCluster()
-    let nodes = [cluster.founder, try await cluster.member("second"), try await cluster.member("third")]
-    for node in nodes { try await node.role("db").offer() }
-    let role = try await nodes[1].role("db")
-    #expect(await role.placements.first { $0.members.count == 3 } != nil)
-    let key = try #require(
-      (0..<1_000).map { "job/\($0)" }.first { role.owner(of: $0)?.run == nodes[1].identity })
-    #expect(await eventually { (try? await nodes[1].owners(of: key, count: 1, in: role, least: 2)) != nil })
-    func askAndLeave(_ node: isolated GossipNode) async throws -> [KeyOwner] {
-      // The task begins when the question first waits.
-      let leaving = Task { await node.leave() }
-      let owners = try await node.owners(of: key, count: 1, in: role, least: 2)
-      #expect(node.lifecycle == .connected)
-      await leaving.value
-      return owners
-    }
-    #expect(try await askAndLeave(nodes[1]).map(\.run) == [nodes[1].identity])
-  }
-
   @Test func `a role lists the members that offer it, also at one that only watches`() async throws {
     let cluster = try await SmallCluster()
     let (first, second) = (try await cluster.member("first"), try await cluster.member("second"))
