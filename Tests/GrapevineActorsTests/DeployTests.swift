@@ -3,6 +3,7 @@
 import Foundation
 import Grapevine
 import GrapevineActors
+import Synchronization
 import TestSupport
 import Testing
 
@@ -49,6 +50,32 @@ struct DeployTests {
     log.add("go")
     for call in calls { #expect(try await call.value) }
     await left
+  }
+
+  @Test func `calls that wait for a member are not sent once it has said that it is leaving`() async throws {
+    var limits = Pair.patient
+    limits.drainTimeout = .seconds(200)
+    let (callee, tap, log) = (try await Pair.system(limits: limits), Tap(), Log())
+    let caller = try await Pair.system(joining: callee) { $0.layer = tap }
+    let (other, local) = (try await Pair.system(joining: callee), Service(callee, log: log))
+    let (service, probe) = (
+      try Service.resolve(id: local.id, using: caller), try Service.resolve(id: local.id, using: other)
+    )
+    let running = Task { try await probe.work(until: "go") }
+    #expect(await log.gets("started"))
+    async let left: Void = callee.node.leave()
+    #expect(await eventually { await failure { try await probe.add(1) } != nil })
+    tap.isSilent.store(true, ordering: .relaxed)
+    let calls = (0..<500).map { _ in Task { await failure { try await service.echo(pattern(500)) } } }
+    #expect(await eventually { await caller.statistics.outgoing.pending == 500 })
+    tap.isSilent.store(false, ordering: .relaxed)
+    for call in calls { #expect(await call.value?.didNotRun(on: service) == true) }
+    #expect(await caller.statistics.bytesSent < 250 * 500)
+    log.add("go")
+    #expect(try await running.value)
+    await left
+    for system in [caller, other] { await system.node.leave() }
+    withExtendedLifetime(local) {}
   }
 
   @Test func `a function that leaves does not wait for itself`() async throws {

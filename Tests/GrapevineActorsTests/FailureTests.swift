@@ -109,6 +109,19 @@ struct FailureTests {
     await callee.node.leave()
   }
 
+  @Test func `a call that is not confirmed names that limit, and not its own timeout`() async throws {
+    let tap = Tap()
+    let callee = try await Pair.system { $0.layer = tap }
+    let caller = try await Pair.system(joining: callee) { $0.core.direct?.patience = .milliseconds(300) }
+    let service = try Service.resolve(id: Service(callee).id, using: caller)
+    tap.isSilent.store(true, ordering: .relaxed)
+    let error = try #require(await failure { try await service.add(1) })
+    #expect(error.reason == .timedOut && error.mayHaveRun)
+    #expect(error.description.contains("direct.patience") && !error.description.contains("raise the timeout"))
+    tap.isSilent.store(false, ordering: .relaxed)
+    for system in [caller, callee] { await system.node.leave() }
+  }
+
   @Test func `a caller that was wrongly declared failed learns which calls are lost, and keeps its watches`()
     async throws
   {

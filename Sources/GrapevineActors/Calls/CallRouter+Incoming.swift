@@ -32,7 +32,7 @@ extension CallRouter {
     guard let system else { return refuse(key, RemoteCallError(.unknownActor)) }
     if !size.isWatch { draining?.wasCalled(now: MonotonicClock.now()) }
     guard draining == nil || size.isWatch || message.kind == .join else {
-      return refuse(key, RemoteCallError(.memberGone, "it is leaving"))
+      return refuse(key, RemoteCallError(.memberGone, RemoteCallError.leaving))
     }
     guard budgets.incoming.admit(size, of: key.run, system.configuration) else {
       return refuse(key, RemoteCallError(.overloaded, "at the callee"))

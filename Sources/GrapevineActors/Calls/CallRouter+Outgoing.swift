@@ -14,6 +14,9 @@ struct OutgoingCall {
   /// Whether the node has accepted it, and the number of its direct message; 0 for a call to this node.
   var isSent = false
   var token: UInt64 = 0
+
+  /// Whether it is withheld from a member that is leaving. It might arrive after that has left, and its outcome would be unknown.
+  fileprivate var needsStayingCallee: Bool { !isSent && !isJoin && !CallSize(packet).isWatch }
 }
 
 extension CallRouter {
@@ -22,12 +25,10 @@ extension CallRouter {
 
   /// Queues a call, or refuses it beyond the limits.
   func accept(_ call: OutgoingCall, as number: UInt64) {
-    let size: CallSize = CallSize(call.packet)
-    // Sent, it might arrive after the member has left, and its outcome would be unknown.
-    guard size.isWatch || call.isJoin || !peer(call.run).isLeaving else {
-      return call.caller.resume(throwing: RemoteCallError(.memberGone, "it is leaving"))
+    guard !peer(call.run).isLeaving || !call.needsStayingCallee else {
+      return call.caller.resume(throwing: RemoteCallError(.memberGone, RemoteCallError.leaving))
     }
-    guard budgets.outgoing.admit(size, of: call.run, configuration) else {
+    guard budgets.outgoing.admit(CallSize(call.packet), of: call.run, configuration) else {
       return call.caller.resume(throwing: RemoteCallError(.overloaded, "at the caller"))
     }
     outgoing[number] = call
@@ -39,8 +40,16 @@ extension CallRouter {
   func deliver(_ reply: MessageReader, from sender: MemberID) {
     guard outgoing[reply.call]?.run == sender else { return }
     if reply.kind == .failed { budgets.outgoing.counters.failed &+= 1 }
-    if reply.failure == .memberGone { peer(sender).isLeaving = true }
     remove(reply.call)?.caller.resume(returning: reply)
+    if reply.failure == .memberGone { withholdCalls(from: peer(sender)) }
+  }
+
+  /// Ends the calls that wait for a member that is leaving, and has later ones refused. Each would prolong its drain.
+  private func withholdCalls(from peer: Peer) {
+    guard !exchange(&peer.isLeaving, with: true) else { return }
+    for (number, call) in outgoing where call.run == peer.run && call.needsStayingCallee {
+      fail(number, .memberGone, RemoteCallError.leaving)
+    }
   }
 
   /// Ends a call with an error.
@@ -52,9 +61,10 @@ extension CallRouter {
 
   func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
     guard let (number, call) = outgoing.first(where: { $0.value.token == token }) else { return }
+    guard failure == .timedOut else { return fail(number, failure == .gone ? .memberGone : .timedOut) }
     // The callee may have received the call although no confirmation arrived.
-    if failure == .timedOut { sendCancel(number, to: call.run) }
-    fail(number, failure == .gone ? .memberGone : .timedOut)
+    sendCancel(number, to: call.run)
+    fail(number, .timedOut, RemoteCallError.unconfirmed)
   }
 
   /// Ends a call whose task is cancelled.
