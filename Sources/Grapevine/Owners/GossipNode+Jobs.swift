@@ -16,7 +16,7 @@ extension GossipNode {
   ///
   /// The job starts whenever this member becomes the owner. It is cancelled when another member may be, and that member waits for
   /// it to return. A job that returns by itself keeps the key here, and runs again in the next term. A job that throws gives the
-  /// notice `jobFailed`, and starts again.
+  /// notice `jobFailed`, and starts again. One that ignores its cancellation is left behind a second after `handoverTimeout`.
   ///
   /// - Parameters:
   ///   - key: Up to 195 bytes of UTF-8. The members offer the role `jobs/KEY`.
@@ -62,7 +62,8 @@ extension GossipNode {
 
   /// Runs a job as ``runAsOwner(of:restartAfter:rules:_:)`` does, until it throws. Another member then takes over.
   ///
-  /// An error that all members meet, such as a second without the database, ends the job on all of them.
+  /// An error that all members meet, such as a second without the database, ends the job on all of them. This member waits without
+  /// a limit for a job that it has cancelled.
   ///
   /// - Throws: The job's error, unless it was cancelled. `ConfigurationError` when this node runs the key already; the errors of
   ///   ``GossipRole/offer()``.

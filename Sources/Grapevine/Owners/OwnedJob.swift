@@ -29,7 +29,7 @@ struct OwnedJob {
   private let key: String
   private let role: GossipRole
   private let rules: RoleRules
-  /// Nil when the first failure ends the call.
+  /// Nil when the first failure ends the call, which then never returns before its job.
   private let backoff: RestartBackoff?
 
   init(_ key: String, of node: GossipNode, _ rules: RoleRules, restartAfter: Duration?) async throws {
@@ -65,7 +65,8 @@ struct OwnedJob {
         continue
       }
       let start: ContinuousClock.Instant = .now
-      failure = await run(until: ended) { try await job(term) { end.yield($0) } }
+      let work: @Sendable () async throws -> Void = { try await job(term) { end.yield($0) } }
+      failure = await run(until: ended) { try await self.backoff == nil ? work() : runApart(work) }
       role.release(key)
       guard let error = failure, let pause = backoff?.pause(afterStartAt: start) else { continue }
       // The job's own store may have refused the term.
@@ -102,6 +103,24 @@ struct OwnedJob {
       watch.cancel()
       return failure
     }
+  }
+
+  /// Runs a job in a task of its own, which is left behind if it ignores its cancellation.
+  private func runApart(_ job: @escaping @Sendable () async throws -> Void) async throws {
+    let end: BackPressure = BackPressure()
+    let work: Task<Void, any Error> = Task {
+      defer { end.finish() }
+      try await job()
+    }
+    await end.wait(0)
+    guard Task.isCancelled else { return try await work.value }
+    work.cancel()
+    let timer: Task<Void, Never> = Task {
+      if await Task.pause(for: rules.handoverTimeout + RoleRules.cancelledTime) { end.finish() }
+    }
+    // In a task that is not cancelled.
+    await Task { await end.wait(0) }.value
+    timer.cancel()
   }
 
   /// Gives the notice of a failure, and waits for a time, or until the node has left.

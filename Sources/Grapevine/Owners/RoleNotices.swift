@@ -62,7 +62,7 @@ extension Notice.Kind {
 
   /// The entity or job `name` has not ended within `amount`.
   public static let slowStop: Notice.Kind = Notice.Kind("slowStop") { notice in
-    "\(notice.quotedName) has not stopped within \(notice.timeText), and its next instance no longer waits: let it end when "
+    "\(notice.quotedName) has not stopped within \(notice.timeText), so its next instance may run beside it: let it end when "
       + "it is cancelled, or raise handoverTimeout"
   }
 }

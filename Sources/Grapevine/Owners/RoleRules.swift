@@ -12,7 +12,7 @@ public struct RoleRules: Sendable, Equatable {
 
   /// The time that a new owner waits for the confirmation of the others, and that an instance may take to stop.
   ///
-  /// Default: 10 s, chosen here: a failed member is detected by then.
+  /// Default: 10 s, chosen here: the failure of one member is detected by then.
   public var handoverTimeout: Duration = .seconds(10)
 
   /// The time after which the start of an entity is cancelled. Calls that still wait then start it again.
@@ -24,6 +24,9 @@ public struct RoleRules: Sendable, Equatable {
   ///
   /// Default: 10 s, chosen here: a third of a call's timeout, so that the caller learns the cause.
   public var storeTimeout: Duration = .seconds(10)
+
+  /// The time after a timeout at which an instance that ignores its cancellation is left behind. Chosen here.
+  package static var cancelledTime: Duration { .seconds(1) }
 
   /// Creates rules.
   public init(leastMembers: Int = 1, handoverTimeout: Duration = .seconds(10)) {

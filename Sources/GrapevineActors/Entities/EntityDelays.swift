@@ -35,9 +35,6 @@ struct EntityDelays {
   /// a lease to the earliest verdict.
   private let cutOffTime: Nanoseconds
 
-  /// The time that a start or an end has after its cancellation. Chosen here.
-  private static var cancelledTime: Nanoseconds { 1_000_000_000 }
-
   init(_ rules: RoleRules, lease: Nanoseconds) {
     (self.rules, cutOffTime) = (rules, min(lease / 12, 250_000_000))
   }
@@ -70,7 +67,7 @@ struct EntityDelays {
       if isCutOff && age >= cutOffTime || overdue != nil && entry.step != .draining {
         due.append((entry.entity, entry.step == .draining ? .cancelCalls : .cancel))
       }
-      if overdue ?? 0 >= Self.cancelledTime { due.append((entry.entity, .abandon)) }
+      if overdue ?? 0 >= RoleRules.cancelledTime.asNanoseconds { due.append((entry.entity, .abandon)) }
     }
     return due
   }

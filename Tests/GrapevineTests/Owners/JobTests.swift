@@ -92,6 +92,29 @@ struct JobTests {
     try await job
   }
 
+  @Test func `a job that ignores its cancellation is left behind, and its updates no longer count`()
+    async throws
+  {
+    let (node, store) = (try await SmallCluster().founder, FaultyStateStore())
+    let (starts, late, rules) = (Record<Int>(), Record<Bool>(), RoleRules(handoverTimeout: .milliseconds(50)))
+    async let job: Void = node.runAsOwner(
+      of: "job", storing: 7, in: store, restartAfter: .milliseconds(10), rules: rules
+    ) { state in
+      starts.add(state.value)
+      guard starts.entries.count == 1 else { return }
+      _ = try store.rows.claim(StateKey(role: "jobs/job", name: "job"), as: Int.self)
+      _ = try? await state.update { $0 = 8 }
+      await Task {
+        late.add(await eventually { starts.entries.count == 2 })
+        late.add((try? await state.update { $0 = 9 }) == nil)
+      }.value
+    }
+    #expect(await eventually { late.entries.count == 2 } && late.entries == [true, true])
+    #expect(starts.entries == [7, 7])
+    await node.leave()
+    try await job
+  }
+
   @Test func `of two members that begin together with different stores, one is refused`() async throws {
     let cluster = try await SmallCluster()
     let nodes = [try await cluster.member("a"), try await cluster.member("b")]
