@@ -137,6 +137,7 @@ struct StoredStateTests {
     #expect(await stateError(first)?.mayHaveCounted == true)
     #expect(await stateError(second)?.mayHaveCounted == false)
     #expect(await failure { try await tally.post() }?.didNotRun(on: tally) == true)
+    #expect(await system.node.notices.first { $0.kind == .claimFailed }?.name == "rooms/a")
     store.mode = .working
     #expect(try await tally.post() == 1)
     await system.node.leave()

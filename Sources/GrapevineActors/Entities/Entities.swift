@@ -102,8 +102,13 @@ extension GossipActorSystem {
     let entities: Entities<Act> = try await entities(type, as: name)
     return try await host(entities, idleAfter: idleAfter, rules, store: store) {
       [role = entities.role] key, _, didFail in
-      let state: StoredState<Value> = try await StoredState(
-        claiming: key, of: role, in: store, initial: initial, didFail: didFail)
+      let state: StoredState<Value>
+      do {
+        state = try await StoredState(claiming: key, of: role, in: store, initial: initial, didFail: didFail)
+      } catch  where !Task.isCancelled {
+        role.reportKey(Notice(.claimFailed, name: "\(name)/\(key)", cause: "\(error)"))
+        throw error
+      }
       return EntityInstance(try await make(key, state)) { await state.close() }
     }
   }

@@ -102,6 +102,12 @@ extension Notice.Kind {
       + "instance may run beside it: make calls shorter, or raise handoverTimeout"
   }
 
+  /// The state of the entity `name` could not be claimed or loaded, so it has not started.
+  public static let claimFailed: Notice.Kind = Notice.Kind("claimFailed") { notice in
+    "the entity \(notice.quotedName) has not started, because its claim has failed with \(notice.subject ?? ""): its next call "
+      + "tries again"
+  }
+
   /// The store has not accepted a save of the entity `name`, which has stopped.
   public static let saveFailed: Notice.Kind = Notice.Kind("saveFailed") { notice in
     "a save of the entity \(notice.quotedName) has failed with \(notice.subject ?? ""), so it has stopped: its next call starts it "
