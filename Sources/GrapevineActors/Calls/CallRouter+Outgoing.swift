@@ -61,7 +61,7 @@ extension CallRouter {
 
   func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
     guard let (number, call) = outgoing.first(where: { $0.value.token == token }) else { return }
-    guard failure == .timedOut else { return fail(number, failure == .gone ? .memberGone : .timedOut) }
+    guard failure == .timedOut else { return fail(number, .memberGone) }
     // The callee may have received the call although no confirmation arrived.
     sendCancel(number, to: call.run)
     fail(number, .timedOut, RemoteCallError.unconfirmed)
