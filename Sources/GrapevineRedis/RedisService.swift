@@ -3,9 +3,8 @@
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
-import Synchronization
 
-/// Serves Redis clients for a node. All but `counters` and `deliver` runs on its own loop.
+/// Serves Redis clients for a node. All but `deliver` runs on its own loop.
 package final class RedisService: @unchecked Sendable {
   /// Receives each message that a client has published.
   package typealias Observer =
@@ -18,7 +17,6 @@ package final class RedisService: @unchecked Sendable {
   private let tap: TopicTap
   private let didPublish: Observer
   private let log: @Sendable (String) -> Void
-  private let latest: Mutex<RedisCounters> = Mutex(RedisCounters())
   private lazy var server: RedisServer = RedisServer(rules, host: self)
   /// The lines that were logged in the present period, and when that ends.
   private var logged: (count: Int, until: Instant) = (0, Instant())
@@ -43,8 +41,8 @@ package final class RedisService: @unchecked Sendable {
     loop.attach(self)
   }
 
-  /// The counters after the last step.
-  package var counters: RedisCounters { latest.withLock { $0 } }
+  /// The counters between two steps, so that they include all that a client has seen.
+  package var counters: RedisCounters { get async { await onLoop { $0.server.counters } } }
 
   /// Accepts connections.
   package func start() async { await onLoop { $0.sockets.startAccepting() } }
@@ -84,7 +82,6 @@ extension RedisService: EventLoopClient {
     if readable { sockets.poll(for: server, report: report) }
     server.advance()
     sockets.advance(now: server.now)
-    latest.withLock { [counters = server.counters] in $0 = counters }
     return EventLoopWait(deadline: hasMore ? Instant() : min(server.nextDeadline, sockets.nextDeadline))
   }
 

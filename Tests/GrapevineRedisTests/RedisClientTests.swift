@@ -28,6 +28,7 @@ struct RedisClientTests {
     "subscribers are counted at all agents",
     "a password guards an agent and costs strangers their connection",
     "a thousand clients have a hundred thousand subscriptions",
+    "counters include what a client has seen",
     "input past each limit is refused in an agent of 64 MiB",
     "a cut of twenty seconds and a restart close nobody",
     "a gap closes those that had subscribed before it",

@@ -162,6 +162,23 @@ def a_thousand_clients_have_a_hundred_thousand_subscriptions(cluster):
     until(lambda: second.counters()["memoryBytes"] == 0)
 
 
+def counters_include_what_a_client_has_seen(cluster):
+    (agent,) = cluster.add()
+    crowd = [agent.client() for _ in range(30)]
+    assert all(member("PING") == "PONG" for member in crowd)
+    for count in range(1, 21):
+        invalid = agent.client()
+        assert invalid("PING") == "PONG"
+        # The agent finds all input at once, and still works for the others when it has closed the first.
+        agent.process.send_signal(signal.SIGSTOP)
+        invalid.socket.sendall(b"*1\r\n*1\r\n")
+        for member in crowd:
+            member.socket.sendall(b"PING\r\n" * 200)
+        agent.process.send_signal(signal.SIGCONT)
+        assert invalid.is_closed() and agent.counters()["closedInvalid"] == count
+        assert all(member.read() == "PONG" for member in crowd for _ in range(200))
+
+
 def input_past_each_limit_is_refused_in_an_agent_of_64_mib(cluster):
     resource.setrlimit(resource.RLIMIT_NOFILE, (4_096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     agent, other = cluster.add("--memory", "64MiB", count=2)

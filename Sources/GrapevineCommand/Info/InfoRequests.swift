@@ -20,6 +20,7 @@ extension ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
       let state = await AgentState(node, configuration)
+      let redis: AgentRedis.Report? = await listeners.redis?.report
       try await answer.list(state.neighbours) { neighbour, writer in
         writer.object { neighbour.write(to: &$0) }
       }
@@ -27,7 +28,7 @@ extension ControlRequest {
         writer.object { object in
           object.field("end", true)
           state.write(to: &object)
-          listeners.redis?.writeState(to: &object)
+          redis?.writeState(to: &object)
         }
       }
     }
@@ -37,12 +38,13 @@ extension ControlRequest {
     ControlRequest(name: "counters", usage: "counters") { words, answer in
       try Self.check(words, of: "counters")
       let statistics = await node.statistics
+      let redis: AgentRedis.Report? = await listeners.redis?.report
       try await answer.post { writer in
         writer.object { object in
           object.field("end", true)
           object.field("messagesSent", listeners.sentCount)
           Report.fields(of: statistics, &object)
-          listeners.redis?.writeCounters(to: &object)
+          redis?.writeCounters(to: &object)
         }
       }
     }

@@ -14,21 +14,31 @@ struct AgentRedis: Sendable {
   let socket: ControlSocket?
   fileprivate let rules: RedisRules
 
-  /// Writes the field `redis` of `info`.
-  func writeState(to object: inout JSONWriter) {
-    let counters: RedisCounters = service.counters
-    object.field("redis") { object in
-      object.field("address", address)
-      object.field("connections", counters.connections)
-      object.field("subscriptions", counters.subscriptions)
-      object.field("messageLimit", rules.message)
-    }
+  var report: Report {
+    get async { Report(address: address, messageLimit: rules.message, counters: await service.counters) }
   }
 
-  /// Writes the field `redis` of `counters`.
-  func writeCounters(to object: inout JSONWriter) {
-    object.field("redis") { object in
-      for (name, value) in service.counters.fields { object.field(name, value) }
+  /// The server's state at one moment.
+  struct Report: Sendable {
+    fileprivate let address: String
+    fileprivate let messageLimit: Int
+    fileprivate let counters: RedisCounters
+
+    /// Writes the field `redis` of `info`.
+    func writeState(to object: inout JSONWriter) {
+      object.field("redis") { object in
+        object.field("address", address)
+        object.field("connections", counters.connections)
+        object.field("subscriptions", counters.subscriptions)
+        object.field("messageLimit", messageLimit)
+      }
+    }
+
+    /// Writes the field `redis` of `counters`.
+    func writeCounters(to object: inout JSONWriter) {
+      object.field("redis") { object in
+        for (name, value) in counters.fields { object.field(name, value) }
+      }
     }
   }
 }
