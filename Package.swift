@@ -267,6 +267,7 @@ let package = Package(
       name: "GrapevineCompressionTests",
       dependencies: [
         "TestSupport", "GrapevineCompression", "Grapevine", "GrapevineCore", "GrapevineTransport",
+        "GrapevineSimulator",
       ],
       swiftSettings: settings),
     .testTarget(
