@@ -71,8 +71,10 @@ enum InfoText {
   }
 
   static func members(_ counts: JSONValue?) -> String {
-    MemberRecord.statuses.map { ($0, counts?[$0]?.count ?? 0) }.filter { $1 > 0 || $0 == "alive" }
-      .map { "\($1) \($0)" }.joined(separator: ", ")
+    MemberRecord.statuses.compactMap { (status: String) -> String? in
+      let count = counts?[status]?.count ?? 0
+      return count > 0 || status == "alive" ? "\(count) \(status)" : nil
+    }.joined(separator: ", ")
   }
 
   private static func number(_ value: JSONValue?) -> String? { value?.count.map { "\($0)" } }
