@@ -35,7 +35,7 @@ PREFIX ?= /usr/local
 # One set of flags for every release build of the command, so that no target undoes another's build.
 # On Linux the Swift runtime goes into the executable, which then starts faster and needs no Swift to run.
 LINUX := $(filter Linux,$(shell uname -s))
-# DEBUG_INFO=dwarf adds line numbers for debuggers and backtraces, which name functions without it too.
+# DEBUG_INFO=dwarf adds line numbers for debuggers, backtraces and the fuzzer's reports, which name functions without it too.
 DEBUG_INFO ?= none
 RELEASE := Scripts/swift build -c release -debug-info-format $(DEBUG_INFO) $(if $(LINUX),--static-swift-stdlib) $(shell Scripts/linker-flags)
 RELEASE_BIN := .build/release
@@ -67,7 +67,7 @@ LIBRARY_MODULES := GrapevinePlatform GrapevineCore GrapevineTransport Grapevine 
 # The fuzz program's modules are built for it once more, with what libFuzzer and AddressSanitizer need.
 FUZZ_TARGETS := node members dialects pittacus zgossip sealed cbor actors redis
 FUZZ_BUILD := GRAPEVINE_FUZZ=1 Scripts/swift build --scratch-path .build/fuzz --sanitize address --product GrapevineFuzz \
-  -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
+  -debug-info-format $(DEBUG_INFO) -Xswiftc -enable-testing -Xswiftc -sanitize=fuzzer
 
 help:  ## Say what there is
 	@sed -n 's/^\([a-z0-9-]*\):.*##/  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 24
@@ -79,6 +79,10 @@ run: agent-packages  ## Run a demo: 8 nodes, 100 messages (RUN_ARGUMENTS="...")
 web: toolchain  ## Build the web page of agents beside `grapevine`
 	@Scripts/need $(WEB_PACKAGES)
 	$(RELEASE) --product grapevine-web
+
+# The programs of the Debian packages. After it, BUILT=1 keeps other targets from building them.
+programs: all-packages
+	for name in grapevine grapevine-web grapevine-simulate; do $(RELEASE) --product $$name || exit 1; done
 
 examples: agent-packages  ## Build the programs of Examples into .build/release
 	for name in $(EXAMPLES); do $(RELEASE) --product $$name || exit 1; done
@@ -170,10 +174,12 @@ lint:  ## Lint the Swift, shell, Python, JavaScript and C files
 	shellcheck $(SHELL_SCRIPTS)
 	Scripts/lint-others
 
-platforms: linux all-packages  ## Compile for macOS, iOS, musl and aarch64, without linking (Linux; PLATFORMS="macos")
+platforms: linux all-packages platform-headers  ## Compile for macOS, iOS, musl and aarch64, without linking (Linux; PLATFORMS="macos")
+	Scripts/make-each $(PLATFORMS:%=platform-%)
+
+platform-headers:
 	@Scripts/need python3 python3-pip
 	test -d .build/zig/ziglang || python3 -m pip install --quiet --target .build/zig ziglang==0.17.1
-	Scripts/make-each $(PLATFORMS:%=platform-%)
 
 platform-%:
 	python3 Laboratory/Platforms/compile.py $* .build/zig/ziglang/lib/libc/include
@@ -199,10 +205,14 @@ upgrade-removed: agent-packages $(REMOVING_AGENTS)  ## Check that removed tuples
 upgrade-newest:
 	$(MAKE) upgrade RELEASED=$(lastword $(RELEASED))
 
+# For continuous integration: without optimization, the build takes half of the time. `check-long` runs optimized ones.
+released-newest: RELEASED_FLAGS := -Xswiftc -Onone
+released-newest: $(lastword $(RELEASED_AGENTS))
+
 $(RELEASED_AGENTS): .build/released-%/.build/release/grapevine: | agent-packages released
 	mkdir -p .build/released-$*
 	git archive $* | tar -x -C .build/released-$*
-	$(RELEASE) --package-path .build/released-$* --product grapevine
+	$(RELEASE) $(RELEASED_FLAGS) --package-path .build/released-$* --product grapevine
 
 released:
 	@Scripts/need git
@@ -229,7 +239,7 @@ fuzz-short: agent-packages
 	    -artifact_prefix=.build/fuzz/ -len_control=0 -seed=1 || exit 1; done
 
 campaigns: toolchain  ## Run each campaign and scenario of the simulator briefly (SEED=1 FACTOR=1)
-	$(RELEASE) --product grapevine-simulate
+	$(if $(BUILT),,$(RELEASE) --product grapevine-simulate)
 	Scripts/campaigns $(SIMULATE) $(SEED) $(FACTOR)
 
 campaign: toolchain  ## Check the reliable level in 200 simulated clusters of 1,000 nodes (CAMPAIGN_RUNS=...)
@@ -368,4 +378,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: linux platforms help run web examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released deb image recipes release race fuzz fuzz-short campaign tuples order messages owners traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: linux platforms platform-headers help run web programs examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released released-newest deb image recipes release race fuzz fuzz-short campaign tuples order messages owners traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages

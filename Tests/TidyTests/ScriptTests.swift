@@ -121,6 +121,35 @@ import Testing
       #expect(try shop.run(#""$scripts/skipped-tests" log"#).output == expected)
     }
 
+    /// Runs `make-each` on targets of which `waits` ends only after `later` has run.
+    private func makeEach(_ steps: String) throws -> (output: String, error: String, code: Int32) {
+      try shop.folder.write(
+        """
+        waits:
+        \t@timeout 120 sh -c 'until test -e done; do sleep 0.1; done' && echo waited
+        later:
+        \t@echo later; touch done
+        fails:
+        \t@exit 1
+
+        """, to: "checkout/Makefile")
+      return try shop.run(#"cd checkout && cp "$scripts/make-each" Scripts && Scripts/make-each "# + steps)
+    }
+
+    @Test("a step with & runs beside later ones, and its output comes after theirs")
+    func beside() throws {
+      let end = try makeEach("'& waits' later")
+      let expected = #/later\nwaited\nmake waits: passed after \d+ s\nmake later: passed after \d+ s\n/#
+      #expect(end.code == 0 && end.output.wholeMatch(of: expected) != nil, "\(end)")
+    }
+
+    @Test("a step that fails fails the whole, and the others still run", arguments: ["fails", "'& fails'"])
+    func fails(step: String) throws {
+      let end = try makeEach("\(step) later")
+      #expect(end.code == 1 && end.output.contains("make fails: FAILED"), "\(end)")
+      #expect(end.output.contains("make later: passed"), "\(end)")
+    }
+
     @Test("check-long runs each target of `make help`, or says why not")
     func complete() throws {
       func targets(_ line: String) throws -> [Substring] {
