@@ -66,6 +66,8 @@ struct CompressedNodeTests {
     #expect(simulation.broadcast(large: content, from: 0) != nil)
     simulation.run(until: simulation.now + 5_000_000_000)
     #expect(deliveries == 2)
+    let isCompressed = (0..<3).contains { simulation.counters(of: $0).bytesAfterCompression > 0 }
+    #expect(isCompressed == (core.compression != nil))
     return simulation.traffic.bytesSent
   }
 
