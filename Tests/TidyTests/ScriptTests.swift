@@ -123,6 +123,8 @@ import Testing
 
     /// Runs `make-each` on targets of which `waits` ends only after `later` has run.
     private func makeEach(_ steps: String) throws -> (output: String, error: String, code: Int32) {
+      // Other tests leave no processor idle.
+      try shop.standIn("chrt", #"shift 2; exec "$@""#)
       try shop.folder.write(
         """
         waits:
