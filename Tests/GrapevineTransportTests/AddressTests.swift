@@ -4,6 +4,16 @@ import Testing
 
 @Suite("Addresses: written and read")
 struct AddressTests {
+  @Test(arguments: ["127.000.000.010", "192.168.001.009", "0177.0.0.1", "10.010"])
+  func `a number that a leading zero would make octal is refused`(host: String) {
+    let text = host + ":7002"
+    #expect(throws: AddressError.hostInvalid(text: text, host: host)) { try Endpoint.resolve(text) }
+  }
+
+  @Test func `leading zeros that change no number are accepted`() throws {
+    #expect(try Endpoint.resolve("127.000.000.007:7002") == [Endpoint("127.0.0.7:7002")])
+  }
+
   private static let one = Endpoint(ipv4: 0x7f00_0001, port: 7_946)
   private static let six = Endpoint(high: 0, low: 1, port: 7_946)
 

@@ -39,6 +39,8 @@ public enum AddressError: Error, Equatable, Sendable, CustomStringConvertible {
       "\(quoted(text)) has no port: write host:port, with an IPv6 address in brackets, as in [::1]:7946"
     case .portInvalid(let text, let port):
       "port \(quoted(port)) in \(quoted(text)) must be digits from 0 to 65535"
+    case .hostInvalid(let text, let host) where AddressParts.hasOctalNumber(host):
+      "host \(quoted(host)) in \(quoted(text)) has a number that the system would read as octal: remove the leading zeros"
     case .hostInvalid(let text, let host):
       "host \(quoted(host)) in \(quoted(text)) is not a numeric address: write one, or resolve the name first"
     case .interfaceInvalid(let text, let interface):

@@ -23,6 +23,12 @@ extension Endpoint {
     guard let endpoint = try parts.numericEndpoint() else { throw .hostInvalid(text: text, host: parts.host) }
     self = endpoint
   }
+
+  /// Refuses an address whose host the name service would misread. Any other text passes.
+  package static func refuseOctal(_ text: String) throws(AddressError) {
+    guard let host = try? AddressParts(text).host, AddressParts.hasOctalNumber(host) else { return }
+    throw .hostInvalid(text: text, host: host)
+  }
 }
 
 /// A written address, cut into its parts.
@@ -115,8 +121,17 @@ struct AddressParts {
     return port
   }
 
+  /// Whether a host is made of numbers, of which one has another value, or none, when its leading zero makes it octal. The name
+  /// service reads `127.000.000.010` as 127.0.0.8: see inet_aton(3).
+  static func hasOctalNumber(_ host: String) -> Bool {
+    let numbers: [Substring] = host.split(separator: ".")
+    return numbers.allSatisfy { $0.utf8.allSatisfy { (0x30...0x39).contains($0) } }
+      && numbers.contains { $0.hasPrefix("0") && (UInt32($0) ?? .max) > 7 }
+  }
+
   /// Returns the endpoint, or nil when the host is not numeric.
   func numericEndpoint() throws(AddressError) -> Endpoint? {
+    guard !Self.hasOctalNumber(host) else { throw .hostInvalid(text: text, host: host) }
     var four = in_addr()
     if family != .ipv6, interface == nil, inet_pton(AF_INET, host, &four) == 1 {
       return Endpoint(ipv4: UInt32(bigEndian: four.s_addr), port: port)
