@@ -24,7 +24,7 @@ struct RedisOptions: Sendable {
     Option(
       name: "--redis-password", placeholder: "FILE", value: .text(default: ""),
       help:
-        "A file, readable only by its owner, with the password that Redis clients must send: 16 or more letters, digits, - or _. "
+        "A file, readable only by its owner, with the password that Redis clients must send: 16 or more ASCII characters without spaces. "
         + "It is read at the start, and required when other machines "
         + "can reach --redis",
       defaultText: "none"),

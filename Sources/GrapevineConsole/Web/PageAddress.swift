@@ -10,10 +10,13 @@ package struct ServerOption: Sendable {
   let secret: String
   /// Its usual port.
   let port: UInt16
+  /// Whether its secret stands in URLs and cookies as it is.
+  let hasPlainSecret: Bool
 
-  package static let http: ServerOption = ServerOption(name: "--http", secret: "--http-token", port: 7_980)
-  package static let redis: ServerOption = ServerOption(
-    name: "--redis", secret: "--redis-password", port: 6_379)
+  package static let http = ServerOption(
+    name: "--http", secret: "--http-token", port: 7_980, hasPlainSecret: true)
+  package static let redis = ServerOption(
+    name: "--redis", secret: "--redis-password", port: 6_379, hasPlainSecret: false)
 }
 
 /// Where the web page or another server is to be.
@@ -44,6 +47,9 @@ package struct PageAddress: Sendable {
       throw ControlFailure(
         "\(option.name) is \(quoted(text)); it must be HOST:PORT, such as 127.0.0.1:\(option.port), or a port up to 65535"
       )
+    }
+    do throws(AddressError) { try Endpoint.refuseOctal(text) } catch {
+      throw ControlFailure("\(option.name): \(error)")
     }
     (host, self.port, self.access, self.option) = (String(text[..<colon]), port, access, option)
     if let numeric { try check(isLocal: Self.isLocal(numeric)) }

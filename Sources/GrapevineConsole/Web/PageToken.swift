@@ -1,5 +1,6 @@
 // The secret of the web page, or the password of Redis clients.
 
+import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 
@@ -11,15 +12,20 @@ package enum PageToken {
   /// Returns the secret, which is the only line of a file that others can neither read nor replace.
   package static func read(_ path: String, for option: ServerOption = .http) throws(ControlFailure) -> String
   {
-    let text = String(decoding: try content(of: path, option), as: UTF8.self).split {
-      $0.isWhitespace || $0 == "\u{feff}"
+    let file: [UInt8] = try content(of: path, option)
+    let bytes: [UInt8]
+    do throws(TextFault) { bytes = try plainText(file) } catch {
+      throw ControlFailure("\(option.secret) is \(quoted(path)); \(error.text)")
     }
+    let text = String(decoding: bytes, as: UTF8.self).split { $0.isWhitespace || $0 == "\u{feff}" }
     let shortest = CommandLineTable.shortestToken
     guard text.count == 1, let token = text.first, token.utf8.count >= shortest,
-      token.utf8.allSatisfy({ isPlain($0) })
+      token.utf8.allSatisfy({ option.hasPlainSecret ? isPlain($0) : (0x21...0x7e).contains($0) })
     else {
+      let signs: String =
+        option.hasPlainSecret ? "letters, digits, - or _" : "ASCII characters without spaces"
       throw ControlFailure(
-        "\(option.secret) is \(quoted(path)); it must hold one line of at least \(shortest) letters, digits, - or _, "
+        "\(option.secret) is \(quoted(path)); it must hold one line of at least \(shortest) \(signs), "
           + "such as openssl rand -hex 16 prints")
     }
     return String(token)
