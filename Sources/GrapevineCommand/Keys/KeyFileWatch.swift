@@ -7,8 +7,11 @@ extension ClusterKeys {
   /// A warning when the file does not have the keys in use; reading it blocks.
   var fileWarning: String? {
     guard let difference = differenceOfFile(), let sealing else { return nil }
-    return
-      "\(difference). The next start uses the file: rewrite it with 'grapevine keys use \(sealing)', or apply it with a reload"
+    let remedy: String =
+      isFileReplaceable
+      ? "rewrite it with 'grapevine keys use \(sealing)', or apply it with a reload"
+      : "apply it with a restart or a reload, or put the earlier secret back"
+    return "\(difference). The next start uses the file: \(remedy)"
   }
 }
 

@@ -82,6 +82,12 @@ struct SecretFile {
     syncDirectory()
   }
 
+  /// Whether `write` may replace the file. A secret that a container or a service manager provides is a link, or in a read-only
+  /// directory.
+  var isReplaceable: Bool { (try? examineTarget()) != nil && access(directory, W_OK) == 0 }
+
+  private var directory: String { path.lastIndex(of: "/").map { String(path[...$0]) } ?? "." }
+
   /// Checks that an existing target is a regular file: a symbolic link would itself be replaced.
   private func examineTarget() throws(SecurityError) {
     var status = stat()
@@ -98,8 +104,7 @@ struct SecretFile {
   /// Syncs the directory, so that the new name survives a power failure. Where that fails, the file still
   /// exists.
   private func syncDirectory() {
-    let parent = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-    let descriptor = open(parent, O_RDONLY | O_CLOEXEC | O_DIRECTORY)
+    let descriptor = open(directory, O_RDONLY | O_CLOEXEC | O_DIRECTORY)
     guard descriptor >= 0 else { return }
     fsync(descriptor)
     close(descriptor)

@@ -189,6 +189,9 @@ public final class ClusterKeys: DatagramLayer {
     }
   }
 
+  /// Whether a change of the keys can be saved in their file.
+  package var isFileReplaceable: Bool { file.map { SecretFile(path: $0).isReplaceable } ?? false }
+
   /// Changes a copy of the keyring, writes it to the disk, and then applies it.
   private func change(
     _ body: (inout Keyring) throws(SecurityError) -> Void
