@@ -86,8 +86,8 @@ final class BackupStream: Sendable {
     return TuplesCommand.ask(call)
   }
 
-  /// Returns a directory that both processes can write to, and the agent's user. The data directory is the first choice: that of
-  /// the socket may be in memory.
+  /// Returns a directory that both processes can write to, and the agent's user. The data directory is the first choice, unless
+  /// its volume is too full: that of the socket may be in memory.
   private static func place(ofAgent agent: String) throws(ControlFailure) -> (directory: String, owner: uid_t)
   {
     let path: String = try MembersCommand.path(of: agent)
@@ -97,15 +97,26 @@ final class BackupStream: Sendable {
     while let line = try connection.next(within: 10_000) {
       data = (try? JSONReader.read(line[...]))?["dataPath"]?.text
     }
+    let socket: String = KeysCommand.absolute(path)
+    let beside = String(socket[..<(socket.lastIndex(of: "/") ?? socket.startIndex)])
     var status: stat = stat()
     // Root acts only where the agent's user can.
-    if let data, access(data, W_OK) == 0, stat(data, &status) == 0,
+    guard let data, access(data, W_OK) == 0, stat(data, &status) == 0,
       geteuid() == owner || status.st_uid == owner
-    {
-      return (data, owner)
+    else { return (beside, owner) }
+    let needed: UInt64 = ["", "-wal"].reduce(spareBytes) { sum, suffix in
+      sum + (stat("\(data)/tuples.sqlite\(suffix)", &status) == 0 ? UInt64(clamping: status.st_size) : 0)
     }
-    let socket: String = KeysCommand.absolute(path)
-    return (String(socket[..<(socket.lastIndex(of: "/") ?? socket.startIndex)]), owner)
+    return (room(in: data) < min(needed, room(in: beside)) ? beside : data, owner)
+  }
+
+  /// The room that a backup may need beyond the size of the store. Chosen here: a few batches that are not written yet.
+  private static let spareBytes: UInt64 = 1 << 20
+
+  /// Returns the bytes that any user can still write in a directory: see statvfs(3).
+  private static func room(in directory: String) -> UInt64 {
+    var volume = statvfs()
+    return statvfs(directory, &volume) == 0 ? UInt64(volume.f_bavail) * UInt64(volume.f_frsize) : 0
   }
 
   /// Copies up to the end of the source, and returns the number of bytes.

@@ -108,6 +108,36 @@ struct BadDayTests {
     stop(agent)
   }
 
+  @Test func `the warning about a secret that the agent cannot rewrite advises a reload`() throws {
+    let (keys, link) = (directory.file("keys"), directory.file("link"))
+    for name in ["old", "new"] {
+      try #require(RunningProgram(["keygen", directory.file(name)]).finish().code == 0)
+    }
+    // As Kubernetes provides a secret.
+    try #require(symlink("old", keys) == 0 && symlink("new", link) == 0)
+    let agent = try start("--keys", keys)
+    try #require(rename(link, keys) == 0)
+    let warning = try run("keys", "list").error
+    #expect(warning.contains("a restart or a reload") && !warning.contains("keys use"), "\(warning)")
+    stop(agent)
+  }
+
+  @Test(.enabled(if: mayUnshare(), "it needs root, and the right to create mount namespaces"))
+  func `a backup passes through the standard streams when the volume of the data is full`() throws {
+    let script = """
+      set -e; cd \(directory.path); mkdir data; mount -t tmpfs -o size=4m,mode=700 none data
+      export GRAPEVINE_AGENT=\(socket)
+      "$0" agent --bind 127.0.0.1:0 --data data --control \(socket) >/dev/null & trap "kill -9 $!" EXIT
+      for attempt in $(seq 600); do "$0" tuples put schema 42 >/dev/null 2>&1 && break; sleep 0.1; done
+      cat /dev/zero >data/other || true
+      "$0" tuples backup - >backup; "$0" tuples restore --dry-run --json - <backup
+      """
+    let end = try RunningProgram(
+      ["-m", "sh", "-c", script, RunningProgram.grapevine.path], program: URL(filePath: "/usr/bin/unshare")
+    ).finish()
+    #expect(end.code == 0 && end.output.contains(#""unchanged":1"#), "\(end)")
+  }
+
   @Test func `without deliveries an agent prints no message, and its listeners still get them`() throws {
     let quiet = try start("--no-deliveries")
     let listener = try WatchedAgent(running: ["listen", "--json", "--from", "start", "--agent", socket])
