@@ -11,12 +11,29 @@ final class Connection {
   /// - Parameters:
   ///   - isReadOnly: Whether the file must not change.
   ///   - creates: Whether a missing file is created.
-  init(_ path: String, isReadOnly: Bool = false, creates: Bool = false) throws(StoreFault) {
+  convenience init(_ path: String, isReadOnly: Bool = false, creates: Bool = false) throws(StoreFault) {
+    try self.init(
+      name: path,
+      access: isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | (creates ? SQLITE_OPEN_CREATE : 0))
+  }
+
+  /// Opens a file and its log for reading, although a node may have locked them. Nothing is created or changed. A write of that
+  /// node can make the file seem damaged.
+  ///
+  /// The VFS `unix-none` ignores locks (https://sqlite.org/vfs.html), and in exclusive mode the log needs no shared memory
+  /// (https://sqlite.org/wal.html, §8). `immutable` ignores the log, and so creates none (https://sqlite.org/uri.html, §3.3).
+  convenience init(unlocked path: String) throws(StoreFault) {
+    let escaped: String = path.utf8.map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
+    let mode: String = FileIdentity(of: path + "-wal") == nil ? "immutable=1" : "vfs=unix-none"
+    try self.init(name: "file:\(escaped)?\(mode)", access: SQLITE_OPEN_READONLY | SQLITE_OPEN_URI)
+    _ = gv_sqlite_leave_file(handle)
+    try run("PRAGMA locking_mode=EXCLUSIVE")
+  }
+
+  private init(name: String, access: Int32) throws(StoreFault) {
     var handle: OpaquePointer?
     // One thread at a time uses it, so it needs none of SQLite's own locks.
-    let access =
-      isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | (creates ? SQLITE_OPEN_CREATE : 0)
-    let code = sqlite3_open_v2(path, &handle, access | SQLITE_OPEN_NOMUTEX, nil)
+    let code = sqlite3_open_v2(name, &handle, access | SQLITE_OPEN_NOMUTEX, nil)
     guard let handle else { throw StoreFault(code: SQLITE_NOMEM, "cannot be opened: there is no memory") }
     guard code == SQLITE_OK else {
       let fault = StoreFault(code, of: handle)

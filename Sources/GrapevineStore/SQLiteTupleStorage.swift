@@ -72,6 +72,25 @@ public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked 
     }
   }
 
+  /// Refuses a file that `load` would refuse for its content. It changes nothing, and a node in another process may be using the
+  /// file. Damage is no reason to refuse, since `load` repairs it.
+  package func inspect() throws(TupleStoreError) {
+    guard FileIdentity(of: path) != nil else { return }
+    do throws(StoreFault) {
+      try StoreFiles.examine(path, isReadOnly: true)
+      // SQLite would delete the log of an empty file.
+      guard StoreFiles.hasHeader(path) else { return }
+      let tables = StoreTables(try Connection(unlocked: path))
+      let version: UInt32 = try OpenStore.version(of: tables.connection)
+      guard var fit = fit else { return }
+      let rows = IntactRows(tables, hasChecksums: version > 1)
+      while let row = try rows.next() { if row.isWhole { _ = fit.add(row.stored) } }
+      try fit.check()
+    } catch {
+      guard error.isDamage else { throw error.error(path) }
+    }
+  }
+
   /// Detects damage that SQLite does not report.
   private func checkSilentDamage() throws(StoreFault) {
     // SQLite would treat an empty file as a new one.

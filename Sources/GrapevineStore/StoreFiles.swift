@@ -66,8 +66,8 @@ enum StoreFiles {
   /// The offsets are those of SQLite's file header (https://sqlite.org/fileformat2.html, §1.3).
   ///
   /// - Throws: `StoreFault` when it cannot be used, or is not ours.
-  static func examine(_ path: String) throws(StoreFault) {
-    let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0o600)
+  static func examine(_ path: String, isReadOnly: Bool = false) throws(StoreFault) {
+    let descriptor = open(path, (isReadOnly ? O_RDONLY : O_RDWR | O_CREAT) | O_CLOEXEC | O_NONBLOCK, 0o600)
     guard descriptor >= 0 else { throw fault("cannot be opened", errno) }
     defer { close(descriptor) }
     var status = stat()
@@ -95,6 +95,9 @@ enum StoreFiles {
 
   /// Whether the file was closed as one that has no write-ahead log, as backups are.
   static func hasNoLog(_ path: String) -> Bool { header(of: path).map { $0[18] == 1 } ?? false }
+
+  /// Whether the file begins as those of SQLite do.
+  static func hasHeader(_ path: String) -> Bool { header(of: path) != nil }
 
   /// Returns the header of a file that is not open.
   private static func header(of path: String) -> [UInt8]? {

@@ -15,7 +15,7 @@ public enum SnapshotRecovery: Sendable, Equatable {
 }
 
 /// An open data directory; no other node can open it until this goes.
-final class SnapshotDirectory: Sendable {
+package final class SnapshotDirectory: Sendable {
   static let fileName = "members"
   static let messagesName = "messages"
   static let lockName = "lock"
@@ -113,10 +113,7 @@ final class SnapshotDirectory: Sendable {
       } catch {
         reason = error.reason
         whole = SnapshotFormat.salvage(bytes)
-        // With records of this version in it, a file of an unlikely version is damaged.
-        if let version = error.newerVersion, whole == nil || version <= SnapshotFormat.expectedVersion {
-          throw SnapshotVersionError(directory: path, found: version)
-        }
+        try Self.refuseNewer(error, hasRecords: whole != nil, in: path)
       }
     }
     let name = try setAside()
@@ -147,11 +144,36 @@ final class SnapshotDirectory: Sendable {
       do throws(SnapshotDamage) {
         return (try TakenFormat.decode(bytes), nil)
       } catch {
-        if let version = error.newerVersion { throw SnapshotVersionError(directory: path, found: version) }
+        try Self.refuseNewer(error, hasRecords: false, in: path)
       }
     case .unreadable: break
     }
     return (nil, try setAside(Self.messagesName))
+  }
+
+  /// Refuses a file of a later version. With records of this version in it, a file of an unlikely version is only damaged.
+  private static func refuseNewer(
+    _ damage: SnapshotDamage, hasRecords: Bool, in path: String
+  ) throws(SnapshotVersionError) {
+    guard let version = damage.newerVersion, !hasRecords || version <= SnapshotFormat.expectedVersion else {
+      return
+    }
+    throw SnapshotVersionError(directory: path, found: version)
+  }
+
+  /// Refuses a directory that `load` or `loadMessages` would refuse for its version. It changes nothing, and a node may be using
+  /// the directory.
+  package static func checkVersions(in path: String) throws(SnapshotVersionError) {
+    if case .bytes(let bytes)? = try? read("\(path)/\(fileName)", at: AT_FDCWD, path) {
+      do throws(SnapshotDamage) { _ = try SnapshotFormat.decode(bytes) } catch {
+        try refuseNewer(error, hasRecords: SnapshotFormat.salvage(bytes) != nil, in: path)
+      }
+    }
+    if case .bytes(let bytes)? = try? read("\(path)/\(messagesName)", at: AT_FDCWD, path) {
+      do throws(SnapshotDamage) { _ = try TakenFormat.decode(bytes) } catch {
+        try refuseNewer(error, hasRecords: false, in: path)
+      }
+    }
   }
 
   /// Returns the bytes of the marks of an earlier run: nil when there are none, and empty when they cannot be read.
@@ -176,9 +198,15 @@ final class SnapshotDirectory: Sendable {
   }
 
   private func read(_ name: String = fileName) throws(SnapshotError) -> Content {
+    try Self.read(name, at: directory.raw, path)
+  }
+
+  private static func read(_ name: String, at directory: Int32, _ path: String) throws(SnapshotError)
+    -> Content
+  {
     // Without waiting: a pipe of this name would never be opened.
     let opened = uninterrupted {
-      openat(directory.raw, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
+      openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
     }
     switch opened.error {
     case 0: break

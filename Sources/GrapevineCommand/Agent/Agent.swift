@@ -77,15 +77,17 @@ actor Agent {
   /// Creates the node, joins and starts reading and printing.
   func run() async {
     do {
-      let (node, tags) = try await makeNode()
+      let setup: AgentSetup = try prepare()
+      (keys, tags) = (setup.keys, setup.tags)
+      let node: GossipNode = try await makeNode(setup.configuration)
       self.node = node
       reachable.withLock { $0 = node }
       let listeners = await Listeners(node, handlers)
       self.listeners = listeners
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)
-      try await prepareRedis(node, listeners)
-      try await startControl(node, listeners, tags)
+      try await prepareRedis(node, listeners, password: setup.redisPassword)
+      try await startControl(node, listeners, setup.tags)
       let path = control.withLock { $0?.path }
       write { [isJSON = options.isJSON] in Report.listening(node, control: path, isJSON, &$0) }
       try await startPage()
@@ -136,53 +138,36 @@ actor Agent {
     }
   }
 
-  /// Reads the files that the options name, and creates the node.
-  private func makeNode() async throws -> (GossipNode, AgentTags) {
-    try prepare()
-    keys = try startKeys()
-    var configuration = options.node
-    configuration.layer = keys
-    configuration.signer = try options.readIdentity()
-    configuration.core.compression = try options.readCompression()
-    let tags = try AgentTags(
-      given: configuration.core.membership?.tags ?? [:], directory: configuration.dataDirectory)
-    self.tags = tags
-    configuration.core.membership?.tags = tags.present
-    configuration.core.answersInquiries = true
+  /// Prepares the data directory, and meets the conditions of a start.
+  private func prepare() throws -> AgentSetup {
+    try options.prepareData()
+    if let directory = options.node.dataDirectory {
+      BlankFiles.remove(in: directory).forEach(log.complain)
+    }
+    if let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own {
+      log.complain(
+        "--memory is \(own) bytes, but the control group allows only \(group): lower it, or leave it out")
+    }
+    var setup = AgentSetup(options, isTrial: false)
+    for condition in AgentSetup.Condition.allCases { try setup.meet(condition) }
+    guard let policy = setup.keys?.policy else { return setup }
+    try options.keptPolicy.write(policy)
+    if policy.acceptsPlain {
+      log.complain(
+        "this agent accepts plain datagrams (\(policy.name)), so hosts without a key can join: continue with "
+          + "'grapevine keys policy' up to require-sealed")
+    }
+    return setup
+  }
+
+  private func makeNode(_ configuration: GossipNode.Configuration) async throws -> GossipNode {
     await ReturningSockets(of: options).wait()
     let node = try await GossipNode(configuration)
     // The node has the directory's lock now.
     if let directory = configuration.dataDirectory {
       BackupStream.removeLeftovers(in: directory, olderThan: 0)
     }
-    return (node, tags)
-  }
-
-  /// Checks the data directory and the memory.
-  private func prepare() throws {
-    try options.prepareData()
-    if let directory = options.node.dataDirectory {
-      BlankFiles.remove(in: directory).forEach(log.complain)
-    }
-    if let fault = DirectoryCluster(options)?.fault { throw ControlFailure(fault) }
-    guard let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own else {
-      return
-    }
-    log.complain(
-      "--memory is \(own) bytes, but the control group allows only \(group): lower it, or leave it out")
-  }
-
-  /// Reads the keys, at the step that an earlier run has reached.
-  private func startKeys() throws -> ClusterKeys? {
-    guard let keys = try options.readKeys() else { return nil }
-    keys.policy = try options.keptPolicy.read()
-    try options.keptPolicy.write(keys.policy)
-    if keys.policy.acceptsPlain {
-      log.complain(
-        "this agent accepts plain datagrams (\(keys.policy.name)), so hosts without a key can join: continue with "
-          + "'grapevine keys policy' up to require-sealed")
-    }
-    return keys
+    return node
   }
 
   /// Returns the contacts without the agent itself. A silent name server does not block this: joining retries

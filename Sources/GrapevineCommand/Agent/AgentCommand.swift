@@ -392,8 +392,11 @@ enum AgentCommand {
       Standard.allowClosedOutput()
       return try DialectCommand.main(dialect, arguments)
     }
+    guard !arguments.has("--check") else {
+      let sandbox: ServiceSandbox? = .ofService(with: arguments.list("--config"))
+      return AgentCheck(try read(arguments, lines, within: sandbox?.memory), in: sandbox).run()
+    }
     let options = try read(arguments, lines)
-    guard !arguments.has("--check") else { return AgentCheck(options).run() }
     Standard.allowClosedOutput()
     let manager = ServiceManager.ofThisProcess()
     let signals = AgentSignals(pulse: manager.pulse)
@@ -442,11 +445,11 @@ enum AgentCommand {
   }
 
   /// Returns the options from a command line and the lines of its files.
-  private static func read(_ arguments: Arguments, _ lines: [SettingsFile.Line]) throws(UsageError)
-    -> AgentOptions
-  {
+  private static func read(
+    _ arguments: Arguments, _ lines: [SettingsFile.Line], within group: AgentMemory? = nil
+  ) throws(UsageError) -> AgentOptions {
     do throws(UsageError) {
-      return try AgentOptions(arguments)
+      return try AgentOptions(arguments, within: group)
     } catch {
       throw SettingsFile.located(error, in: lines)
     }

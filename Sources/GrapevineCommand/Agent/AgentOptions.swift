@@ -66,7 +66,8 @@ struct AgentOptions: Sendable {
     case path(String)
   }
 
-  init(_ arguments: Arguments) throws(UsageError) {
+  /// - Parameter group: The limit of the control group in which the agent will run; nil for that of this process.
+  init(_ arguments: Arguments, within group: AgentMemory? = nil) throws(UsageError) {
     try Self.checkDialect(arguments)
     var core = Configuration()
     Self.setJoining(of: &core, arguments)
@@ -77,7 +78,7 @@ struct AgentOptions: Sendable {
     core.prefersNear = try Self.hasRegion(arguments)
     core.membership = try Self.membership(arguments)
     core.tuples = try Self.tuples(arguments)
-    memory = Self.limitMemory(of: &core, arguments)
+    memory = Self.limitMemory(of: &core, arguments, group)
     if arguments.has("--leave-slow-after") {
       core.slowMemberLimit = .seconds(arguments.seconds("--leave-slow-after"))
     }
@@ -174,12 +175,15 @@ struct AgentOptions: Sendable {
   }
 
   /// Sets the limits of large messages and of memory, and returns the latter.
-  private static func limitMemory(of core: inout Configuration, _ arguments: Arguments) -> AgentMemory? {
+  private static func limitMemory(of core: inout Configuration, _ arguments: Arguments, _ group: AgentMemory?)
+    -> AgentMemory?
+  {
     let length: Int = arguments.integer("--message-limit")
     core.transfers?.limit = length
     core.transfers?.memory = max(length, TransferRules().memory)
     var memory: AgentMemory? =
-      arguments.has("--memory") ? AgentMemory(limit: arguments.integer("--memory")) : .ofControlGroup()
+      arguments.has("--memory")
+      ? AgentMemory(limit: arguments.integer("--memory")) : group ?? .ofControlGroup()
     memory?.hasRedis = arguments.has("--redis")
     memory?.apply(to: &core)
     return memory
@@ -347,6 +351,9 @@ struct AgentOptions: Sendable {
 
   /// Refuses texts that cannot be an address. Host names are looked up later.
   static func check(_ name: String, _ text: String) throws(UsageError) {
+    do throws(AddressError) { try Endpoint.refuseOctal(text) } catch {
+      throw AgentCommand.table.failure("\(name): \(error)")
+    }
     do throws(AddressError) {
       // Members of the local network, and those that SRV records name.
       let isLocal = text == "lan"

@@ -106,7 +106,9 @@ final class AgentTags: Sendable {
     guard let file, access(file, F_OK) == 0 else { return given }
     var tags = given
     do {
-      for line in try readFile(file, limit: 64 << 10).split(separator: UInt8(ascii: "\n")) {
+      let bytes: [UInt8] = try readFile(file, limit: 64 << 10)
+      guard !BlankFiles.isBlank(bytes) else { return given }
+      for line in bytes.split(separator: UInt8(ascii: "\n")) {
         let change = try JSONReader.read(line)
         guard let key = change["key"]?.text else { throw FileFailure(reason: "") }
         guard change["given"]?.text == given[key] else { continue }

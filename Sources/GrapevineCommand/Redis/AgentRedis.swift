@@ -45,10 +45,10 @@ struct AgentRedis: Sendable {
 
 extension Agent {
   /// Listens for Redis clients, if the user asked for that. They wait until `startRedis`.
-  func prepareRedis(_ node: GossipNode, _ listeners: Listeners) async throws {
+  func prepareRedis(_ node: GossipNode, _ listeners: Listeners, password: String?) async throws {
     guard let given = options.redis else { return }
     let rules: RedisRules = RedisRules(
-      memory: options.memory?.redis, message: node.inputLimit, password: try given.readPassword())
+      memory: options.memory?.redis, message: node.inputLimit, password: password)
     let (descriptors, address, socket): ([Int32], String, ControlSocket?) = try Self.listen(at: given.place)
     let service: RedisService = try await RedisService(
       node: node, listeners: descriptors, rules: rules,

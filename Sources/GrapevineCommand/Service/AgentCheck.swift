@@ -1,7 +1,6 @@
 // `grapevine agent --check`: the options and the files that they name, looked at without any change.
 
 import Grapevine
-import GrapevineCompression
 import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform
@@ -13,23 +12,23 @@ struct AgentCheck {
   private let options: AgentOptions
   /// The limits of the service that has these settings; nil when none has.
   private let sandbox: ServiceSandbox?
+  private var setup: AgentSetup
+  /// The conditions whose secrets only the service can read.
+  private var credentials: Set<AgentSetup.Condition> = []
   private var rows: [(name: String, help: String)] = []
   private(set) var faults: [String] = []
   /// The conditions for a start that can be met without a change of its settings.
   private var condition = ""
 
-  init(_ options: AgentOptions) {
-    self.options = options
-    sandbox = ServiceSandbox.ofService(with: options.given["--config"] ?? [])
+  init(_ options: AgentOptions, in sandbox: ServiceSandbox?) {
+    (self.options, self.sandbox, setup) = (options, sandbox, AgentSetup(options, isTrial: true))
     sandbox?.imitate()
+    meetConditions()
     let rules = options.node.core.membership
     add("name", rules?.name ?? "", orElse: "none: the address stands for it")
     add("cluster", options.node.core.clusterName, orElse: "none")
     if let other = options.node.core.otherClusterName {
       add("other cluster", other, orElse: "one without a name")
-      if options.given["--identity"]?.isEmpty == false {
-        faults.append("--other-cluster cannot be used with --identity")
-      }
     }
     let tags = (rules?.tags ?? [:]).sorted { $0.key < $1.key }.map { quoted("\($0.key)=\($0.value)") }
     add("tags", tags.joined(separator: ", "), orElse: "none")
@@ -54,7 +53,7 @@ struct AgentCheck {
     if let memory { add("memory", memory, orElse: "") }
     if let limit = options.node.core.transfers?.limit { add("messages", "up to \(limit) bytes") }
     seal()
-    compress()
+    if options.compresses { add("compression", "large messages and tuples") }
     data()
     control()
     webPage()
@@ -128,45 +127,44 @@ struct AgentCheck {
     }
   }
 
-  private mutating func seal() {
-    let plain = "none: all that reach the address can join and read along"
-    secret("keys", options.keyFile, orElse: plain) { options in
-      guard let keys = try options.readKeys() else { return nil }
-      // Loads the cipher, which may be missing.
-      _ = try keys.makeProtection()
-      return keys.sealing.map { "\($0) seals what is sent" }
-    }
-    guard options.identityFile != nil else { return }
-    secret("identity", options.identityFile) { options in
-      try options.readIdentity().map { _ in "signs the agent's announcements" }
+  /// Goes through the conditions of a start, and notes each that fails.
+  private mutating func meetConditions() {
+    let dataFault: String? = options.node.dataDirectory.flatMap(paths.fault(ofData:))
+    if let dataFault { faults.append(dataFault) }
+    for condition in AgentSetup.Condition.allCases where dataFault == nil || !condition.readsData {
+      if let fault = fault(of: condition) { faults.append(fault) }
     }
   }
 
-  private mutating func compress() {
-    do throws(CompressionError) {
-      if try options.readCompression() != nil { add("compression", "large messages and tuples") }
-    } catch {
-      faults.append("\(error)")
+  /// Meets a condition, unless only the service can read its secret, and returns why that is impossible.
+  private mutating func fault(of condition: AgentSetup.Condition) -> String? {
+    let file: String? = setup.secretFile(of: condition)
+    guard file?.hasPrefix("$") != true, !isHidden(file) else {
+      credentials.insert(condition)
+      return nil
     }
-  }
-
-  /// Reads a secret, unless only the service can, or reports why that is impossible.
-  private mutating func secret(
-    _ name: String, _ file: String?, orElse other: String = "",
-    _ read: (AgentOptions) throws -> String?
-  ) {
-    let credential = "a credential, which only the service itself can read"
-    guard file?.hasPrefix("$") != true else { return add(name, credential) }
-    if let file, let fault = sandbox?.fault(of: file, isWritten: false) { return faults.append(fault) }
+    if let file, let fault = sandbox?.fault(of: file, isWritten: false) { return fault }
     do {
-      add(name, try read(options) ?? "", orElse: other)
+      try setup.meet(condition)
+      return nil
     } catch {
-      guard !isHidden(file) else { return add(name, credential) }
       let advice = file.flatMap(Self.otherUser).map {
         "\(file ?? "") belongs to \($0): check as that user, with 'runuser -u \($0) --'"
       }
-      faults.append(advice ?? "\(error)")
+      return advice ?? "\(error)"
     }
+  }
+
+  /// Adds the row of a secret that the options name.
+  private mutating func add(_ name: String, _ condition: AgentSetup.Condition, _ text: String) {
+    guard setup.secretFile(of: condition) != nil else { return }
+    add(name, credentials.contains(condition) ? "a credential, which only the service itself can read" : text)
+  }
+
+  private mutating func seal() {
+    if options.keyFile == nil { add("keys", "none: all that reach the address can join and read along") }
+    add("keys", .keys, setup.keys?.sealing.map { "\($0) seals what is sent" } ?? "")
+    add("identity", .identity, "signs the agent's announcements")
   }
 
   /// Returns a secret's owner if root runs the check and another user owns it. The agent runs as that user.
@@ -187,14 +185,8 @@ struct AgentCheck {
 
   private mutating func webPage() {
     guard let address = options.webAddress else { return }
-    if let file = options.webTokenFile {
-      secret("web token", file) { _ in
-        _ = try PageToken.read(file)
-        return "must be known to read the web page"
-      }
-    }
+    add("web token", .webToken, "must be known to read the web page")
     do throws(ControlFailure) {
-      _ = try WebCommand.program.path()
       try ListeningPlace(address).stop()
       add("web page", address.text)
     } catch {
@@ -205,9 +197,7 @@ struct AgentCheck {
 
   private mutating func redis() {
     guard let redis = options.redis else { return }
-    if let file = redis.passwordFile {
-      secret("redis password", file) { _ in try redis.readPassword().map { _ in "must be sent by clients" } }
-    }
+    add("redis password", .redisPassword, "must be sent by clients")
     switch redis.place {
     case .path(let path):
       if let fault = paths.fault(ofControl: path, for: .redis) { return faults.append(fault) }
@@ -223,13 +213,9 @@ struct AgentCheck {
     }
   }
 
-  /// Checks that members and tuples can be stored.
   private mutating func data() {
     guard let directory = options.node.dataDirectory else {
       return add("data", "none: members and tuples are forgotten at the end")
-    }
-    if let fault = paths.fault(ofData: directory) ?? DirectoryCluster(options)?.fault {
-      return faults.append(fault)
     }
     add("data", directory + (access(directory, F_OK) == 0 ? "" : ", which will be made"))
   }

@@ -1,17 +1,17 @@
-// The files that the service may use, for `--check` in a shell, where everything is open.
+// The files and the memory that the service may use, for `--check` in a shell, where everything is open.
 //
 // Source: systemd.exec(5), "Sandboxing": ProtectSystem=, ProtectHome=, PrivateTmp=, ReadWritePaths=, StateDirectory=.
 
 import GrapevineCore
 import GrapevinePlatform
 
-/// The limits that the unit of a service sets to its files.
+/// The limits that the unit of a service sets to its files and its memory.
 struct ServiceSandbox {
   /// The service of the Debian package.
   private static let unit = "grapevine.service"
   private static let properties = [
     "ExecStart", "ProtectSystem", "ProtectHome", "PrivateTmp", "ReadWritePaths", "StateDirectory",
-    "RuntimeDirectory", "WorkingDirectory", "User", "Group", "SupplementaryGroups",
+    "RuntimeDirectory", "WorkingDirectory", "User", "Group", "SupplementaryGroups", "MemoryMax", "MemoryHigh",
   ]
   /// The timeout for systemd's answer. Chosen here: far more than it needs.
   private static let patience: Nanoseconds = 3_000_000_000
@@ -33,6 +33,13 @@ struct ServiceSandbox {
     guard run.run([], take: { output += $0 }).fault == nil else { return nil }
     let sandbox = ServiceSandbox(String(decoding: output, as: UTF8.self))
     return settings.map(resolved).contains(where: sandbox.files.contains) ? sandbox : nil
+  }
+
+  /// The unit's limit of memory; nil without one. systemd prints bytes, or `infinity` (systemd.resource-control(5)).
+  var memory: AgentMemory? {
+    ["MemoryMax", "MemoryHigh"].compactMap { values[$0].flatMap { Int($0) } }.min().map {
+      AgentMemory(limit: $0)
+    }
   }
 
   /// The absolute paths in the command line of the service, without links.

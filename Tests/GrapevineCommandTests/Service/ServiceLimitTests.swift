@@ -110,6 +110,21 @@ struct ServiceLimitTests {
     #expect(sandbox.fault(of: "/homes/keys", isWritten: false) == nil)
   }
 
+  @Test func `a store that does not fit the memory of the unit is a fault`() throws {
+    let (data, socket) = (directory.file("data"), directory.file("agent.sock"))
+    let agent = try WatchedAgent(["--data", data, "--value-limit", "1MiB"], control: socket)
+    try #require(agent.connects())
+    for key in ["a", "b", "c"] {
+      try #require(
+        RunningProgram.tuples(["put", key, "-"], at: socket, input: Data(count: 1 << 20)).code == 0)
+    }
+    #expect(try check("data \(data)", "MemoryMax=infinity\nMemoryHigh=infinity").code == 0)
+    let small = try check("data \(data)", "MemoryMax=\(20 << 20)\nMemoryHigh=infinity")
+    #expect(small.code == 64 && small.error.contains("the agent has 20 MiB"), "\(small)")
+    agent.signal(SIGTERM)
+    #expect(agent.finish().code == 0)
+  }
+
   @Test("a cipher that OpenSSL does not have is a fault of the settings, before and at the start")
   func cipher() throws {
     #expect(try RunningProgram(["keygen", directory.file("keys")]).finish().code == 0)
