@@ -149,6 +149,33 @@ struct ReleasedFilesTests {
       gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_b369_7367)],
       keys: ["924af34b", "8b7a82d2"],
       identity: "0b46d09d59d601fb6c257d1df538500b4260a3f4598f8ad80a57e19bb542b9f4"),
+    Release(
+      commit: "da3d6380", upgradedFrom: nil,
+      versions: [
+        "binary": "1764105740706.0@ffd282b1754b6ba4",
+        "empty": "1764105740619.0@ffd282b1754b6ba4",
+        "ephemeral": "1764105740717.0@516ef850fdd5de01",
+        "expiring": "1764105740675.0@ffd282b1754b6ba4",
+        "first": "1764105802874.0@4a22f9f3f91073c2",
+        "long": "1764105740693.0@ffd282b1754b6ba4",
+        "removed": "1764105800848.0@ffd282b1754b6ba4",
+        "replaced": "1764105740662.0@ffd282b1754b6ba4",
+        "schlüssel": "1764105740726.0@516ef850fdd5de01",
+        "second": "1764105802915.0@4a22f9f3f91073c2",
+        "text": "1764105740608.0@ffd282b1754b6ba4",
+        "third": "1764105802947.0@4a22f9f3f91073c2",
+      ],
+      stoppedHistory: .proven(at: 115_612_437_851_209_728, since: 115_612_433_778_933_760, doubt: .max),
+      killedHistory: .proven(at: 115_612_437_997_158_400, since: 115_612_433_778_933_760, doubt: .max),
+      greenfinch: MemberID(0x516e_f850_fdd5_de01), unnamed: MemberID(0x2b02_b1ae_72e7_aeca),
+      jackdaw: MemberID(0x2b03_de26_ced3_bcc6), incarnations: [(2, 1), (3, 1)],
+      messages: [
+        "stopped": taken((0x516e_f850_fdd5_de01, 3), (0x2b02_b1ae_72e7_aeca, 1)),
+        "killed": taken((0x2b02_b1ae_72e7_aeca, 1), (0x516e_f850_fdd5_de01, 6)),
+      ],
+      gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_bce6_5168)],
+      keys: ["686df701", "01f823b6"],
+      identity: "994d613b1525dcef54a3c53c6034ce926ec56a17fb2f86e0bb3dd27471171072"),
   ]
 
   /// All messages of each run up to a number.
@@ -301,7 +328,7 @@ struct ReleasedFilesTests {
   /// Prints the variables of an event, and its input in hexadecimal.
   private static let printEvent =
     "echo $GRAPEVINE_REPEATED $GRAPEVINE_EVENT $GRAPEVINE_TOPIC $GRAPEVINE_KEY $GRAPEVINE_CHANGE "
-    + "$GRAPEVINE_NAME $GRAPEVINE_ADDRESS $GRAPEVINE_SENDER $GRAPEVINE_TIME $(od -An -tx1)"
+    + "$GRAPEVINE_NAME $GRAPEVINE_ADDRESS $GRAPEVINE_SENDER $GRAPEVINE_TIME ${GRAPEVINE_HISTORY:+history} $(od -An -tx1)"
 
   /// What that prints for the queued commands of each data directory: those of messages, then those of tuples.
   private static let queued = [
@@ -322,6 +349,19 @@ struct ReleasedFilesTests {
       "1 message jobs Grünfink 127.77.0.2:7946 f9e3809e59a7e213 1763946624155 6a 6f 62 20 31",
       "1 message jobs Grünfink 127.77.0.2:7946 f9e3809e59a7e213 1763946624162 6a 6f 62 20 32",
       "1 tuple third published 1763946624135 33",
+    ],
+    "da3d6380/queued": [
+      "1 message jobs Zeisig 127.77.0.7:7946 639479c4063be048 1798665866792 6a 6f 62 20 34",
+      "1 message jobs Zeisig 127.77.0.7:7946 639479c4063be048 1798665866824 00 ff 0a 80",
+    ],
+    "da3d6380/killed": [
+      "1 message jobs Grünfink 127.77.0.2:7946 516ef850fdd5de01 1764105803073 6a 6f 62 20 31",
+      "1 message jobs Grünfink 127.77.0.2:7946 516ef850fdd5de01 1764105803108 6a 6f 62 20 32",
+      "1 tuple third published 1764105802951 33",
+    ],
+    "da3d6380/history": [
+      "1 message jobs Specht 127.77.0.18:7946 827e587def6708ee 1798665868415 history 6a 6f 62 20 35",
+      "1 message jobs Specht 127.77.0.18:7946 827e587def6708ee 1798665868416 history 6a 6f 62 20 36",
     ],
   ]
 
