@@ -351,45 +351,77 @@ let package = Package(
   package.products.removeAll { $0.name == "grapevine-bench" }
 #endif
 
-/// `make fuzz` asks for its program: that needs all modules built with what libFuzzer watches, and open to tests.
+/// The fuzz targets use what is internal to the modules, so only builds that are open to tests have them.
+let fuzzed: [Target.Dependency] = [
+  "GrapevineCore", "GrapevineSecurity", "GrapevineDialect", "GossipPython", "ClojureGossip", "Pittacus",
+  "ZGossip", "Grapevine", "GrapevineActors", "GrapevineRedis",
+]
 if Context.environment["GRAPEVINE_FUZZ"] != nil {
+  // `make fuzz` asks for its program, and builds all modules with what libFuzzer watches.
   package.targets.append(
     .executableTarget(
-      name: "GrapevineFuzz",
-      dependencies: [
-        "GrapevineCore", "GrapevineSecurity", "GrapevineDialect", "GossipPython", "ClojureGossip", "Pittacus",
-        "ZGossip", "Grapevine", "GrapevineActors", "GrapevineRedis",
-      ],
-      path: "Laboratory/Fuzz", swiftSettings: settings + [.enableExperimentalFeature("Extern")],
+      name: "GrapevineFuzz", dependencies: fuzzed, path: "Laboratory/Fuzz",
+      swiftSettings: settings + [.enableExperimentalFeature("Extern")],
       // GNU's gold crashes on what AddressSanitizer adds.
       linkerSettings: [.unsafeFlags(["-use-ld=lld"], .when(platforms: [.linux]))]))
-}
-
-/// `make race` builds the tests of code with threads alone: the others have no races to find.
-if Context.environment["GRAPEVINE_RACE"] != nil {
-  let threaded = [
-    "GrapevineTransportTests", "GrapevineTests", "GrapevineActorsTests", "GrapevineCommandTests",
+} else if Context.environment["GRAPEVINE_TEST"] != nil {
+  package.targets += [
+    .target(
+      name: "GrapevineFuzz", dependencies: fuzzed, path: "Laboratory/Fuzz", exclude: ["Main.swift"],
+      swiftSettings: settings),
+    .testTarget(
+      name: "FuzzTests", dependencies: ["GrapevineFuzz", "GrapevineCore", "TestSupport"],
+      swiftSettings: settings),
   ]
-  package.targets.removeAll { $0.isTest && !threaded.contains($0.name) }
 }
 
-/// `make test` makes building and running the tests quick.
-if let edited = Context.environment["GRAPEVINE_TEST"]?.split(whereSeparator: \.isWhitespace) {
-  let whole = ["-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
-  // The code that simulates clusters is optimized: its tests then need a tenth of the time.
+/// Returns the words of a variable of the environment; nil when it is not set.
+func words(of variable: String) -> [String]? {
+  Context.environment[variable]?.split(whereSeparator: \.isWhitespace).map(String.init)
+}
+
+/// `make test` makes building and running the tests quick. The variable names the folders of tests that were edited since the
+/// first build.
+if let edited = words(of: "GRAPEVINE_TEST") {
+  let whole: [String] = ["-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"]
+  // The code that simulates clusters is optimized: its tests then need a tenth of the time. Cross-module optimization would put
+  // the bodies of small functions into the module's file, and each edit of one would compile all dependents again.
   for target in package.targets where ["GrapevineCore", "GrapevineSimulator"].contains(target.name) {
-    target.swiftSettings = settings + [.unsafeFlags(["-O"] + whole)]
+    target.swiftSettings = settings + [.unsafeFlags(["-O", "-disable-cmo"] + whole)]
   }
-  // Each job of the compiler expands the macros of all suites of its module, so one job is fastest. The variable names the
-  // folders that were edited since the first build. Their tests are compiled in a few batches, so that an edit costs little.
-  let changed = package.targets.filter { target in
-    edited.contains { $0 == target.path ?? "\(target.isTest ? "Tests" : "Sources")/\(target.name)" }
-  }.map(\.name)
+  // Each job of the compiler expands the macros of all suites of its module, so one job is fastest. Tests that are being edited
+  // are compiled in a few batches, so that a further edit costs little. Other flags mean a full build of the target.
   for target in package.targets where target.isTest {
-    let isEdited = (target.dependencies + [.byName(name: target.name)]).contains {
-      if case .byNameItem(let name, _) = $0 { changed.contains(name) } else { false }
-    }
-    let flags = isEdited ? ["-driver-batch-size-limit", "200"] : whole + ["-no-emit-module-separately-wmo"]
+    let flags: [String] =
+      edited.contains("Tests/\(target.name)")
+      ? ["-driver-batch-size-limit", "200"] : whole + ["-no-emit-module-separately-wmo"]
     target.swiftSettings = settings + [.unsafeFlags(flags)]
+  }
+}
+
+/// `make test ONLY=` and `make race` name the modules of tests that they run. The package then has only what those need.
+if var pending = words(of: "GRAPEVINE_ONLY") {
+  // What tests start or compile against, beyond their dependencies.
+  let used: [String: [String]] = [
+    "GrapevineRedisTests": ["GrapevineCommand"],
+    "GrapevineCommandTests": ["GrapevineZGossipCommand", "GrapevineBenchmarks"],
+    "DocumentationTests": package.targets.filter { !$0.isTest }.map(\.name),
+  ]
+  var needed: Set<String> = []
+  while let name = pending.popLast() {
+    guard let target = package.targets.first(where: { $0.name == name }), needed.insert(name).inserted else {
+      continue
+    }
+    pending += used[name] ?? []
+    for dependency in target.dependencies {
+      if case .byNameItem(let other, _) = dependency { pending.append(other) }
+      if case .targetItem(let other, _) = dependency { pending.append(other) }
+    }
+  }
+  package.targets.removeAll { !needed.contains($0.name) }
+  package.products.removeAll { product in
+    let targets: [String] =
+      (product as? Product.Library)?.targets ?? (product as? Product.Executable)?.targets ?? []
+    return !needed.isSuperset(of: targets)
   }
 }
