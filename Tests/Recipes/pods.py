@@ -174,6 +174,8 @@ def test_a_backup_gets_out_of_pods_with_both_families_and_into_others_with_anoth
         cluster = Cluster(network, packages)
         cluster.begin()
         cluster.follow(backup + f"cp tuples.backup {other.directory}")
+        cluster.stop(0)
+        cluster.follow(f"! (\n{backup})\ncmp tuples.backup {other.directory}/tuples.backup")
         new = Cluster(other, packages)
         new.begin()
         new.pods[1].attempt("grapevine tuples remove schema")
@@ -219,3 +221,14 @@ def test_the_page_names_the_image_that_is_built_and_a_command_names_the_missing_
         space.start(f"{agent} --bind 127.0.0.1:7946 --on joined=true >{log} 2>&1")
         space.start(f"{agent} --bind 127.0.0.1:7947 --join 127.0.0.1:7946")
         until("the cause is logged", lambda: log.exists() and "there is no /bin/sh" in log.read_text())
+
+
+def test_the_image_writes_to_its_directories_and_is_healthy_without_volumes(packages):
+    with Network() as network:
+        space, root = network.connect(1), network.directory / "root"
+        space.run(f"cp -a {packages.image}/rootfs {root}; mount -t proc proc {root}/proc")
+        enter = f"chroot --userspec=7946:7946 {root} grapevine"
+        space.start(f"{enter} agent --data /var/lib/grapevine --redis unix:/run/grapevine/redis")
+        until("the agent is healthy", lambda: space.succeeds(f"{enter} health"))
+        space.run(f"{enter} tuples put schema 42; redis-cli -s {root}/run/grapevine/redis ping")
+        assert (root / "usr/share/doc/grapevine/libc6.txt").exists()

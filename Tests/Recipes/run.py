@@ -28,19 +28,21 @@ def output(*words):
 
 
 class Packages:
-    """The agent's package, one of the last release, and the unpacked image, where all users can read them."""
+    """The packages of agent and page, also as the last release, and the unpacked image, for all to read."""
 
     def __init__(self, out, released, directory):
         self.directory, self.version = directory, output(ROOT / "Scripts/version")
         self.architecture = output("dpkg", "--print-architecture")
         self.released = output(released, "--version").split()[1]
         directory.chmod(0o755)
-        package = shutil.copy(out / f"grapevine_{self.version}_{self.architecture}.deb", directory)
-        output("dpkg-deb", "--raw-extract", package, old := directory / "old")
-        shutil.copy(released, old / "usr/bin/grapevine")
-        control = old / "DEBIAN/control"
-        control.write_text(re.sub(r"(?m)^Version: .*", f"Version: {self.released}", control.read_text()))
-        output("dpkg-deb", "-Znone", "--build", old, directory)
+        for name in "grapevine", "grapevine-web":
+            package = shutil.copy(out / f"{name}_{self.version}_{self.architecture}.deb", directory)
+            output("dpkg-deb", "--raw-extract", package, old := directory / f"old-{name}")
+            if name == "grapevine":
+                shutil.copy(released, old / "usr/bin/grapevine")
+            control = old / "DEBIAN/control"
+            control.write_text(control.read_text().replace(self.version, self.released))
+            output("dpkg-deb", "-Znone", "--build", old, directory)
         self.archive, self.image = out / f"grapevine_{self.version}_image.tar", directory / "image"
         shutil.unpack_archive(self.archive, directory / "layout")
         output("umoci", "unpack", "--image", f"{directory}/layout:{self.version}", self.image)

@@ -231,6 +231,10 @@ def test_going_back_keeps_a_removal_and_a_new_key_and_an_upgrade_waits_for_a_mac
         machines = deploy(network, packages)
         change_key(machines[0])
         machines[0].run("grapevine tuples remove old")
+        machines[0].run(
+            machines[0].recipe(f"apt install ./grapevine-web_{packages.version}_amd64.deb\n")
+            + "echo http 127.0.0.1:7980 >>/etc/grapevine/agent.conf"
+        )
         for machine in machines:
             machine.run(machine.recipe(blocks("service.md", "Go back")[0]))
             assert machine.version() == packages.released
@@ -247,6 +251,20 @@ def test_going_back_keeps_a_removal_and_a_new_key_and_an_upgrade_waits_for_a_mac
             machine.run(upgrade)
         assert {machine.version() for machine in machines} == {packages.version}
         agree(machines, {"schema": "42", "later": "1"})
+        assert "grapevine_" in machines[0].run("curl -fsS http://127.0.0.1:7980/metrics")
+        assert not machines[1].succeeds("dpkg -s grapevine-web")
+
+
+def test_a_service_that_has_crashed_marks_no_message_that_it_never_had(packages):
+    with Network() as network:
+        sender, _, crashed = deploy(network, packages)
+        crashed.run("systemctl kill grapevine")
+        sender.run("for number in $(seq 20); do grapevine send missed-$number; done")
+        crashed.run("systemctl start grapevine")
+        heard = network.directory / "heard"
+        crashed.space.start(f"exec grapevine listen --json --from start >{heard}")
+        until("all arrive", lambda: heard.exists() and heard.read_text().count("missed-") == 20)
+        assert "repeated" not in heard.read_text(), heard.read_text()
 
 
 def test_a_machine_that_missed_a_change_of_the_key_is_named_and_does_not_serve_alone(packages):

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Stands in for systemd on a machine of the tests. It starts, restarts and stops the installed unit as its
-lines say, but applies none of its sandbox. `kill` is a power failure."""
+lines say, and of its sandbox applies only the view of /proc. `kill` is a crash."""
 
 import os
 import pwd
@@ -25,12 +25,16 @@ def spawn(command, **variables):
     runtime = Path("/run") / setting("RuntimeDirectory")[0]
     runtime.mkdir(exist_ok=True)
     os.chown(runtime, user.pw_uid, user.pw_gid)
+    # systemd.exec(5), ProtectProc= and ProcSubset=.
+    view = [f"hidepid={value}" for value in setting("ProtectProc")]
+    view += [f"subset={value}" for value in setting("ProcSubset")]
+    enter = (
+        f'mount -t proc -o {",".join(view)} proc /proc && '
+        f'exec setpriv --reuid={user.pw_uid} --regid={user.pw_gid} --clear-groups "$@"'
+    )
     with open("/var/log/grapevine.log", "ab") as log:
         return subprocess.Popen(
-            command.split(),
-            user=user.pw_uid,
-            group=user.pw_gid,
-            extra_groups=[],
+            ["unshare", "--mount", "sh", "-c", enter, "-", *command.split()],
             cwd="/",
             umask=int(setting("UMask")[0], 8),
             stdin=subprocess.DEVNULL,
