@@ -1,0 +1,50 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    container:
+      # The packages are for Debian 12. The wheel and the archive that it builds start with glibc 2.34.
+      image: swift:6.3-bookworm
+      options: --init
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Check that the tag names this version
+        run: test "$GITHUB_REF_NAME" = "v$(Scripts/version)"
+      - run: Scripts/need make && make dist
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: out/dist
+          if-no-files-found: error
+
+  # Only this job may write, and it runs no code of the repository.
+  attach:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - run: sha256sum --check SHA256SUMS
+      - name: Create the release, unless it exists
+        run: >-
+          gh release view "$GITHUB_REF_NAME" ||
+          gh release create "$GITHUB_REF_NAME" --verify-tag --title "Grapevine ${GITHUB_REF_NAME#v}"
+          --notes "CHANGELOG.md lists the changes, and Docs/install.md explains these files."
+      - run: gh release upload "$GITHUB_REF_NAME" --clobber ./*
