@@ -42,7 +42,7 @@ RELEASE_BIN := .build/release
 COMMANDS := grapevine grapevine-web grapevine-simulate grapevine-zgossip $(if $(LINUX),grapevine-bench)
 
 # What `install` builds and installs, and the packages that each part needs.
-PARTS ?= $(COMMANDS) $(if $(LINUX),libpittacus)
+PARTS ?= $(filter-out grapevine-bench,$(COMMANDS)) $(if $(LINUX),libpittacus)
 NEEDS_grapevine := $(AGENT_PACKAGES)
 NEEDS_grapevine-web := $(WEB_PACKAGES)
 NEEDS_grapevine-zgossip := $(ZGOSSIP_PACKAGES)
@@ -53,12 +53,14 @@ EXAMPLES := Hello Chat Services Settings CacheServer Workers Rooms OwnLoop
 
 # Warnings as errors changes the compiler's flags, so these builds have a directory of their own.
 STRICT := -Xswiftc -warnings-as-errors --scratch-path .build/strict
-SHELL_SCRIPTS := .ci/run $(filter-out %.txt,$(wildcard Scripts/*)) $(wildcard Tests/*/make)
+SHELL_SCRIPTS := .ci/run $(filter-out %.txt,$(wildcard Scripts/*)) $(wildcard Tests/*/make) Packaging/link Packaging/licences
 
 # The released commits. Later ones take over their data and their clusters, and break nothing that uses their API.
 RELEASED := 1868684353912a036e7f7460942e318ab41eee3a 9acde2a045ec8af640fc720aac0634b44a479ca1 \
-  3072f1b5ac4cff5188d352dfb5b9a45b1e3a587e 2a138f97934a529eabf208c72ba940b56a52bd3c
-RELEASED_AGENTS := $(RELEASED:%=.build/released-%/.build/release/grapevine)
+  3072f1b5ac4cff5188d352dfb5b9a45b1e3a587e 2a138f97934a529eabf208c72ba940b56a52bd3c \
+  da3d638002f3d4c3f064f46c15fe06dc284b66be
+RELEASED_AGENTS := $(RELEASED:%=.build/released/%/grapevine)
+RELEASED_OPTIMIZATION := -O
 
 LIBRARY := Scripts/swift build -c release --scratch-path .build/library --product Grapevine
 LIBRARY_BIN := .build/library/release
@@ -87,16 +89,23 @@ programs: all-packages
 examples: agent-packages  ## Build the programs of Examples into .build/release
 	for name in $(EXAMPLES); do $(RELEASE) --product $$name || exit 1; done
 
+# With ONLY, the tools are installed if the chosen modules have tests that can be skipped for the lack of one. The programs of
+# libpittacus run with the tests of Pittacus.
+TESTED := $(if $(ONLY),$(shell Scripts/test-names --modules '$(subst ','\'',$(value ONLY))'))
+TESTS_TOOLS := $(if $(ONLY),$(if $(TESTED),$(shell grep -rl '\.enabled[^a-z]' $(TESTED:%=Tests/%))),all)
+TESTS_LIBRARY := $(and $(LINUX),$(if $(ONLY),$(filter PittacusTests,$(TESTED)),all))
+
 # Most of the build waits for the core, which uses one processor. The other one prepares the programs that tests start.
-test: all-packages  ## Run all tests (ONLY=pattern: some; JOBS=1: one at a time)
+test: all-packages  ## Run all tests (ONLY=pattern: build and run some; JOBS=1: one at a time)
 	@$(MAKE) --no-print-directory --silent -j 2 test-build $(if $(LINUX),test-programs)
-	$(if $(LINUX),.build/pittacus/api && .build/pittacus/api-static && .build/pittacus/beside)
+	$(if $(TESTS_LIBRARY),.build/pittacus/api && .build/pittacus/api-static && .build/pittacus/beside)
 	Scripts/run-tests $(TEST_SECONDS)
 
 test-build:
 	Scripts/run-tests 0
 
-test-programs: test-tools libpittacus
+test-programs: $(if $(TESTS_TOOLS),test-tools) $(if $(TESTS_LIBRARY),libpittacus)
+	@:
 
 # Without one of these, its tests are skipped. The packages of Prometheus, for its checker, of the proxies and of PostgreSQL
 # would start servers, so they are only unpacked, with the libraries that HAProxy needs.
@@ -187,11 +196,15 @@ platform-%:
 api: all-packages released  ## Check that nothing of the released public API is broken
 	Scripts/check-api $(RELEASED)
 
+# For continuous integration. Each release was checked against those before it, so the newest has what is left of their API.
+api-newest:
+	$(MAKE) api RELEASED=$(lastword $(RELEASED))
+
 upgrade: agent-packages $(RELEASED_AGENTS)  ## Replace clusters of released agents one by one, and count what arrives
 	$(RELEASE) --product grapevine
 	@status=0; for commit in $(RELEASED); do \
 	  printf '\nAgents of the released commit %.7s:\n' $$commit; \
-	  Scripts/upgrade .build/released-$$commit/.build/release/grapevine $(RELEASE_BIN)/grapevine || status=1; \
+	  Scripts/upgrade .build/released/$$commit/grapevine $(RELEASE_BIN)/grapevine || status=1; \
 	done; \
 	Scripts/upgrade-killed $(lastword $(RELEASED_AGENTS)) $(RELEASE_BIN)/grapevine && exit $$status
 
@@ -206,13 +219,11 @@ upgrade-newest:
 	$(MAKE) upgrade RELEASED=$(lastword $(RELEASED))
 
 # For continuous integration: without optimization, the build takes half of the time. `check-long` runs optimized ones.
-released-newest: RELEASED_FLAGS := -Xswiftc -Onone
+released-newest: RELEASED_OPTIMIZATION := -Onone
 released-newest: $(lastword $(RELEASED_AGENTS))
 
-$(RELEASED_AGENTS): .build/released-%/.build/release/grapevine: | agent-packages released
-	mkdir -p .build/released-$*
-	git archive $* | tar -x -C .build/released-$*
-	$(RELEASE) $(RELEASED_FLAGS) --package-path .build/released-$* --product grapevine
+$(RELEASED_AGENTS): .build/released/%/grapevine: | agent-packages released
+	Scripts/released-agent $* $(RELEASED_OPTIMIZATION) $@ $(RELEASE)
 
 released:
 	@Scripts/need git
@@ -231,7 +242,7 @@ fuzz: linux agent-packages  ## Fuzz what nodes and peers of other systems read (
 	  SWIFT_BACKTRACE=enable=no .build/fuzz/release/GrapevineFuzz $$target -runs=$(RUNS) -max_len=1300 -timeout=10 \
 	    -artifact_prefix=.build/fuzz/ .build/fuzz/corpus-$$target || exit 1; done
 
-# The same inputs each time, for `check` and continuous integration.
+# The same inputs each time, for `check`.
 fuzz-short: agent-packages
 	$(FUZZ_BUILD) -c release
 	for target in $(FUZZ_TARGETS); do \
@@ -287,6 +298,9 @@ compression: agent-packages  ## Measure --compress
 	$(RELEASE) --product grapevine
 	Scripts/compression $(RELEASE_BIN)/grapevine
 
+user-package: toolchain  ## Measure the builds of a package that depends on this one, and its debug build's speed
+	Scripts/user-package
+
 functions: agent-packages  ## Build an agent that needs less memory, if valgrind is installed; part of bench, deb, install
 	$(RELEASE) --product grapevine
 	Scripts/functions $(RELEASE_BIN)/grapevine
@@ -329,15 +343,34 @@ image: linux agent-packages  ## Build an OCI image of the agent into out, withou
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
 	Scripts/image $(RELEASE_BIN)/grapevine out
 
+wheel: linux agent-packages  ## Build a wheel and an archive of agent and web page into out, and test them (Debian)
+	@Scripts/need $(WEB_PACKAGES) binutils python3 python3-venv redis-tools
+	$(if $(BUILT),,-@Scripts/need valgrind)
+	$(if $(BUILT),,$(MAKE) functions)
+	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
+	Packaging/link $(RELEASE_BIN) .build/portable
+	/usr/bin/python3 -B Packaging/pack.py .build/portable out
+	/usr/bin/python3 -B Packaging/check.py $(WHEEL) $(ARCHIVE)
+
+# A release has these files: see .github/workflows/release.yml.
+WHEEL = out/grapevine_agent-$(shell Scripts/version)-*.whl
+ARCHIVE = out/grapevine-$(shell Scripts/version)-linux-*.tar.gz
+IMAGE = out/grapevine_$(shell Scripts/version)_image.tar
+
+dist: $(if $(BUILT),,deb wheel image)  ## Collect wheel, archive, packages and image in out/dist, with checksums (Debian)
+	rm -rf out/dist && mkdir out/dist
+	cp $(WHEEL) $(ARCHIVE) $(DEBS) $(IMAGE) out/dist
+	cd out/dist && sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .
+
 # With BUILT=1, `deb` has run before.
 recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Run the manual's recipes from its own text (Debian, as root; ONLY=pattern)
-	@Scripts/need adduser iproute2 python3 python3-yaml redis-tools
+	@Scripts/need adduser curl iproute2 python3 python3-yaml redis-tools
 	/usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
 
 release:  ## Tag the commit with its version, once code and changelog agree on it
 	@Scripts/release
 
-install: toolchain $(filter libpittacus,$(PARTS))  ## Install below PREFIX (/usr/local), honouring DESTDIR (PARTS="grapevine grapevine-web")
+install: toolchain $(filter libpittacus,$(PARTS))  ## Install below PREFIX (/usr/local), honouring DESTDIR (PARTS="grapevine grapevine-bench")
 	$(if $(filter-out $(COMMANDS) libpittacus,$(PARTS)),$(error PARTS may have: $(COMMANDS) libpittacus))
 	@Scripts/need $(sort $(foreach part,$(PARTS),$(NEEDS_$(part))))
 	for name in $(PROGRAMS); do $(RELEASE) --product $$name || exit 1; done
@@ -378,4 +411,4 @@ all-packages:
 	@Scripts/need $(ALL_PACKAGES)
 	@Scripts/linker-flags >/dev/null
 
-.PHONY: linux platforms platform-headers help run web programs examples test test-build test-programs picture bench check check-long lint api upgrade upgrade-removed upgrade-newest campaigns released released-newest deb image recipes release race fuzz fuzz-short campaign tuples order messages owners traces model life wall limits compression functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages
+.PHONY: linux platforms platform-headers help run web programs examples test test-build test-programs picture bench check check-long lint api api-newest upgrade upgrade-removed upgrade-newest campaigns released released-newest deb wheel dist image recipes release race fuzz fuzz-short campaign tuples order messages owners traces model life wall limits compression user-package functions format docs lib libpittacus zgossip-peers test-tools brokers install install-libpittacus clean toolchain agent-packages all-packages

@@ -22,6 +22,13 @@ jobs:
           # The checks of releases build earlier commits.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The agent of the newest release: see Scripts/released-agent.
+      - id: agent
+        run: echo "key=$({ grep -A 3 '^RELEASED :=' Makefile; swiftc -version 2>&1; } | cksum | cut -d ' ' -f 1)" >>"$GITHUB_OUTPUT"
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/grapevine
+          key: released-agent-${{ steps.agent.outputs.key }}
       - run: .ci/run
 
   macos:

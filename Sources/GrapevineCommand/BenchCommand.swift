@@ -8,7 +8,7 @@ enum BenchCommand {
   static func main(_ arguments: [String]) -> Int32 {
     SiblingProgram(
       command: "bench", name: "grapevine-bench",
-      remedy: "on Linux, build it with 'swift build -c release' or run 'make bench'; other systems have none"
+      remedy: "on Linux, run 'make bench' or 'make install PARTS=grapevine-bench'; other systems have none"
     ).run(arguments)
   }
 }

@@ -6,7 +6,7 @@ import Testing
 
 #if os(Linux)
   /// A folder in which scripts run, and whose `bin` comes first on their path.
-  private struct Workshop {
+  struct Workshop {
     let folder: TemporaryDirectory
 
     init() throws {
