@@ -55,7 +55,8 @@ class Home:
         """Runs a program until the end of the block, and returns the file of its output."""
         file: Path = self.folder / f"{name}.out"
         with file.open("wb") as output, subprocess.Popen(
-                words, cwd=self.folder, env=self.variables, stdin=subprocess.DEVNULL, stdout=output) as process:
+                words, cwd=self.folder, env=self.variables, stdin=subprocess.DEVNULL, stdout=output
+        ) as process:
             try:
                 yield file
             finally:
@@ -65,8 +66,8 @@ class Home:
     def agent(self, name: str, *options: str) -> Iterator[dict[str, Any]]:
         """Runs a sealed agent, and returns the last of its first events of each kind."""
         words: list[str] = (
-            f"grapevine agent --name {name} --bind 127.0.0.1:0 --control {name}.sock --keys keys --data {name} "
-            "--compress --redis 127.0.0.1:0 --http 127.0.0.1:0 --json --no-deliveries").split()
+            f"grapevine agent --name {name} --data {name} --control {name}.sock --bind 127.0.0.1:0 "
+            "--keys keys --compress --redis 127.0.0.1:0 --http 127.0.0.1:0 --json --no-deliveries").split()
         with self.start(name, *words, *options) as file:
             def events() -> dict[str, Any]:
                 return {event["event"]: event for event in map(json.loads, file.read_text().split("\n")[:-1])}
@@ -98,21 +99,25 @@ def check_cluster(home: Home) -> None:
     def redis(events: dict[str, Any]) -> list[str]:
         return [client, "-u", f"redis://{events['redis']['address']}"]
 
-    home.run("grapevine", "keygen", "keys")
+    def has_tuple() -> bool:
+        return home.ask("two", "tuples", "get", "long", check=False) == value
+
     value: str = "compressible " * 2_000
+    home.run("grapevine", "keygen", "keys")
     with home.agent("one") as one, home.agent("two", "--join", one["listening"]["address"]) as two:
         with home.start("heard", *redis(two), "subscribe", "chat") as heard:
-            require("a subscriber is counted", lambda: "1" in home.run(*redis(one), "pubsub", "numsub", "chat"))
+            count: list[str] = [*redis(one), "pubsub", "numsub", "chat"]
+            require("a subscriber is counted", lambda: "1" in home.run(*count))
             home.run(*redis(one), "publish", "chat", "hello")
-            require("a Redis client hears another through sealed agents", lambda: "hello" in heard.read_text())
+            require("Redis clients talk through sealed agents", lambda: "hello" in heard.read_text())
         home.ask("one", "tuples", "put", "long", "-", text=value)
-        require("a long tuple arrives", lambda: home.ask("two", "tuples", "get", "long", check=False) == value)
+        require("a long tuple arrives", has_tuple)
         opener: urllib.request.OpenerDirector = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         require("the web page is served", lambda: b"<html" in opener.open(one["page"]["url"]).read())
     last: dict[str, Any] = json.loads((home.folder / "one.out").read_text().splitlines()[-1])
     require("the tuple was compressed", lambda: last["bytesAfterCompression"] > 0, seconds=0)
     with home.agent("two", "--join-timeout", "1"):
-        require("the tuple is kept", lambda: home.ask("two", "tuples", "get", "long", check=False) == value)
+        require("the tuple is kept", has_tuple)
 
 
 def main(wheel: Path, archive: Path) -> None:
