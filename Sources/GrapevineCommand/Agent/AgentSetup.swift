@@ -11,7 +11,7 @@ struct AgentSetup {
   /// In the order in which they are met.
   enum Condition: CaseIterable {
     case cluster, members, store, policy, tags
-    case keys, identity, compression, limits, webToken, webProgram, redisPassword
+    case keys, identity, compression, limits, webToken, webProgram, redisPassword, redisPlace
 
     /// Whether it reads the data directory.
     var readsData: Bool { [.cluster, .members, .store, .policy, .tags].contains(self) }
@@ -66,6 +66,7 @@ struct AgentSetup {
     case .webToken: if let file = options.webTokenFile { _ = try PageToken.read(file) }
     case .webProgram: if options.webAddress != nil { _ = try WebCommand.program.path() }
     case .redisPassword: redisPassword = try options.redis?.readPassword()
+    case .redisPlace: try checkRedisPlace()
     }
   }
 
@@ -75,6 +76,17 @@ struct AgentSetup {
     // Loads the cipher, which may be missing.
     _ = try keys.makeProtection()
     (self.keys, configuration.layer) = (keys, keys)
+  }
+
+  /// Refuses a place for Redis clients that another server of the agent has.
+  private func checkRedisPlace() throws(ControlFailure) {
+    switch options.redis?.place {
+    case .path(let path) where options.control == .path(path):
+      throw ControlFailure("--redis and --control are both at \(path): give each a socket of its own")
+    case .port(let address) where address.port != 0 && address.text == options.webAddress?.text:
+      throw ControlFailure("--redis and --http are both at \(address.text): give each a port of its own")
+    default: break
+    }
   }
 
   /// Validates the configuration as the node will: with the public key, and the room that sealing needs.

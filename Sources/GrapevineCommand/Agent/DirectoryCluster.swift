@@ -20,9 +20,11 @@ struct DirectoryCluster {
 
   private var file: String { directory + "/cluster" }
 
-  /// The name as the file has it. That is JSON, so any name fits into a line.
+  /// The name as the file has it. That is JSON, so any name fits into a line. Empty for a file that cannot be read.
   private var recorded: String? {
-    guard let bytes = try? readFile(file, limit: 64 << 10), !BlankFiles.isBlank(bytes) else { return nil }
+    guard access(file, F_OK) == 0 else { return nil }
+    guard let bytes = try? readFile(file, limit: 64 << 10) else { return "" }
+    guard !BlankFiles.isBlank(bytes) else { return nil }
     return (try? JSONReader.read(bytes.drop { $0 != UInt8(ascii: "{") }))?["name"]?.text ?? ""
   }
 

@@ -217,7 +217,11 @@ struct AgentCheck {
     guard let directory = options.node.dataDirectory else {
       return add("data", "none: members and tuples are forgotten at the end")
     }
-    add("data", directory + (access(directory, F_OK) == 0 ? "" : ", which will be made"))
+    let exists: Bool = access(directory, F_OK) == 0
+    add("data", directory + (exists ? "" : ", which will be made"))
+    // No fault: a service retries, and a reload needs no room.
+    guard PathCheck.room(in: exists ? directory : PathCheck.parent(of: directory)) == 0 else { return }
+    condition += (condition.isEmpty ? " only when" : " and") + " the volume of its data has room"
   }
 
   /// Checks the control socket. An agent starts without its default socket, unless it serves a web page.

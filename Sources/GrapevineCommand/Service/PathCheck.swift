@@ -11,7 +11,7 @@ struct PathCheck {
 
   /// The files that an agent opens in its data directory when it starts, with the access that it needs.
   private static let dataFiles =
-    ["members", "messages", "marks", "tags"].map { ($0, R_OK) }
+    ["members", "messages", "marks", "tags", "cluster"].map { ($0, R_OK) }
     + ["lock", "tuples.sqlite", "tuples.sqlite.lock", "tuples.sqlite-wal", "tuples.sqlite-shm", "commands"]
     .map { ($0, R_OK | W_OK) }
 
@@ -19,6 +19,12 @@ struct PathCheck {
   static func parent(of path: String) -> String {
     let names = path.split(separator: "/").dropLast().joined(separator: "/")
     return path.hasPrefix("/") ? "/" + names : names.isEmpty ? "." : names
+  }
+
+  /// Returns the bytes that any user can still write in a directory: see statvfs(3).
+  static func room(in directory: String) -> UInt64 {
+    var volume = statvfs()
+    return statvfs(directory, &volume) == 0 ? UInt64(volume.f_bavail) * UInt64(volume.f_frsize) : 0
   }
 
   /// Returns why members and tuples cannot be kept in a directory; nil when they can.
@@ -30,6 +36,9 @@ struct PathCheck {
         return "\(SnapshotError.unusable(directory: directory, call: "access", error: error))"
       }
       if let fault = Self.fault(ofFilesIn: directory) { return fault }
+    } else if lstat(directory, &status) == 0 {
+      return
+        "the data directory \(directory) is a link that leads nowhere: mount its volume, or name another directory"
     } else if sandbox?.creates(directory) != true, let error = Self.refusal(of: Self.parent(of: directory)) {
       return "\(SnapshotError.notCreated(directory: directory, error: error))"
     }

@@ -107,17 +107,11 @@ final class BackupStream: Sendable {
     let needed: UInt64 = ["", "-wal"].reduce(spareBytes) { sum, suffix in
       sum + (stat("\(data)/tuples.sqlite\(suffix)", &status) == 0 ? UInt64(clamping: status.st_size) : 0)
     }
-    return (room(in: data) < min(needed, room(in: beside)) ? beside : data, owner)
+    return (PathCheck.room(in: data) < min(needed, PathCheck.room(in: beside)) ? beside : data, owner)
   }
 
   /// The room that a backup may need beyond the size of the store. Chosen here: a few batches that are not written yet.
   private static let spareBytes: UInt64 = 1 << 20
-
-  /// Returns the bytes that any user can still write in a directory: see statvfs(3).
-  private static func room(in directory: String) -> UInt64 {
-    var volume = statvfs()
-    return statvfs(directory, &volume) == 0 ? UInt64(volume.f_bavail) * UInt64(volume.f_frsize) : 0
-  }
 
   /// Copies up to the end of the source, and returns the number of bytes.
   @discardableResult

@@ -131,11 +131,13 @@ struct BadDayTests {
       for attempt in $(seq 600); do "$0" tuples put schema 42 >/dev/null 2>&1 && break; sleep 0.1; done
       cat /dev/zero >data/other || true
       "$0" tuples backup - >backup; "$0" tuples restore --dry-run --json - <backup
+      "$0" agent --bind 127.0.0.1:0 --data data --check
       """
     let end = try RunningProgram(
       ["-m", "sh", "-c", script, RunningProgram.grapevine.path], program: URL(filePath: "/usr/bin/unshare")
     ).finish()
     #expect(end.code == 0 && end.output.contains(#""unchanged":1"#), "\(end)")
+    #expect(end.output.contains("can start only when the volume of its data has room"), "\(end)")
   }
 
   @Test func `without deliveries an agent prints no message, and its listeners still get them`() throws {

@@ -97,6 +97,24 @@ struct StartConditionTests {
     #expect(started.error.contains("has 3 tuples, which do not fit"), "\(started)")
   }
 
+  @Test func `a name of the cluster that cannot be read stops the start and the check`() throws {
+    try #require(mkdir(directory.file(data + "/cluster"), 0o700) == 0)
+    #expect(try check().error.contains("unreadable name of its cluster"))
+    #expect(try WatchedAgent(options).finish().error.contains("unreadable name of its cluster"))
+  }
+
+  @Test func `a link that leads nowhere is no data directory`() throws {
+    try #require(rmdir(directory.file(data)) == 0 && symlink("nowhere", directory.file(data)) == 0)
+    #expect(try check().error.contains("leads nowhere") && WatchedAgent(options).finish().code == 1)
+  }
+
+  @Test func `two servers at one address are refused`() throws {
+    for checked in [
+      try check("--redis", "127.0.0.1:7980", "--http", "7980"),
+      try check("--redis", "unix:" + socket, "--control", socket),
+    ] { #expect(checked.code == 64 && checked.error.contains("are both at"), "\(checked)") }
+  }
+
   @Test(arguments: ["--join", "--bind", "--advertise", "--redis", "--http"])
   func `an address that the system would read as octal is refused`(option: String) throws {
     let checked = try RunningProgram(["agent", "--check", option, "127.000.000.010:7002"]).finish()
