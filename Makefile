@@ -242,8 +242,7 @@ fuzz: linux agent-packages  ## Fuzz what nodes and peers of other systems read (
 	  SWIFT_BACKTRACE=enable=no .build/fuzz/release/GrapevineFuzz $$target -runs=$(RUNS) -max_len=1300 -timeout=10 \
 	    -artifact_prefix=.build/fuzz/ .build/fuzz/corpus-$$target || exit 1; done
 
-# The same inputs each time, for `check`.
-fuzz-short: agent-packages
+fuzz-short: agent-packages  ## Fuzz briefly, with the same inputs each time (Linux)
 	$(FUZZ_BUILD) -c release
 	for target in $(FUZZ_TARGETS); do \
 	  SWIFT_BACKTRACE=enable=no .build/fuzz/release/GrapevineFuzz $$target -runs=$(SHORT_RUNS) -max_len=1300 \

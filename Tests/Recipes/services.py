@@ -242,6 +242,8 @@ def test_going_back_keeps_a_removal_and_a_new_key_and_an_upgrade_waits_for_a_mac
         write(machines, later="1")
         switch_off(machines[2], machines[:2])
         upgrade = machines[0].recipe(blocks("service.md", "Upgrade")[0])
+        assert not machines[0].succeeds(filled(upgrade, {"grapevine*_": "grapevine_"}))
+        assert machines[0].version() == packages.released
         waiting = machines[0].space.start(upgrade)
         until("the new agent runs", lambda: machines[0].succeeds("grapevine health --members 2"))
         never("the upgrade ends without the third machine", lambda: waiting.poll() is not None, 5)
