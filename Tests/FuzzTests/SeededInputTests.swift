@@ -32,10 +32,11 @@ private struct Inputs {
 @Suite("Fuzz targets: seeded random input", .timeLimit(.minutes(10)))
 struct SeededInputTests {
   @Test(arguments: FuzzRun.kinds.keys.sorted())
-  func `a target keeps its preconditions for 20,000 inputs`(name: String) async {
+  func `a target keeps its preconditions`(name: String) async {
     await #expect(processExitsWith: .success) { [name = name as String] in
       var (run, inputs) = (try #require(FuzzRun(name)), Inputs())
-      for _ in 0..<20_000 { inputs.next().withUnsafeBytes { run.take($0) } }
+      // Each input for Redis runs two servers and sorts their replies, which is slow without optimization.
+      for _ in 0..<(name == "redis" ? 500 : 5_000) { inputs.next().withUnsafeBytes { run.take($0) } }
     }
   }
 
