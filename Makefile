@@ -18,6 +18,8 @@ RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
 BENCH_ARGUMENTS ?=
 NETWORK_ARGUMENTS ?=
 TEST_SECONDS ?= 1200
+# Options of `swift build` for `test`.
+TEST_OPTIONS ?=
 RUNS ?= 500000
 SHORT_RUNS ?= 20000
 CAMPAIGN_RUNS ?= 200
@@ -99,10 +101,10 @@ TESTS_LIBRARY := $(and $(LINUX),$(if $(ONLY),$(filter PittacusTests,$(TESTED)),a
 test: all-packages  ## Run all tests (ONLY=pattern: build and run some; JOBS=1: one at a time)
 	@$(MAKE) --no-print-directory --silent -j 2 test-build $(if $(LINUX),test-programs)
 	$(if $(TESTS_LIBRARY),.build/pittacus/api && .build/pittacus/api-static && .build/pittacus/beside)
-	Scripts/run-tests $(TEST_SECONDS)
+	Scripts/run-tests $(TEST_SECONDS) $(TEST_OPTIONS)
 
 test-build:
-	Scripts/run-tests 0
+	Scripts/run-tests 0 $(TEST_OPTIONS)
 
 test-programs: $(if $(TESTS_TOOLS),test-tools) $(if $(TESTS_LIBRARY),libpittacus)
 	@:
