@@ -60,6 +60,7 @@ extension DeliveryLedger {
     let earlier = planned.hasDirectory ? latest[member].map { history.runs[$0].life } : nil
     let life = earlier ?? history.lives.count
     if earlier == nil { history.lives.append(MemberLife(member: member, topics: planned.topics)) }
+    history.lives[life].cluster = planned.cluster
     witness.addRun(after: history.lives[life].runs.last)
     latest[member] = history.runs.count
     history.lives[life].runs.append(history.runs.count)
@@ -101,6 +102,30 @@ extension DeliveryLedger {
   }
 
   func note(_ outage: Outage) { history.outages.append(outage) }
+
+  func didMeet(at time: Instant) { history.metAt = time }
+
+  /// Whether a member's present run is the first of its life.
+  func isNewcomer(_ member: Int) -> Bool {
+    latest[member].map { history.lives[history.runs[$0].life].runs.count == 1 } ?? false
+  }
+
+  /// Whether a member's present run has sent or delivered a message.
+  func hasPresentRunTaken(_ message: Int, at member: Int) -> Bool {
+    guard let run = latest[member] else { return false }
+    return history.messages[message].run == run || history.lives[history.runs[run].life][message].run == run
+  }
+
+  /// The reported losses of messages that a running member had which was no neighbour.
+  var lossesElsewhere: Int {
+    history.lives.indices.reduce(0) { sum, life in
+      sum
+        + history.messages.indices.count {
+          history.lives[life][$0].finding.isElsewhere && !history.lives[life][$0].isHad
+            && history.isDue($0, to: life)
+        }
+    }
+  }
 }
 
 // Messages.
@@ -160,17 +185,18 @@ extension DeliveryLedger {
 
   /// Enters a gap or a failed transfer.
   ///
-  /// - Parameter neighbours: The member's neighbours at that time.
+  /// - Parameter judge: Reads the logs for a message.
   func didLose(
-    _ numbers: ClosedRange<UInt64>, of origin: MemberID, at member: Int, neighbours: [Int], time: Instant
+    _ numbers: ClosedRange<UInt64>, of origin: MemberID, at member: Int, time: Instant,
+    judge: (Int) -> GapFinding
   ) {
     guard let run = latest[member] else { return }
     let life = history.runs[run].life
-    let since = neighbours.compactMap { latest[$0].map { history.runs[$0].connectedAt } }.min() ?? .never
     for message in indices(of: origin, numbers) where history.lives[life][message].reportedAt == .never {
       if history.messages[message].sentAt < history.lives[life].joinedAt { earlyLosses += 1 }
       history.lives[life][message].reportedAt = time
-      history.lives[life][message].neighboursSince = since
+      let finding: GapFinding = judge(message)
+      history.lives[life][message].finding = finding
     }
   }
 

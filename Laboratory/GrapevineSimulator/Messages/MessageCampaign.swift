@@ -1,7 +1,7 @@
 // Does every message arrive exactly once, or is its loss reported, whatever its length and rate?
 //
 // Each seed draws the conditions of a small cluster with the default configuration: lengths, rates, topics, orders, readers
-// and the network. Some seeds add faults. An account of every message at every member judges the run.
+// and the network. Some seeds add faults, deploys and meetings. An account of every message at every member judges the run.
 
 import GrapevineCore
 
@@ -16,6 +16,8 @@ package struct MessageCampaign: Campaign {
   package var drawsLinks: Bool = true
   /// Whether the seed also draws quiet spells, relays, wrong clocks and the like.
   package var drawsHardships: Bool = true
+  /// Whether it draws deploys and meetings after those.
+  package var drawsOperations: Bool = true
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
   /// Rules that are left out on purpose.
@@ -34,6 +36,7 @@ package struct MessageCampaign: Campaign {
     var plan = MessagePlan(
       seed: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks),
       hasHardships: drawsHardships)
+    if drawsHardships, drawsOperations { plan.drawOperations() }
     plan.configuration.ablations = ablations
     return try MessageRun(plan, seed: seed, log: log).play()
   }
@@ -46,7 +49,7 @@ package enum MessageFailure: String, CaseIterable, Sendable {
   case silentLoss = "lost in silence"
   case silentLossAtRestart = "missed in silence over a restart"
   case lossWhileHealthy = "lost at a healthy member"
-  case lossAfterAbsence = "lost though the logs had room"
+  case needlessLoss = "lost though a log could have had it"
   case lossAtLeave = "lost at a leave without a notice"
   case disorder = "out of order without an orderGap"
   case stall = "stalled at a healthy member"
@@ -66,6 +69,8 @@ package struct MessageReport: CampaignReport, Equatable {
   package var deliveries: Int = 0
   /// Messages that a member lacks and has reported.
   package var reportedLosses: Int = 0
+  /// Those of them that a running member had which was no neighbour.
+  package var lossesElsewhere: Int = 0
   /// Deliveries that were marked as possible repetitions and were none.
   package var needlessMarks: Int = 0
   /// Messages from before a member's join that its gaps named.

@@ -41,14 +41,16 @@ struct Fate {
   var run: Int?
   /// Whether the application has it, or will take it.
   var isHad: Bool = false
-  /// When a gap or a failed transfer named it, and since when the oldest neighbour of that time had run.
+  /// When a gap or a failed transfer named it, and what the logs showed then.
   var reportedAt: Instant = .never
-  var neighboursSince: Instant = .never
+  var finding: GapFinding = GapFinding()
 }
 
 /// The runs of a member that share a data directory; one run of a member without.
 struct MemberLife {
   var member: Int
+  /// The cluster that it belongs to before a meeting.
+  var cluster: Int = 0
   /// Its topics, each with the beginning of its subscription.
   var topics: [Int: Instant]
   var runs: [Int] = []
@@ -83,11 +85,15 @@ struct MessageHistory {
   var runs: [MemberRun] = []
   var lives: [MemberLife] = []
   var outages: [Outage] = []
+  /// When two clusters became one.
+  var metAt: Instant = .never
 
   /// Whether a message is promised to a life: it was a member when another one sent it, and has heard its topic since.
   func isDue(_ message: Int, to life: Int) -> Bool {
-    runs[messages[message].run].life != life && lives[life].joinedAt <= messages[message].sentAt
-      && lives[life].topics[messages[message].shape.topic] ?? .never <= messages[message].sentAt
+    let (sender, sentAt): (Int, Instant) = (runs[messages[message].run].life, messages[message].sentAt)
+    return sender != life && lives[life].joinedAt <= sentAt
+      && (lives[sender].cluster == lives[life].cluster || metAt <= sentAt)
+      && lives[life].topics[messages[message].shape.topic] ?? .never <= sentAt
   }
 
   /// Whether the last run of a life still runs.

@@ -39,16 +39,31 @@ final class MessageMembers {
   private var returning: Int = 0
   /// The figures of order, with the counters of the runs that have ended.
   private var figures: OrderCampaignReport = OrderCampaignReport()
+  private(set) var logs: LogWitness
+  /// Whether the two clusters of a meeting have become one.
+  private var isOneCluster: Bool = false
 
   init(_ plan: MessagePlan, _ simulation: Simulation, _ ledger: DeliveryLedger, log: ((String) -> Void)?) {
     (self.plan, self.simulation, self.ledger, self.log) = (plan, simulation, ledger, log)
     states = plan.members.map { _ in State() }
+    logs = LogWitness(plan, simulation, ledger)
     for _ in plan.members { _ = simulation.addProcess() }
   }
 
   /// Whether a member is connected, and does not stop.
   func isUp(_ member: Int) -> Bool {
     states[member].phase == .up && simulation.lifecycle(of: member) == .connected
+  }
+
+  /// Whether a member is connected and not paused.
+  func isFree(_ member: Int) -> Bool { isUp(member) && !simulation.isPaused(member) }
+
+  /// Whether a member is free, and leaves another one to return to.
+  func mayStop(_ member: Int) -> Bool { isFree(member) && contacts(of: member).count > 1 }
+
+  func didConnect(_ member: Int) {
+    ledger.didConnect(member, at: simulation.now)
+    logs.didConnect(member)
   }
 
   /// A member that still joins, leaves or has messages to send; nil when there is none.
@@ -98,7 +113,7 @@ final class MessageMembers {
       states[member].reader?.read(for: Self.tick, now: simulation.now)
       if states[member].reader?.isBehind == false { simulation.setReadersBehind(false, at: member) }
       let isDisconnected = simulation.lifecycle(of: member) == .disconnected
-      if states[member].phase == .up, isDisconnected { simulation.rejoin(member, contacts: contacts) }
+      if states[member].phase == .up, isDisconnected { simulation.rejoin(member, contacts: contacts(of: member)) }
       guard states[member].phase == .leaving else { continue }
       if isDisconnected {
         var directory: ProcessDirectory = states[member].directory
@@ -112,7 +127,31 @@ final class MessageMembers {
     }
   }
 
-  private var contacts: [Int] { states.indices.filter(isUp) }
+  /// The connected members of a member's cluster.
+  private func contacts(of member: Int) -> [Int] {
+    states.indices.filter { isUp($0) && (isOneCluster || !areStrangers($0, member)) }
+  }
+}
+
+// Two clusters.
+extension MessageMembers {
+  private func areStrangers(_ one: Int, _ other: Int) -> Bool {
+    plan.members[one].cluster != plan.members[other].cluster
+  }
+
+  /// Returns a member if it is free, or else another free one of its cluster.
+  func free(like member: Int) -> Int? { isFree(member) ? member : contacts(of: member).first(where: isFree) }
+
+  /// Whether a link joins the two clusters.
+  var areLinked: Bool {
+    states.indices.contains { member in simulation.neighbours(of: member).contains { areStrangers($0, member) } }
+  }
+
+  /// Whether a link joins them, and no member is on its way into one of them.
+  var areMerged: Bool { areLinked && states.indices.allSatisfy { states[$0].phase == .down || isFree($0) } }
+
+  /// Gives all members the same contacts.
+  func merge() { isOneCluster = true }
 }
 
 // Starting and stopping.
@@ -121,7 +160,7 @@ extension MessageMembers {
     let planned = plan.members[member]
     log?("member \(member) starts")
     ledger.didStart(member, planned, at: simulation.now)
-    let (directory, others) = (states[member].directory, contacts)
+    let (directory, others) = (states[member].directory, contacts(of: member))
     let run: Int = states[member].runs
     states[member] = State(
       phase: .up, directory: directory, reader: planned.readRate.map(MessageReader.init), runs: run + 1)
@@ -173,6 +212,7 @@ extension MessageMembers {
   private func end(_ member: Int, _ ending: MemberRun.Ending) {
     log?("member \(member) ends: \(ending)")
     let state = states[member]
+    logs.willEnd(member, isKill: ending == .killed)
     ledger.didEnd(member, ending, during: state.stop...simulation.now, unread: state.reader?.unread ?? []) {
       simulation.holds($0, at: member)
     }

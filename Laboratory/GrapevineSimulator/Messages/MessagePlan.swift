@@ -15,6 +15,8 @@ struct PlannedMember {
   var isBare: Bool = false
   /// Seconds by which its time of day is ahead in each of its first runs.
   var clockErrors: [Int] = []
+  /// The cluster that it belongs to before a meeting.
+  var cluster: Int = 0
 }
 
 /// Messages that one member sends in a row.
@@ -45,6 +47,10 @@ struct PlannedFault {
     case partition(groups: [Int], isOneWay: Bool, seconds: Double)
     /// A member subscribes to a topic, or ends its subscription.
     case changeTopic(member: Int, topic: Int)
+    /// Members restart in order, one after the other.
+    case deploy(members: [Int], absence: Double, pause: Double)
+    /// A member is told to join one of another cluster.
+    case meet(member: Int, other: Int)
 
     /// Some members are cut off from the others.
     static func partition(apart: [Int], seconds: Double) -> Kind {
@@ -58,7 +64,7 @@ struct PlannedFault {
   var kind: Kind
 }
 
-/// The parameters of a run. Member 0 founds the cluster and never stops.
+/// The parameters of a run. Member 0 founds the cluster, and stops only in a deploy.
 struct MessagePlan {
   /// The second at which traffic begins, and the longest message.
   static let opening: Double = 8
@@ -143,6 +149,7 @@ struct MessagePlan {
         "member \(index): \(member.hasDirectory ? "with" : "without") data, topics \(member.topics.sorted())"
           + (member.readRate.map { ", reads \($0) a second" } ?? "")
           + (member.skipsHistory ? ", skips history" : "") + (member.isBare ? ", bare" : "")
+          + (member.cluster == 0 ? "" : ", of the other cluster")
           + (member.clockErrors.isEmpty ? "" : ", clocks \(member.clockErrors)")
       }
   }

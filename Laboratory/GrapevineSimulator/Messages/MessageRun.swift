@@ -21,6 +21,7 @@ final class MessageRun {
   private let simulation: Simulation
   private let ledger: DeliveryLedger = DeliveryLedger()
   private let members: MessageMembers
+  private let operations: MessageOperator
   private let log: ((String) -> Void)?
   /// The payload of each message of the history.
   private var payloads: [ArraySlice<UInt8>] = []
@@ -30,8 +31,6 @@ final class MessageRun {
   /// When the last planned message is queued and the last outage ends.
   private var end: Instant = Instant()
   private var partitionEnd: Instant = Instant()
-  private var hasLinkChanges: Bool = false
-  private var splitSince: Instant?
   /// The messages before this one are owed to nobody.
   private var settled: Int = 0
 
@@ -51,6 +50,7 @@ final class MessageRun {
     for line in plan.conditions { log?(line) }
     (self.plan, self.log) = (plan, simulation.timed(log))
     members = MessageMembers(plan, simulation, ledger, log: self.log)
+    operations = MessageOperator(simulation, members, ledger)
   }
 
   /// Runs until every message is delivered or reported, or the time for that is over.
@@ -82,29 +82,11 @@ final class MessageRun {
     for _ in 0..<Int(seconds / MessageMembers.tick) {
       simulation.run(until: simulation.now.moved(by: MessageMembers.tick))
       members.step()
-      if hasLinkChanges { watchOverlay() }
     }
-  }
-
-  /// Notes a split of the overlay as an outage. With few neighbours or a relay, that happens without any fault.
-  private func watchOverlay() {
-    guard plan.relay != nil || plan.neighbours < Configuration().viewCapacity else { return }
-    let present: Set<Int> = Set(plan.members.indices.filter { members.isUp($0) && !simulation.isPaused($0) })
-    var (reached, frontier): (Set<Int>, [Int]) = ([0], [0])
-    while let member = frontier.popLast() {
-      frontier += simulation.neighbours(of: member).filter {
-        present.contains($0) && reached.insert($0).inserted
-      }
-    }
-    hasLinkChanges = !present.isSubset(of: reached)
-    if hasLinkChanges, splitSince == nil { splitSince = simulation.now }
-    guard !hasLinkChanges, let since = splitSince.take() else { return }
-    log?("the overlay was split from \(since.text) on")
-    ledger.note(Outage(member: nil, time: since...simulation.now))
   }
 
   private var isComplete: Bool {
-    guard members.areSettled else { return false }
+    guard members.areSettled, operations.unfinished == 0 else { return false }
     let history = ledger.history
     func isOwed(_ message: Int) -> Bool { history.lives.indices.contains { history.isOwed(message, to: $0) } }
     while settled < history.messages.count, !isOwed(settled) { settled += 1 }
@@ -135,6 +117,7 @@ final class MessageRun {
     (report.failures, report.broken, report.reportedLosses) = (failures.lines, failures.kinds, reported)
     (report.messages, report.bytes) = (payloads.count, payloads.reduce(0) { $0 + $1.count })
     (report.deliveries, report.faults) = (ledger.deliveries, plan.faults.count)
+    report.lossesElsewhere = reported > 0 ? ledger.lossesElsewhere : 0
     (report.needlessMarks, report.earlyLosses) = (ledger.needlessMarks, ledger.earlyLosses)
     report.order = members.orderFigures
     ledger.addOrderFigures(to: &report.order)
@@ -172,22 +155,24 @@ extension MessageRun {
 
   /// Lets a fault happen, unless its member or the network is still in another one.
   private func inflict(_ fault: PlannedFault.Kind) {
-    func isFree(_ member: Int) -> Bool { members.isUp(member) && !simulation.isPaused(member) }
     switch fault {
-    case .restart(let member, let isKill, let seconds) where isFree(member):
+    case .restart(let member, let isKill, let seconds) where members.mayStop(member):
       members.stop(member, isKill: isKill, absence: seconds)
-    case .stop(let member, let isKill) where isFree(member):
+    case .stop(let member, let isKill) where members.mayStop(member):
       members.stop(member, isKill: isKill, absence: nil)
     case .join(let member): members.start(member)
-    case .pause(let member, let seconds) where isFree(member):
+    case .pause(let member, let seconds) where members.isFree(member):
       simulation.pause(member, for: .nanoseconds(Int(seconds * 1e9)))
       noteOutage(of: member, seconds: seconds)
-    case .changeTopic(let member, let topic) where isFree(member): members.change(topic, at: member)
+    case .changeTopic(let member, let topic) where members.isFree(member): members.change(topic, at: member)
     case .partition(let groups, let isOneWay, let seconds) where simulation.now > partitionEnd:
       simulation.partition(isOneWay: isOneWay) { $0 < groups.count ? groups[$0] : 0 }
       partitionEnd = simulation.now.moved(by: seconds)
       simulation.at(partitionEnd) { $0.heal() }
       noteOutage(of: nil, seconds: seconds)
+    case .deploy(let order, let absence, let pause):
+      operations.deploy(order[...], absence: absence, pause: pause)
+    case .meet(let member, let other): operations.meet(member, other)
     default: return
     }
     log?("fault: \(fault)")
@@ -250,7 +235,7 @@ extension MessageRun {
     switch event {
     case .lifecycle(.connected):
       log?("member \(member) is connected")
-      ledger.didConnect(member, at: simulation.now)
+      members.didConnect(member)
     case .gap(let origin, let first, let last, let missing):
       log?("member \(member): gap of \(missing) from \(first) to \(last) of \(origin)")
       didLose(first...max(first, last), of: origin, at: member)
@@ -259,17 +244,20 @@ extension MessageRun {
       ledger.didPass(
         MessageID(origin: origin, sequence: sequence), without: MessageID(origin: other, sequence: missing),
         at: member, time: simulation.now)
-    case .neighbourUp(let other, _): log?("member \(member): link to \(other)")
+    case .neighbourUp(let other, _):
+      log?("member \(member): link to \(other)")
+      operations.didLink(member, to: other)
     case .neighbourDown(let other, _, let cause):
       log?("member \(member): link to \(other) \(cause)")
-      hasLinkChanges = true
     default: break
     }
   }
 
   private func didLose(_ numbers: ClosedRange<UInt64>, of origin: MemberID, at member: Int) {
     let neighbours = simulation.neighbours(of: member)
-    ledger.didLose(numbers, of: origin, at: member, neighbours: neighbours, time: simulation.now)
+    ledger.didLose(numbers, of: origin, at: member, time: simulation.now) {
+      members.logs.judge($0, at: member, neighbours: neighbours)
+    }
   }
 }
 

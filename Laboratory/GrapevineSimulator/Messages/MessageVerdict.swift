@@ -4,10 +4,6 @@ import GrapevineCore
 
 /// The verdict on a history whose faults have ended.
 struct MessageVerdict {
-  /// The longest message that logs hold; longer ones are kept for `TransferRules.linger`.
-  private static let longestLogged: Int = 256 << 10
-  /// The longer messages that a member keeps: "large messages" in Docs/limits.md.
-  private static let mostTransfers: Int = 64
   /// Seconds before and after an absence in which a member may still be catching up. Chosen here: twice `linkTimeout`.
   private static let margin: Double = 10
   /// Seconds that a message may take between healthy members, besides the time for the traffic around it. Chosen here.
@@ -18,16 +14,15 @@ struct MessageVerdict {
   private static let aftermath: Double = 40
 
   private let history: MessageHistory
-  private let configuration: Configuration = Configuration()
   /// Bytes a second that the cluster carries at least; nil when a slow reader may hold everybody up.
   private let leastRate: Double?
   /// The seconds that a lone message may take.
   private let stallLimit: Double
-  /// For each message, the bytes of all before it, and what these take of a log.
-  private var sums: [(bytes: Int, logged: Int)] = [(0, 0)]
+  /// For each message, the bytes of all before it.
+  private var sums: [Int] = [0]
   /// For each life, the times in which it was not connected to everybody.
   private var absences: [[ClosedRange<Instant>]] = []
-  /// The pauses, the partitions, and the ends of runs that did not hand over.
+  /// The pauses, the partitions, the meeting, and the ends of runs that did not hand over.
   private var upsets: [ClosedRange<Instant>]
 
   init(_ history: MessageHistory, leastRate: Double?, roundTrip: Double) {
@@ -35,12 +30,8 @@ struct MessageVerdict {
     (self.history, self.leastRate) = (history, leastRate)
     upsets = history.outages.map(\.time)
     upsets += history.runs.filter { $0.ending == .killed || $0.ending == .warned }.map { $0.stop...$0.end }
-    for message in history.messages {
-      let (length, last) = (message.shape.length, sums[sums.count - 1])
-      // A header, and a topic of any length.
-      let entry = (message.shape.topic == 0 ? 32 : 256) + (length <= Self.longestLogged ? length : 0)
-      sums.append((last.bytes + length, last.logged + entry))
-    }
+    if history.metAt != .never { upsets.append(history.metAt...history.metAt) }
+    for message in history.messages { sums.append(sums[sums.count - 1] + message.shape.length) }
     absences = history.lives.map(absences(of:))
   }
 
@@ -142,56 +133,22 @@ extension MessageVerdict {
     }
   }
 
-  /// Fails a reported loss unless "the node was away for longer than the logs reach", or the sender could not hand over.
+  /// Fails a reported loss that the logs could have prevented, and one at a member that was never away.
   private func judgeReport(_ message: Int, _ life: Int, into failures: inout FailureList) {
     let (sent, fate) = (history.messages[message], history.lives[life][message])
-    let sender = history.runs[sent.run]
-    if sender.ending != .left, sender.end <= fate.reportedAt { return }
-    // "The neighbours' logs must still hold it", and a restart empties a log.
-    if fate.neighboursSince > sent.sentAt { return }
-    // "All members that had the message have restarted", and one of them without handing it over.
-    let holders: [MemberRun] =
-      [sender] + history.lives.compactMap { $0[message].run.map { history.runs[$0] } }
-    if sent.hasLostHolder, holders.allSatisfy({ $0.end <= fate.reportedAt }) { return }
+    var report: String {
+      "member \(history.lives[life].member) reported \(history.name(message)) at \(fate.reportedAt.text)"
+    }
+    if let fault = fate.finding.fault {
+      return failures.add(.needlessLoss, "\(report), but \(fault); \(text(ofRuns: life))")
+    }
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
-    let away = absences[life].filter { $0.overlaps(time) }
-    if let end = away.map(\.upperBound).max(),
-      !isKept(message, until: min(end, fate.reportedAt))
-        || isDisplaced(message, at: min(end.moved(by: Self.margin), fate.reportedAt))
-    {
-      return
-    }
-    failures.add(
-      away.isEmpty ? .lossWhileHealthy : .lossAfterAbsence,
-      "member \(history.lives[life].member) reported \(history.name(message)) at \(fate.reportedAt.text); "
-        + text(ofRuns: life))
-  }
-
-  /// Whether a message is a transfer, and later ones have filled the table of transfers.
-  private func isDisplaced(_ message: Int, at time: Instant) -> Bool {
-    func isTransfer(_ index: Int) -> Bool { history.messages[index].shape.length > Self.longestLogged }
-    let later: Range<Int> = messages(in: history.messages[message].sentAt...time)
-    return isTransfer(message) && later.count { $0 > message && isTransfer($0) } >= Self.mostTransfers
-  }
-
-  /// Whether members surely still have a message when an absence ends: all traffic since then and soon after fills at most
-  /// half of a log, and at most half of `linger` has passed for one that logs do not hold.
-  private func isKept(_ message: Int, until end: Instant) -> Bool {
-    let sent = history.messages[message]
-    let traffic = messages(
-      in: sent.sentAt.moved(by: -Self.margin)...max(end, sent.sentAt).moved(by: Self.margin))
-    // "Messages that a neighbour still lacks, as after a partition, are kept in place of newer ones."
-    let backlog = (0..<traffic.lowerBound).filter { earlier in
-      history.lives.contains { (sent.sentAt...max(end, sent.sentAt)).contains($0[earlier].deliveredAt) }
-    }
-    let bytes = backlog.reduce(sums[traffic.upperBound].logged - sums[traffic.lowerBound].logged) {
-      $0 + sums[$1 + 1].logged - sums[$1].logged
-    }
-    guard 2 * bytes <= configuration.logBytes,
-      2 * (traffic.count + backlog.count) <= configuration.logMessages
-    else { return false }
-    return sent.shape.length <= Self.longestLogged
-      || 2 * end.since(sent.sentAt) <= TransferRules().linger.asNanoseconds
+    guard !absences[life].contains(where: { $0.overlaps(time) }) else { return }
+    // All members that had the message have ended, and one of them without handing it over.
+    let holders: [MemberRun] =
+      [history.runs[sent.run]] + history.lives.compactMap { $0[message].run.map { history.runs[$0] } }
+    if sent.hasLostHolder, holders.allSatisfy({ $0.end <= fate.reportedAt }) { return }
+    failures.add(.lossWhileHealthy, "\(report); \(text(ofRuns: life))")
   }
 }
 
@@ -207,7 +164,7 @@ extension MessageVerdict {
     var deadline = sent.queuedAt.moved(by: stallLimit)
     for _ in 0..<2 {
       let traffic = messages(in: sent.queuedAt.moved(by: -Self.aftermath)...max(deadline, sent.sentAt))
-      let bytes = sums[traffic.upperBound].bytes - sums[traffic.lowerBound].bytes + 32 * traffic.count
+      let bytes = sums[traffic.upperBound] - sums[traffic.lowerBound] + 32 * traffic.count
       deadline = sent.queuedAt.moved(by: stallLimit + Double(bytes) / leastRate)
     }
     let time = sent.queuedAt.moved(by: -Self.aftermath)...deadline

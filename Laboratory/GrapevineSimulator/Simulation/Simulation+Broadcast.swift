@@ -33,6 +33,14 @@ extension Simulation {
     send(payload, from: process) { try $0.broadcast(urgent: $1, now: $2) }
   }
 
+  /// Whether the node of a process has all bytes of a message.
+  func keeps(_ id: MessageID, isLarge: Bool, at process: Int) -> Bool {
+    processes[process].node?.pointee.keeps(id, isLarge: isLarge) ?? false
+  }
+
+  /// The messages that the node of a process holds for repair; nil when it does not run.
+  func keptUse(of process: Int) -> KeptUse? { processes[process].node?.pointee.keptUse }
+
   private func send(
     _ payload: [UInt8], from process: Int,
     _ broadcast: (inout Node, UnsafeRawBufferPointer, Instant) throws -> UInt64

@@ -25,6 +25,12 @@ extension Simulation {
     processes[process].node.map { ($0.pointee.tableUse, $0.pointee.backlog) }
   }
 
+  /// Tells the node of a process to link to another process, as `grapevine join` does.
+  func meet(_ other: Int, from process: Int) {
+    processes[process].node?.pointee.meet(Self.endpoint(of: other), now: clock(of: process))
+    settle(process)
+  }
+
   /// How much the node of a process doubts itself, Lifeguard's local health multiplier: 0, well, to 8.
   public func localHealth(of process: Int) -> Int { processes[process].node?.pointee.localHealth ?? 0 }
 

@@ -8,7 +8,8 @@ enum MessageCommand {
   static let table: CommandLineTable = CampaignCommand<MessageTally>.table(
     summary: """
       Runs 3 to 12 members in virtual time that send messages of 1 byte to 4 MiB, steadily and in floods, while some read
-      slowly, pause, leave, crash and restart; then checks that each message arrived once or was reported as lost.
+      slowly, pause, leave, crash, restart, are deployed or meet another cluster; then checks that each message arrived
+      once, or was reported as lost when no neighbour could have kept it.
       """,
     runs: 1_000,
     notes: "Docs/concepts.md says what is promised, and Docs/simulator.md what is checked.",
@@ -40,6 +41,7 @@ struct MessageTally: CampaignTally {
     total.bytes += report.bytes
     total.deliveries += report.deliveries
     total.reportedLosses += report.reportedLosses
+    total.lossesElsewhere += report.lossesElsewhere
     total.needlessMarks += report.needlessMarks
     total.earlyLosses += report.earlyLosses
     total.faults += report.faults
@@ -52,6 +54,7 @@ struct MessageTally: CampaignTally {
       ("messages", "\(total.messages), \(total.bytes / 1_000_000) MB"),
       ("deliveries", "\(total.deliveries)"),
       ("lost and reported", "\(total.reportedLosses)"),
+      ("of these, kept elsewhere", "\(total.lossesElsewhere)"),
       ("reported, from before a join", "\(total.earlyLosses)"),
       ("marked, not repeated", "\(total.needlessMarks)"),
     ] + MessageFailure.allCases.compactMap { kind in broken[kind].map { (kind.rawValue, "in \($0) runs") } }

@@ -7,6 +7,12 @@ import Testing
 
 @Suite("Messages of every length: exactly once or reported")
 struct MessageCampaignTests {
+  private func withoutOperations(_ seed: UInt64) -> MessageCampaign {
+    var campaign = MessageCampaign(seed: seed)
+    campaign.drawsOperations = false
+    return campaign
+  }
+
   @Test("every promise holds", arguments: 1...6 as ClosedRange<UInt64>)
   func holds(seed: UInt64) throws {
     let campaign = MessageCampaign(seed: seed, isShort: true)
@@ -38,7 +44,7 @@ struct MessageCampaignTests {
     "nothing is given up that a member on the way still waits for",
     arguments: [880_553, 860_055, 1_010_434, 1_011_374, 1_020_601])
   func waiting(seed: UInt64) throws {
-    let report = try MessageCampaign(seed: seed).run()
+    let report = try withoutOperations(seed).run()
     #expect(report.holds, "\(report.failures)")
   }
 
@@ -46,19 +52,19 @@ struct MessageCampaignTests {
   /// another, and a transfer whose links were replaced.
   @Test("messages are kept for a neighbour whose link is new", arguments: [1_090_807, 1_070_491, 1_101_661])
   func newLinks(seed: UInt64) throws {
-    let report = try MessageCampaign(seed: seed).run()
+    let report = try withoutOperations(seed).run()
     #expect(report.holds, "\(report.failures)")
   }
 
   @Test("a large message is kept for a slow neighbour that has not reached its announcement")
   func slowFetcher() throws {
-    let report = try MessageCampaign(seed: 1_210_016).run()
+    let report = try withoutOperations(1_210_016).run()
     #expect(report.holds, "\(report.failures)")
   }
 
   @Test("messages behind one that a crashed sender never sent do not make all neighbours count as stalled")
   func stranded() throws {
-    let report = try MessageCampaign(seed: 1_070_106).run()
+    let report = try withoutOperations(1_070_106).run()
     #expect(report.holds, "\(report.failures)")
   }
 
@@ -66,7 +72,7 @@ struct MessageCampaignTests {
     "members with three neighbours each that a join, a trade or a crash closed off find the others again",
     arguments: [24_641, 1_060_035, 1_102_055])
   func closedGroup(seed: UInt64) throws {
-    let report = try MessageCampaign(seed: seed).run()
+    let report = try withoutOperations(seed).run()
     #expect(report.holds, "\(report.failures)")
   }
 
@@ -74,13 +80,13 @@ struct MessageCampaignTests {
     "a member that is far behind in a flood loses nothing when its links are replaced",
     arguments: [1_021_964, 1_103_169])
   func replacedLinks(seed: UInt64) throws {
-    let report = try MessageCampaign(seed: seed).run()
+    let report = try withoutOperations(seed).run()
     #expect(report.holds, "\(report.failures)")
   }
 
   @Test("members that were away for more large messages than a table holds report the oldest ones")
   func fullTable() throws {
-    let report = try MessageCampaign(seed: 1_290_429).run()
+    let report = try withoutOperations(1_290_429).run()
     #expect(report.holds, "\(report.failures)")
   }
 
@@ -121,6 +127,22 @@ struct MessageCampaignTests {
     #expect(plans.contains { $0.relay != nil } && plans.contains { $0.neighbours == 3 })
     #expect(plans.contains { $0.bursts.contains { $0.start > 80 } })
     #expect(members.contains(where: \.isBare) && members.contains { $0.clockErrors.contains(-3_600) })
+  }
+
+  @Test("seeds draw deploys of all members, with and without data directories, and meetings")
+  func operations() {
+    var (directories, meetings) = (Set<Set<Bool>>(), 0)
+    for seed in 1...80 as ClosedRange<UInt64> {
+      var plan = MessagePlan(seed: seed, isShort: true, access: DrawnNetwork(seed: seed, isUsed: false))
+      plan.drawOperations()
+      for fault in plan.faults {
+        if case .meet = fault.kind { meetings += 1 }
+        guard case .deploy(let members, _, _) = fault.kind else { continue }
+        #expect(members.count >= plan.founders - 1)
+        directories.insert(Set(members.map { plan.members[$0].hasDirectory }))
+      }
+    }
+    #expect(meetings > 0 && directories.isSuperset(of: [[true], [false]]))
   }
 
   @Test("seeds draw the lengths around each threshold, and floods beyond the logs")
@@ -170,8 +192,10 @@ private struct TwoMessages {
     }
   }
 
-  func reportGap(_ numbers: ClosedRange<UInt64>, of origin: UInt64 = 7, neighbours: [Int] = [0]) {
-    ledger.didLose(numbers, of: MemberID(origin), at: 1, neighbours: neighbours, time: Instant(second: 20))
+  func reportGap(_ numbers: ClosedRange<UInt64>, of origin: UInt64 = 7, fault: String? = nil) {
+    ledger.didLose(numbers, of: MemberID(origin), at: 1, time: Instant(second: 20)) { _ in
+      GapFinding(fault: fault)
+    }
   }
 
   func reportOrderGap(at second: Double) {
@@ -209,16 +233,18 @@ struct MessageOracleTests {
     #expect(history.broken == [.silentLoss])
   }
 
-  @Test("a gap at a healthy member is a failure while a neighbour has run since the message was sent")
+  @Test("a gap at a member that was never away is a failure, whatever the logs show")
   func needlessGap() {
     history.deliver([0])
     history.reportGap(2...2)
     #expect(history.broken == [.lossWhileHealthy])
   }
 
-  @Test("a gap is allowed where no neighbour can have the message")
+  @Test("a gap after an absence is allowed where no log could have had the message")
   func allowedGap() {
-    history.reportGap(1...2, neighbours: [])
+    history.end(1, .left, at: 9)
+    history.start(1, at: 14)
+    history.reportGap(1...2)
     #expect(history.broken.isEmpty)
   }
 
@@ -227,8 +253,8 @@ struct MessageOracleTests {
     history.deliver([0, 1])
     history.end(1, .left, at: 12, unread: [1])
     history.start(1, at: 14)
-    if isReported { history.reportGap(2...2) }
-    let expected: MessageFailure = isReported ? .lossAfterAbsence : .silentLossAtRestart
+    if isReported { history.reportGap(2...2, fault: "its neighbour had it") }
+    let expected: MessageFailure = isReported ? .needlessLoss : .silentLossAtRestart
     #expect(history.broken == [expected])
   }
 

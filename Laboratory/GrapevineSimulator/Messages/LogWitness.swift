@@ -1,0 +1,100 @@
+// The rule for gaps. It reads the logs of a member's neighbours at the moment at which the member reports a gap.
+
+import GrapevineCore
+
+/// What the logs showed when a member reported a message as lost.
+struct GapFinding: Equatable {
+  /// Why the gap was needless; nil when it was not.
+  var fault: String?
+  /// Whether a running member that was no neighbour had the message.
+  var isElsewhere: Bool = false
+}
+
+/// Knows which messages each run should have in its log.
+struct LogWitness {
+  /// The longest message that logs hold; longer ones are transfers.
+  private static let longestLogged: Int = 256 << 10
+  /// The large messages that a member without a budget keeps: "large messages" in Docs/limits.md.
+  private static let mostTransfers: Int = 64
+  /// The history that a newcomer surely fetches, in bytes. Chosen here: three quarters of its 4 MiB, since messages reach a log in
+  /// another order than they were sent.
+  private static let historyBytes: Int = 3 << 20
+  /// The bytes that a message counts with besides its payload, at most: an entry's share of the default log, or a long topic.
+  private static let entryBytes: (plain: Int, topic: Int) = (128, 384)
+
+  private let plan: MessagePlan
+  private let simulation: Simulation
+  private let ledger: DeliveryLedger
+  /// By member, the messages in the log of its last run, if that ended in order with a data directory.
+  private var saved: [Int: Set<Int>] = [:]
+  /// By member, the history that its neighbours had when it joined.
+  private var history: [Int: Set<Int>] = [:]
+
+  init(_ plan: MessagePlan, _ simulation: Simulation, _ ledger: DeliveryLedger) {
+    (self.plan, self.simulation, self.ledger) = (plan, simulation, ledger)
+  }
+
+  /// Reads the log of a run that is about to end.
+  mutating func willEnd(_ member: Int, isKill: Bool) {
+    history[member] = nil
+    let isSaved: Bool = plan.members[member].hasDirectory && !isKill
+    saved[member] = isSaved ? Set(ledger.history.messages.indices.filter { keeps($0, at: member) }) : nil
+  }
+
+  /// Reads the logs of a newcomer's neighbours.
+  mutating func didConnect(_ member: Int) {
+    guard history[member] == nil, ledger.isNewcomer(member) else { return }
+    let neighbours: [Int] = simulation.neighbours(of: member)
+    var (found, bytes): (Set<Int>, Int) = ([], 0)
+    for message in ledger.history.messages.indices.reversed() {
+      let shape: Burst.Message = ledger.history.messages[message].shape
+      bytes += shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
+      guard bytes <= Self.historyBytes else { break }
+      if neighbours.contains(where: { keeps(message, at: $0) }) { found.insert(message) }
+    }
+    history[member] = found
+  }
+
+  /// Judges a message that a member reports as lost now.
+  func judge(_ message: Int, at member: Int, neighbours: [Int]) -> GapFinding {
+    let holders: [Int] = plan.members.indices.filter { $0 != member && keeps(message, at: $0) }
+    if let holder = neighbours.first(where: holders.contains) {
+      return GapFinding(fault: "its neighbour \(holder) had it")
+    }
+    let faults: [String] = neighbours.compactMap { fault(of: $0, lacking: message) }
+    return GapFinding(fault: faults.first, isElsewhere: !holders.isEmpty)
+  }
+
+  /// Returns why a neighbour should have a message; nil when it need not.
+  private func fault(of neighbour: Int, lacking message: Int) -> String? {
+    guard hasRoom(for: message, at: neighbour) else { return nil }
+    if ledger.hasPresentRunTaken(message, at: neighbour) {
+      return "its neighbour \(neighbour) had dropped it with room left"
+    }
+    if saved[neighbour]?.contains(message) == true {
+      return "its neighbour \(neighbour) had lost it in an orderly restart"
+    }
+    // A crash may end the fetching.
+    guard history[neighbour]?.contains(message) == true, !ledger.history.messages[message].hasLostHolder else {
+      return nil
+    }
+    return "its neighbour \(neighbour) had not fetched it as history"
+  }
+
+  private func keeps(_ message: Int, at member: Int) -> Bool {
+    let sent: SentMessage = ledger.history.messages[message]
+    return simulation.keeps(sent.id, isLarge: sent.shape.length > Self.longestLogged, at: member)
+  }
+
+  /// Whether a member could keep a message beside all that it has.
+  private func hasRoom(for message: Int, at member: Int) -> Bool {
+    guard let use = simulation.keptUse(of: member) else { return false }
+    let (sent, limits): (SentMessage, Configuration) = (ledger.history.messages[message], plan.configuration)
+    let age: Nanoseconds = simulation.now.since(sent.sentAt)
+    // A log drops whole messages, and leaves the end of its ring unused.
+    let isInLog: Bool =
+      use.bytes + 2 * Self.longestLogged < limits.logBytes && use.messages < limits.logMessages
+    guard sent.shape.length > Self.longestLogged else { return isInLog }
+    return isInLog && use.largeMessages < Self.mostTransfers && age < TransferRules().linger.asNanoseconds
+  }
+}
