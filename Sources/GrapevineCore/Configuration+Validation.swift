@@ -32,6 +32,7 @@ extension Configuration {
     try order.validate()
     if let transfers { try transfers.validate() }
     if let memoryBudget { try check("memoryBudget", memoryBudget, 1 << 20...Int.max) }
+    if let keptBytes { try check("keptBytes", keptBytes, 0...1 << 40) }
     try sending.validate()
     try coordinates?.validate()
     try check("passiveCapacity", passiveCapacity, 8...4_096)

@@ -141,7 +141,25 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 8,192, chosen here: about 450 full datagrams of small messages, more than a round trip holds.
   public var sequenceWindow = 8_192
 
-  /// Payload bytes kept for repair; a power of two from 1 KiB to 2 GiB, and no less than a datagram.
+  /// The bytes of messages that are kept for members that are away: short, long and large ones, each with 32 bytes more. At most 2^40.
+  ///
+  /// Within this budget, `logBytes`, `logMessages` and `TransferRules.linger` do not limit what is kept. What exceeds them is released
+  /// after five minutes, and yields to all else within `memoryBudget`. Members may have different budgets. With a budget, a newcomer
+  /// fetches 4 MiB of history at most, behind new messages, and does not wait for history that it skips.
+  ///
+  /// Default: nil, as in earlier releases: only the log and the table of transfers keep messages. Agents use 64 MiB.
+  public var keptBytes: Int?
+
+  /// Whether a node with a data directory writes the messages that it keeps there when it leaves, unencrypted and readable by the
+  /// directory's owner only. The next start reads and removes them.
+  ///
+  /// Default: yes, chosen here: a rolling deploy would otherwise erase what an absent member needs.
+  public var savesLog: Bool = true
+
+  /// Whether ordered messages wait for the history before them. Otherwise a node with `keptBytes` skips all history that has an order.
+  package var waitsForHistory: Bool = true
+
+  /// Payload bytes of the log, which senders wait for; a power of two from 1 KiB to 2 GiB, and no less than a datagram.
   ///
   /// This node's messages that a neighbour lacks use at most a third of it, and of `logMessages`. The rest is
   /// for the messages of others. Beyond that `broadcast` throws `BroadcastError.wouldBlock`. A message of more than a
@@ -150,7 +168,7 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 4 MiB, chosen here: 30 s of 1,000 messages of 100 bytes a second.
   public var logBytes = 4 << 20
 
-  /// Messages kept for repair; a power of two from 16 to 2^24.
+  /// Messages in the log; a power of two from 16 to 2^24.
   ///
   /// Default: 32,768, chosen here: matches 4 MiB of 128-byte messages.
   public var logMessages = 32_768
@@ -182,8 +200,7 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 60 ms, chosen here: above most round trips; measured ones replace it when longer.
   public var repairTimeout = Duration.milliseconds(60)
 
-  /// The timeout after which a gap that no neighbour can fill is reported. It is four times as long while some neighbours
-  /// still look for the messages, and the others have only lost them in a restart.
+  /// The timeout after which a gap that no neighbour can fill is reported.
   ///
   /// Default: 5 s, chosen here: enough to find another neighbour.
   public var gapPatience = Duration.seconds(5)

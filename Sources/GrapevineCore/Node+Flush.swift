@@ -93,7 +93,7 @@ extension Node {
   {
     let repaired = broadcasts.writeRepairs(slot, to: &writer, links, now: now, counters: &counters)
     var count = repaired.count
-    if let index = repaired.unsliced, writeAnnouncement(of: index, on: slot, to: &writer, now: now) {
+    if let name = repaired.unsliced, writeAnnouncement(of: name, on: slot, to: &writer, now: now) {
       broadcasts.didRepair(on: slot)
       count += 1
     }
@@ -104,7 +104,7 @@ extension Node {
     let pushed = broadcasts.writePushes(
       slot, limit: configuration.messagesPerDatagram - count, fills: fills, to: &writer, links, now: now,
       counters: &counters)
-    if let index = pushed.unsliced, writeAnnouncement(of: index, on: slot, to: &writer, now: now) {
+    if let name = pushed.unsliced, writeAnnouncement(of: name, on: slot, to: &writer, now: now) {
       broadcasts.didPush(on: slot)
       count += 1
     }

@@ -38,6 +38,7 @@ extension Node {
     (links.isOpen, links.isLeaving) = (true, false)
     tuples.beginReadiness(waitsForContacts: configuration.waitsForContacts)
     roll = ContactRoll()
+    history.didBeginJoining()
     overlay.algorithm.open(&links, now: now)
     membership.open(isFounder: isFounder, now: now)
     enter(.joining, into: &effects)
@@ -94,6 +95,7 @@ extension Node {
     case .connected:
       enter(.leaving, into: &effects)
       links.isLeaving = true
+      findHistory()
       broadcasts.handOverRumours(links)
       broadcasts.askForConfirmation(links, now: now)
       lane.broadcasts.askForConfirmation(links, now: now)

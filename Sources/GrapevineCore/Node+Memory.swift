@@ -1,4 +1,5 @@
 // Shares `Configuration.memoryBudget` between tuples, large messages, long direct messages and the growth of the hold-back buffer.
+// Messages that are kept for absent members get the rest.
 
 extension Node {
   /// The memory of the tuples. With a store, each may also wait for the disk, and is read from it at the start.
@@ -21,5 +22,7 @@ extension Node {
     direct.long.room = budget - map - transfers.used - held
     // Half, since the buffer exists twice while it grows. A flood then leaves room for tuples, too.
     order.limits.room = (budget - map - large - long) / 2
+    broadcasts.kept.room = budget - map - transfers.used - long - held - history.memory
+    if !broadcasts.kept.isEmpty { broadcasts.trimKept() }
   }
 }

@@ -118,6 +118,7 @@ extension Node {
   @inline(__always)
   private func acknowledgeDelay(_ slot: Int, now: Instant) -> Nanoseconds {
     links[slot].extensions.contains(.lateAcknowledgements) && transfers.occupied.isEmpty
+      && history.download == nil
       ? max(
         broadcasts.pace.acknowledgeDelay(now: now),
         lane.isAwake ? lane.broadcasts.pace.acknowledgeDelay(now: now) : 0) : links.acknowledgeDelay

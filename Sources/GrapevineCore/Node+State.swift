@@ -110,7 +110,7 @@ extension Node {
     } else if lifecycle == .connected {
       // The user wants the member there, also when a remembered one had the address.
       if links.contacts.isRemembered(contact) { links.contacts.remove(contact) }
-      meetings.insert(contact)
+      meetings.want(contact)
       overlay.algorithm.meet(contact, &links, now: now)
     }
   }

@@ -20,6 +20,8 @@ extension Node {
     advanceDirect(now: now, into: &effects)
     if now >= transfers.nextDeadline { advanceTransfers(now: now, into: &effects) }
     if now >= broadcasts.nextDeadline { advanceBroadcasts(now: now, into: &effects) }
+    if now >= history.deadline { advanceHistory(now: now, into: &effects) }
+    if meetings.isActive { advanceMeetings(now: now) }
     if lane.isAwake { advanceLane(now: now, into: &effects) }
     if order.isAwake(now: now) {
       order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
@@ -37,6 +39,7 @@ extension Node {
     deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, min(min(phaseDeadline, heirs.askAt), lane.isAwake ? lane.nextDeadline : .never))
+    deadline = min(deadline, min(history.deadline, meetings.deadline))
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {
@@ -77,11 +80,11 @@ extension Node {
     agenda |= tuples.pending(on: slot, now: now)
     if membership.hasNews(for: slot, now: now) { agenda |= .news }
     if links[slot].probes.isPending || links[slot].watch.needsProbe || direct.receipts.owesControl(slot)
-      || transfers.owesControl(slot) || heirs.pending.contains(slot)
+      || transfers.owesControl(slot) || (heirs.pending | history.owesRequest).contains(slot)
     {
       agenda |= .control
     }
-    if transfers.hasFragments(slot) { agenda |= .fragments }
+    if transfers.hasFragments(slot) || history.uploads.ready.contains(slot) { agenda |= .fragments }
     return links[slot].admit(agenda, now: now)
   }
 }

@@ -79,10 +79,8 @@ public struct Node: ~Copyable {
   var strangers = KnownStrangers()
   var slowReports: SlowMembers = SlowMembers()
   var roll: ContactRoll = ContactRoll()
-  /// Whether the node has reported that its run went back in time.
-  var hasGoneBack: Bool = false
-  /// The addresses that this node was told to join, until they answer.
-  var meetings: Set<Endpoint> = []
+  var history: HistoryExchange = HistoryExchange()
+  var meetings: Meetings = Meetings()
   var limits: SendingLimits
   var phaseDeadline = Instant.never
   var handover = HandoverTimer()
@@ -164,6 +162,7 @@ extension Node {
         known.remove(slot)
         broadcasts.linkDown(slot, others: known, links, now: now)
         heirs.linkDown(slot)
+        history.linkDown(slot, now: now)
         lane.linkDown(slot, others: known, links, now: now)
         membership.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now, up: links.up)
         tuples.linkDown(slot, now: now, up: links.up)
@@ -193,6 +192,7 @@ extension Node {
         compression.linkUp(slot, decompresses: links[slot].extensions.contains(.compression))
       }
     }
+    if meetings.isActive { advanceMeetings(now: now) }
     broadcasts.scheduleCycle(links, now: now)
     if lifecycle == .joining && !links.up.isEmpty && membership.isReady {
       becomeConnected(now: now, into: &effects)
@@ -215,8 +215,9 @@ extension Node {
       try onFlowControl(kind, slot, from: &cursor)
     case MessageKind.digest, MessageKind.digestAsking:
       if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
-      try onDigest(asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now)
-    case MessageKind.request, MessageKind.prune, MessageKind.graft:
+      try onDigest(
+        asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now, into: &effects)
+    case MessageKind.request, MessageKind.requestEarlier, MessageKind.prune, MessageKind.graft:
       if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       return try broadcasts.onControl(kind, from: slot, &cursor, links, now: now, counters: &counters)
     case MessageKind.lane:
@@ -226,9 +227,12 @@ extension Node {
     case MessageKind.droppedSeen:
       broadcasts.streams.dropped.onSeen(try cursor.read(UInt64.self), from: slot)
     case MessageKind.leaving:
-      heirs.onLeaving(slot, stays: lifecycle == .connected)
+      heirs.onLeaving(slot, stays: lifecycle == .connected && !history.depends(on: slot))
     case MessageKind.staying:
       heirs.onStaying(slot)
+    case MessageKind.historyWanted, MessageKind.historyPiece:
+      try onHistory(kind, from: slot, &cursor, now: now)
+      return true
     case MessageKind.waiting:
       broadcasts.slowness.onWaiting(slot)
     case MessageKind.slicesWanted:
@@ -294,7 +298,7 @@ extension Node {
     case SystemMessage.forget: onForget(payload, now: now, into: &effects)
     case SystemMessage.shared: lane.sharing.didHear(age: age, now: now)
     case SystemMessage.conflict: onConflict(payload, into: &effects)
-    case SystemMessage.met: onMet(age: age, now: now)
+    case SystemMessage.meeting: onMeeting(payload, run, age: age, now: now)
     case SystemMessage.slow: onSlow(payload, age: age, now: now, into: &effects)
     default:
       tuples.writers.fill(membership.table)
@@ -370,11 +374,12 @@ extension Node {
     return true
   }
 
-  /// Writes a fragment of a large message, and returns whether there was one that fitted.
+  /// Writes a fragment of a large message or a piece of history, and returns whether there was one that fitted.
   mutating func writeFragment(_ slot: Int, to writer: inout Writer, now: Instant) -> Bool {
-    guard transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters) else {
-      return false
-    }
+    guard
+      transfers.writeFragment(slot, to: &writer, routes, now: now, counters: &counters)
+        || history.uploads.writePiece(slot, to: &writer, now: now)
+    else { return false }
     links[slot].sent.didAddFragment()
     return true
   }
@@ -393,6 +398,7 @@ extension Node {
     let asksTuples = tuples.owesControl(slot, now: now) && tuples.writeControl(slot, to: &writer, now: now)
     let asksFragments =
       transfers.owesControl(slot) && transfers.writeControl(slot, to: &writer, counters: &counters)
+    if history.owesRequest.contains(slot) { writeHistoryRequest(slot, to: &writer, now: now) }
     writer.release(MemoryLayout<UInt8>.size)
     if links[slot].probes.isPending || asksFragments {
       links[slot].didProbe(limit: links.linkTimeout, now: now)

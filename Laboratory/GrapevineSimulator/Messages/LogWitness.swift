@@ -16,6 +16,8 @@ struct LogWitness {
   private static let longestLogged: Int = 256 << 10
   /// The large messages that a member without a budget keeps: "large messages" in Docs/limits.md.
   private static let mostTransfers: Int = 64
+  /// The time for which a budget keeps messages: `Configuration.keptBytes`.
+  private static let lifetime: Nanoseconds = 300_000_000_000
   /// The history that a newcomer surely fetches, in bytes. Chosen here: three quarters of its 4 MiB, since messages reach a log in
   /// another order than they were sent.
   private static let historyBytes: Int = 3 << 20
@@ -75,7 +77,8 @@ struct LogWitness {
       return "its neighbour \(neighbour) had lost it in an orderly restart"
     }
     // A crash may end the fetching.
-    guard history[neighbour]?.contains(message) == true, !ledger.history.messages[message].hasLostHolder else {
+    guard history[neighbour]?.contains(message) == true, !ledger.history.messages[message].hasLostHolder
+    else {
       return nil
     }
     return "its neighbour \(neighbour) had not fetched it as history"
@@ -91,9 +94,14 @@ struct LogWitness {
     guard let use = simulation.keptUse(of: member) else { return false }
     let (sent, limits): (SentMessage, Configuration) = (ledger.history.messages[message], plan.configuration)
     let age: Nanoseconds = simulation.now.since(sent.sentAt)
-    // A log drops whole messages, and leaves the end of its ring unused.
+    // The oldest messages are dropped whole, and a log leaves the end of its ring unused.
+    if let budget = plan.members[member].keptBytes, age < Self.lifetime,
+      use.bytes + MessagePlan.longest < budget
+    {
+      return true
+    }
     let isInLog: Bool =
-      use.bytes + 2 * Self.longestLogged < limits.logBytes && use.messages < limits.logMessages
+      use.payloadBytes + 2 * Self.longestLogged < limits.logBytes && use.messages < limits.logMessages
     guard sent.shape.length > Self.longestLogged else { return isInLog }
     return isInLog && use.largeMessages < Self.mostTransfers && age < TransferRules().linger.asNanoseconds
   }

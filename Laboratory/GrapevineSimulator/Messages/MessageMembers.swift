@@ -113,7 +113,9 @@ final class MessageMembers {
       states[member].reader?.read(for: Self.tick, now: simulation.now)
       if states[member].reader?.isBehind == false { simulation.setReadersBehind(false, at: member) }
       let isDisconnected = simulation.lifecycle(of: member) == .disconnected
-      if states[member].phase == .up, isDisconnected { simulation.rejoin(member, contacts: contacts(of: member)) }
+      if states[member].phase == .up, isDisconnected {
+        simulation.rejoin(member, contacts: contacts(of: member))
+      }
       guard states[member].phase == .leaving else { continue }
       if isDisconnected {
         var directory: ProcessDirectory = states[member].directory
@@ -144,7 +146,9 @@ extension MessageMembers {
 
   /// Whether a link joins the two clusters.
   var areLinked: Bool {
-    states.indices.contains { member in simulation.neighbours(of: member).contains { areStrangers($0, member) } }
+    states.indices.contains { member in
+      simulation.neighbours(of: member).contains { areStrangers($0, member) }
+    }
   }
 
   /// Whether a link joins them, and no member is on its way into one of them.

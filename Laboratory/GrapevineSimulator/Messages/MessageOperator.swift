@@ -47,13 +47,17 @@ final class MessageOperator {
 
   /// Handles a new link. `grapevine join` returns at that moment.
   func didLink(_ member: Int, to other: MemberID) {
-    guard let pair = joining, pair.member == member, simulation.identity(of: pair.other) == other else { return }
+    guard let pair = joining, pair.member == member, simulation.identity(of: pair.other) == other else {
+      return
+    }
     joining = nil
     ledger.didMeet(at: simulation.now)
   }
 
   private func wait(until condition: @escaping () -> Bool, then action: @escaping () -> Void) {
-    after(MessageMembers.tick) { [unowned self] in condition() ? action() : wait(until: condition, then: action) }
+    after(MessageMembers.tick) { [unowned self] in
+      condition() ? action() : wait(until: condition, then: action)
+    }
   }
 
   private func after(_ seconds: Double, _ action: @escaping () -> Void) {

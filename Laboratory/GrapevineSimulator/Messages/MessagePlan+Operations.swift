@@ -1,13 +1,20 @@
-// What operators do to a cluster under traffic: they deploy it, and join it with another one.
+// What operators do to a cluster under traffic: they deploy it, and join it with another one. They also choose its budgets.
 
 import GrapevineCore
 
 extension MessagePlan {
-  /// Adds deploys and meetings to a plan. A relay's member would be cut off by both.
+  /// Adds deploys, meetings and budgets to a plan.
   mutating func drawOperations() {
-    guard relay == nil else { return }
-    if generator.chance(0.2) { drawDeploy() }
-    if generator.chance(0.12) { drawMeeting() }
+    // A relay's member would be cut off by both.
+    if relay == nil, generator.chance(0.2) { drawDeploy() }
+    if relay == nil, generator.chance(0.12) { drawMeeting() }
+    // Agents, nodes of the library with its defaults, or both with different budgets.
+    let budgets: [Int?] = generator.pick([[64 << 20], [64 << 20], [nil], [nil, 6 << 20, 16 << 20, 64 << 20]])
+    let haveRedis: Bool = generator.chance(0.3)
+    for member in members.indices {
+      members[member].keptBytes = generator.pick(budgets)
+      members[member].waitsForHistory = !haveRedis
+    }
   }
 
   /// Adds a rolling deploy of all founders. In most of them, one member is away from the beginning, and for longer.
@@ -40,7 +47,8 @@ extension MessagePlan {
     for member in others {
       drawMember()
       members[member].cluster = 1
-      faults.append(PlannedFault(start: 1.5 * Double(member - others.lowerBound), kind: .join(member: member)))
+      faults.append(
+        PlannedFault(start: 1.5 * Double(member - others.lowerBound), kind: .join(member: member)))
       if generator.chance(0.7) { addChatter(from: member, at: Self.opening, seconds: time) }
     }
     let ends: [Int] = [generator.below(founders), generator.pick(Array(others))]

@@ -17,6 +17,20 @@ struct PlannedMember {
   var clockErrors: [Int] = []
   /// The cluster that it belongs to before a meeting.
   var cluster: Int = 0
+  /// Its budget for absent members, and whether its ordered messages wait for history.
+  var keptBytes: Int?
+  var waitsForHistory: Bool = true
+
+  /// The member in words.
+  fileprivate var text: String {
+    let traits: [String?] = [
+      hasDirectory ? "with data" : "without data", "topics \(topics.sorted())",
+      readRate.map { "reads \($0) a second" }, skipsHistory ? "skips history" : nil, isBare ? "bare" : nil,
+      cluster == 0 ? nil : "of the other cluster", keptBytes.map { "keeps \($0 >> 20) MiB" },
+      waitsForHistory ? nil : "waits for no history", clockErrors.isEmpty ? nil : "clocks \(clockErrors)",
+    ]
+    return traits.compactMap { $0 }.joined(separator: ", ")
+  }
 }
 
 /// Messages that one member sends in a row.
@@ -146,11 +160,7 @@ struct MessagePlan {
         "\(neighbours) neighbours" + (relay.map { "; member \($0.sender) reaches only \($0.through)" } ?? "")
       ]
       + members.enumerated().map { index, member in
-        "member \(index): \(member.hasDirectory ? "with" : "without") data, topics \(member.topics.sorted())"
-          + (member.readRate.map { ", reads \($0) a second" } ?? "")
-          + (member.skipsHistory ? ", skips history" : "") + (member.isBare ? ", bare" : "")
-          + (member.cluster == 0 ? "" : ", of the other cluster")
-          + (member.clockErrors.isEmpty ? "" : ", clocks \(member.clockErrors)")
+        "member \(index): \(member.text)"
       }
   }
 }

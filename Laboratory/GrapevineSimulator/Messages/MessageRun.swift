@@ -41,6 +41,8 @@ final class MessageRun {
     simulation.relay = plan.relay
     simulation.adjustment = { member, configuration in
       configuration.deliversHistory = !plan.members[member].skipsHistory
+      configuration.keptBytes = plan.members[member].keptBytes
+      configuration.waitsForHistory = plan.members[member].waitsForHistory
       if plan.members[member].isBare { (configuration.membership, configuration.tuples) = (nil, nil) }
     }
     // The first of January 2025.

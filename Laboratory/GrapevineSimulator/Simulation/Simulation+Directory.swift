@@ -26,6 +26,8 @@ final class MessageFiles {
   fileprivate(set) var record: StoredMessages?
   fileprivate var isFull: Bool = false
 
+  /// The log of a run that ended in order.
+  fileprivate var log: [UInt8]?
   fileprivate var marks: [UInt8]?
   /// The marks as a power cut leaves them, and the number of the machine's start.
   private var durableMarks: [UInt8]?
@@ -100,6 +102,12 @@ extension Simulation {
       &node.pointee, unhandled: Unhandled(messages: keeper.unread()), at: time, now: clock(of: process))
     keeper.files.writeMarks(of: &keeper.recorder)
     keeper.files.write(record)
+    var log: [UInt8] = []
+    let isSaved: Bool = keeper.recorder.saveLog(of: node.pointee, now: clock(of: process)) { bytes in
+      log += bytes
+      return !keeper.files.isFull
+    }
+    keeper.files.log = isSaved ? log : nil
   }
 
   /// Starts a node in a process as a driver does that has a data directory. Without contacts it returns to the members
@@ -126,6 +134,14 @@ extension Simulation {
     application(of: process)?.keeper = MessageKeeper(
       recorder: recorder, files: files, boot: boot, unread: unread)
     _ = recall(directory.store.image, into: process)
+    if var log = files.log.take()?[...] {
+      _ = recorder.restoreLog(into: &node.pointee, now: present) { bytes in
+        guard log.count >= bytes.count else { return false }
+        log.prefix(bytes.count).withUnsafeBytes { bytes.copyMemory(from: $0) }
+        log = log.dropFirst(bytes.count)
+        return true
+      }
+    }
     node.pointee.rejoin(contacts.map(Self.endpoint), now: present, into: &effects)
     settle(process)
   }

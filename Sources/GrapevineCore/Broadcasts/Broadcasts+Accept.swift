@@ -5,19 +5,16 @@
 struct GossipPrefix {
   /// In units of `CoarseTime`; 0 for new messages.
   private(set) var age: UInt32 = 0
-  /// Whether they were sent before two clusters met.
-  private(set) var isEarly: Bool = false
   private(set) var isUrgent = false
 
   /// The same without urgency.
-  var unhurried: GossipPrefix { GossipPrefix(age: age, isEarly: isEarly) }
+  var unhurried: GossipPrefix { GossipPrefix(age: age) }
 
   /// Reads a message if it is AGE, EARLY_AGE or URGENT, and returns whether it was.
   @inline(__always)
   mutating func read(_ kind: UInt8, from cursor: inout Cursor) throws(DecodeError) -> Bool {
     switch kind {
     case MessageKind.age, MessageKind.earlyAge:
-      isEarly = kind == MessageKind.earlyAge
       age = UInt32(truncatingIfNeeded: try cursor.readVariable(in: 1...UInt64(UInt32.max)))
     case MessageKind.urgent: isUrgent = true
     default: return false

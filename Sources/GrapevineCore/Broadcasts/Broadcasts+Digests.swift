@@ -4,7 +4,8 @@ extension Broadcasts {
   /// Writes the entries of a digest that are due on a link, as many as fit.
   mutating func writeDigest(_ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant) {
     let (room, before): (Int, Int) = (
-      DigestEntry.headLimit + DigestEntry.rangeLimit, streams.dropped.room(on: slot)
+      DigestEntry.headLimit + DigestEntry.rangeLimit,
+      past.unaware.contains(slot) ? 0 : streams.dropped.room(on: slot)
     )
     guard writer.remaining >= before + 2 + room else { return }
     if before > 0 { streams.dropped.write(slot, to: &writer, now: now) }
@@ -15,8 +16,10 @@ extension Broadcasts {
     var next = digests.first(.dirty, on: slot, below: streams.placesUsed)
     while let place = next, count < .max, writer.remaining >= room {
       digests.remove(place, .dirty, on: slot)
-      writeEntry(place, on: slot, to: &writer, links, now: now)
-      count += 1
+      if !isHidden(place, from: slot) {
+        writeEntry(place, on: slot, to: &writer, links, now: now)
+        count += 1
+      }
       if awaitsConfirmation(place, on: slot, links, now: now) { digests.insert(place, .unsettled, on: slot) }
       next = digests.first(.dirty, on: slot, from: place + 1, below: streams.placesUsed)
     }
@@ -53,6 +56,12 @@ extension Broadcasts {
   private func hasUnsettled(_ slot: Int) -> Bool {
     digests.first(.unsettled, on: slot, below: streams.placesUsed) != nil
       || streams.dropped.hasUnconfirmed(on: slot)
+  }
+
+  /// Whether a neighbour must not hear of a stream yet: the stream may be of a cluster that it does not know to have met.
+  @inline(__always)
+  func isHidden(_ place: Int, from slot: Int) -> Bool {
+    past.unaware.contains(slot) && streams[place, on: slot].floor == 0
   }
 
   /// Returns the first message of a stream that a digest leaves out: one that is withheld, or still to be pushed. The
@@ -97,7 +106,7 @@ extension Broadcasts {
     let pending: UInt64? = firstUnannounced(of: place, on: slot, links, now: now)
     let stream = streams[place]
     let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
-    let low = min(stream.evictedHigh, floor)
+    let low = min(offeredLow(of: place, on: slot, links), floor)
     // Others are asked first for the messages of a sender with a thin uplink.
     let isSpared: Bool = place == 0 && uplink.spares(slot, now: now) && !tree.isEager(slot)
     var entry: DigestEntry = DigestEntry(
@@ -108,9 +117,11 @@ extension Broadcasts {
         streams[place, on: slot].floor, streams.starts.number(of: place, on: slot)
       )
       entry.isSkipped = low > 0 && low <= stream.settled.skipped
-      if theirs < low { entry.age = stream.dated.sentAt.leastUnits(until: now) }
+      if theirs < low { entry.age = stream.departed.age(of: low, now: now) }
       if theirs < start { entry.start = start }
-      entry.isLogNew = past.isReturning && log.tail == 1 && links[slot].level >= .trains
+      if links[slot].level >= .archives, max(theirs, low) < kept.cut(of: place).highest {
+        entry.history = kept.cut(of: place)
+      }
       entry.isUnsupplied = links[slot].level >= .trains && awaitsGap(in: place, links)
     }
     entry.write(to: &writer)
@@ -154,10 +165,15 @@ extension Broadcasts {
   mutating func resend(_ slot: Int, now: Instant) {
     states[slot].resendAt = .never
     guard hasUnsettled(slot) else { return streams.releaseStarts(of: slot) }
+    resendUnsettled(slot, now: now)
+    states[slot].resends.fail()
+  }
+
+  /// Announces at once all that the other end has not confirmed.
+  func resendUnsettled(_ slot: Int, now: Instant) {
     digests.retryUnsettled(on: slot, below: streams.placesUsed)
     states[slot].asks = true
     hasten(slot, to: now)
-    states[slot].resends.fail()
   }
 
   /// Handles a neighbour's digest of the system lane, whose streams have no start.
@@ -166,7 +182,7 @@ extension Broadcasts {
     counters: inout Counters
   ) throws(DecodeError) {
     for _ in 0..<(try cursor.read(UInt8.self)) {
-      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor)
+      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor, links[slot].level)
       _ = onEntry(entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
     }
     spareUplink(links, now: now)
@@ -204,6 +220,7 @@ extension Broadcasts {
     // Behind a hole, progress shows only in the highest number.
     if hasRisen || high > streams[place, on: slot].high { states[slot].blockingSince = Instant() }
     if hasRisen {
+      if kept.canTakeOver(log) { passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor) }
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
       if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
     }
@@ -211,11 +228,11 @@ extension Broadcasts {
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
     streams[place, on: slot].low = entry.low + 1
     streams[place, on: slot].isSkipped = entry.isSkipped
-    (states[slot].hops, states[slot].isLogNew) = (entry.hops, entry.isLogNew)
+    states[slot].hops = entry.hops
     considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, links, now: now)
     let isOwn = place < 2
     if !isOwn { streams[place].show(high) }
-    if !isOwn, entry.age > 0 { streams[place].date(entry.low, CoarseTime(now, age: entry.age)) }
+    if !isOwn, entry.age > 0 { streams[place].departed.date(entry.low, CoarseTime(now, age: entry.age)) }
     if streams[place, on: slot].floor >= streams[place].floor {
       digests.remove(place, .unsettled, on: slot)
     } else {

@@ -32,9 +32,16 @@ extension Broadcasts {
       guard streams[place].level == .reliable, streams[place].logged > 0 else { return true }
       let floor: UInt64 = streams[place].floor
       let mayBeSkipped: Bool = !needsMessages || floor <= streams[place].evictedHigh
-      return heirs.contains {
-        mayBeSkipped ? streams[place, on: $0].floor >= floor : streams[place, on: $0].has(floor)
-      }
+      return mayBeSkipped
+        ? heirs.contains { streams[place, on: $0].floor >= floor } : isInherited(floor, of: place, by: heirs)
+    }
+  }
+
+  /// Whether a neighbour that stays has a message, or has skipped it as more history than a newcomer fetches.
+  func isInherited(_ sequence: UInt64, of place: Int, by heirs: SlotSet) -> Bool {
+    let isBeforeHistory: Bool = sequence <= kept.cut(of: place).highest
+    return heirs.contains {
+      isBeforeHistory ? streams[place, on: $0].floor >= sequence : streams[place, on: $0].has(sequence)
     }
   }
 

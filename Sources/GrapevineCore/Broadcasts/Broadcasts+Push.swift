@@ -5,7 +5,7 @@ struct WrittenMessages {
   /// Messages and slices.
   var count: Int = 0
   /// The long entry that is next, if the neighbour accepts no slices of it.
-  var unsliced: UInt64?
+  var unsliced: (sequence: UInt64, place: Int)?
 }
 
 extension Broadcasts {
@@ -39,7 +39,7 @@ extension Broadcasts {
     guard streams[place].origin != links[slot].peer else { return .unwanted }
     guard streams[place].level == .reliable else { return .wanted }
     let floor = streams[place, on: slot].floor
-    if entry.sequence <= floor { return .unwanted }
+    if entry.sequence <= floor || isHidden(place, from: slot) { return .unwanted }
     guard floor != 0, entry.sequence &- floor > streams.windows.width else { return .wanted }
     return isWaitedFor(slot, in: place, links) ? .blocked : .unwanted
   }
@@ -55,7 +55,7 @@ extension Broadcasts {
     var written = WrittenMessages()
     while written.count < limit, hasPush(slot, links) {
       let index = states[slot].cursor
-      switch form(of: index, on: slot, links) {
+      switch form(of: log[index], on: slot, links) {
       case .whole where isCut(index, on: slot), .sliced:
         guard pushSlice(slot, to: &writer, links, now: now, counters: &counters) else {
           states[slot].isFilling = fills && links[slot].sendsTrains
@@ -72,7 +72,7 @@ extension Broadcasts {
         written.count += count
         counters.copiesSent &+= UInt64(count)
       case .announced:
-        written.unsliced = index
+        written.unsliced = (log[index].sequence, Int(log[index].stream))
         return written
       }
     }
@@ -109,8 +109,8 @@ extension Broadcasts {
   enum Form { case whole, sliced, announced }
 
   @inline(__always)
-  func form(of index: UInt64, on slot: Int, _ links: borrowing Links) -> Form {
-    let length = log[index].length
+  func form(of entry: MessageLog.Entry, on slot: Int, _ links: borrowing Links) -> Form {
+    let length = entry.length
     return length <= links.configuration.payloadLimit
       ? .whole : length <= links[slot].slicedLimit ? .sliced : .announced
   }
@@ -124,7 +124,8 @@ extension Broadcasts {
     let length = Int(log[index].length)
     guard
       let end = writeSlice(
-        of: index, from: offset, to: length, on: slot, to: &writer, links, now: now, counters: &counters)
+        of: self[logged: index], from: offset, to: length, on: slot, to: &writer, links, now: now,
+        counters: &counters)
     else { return false }
     (states[slot].slicedIndex, states[slot].slicedBytes) = (index, end)
     // On a slow link one message takes longer than `stallLimit`, and the window admits a slice only after progress.
@@ -171,7 +172,7 @@ extension Broadcasts {
       index &+= 1
     }
     guard count > 0 else { return 0 }
-    write(age: age, on: slot, links, to: &writer, now: now)
+    Self.write(age: age, to: &writer)
     header(of: first, count: count).write(to: &writer)
     for index in start..<start &+ UInt64(count) {
       let entry = log[index]
@@ -197,38 +198,55 @@ extension Broadcasts {
       looked < Self.lookupsPerDatagram
     {
       let repair = repairs[first: slot]
+      if repair.isHistory,
+        !Int(truncatingIfNeeded: links[slot].sent.nextNumber).isMultiple(of: Self.historyTurn),
+        hasPush(slot, links)
+      {
+        break
+      }
       looked += 1
-      guard let index = log.find(stream: Int(repair.stream), sequence: repair.next),
-        !isPending(index, on: slot) || !hasPush(slot, links),
-        repair.offset < log[index].length || form(of: index, on: slot, links) != .sliced
+      guard let message = message(for: repair, on: slot, links),
+        repair.offset < message.entry.length || form(of: message.entry, on: slot, links) != .sliced
       else {
         didRepair(on: slot)
         continue
       }
-      guard form(of: index, on: slot, links) != .announced else {
-        written.unsliced = index
+      guard form(of: message.entry, on: slot, links) != .announced else {
+        written.unsliced = (repair.next, Int(repair.stream))
         break
       }
-      guard writeRepair(index, on: slot, to: &writer, links, now: now, counters: &counters) else { break }
+      guard writeRepair(message, on: slot, to: &writer, links, now: now, counters: &counters) else { break }
       written.count += 1
     }
     return written
   }
 
-  /// Writes the entry that a link's first repair is at, or its next slice; returns whether that fitted.
+  /// One of so many frames has history while new messages wait. Chosen here: ordered ones among these wait for that history.
+  private static var historyTurn: Int { 4 }
+
+  /// Returns the message that a repair is at; nil when it is not here, or about to be pushed.
+  private mutating func message(for repair: Repair, on slot: Int, _ links: borrowing Links) -> LoggedMessage?
+  {
+    guard let index = log.find(stream: Int(repair.stream), sequence: repair.next) else {
+      return fetchArchived(repair.next, of: Int(repair.stream))
+    }
+    return isPending(index, on: slot) && hasPush(slot, links) ? nil : self[logged: index]
+  }
+
+  /// Writes the message that a link's first repair is at, or its next slice; returns whether that fitted.
   private mutating func writeRepair(
-    _ index: UInt64, on slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant,
+    _ message: LoggedMessage, on slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) -> Bool {
-    let (repair, entry) = (repairs[first: slot], log[index])
-    if form(of: index, on: slot, links) == .whole {
-      guard writeSingle(index, hops: entry.hops, on: slot, to: &writer, links, now: now) else { return false }
+    let (repair, entry) = (repairs[first: slot], message.entry)
+    if form(of: entry, on: slot, links) == .whole {
+      guard writeSingle(message, on: slot, to: &writer, links, now: now) else { return false }
       counters.copiesSent &+= 1
     } else {
       let end = Int(min(repair.end, entry.length))
       guard
         let next = writeSlice(
-          of: index, from: Int(repair.offset), to: end, on: slot, to: &writer, links, now: now,
+          of: message, from: Int(repair.offset), to: end, on: slot, to: &writer, links, now: now,
           counters: &counters)
       else { return false }
       counters.fragmentsRepaired &+= 1
@@ -244,7 +262,8 @@ extension Broadcasts {
   func didRepair(on slot: Int) {
     let repair = repairs[first: slot]
     guard repair.next < repair.last else { return repairs.removeFirst(on: slot) }
-    repairs[first: slot] = Repair(stream: repair.stream, next: repair.next &+ 1, last: repair.last)
+    repairs[first: slot] = Repair(
+      stream: repair.stream, next: repair.next &+ 1, last: repair.last, isHistory: repair.isHistory)
   }
 
   /// Whether an entry is still to be pushed on a link.
@@ -265,25 +284,20 @@ extension Broadcasts {
     _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, _ links: borrowing Links,
     now: Instant
   ) -> Bool {
-    let entry = log[index]
-    return writeSingle(
-      index, as: log.payload(of: entry), isTagged: entry.isTagged, hops: hops, on: slot, to: &writer, links,
-      now: now)
+    var message: LoggedMessage = self[logged: index]
+    message.entry.hops = hops
+    return writeSingle(message, on: slot, to: &writer, links, now: now)
   }
 
-  /// Writes a payload with the origin, number and age of an entry.
+  /// Writes one message, and returns whether it fitted.
   func writeSingle(
-    _ index: UInt64, as payload: UnsafeRawBufferPointer, isTagged: Bool, hops: UInt8, on slot: Int,
-    to writer: inout Writer, _ links: borrowing Links, now: Instant
+    _ message: LoggedMessage, on slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant
   ) -> Bool {
-    let entry = log[index]
-    guard writer.remaining >= Self.singleOverhead + payload.count else { return false }
-    write(age: age(of: entry, for: slot, links, now: now), on: slot, links, to: &writer, now: now)
-    var head = header(of: entry, count: 1)
-    (head.hops, head.isTagged) = (hops, isTagged)
-    head.write(to: &writer)
-    writer.writeVariable(UInt64(payload.count))
-    writer.write(payload)
+    guard writer.remaining >= Self.singleOverhead + message.payload.count else { return false }
+    Self.write(age: age(of: message.entry, for: slot, links, now: now), to: &writer)
+    header(of: message.entry, count: 1).write(to: &writer)
+    writer.writeVariable(UInt64(message.payload.count))
+    writer.write(message.payload)
     return true
   }
 
@@ -313,10 +327,9 @@ extension Broadcasts {
   }
 
   @inline(__always)
-  func write(age: UInt32, on slot: Int, _ links: borrowing Links, to writer: inout Writer, now: Instant) {
+  static func write(age: UInt32, to writer: inout Writer) {
     guard age > 0 else { return }
-    let isEarly = past.isBeforeMeeting(age: Nanoseconds(age &+ 1) << CoarseTime.shift, now: now)
-    writer.write(isEarly && links[slot].extensions.contains(.lanes) ? MessageKind.earlyAge : MessageKind.age)
+    writer.write(MessageKind.age)
     writer.writeVariable(UInt64(age))
   }
 }

@@ -46,8 +46,6 @@ extension Broadcasts {
     var forgetful = 0
     var others: SlotSet = []
     var lowest = UInt64.max
-    /// How many of those have only lost it in a restart.
-    var restarted: Int = 0
     /// Whether one shows messages so far ahead that they cannot be accepted.
     var isFarAhead: Bool = false
     /// Whether the origin itself is a neighbour, and has not sent the message yet.
@@ -68,7 +66,6 @@ extension Broadcasts {
         supply.holders.insert(slot)
       } else {
         supply.forgetful += 1
-        if states[slot].isLogNew, !theirs.isSkipped { supply.restarted += 1 }
         supply.lowest = min(supply.lowest, theirs.low)
         let isUseful =
           streams.windows.nextRange(
@@ -211,12 +208,8 @@ extension Broadcasts {
       isHasty || streams[place].floor < streams[place].settled.start || streams[place].skips > 0
     let brief: Nanoseconds =
       supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
-    // A restart empties one log only, so the neighbours that lack the message too may still find it. Chosen here: they have
-    // the time for a new link and a long message on a far path, within `OrderRules.patience`.
-    let mayBeFound: Bool =
-      supply.restarted > 0 && supply.restarted == supply.forgetful && supply.forgetful < links.up.count
-    let patience: Nanoseconds = links.configuration.gapPatience.asNanoseconds * (mayBeFound ? 4 : 1)
-    return now >= streams[place].unsuppliedSince + (isBrief ? brief : patience)
+    return now >= streams[place].unsuppliedSince
+      + (isBrief ? brief : links.configuration.gapPatience.asNanoseconds)
   }
 
   /// Skips a stream's first missing messages, up to one that is here or on offer.
@@ -230,15 +223,22 @@ extension Broadcasts {
     let resume = min(held?.first ?? .max, offered, recalled.first(of: stream.origin) ?? .max)
     // A neighbour that is far ahead says in its next digest where its log begins.
     guard resume != .max || !supply.isFarAhead else { return nil }
-    let lost: GivenUpMessages = streams[place].settled.skip(
-      through: min(resume &- 1, stream.knownHigh), of: stream.origin, streams.windows, at: place,
-      reportingTo: &events)
-    let sentAt: Instant = lost.isHistory && past.metAt == .never ? min(now, past.joinedAt) : now
-    streams[place].didEvict(through: lost.range.upperBound, sentAt: CoarseTime(sentAt))
-    if streams[place].hasRecalled { absorbRecalled(place) }
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
     streams[place].requestAt = now
     streams[place].skips = held == nil ? min(stream.skips + 1, Self.skipLimit) : 1
+    return skip(through: min(resume &- 1, stream.knownHigh), of: place, links, now: now, into: &events)
+  }
+
+  /// Skips the missing messages of a stream up to a number above its floor, and reports those that are no history.
+  mutating func skip(
+    through last: UInt64, of place: Int, _ links: borrowing Links, now: Instant, into events: inout [Event]
+  ) -> GivenUpMessages {
+    let origin: UInt64 = streams[place].origin
+    let lost: GivenUpMessages = streams[place].settled.skip(
+      through: last, of: origin, streams.windows, at: place, reportingTo: &events)
+    let sentAt: Instant = lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now
+    streams[place].didEvict(through: lost.range.upperBound, sentAt: CoarseTime(sentAt))
+    if streams[place].hasRecalled { absorbRecalled(place) }
     announce(place, links, now: now)
     return lost
   }

@@ -21,8 +21,16 @@ extension Broadcasts {
       let repeated: UInt64? = streams[place].lastRequest.takeHoles(above: streams[place].floor)
       let end: UInt64 = repeated ?? streams[place].knownHigh
       let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: end, to: &writer) : 0
+      let start: UInt64 = streams[place].settled.start
+      let isHistory: Bool =
+        kept.budget != nil && streams[place].floor < start && links[slot].level >= .archives
+      if isHistory, start < end, after == 0 {
+        _ = writeRequest(
+          place, after: start, through: end, limit: limit, omitsPartials: asksBytes, to: &writer)
+      }
       let (through, isCut) = writeRequest(
-        place, after: after, through: end, limit: limit, omitsPartials: asksBytes, to: &writer)
+        place, isHistory: isHistory, after: after, through: isHistory ? min(start, end) : end, limit: limit,
+        omitsPartials: asksBytes, to: &writer)
       counters.requestsSent &+= 1
       guard repeated == nil else { continue }
       streams[place].lastRequest.didWrite(through: max(holesThrough, through), isCut: isCut)
@@ -35,14 +43,15 @@ extension Broadcasts {
   ///
   /// - Returns: The last number in it, and whether it has as many ranges as a request may have.
   private func writeRequest(
-    _ place: Int, after: UInt64, through end: UInt64, limit: UInt64, omitsPartials: Bool,
+    _ place: Int, isHistory: Bool = false, after: UInt64, through end: UInt64, limit: UInt64,
+    omitsPartials: Bool,
     to writer: inout Writer
   )
     -> (through: UInt64, isCut: Bool)
   {
     let floor = max(after, streams[place].floor)
     guard writer.remaining >= Self.requestRoom else { return (floor, false) }
-    writer.write(MessageKind.request)
+    writer.write(isHistory ? MessageKind.requestEarlier : MessageKind.request)
     writer.write(streams[place].origin)
     writer.writeVariable(floor)
     let countAt = writer.count
@@ -90,17 +99,21 @@ extension Broadcasts {
     counters: inout Counters
   ) throws(DecodeError) -> Bool {
     switch kind {
-    case MessageKind.request: try onRequest(from: slot, cursor: &cursor, links, now: now, counters: &counters)
+    case MessageKind.request, MessageKind.requestEarlier:
+      let isHistory: Bool = kind == MessageKind.requestEarlier
+      try onRequest(from: slot, isHistory: isHistory, cursor: &cursor, links, now: now, counters: &counters)
+      return true
     case MessageKind.prune: onPrune(slot, now: now)
     case MessageKind.graft: onGraft(slot, now: now)
     default: throw .unknownKind
     }
-    return kind == MessageKind.request
+    return false
   }
 
   /// Handles a neighbour's request, and queues the requested messages up to the limit.
-  mutating func onRequest(
-    from slot: Int, cursor: inout Cursor, _ links: borrowing Links, now: Instant, counters: inout Counters
+  private mutating func onRequest(
+    from slot: Int, isHistory: Bool, cursor: inout Cursor, _ links: borrowing Links, now: Instant,
+    counters: inout Counters
   ) throws(DecodeError) {
     let origin = try cursor.read(UInt64.self)
     guard origin != 0 else { throw .outOfRange }
@@ -111,7 +124,9 @@ extension Broadcasts {
     for _ in 0..<ranges {
       let range = try SequenceRange(after: &position, from: &cursor)
       guard let place else { continue }
-      supply(Repair(stream: UInt32(place), next: range.first, last: range.last), to: slot, links, now: now)
+      let repair: Repair = Repair(
+        stream: UInt32(place), next: range.first, last: range.last, isHistory: isHistory)
+      supply(repair, to: slot, links, now: now)
     }
   }
 
@@ -126,21 +141,25 @@ extension Broadcasts {
     return place(origin, .reliable, links, now: now, counters: &counters)
   }
 
-  /// Queues the requested messages that the log may hold. For those that have left it, the other end learns from our digest
-  /// where the log begins.
+  /// Queues the requested messages that may be here. For dropped ones, the other end learns from our digest where the
+  /// kept ones begin.
   func supply(_ wanted: Repair, to slot: Int, _ links: borrowing Links, now: Instant) {
     let place = Int(wanted.stream)
-    if wanted.next <= streams[place].evictedHigh { tell(place, slot, links, now: now) }
+    let low: UInt64 = offeredLow(of: place, on: slot, links)
+    if wanted.next <= low { tell(place, slot, links, now: now) }
     var repair = wanted
-    repair.next = max(wanted.next, streams[place].evictedHigh &+ 1)
+    repair.next = max(wanted.next, low &+ 1)
     repair.last = min(wanted.last, streams[place].floor &+ streams.windows.width)
     if repair.next <= repair.last { queueRepair(repair, on: slot) }
   }
 
   /// Queues requested messages, unless an earlier request covers them. They go before later messages of their stream: the
-  /// neighbour's floor waits for them.
+  /// neighbour's floor waits for them. History goes last.
   func queueRepair(_ repair: Repair, on slot: Int) {
     guard !repairs.contains(on: slot, where: { $0.covers(repair) }) else { return }
-    repairs.insert(repair, on: slot) { $0.stream == repair.stream && $0.next > repair.last }
+    repairs.insert(repair, on: slot) { other in
+      other.isHistory == repair.isHistory
+        ? other.stream == repair.stream && other.next > repair.last : other.isHistory
+    }
   }
 }

@@ -1,9 +1,6 @@
 // Room in the log: forgetting messages that every neighbour has.
 
 extension Broadcasts {
-  /// Messages that are moved to make room for one at most. Chosen here: copying them costs as much as reading a datagram.
-  private static var movesPerMessage: Int { 64 }
-
   /// Makes room for a payload of a stream by forgetting messages that every neighbour has.
   ///
   /// - Returns: False when a neighbour still needs the oldest message; try again later.
@@ -33,9 +30,9 @@ extension Broadcasts {
     share = LogShare()
     let part = part(sequence, of: place, isUrgent: isUrgent)
     while !hasRoom(for: length, of: place, part) {
-      guard makeSomeRoom(for: length, links, now: now) else {
-        return clearRoom(for: length, of: place, part, links, now: now)
-      }
+      guard
+        makeSomeRoom(for: length, links, now: now) || rotate(until: (length, place, part), links, now: now)
+      else { return false }
     }
     findHeld(place, links)
     releaseHeld()
@@ -87,7 +84,11 @@ extension Broadcasts {
 
   @inline(__always)
   private func hasRoom(for length: Int, of place: Int, _ part: LogPart) -> Bool {
-    guard log.hasRoom(for: length) else { return false }
+    log.hasRoom(for: length) && hasShare(of: place, part)
+  }
+
+  @inline(__always)
+  private func hasShare(of place: Int, _ part: LogPart) -> Bool {
     guard part.reserve > 0 else { return true }
     let free = log.free
     guard free.messages &* 8 >= part.reserve &* UInt64(log.messageCount),
@@ -101,7 +102,9 @@ extension Broadcasts {
   mutating func roomForMissing(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64 {
     let (messages, bytes) = (UInt64(log.messageCount), UInt64(log.byteCount))
     while log.needed < log.head, releaseNext(links, now: nil) {}
-    if log.free.messages * 4 < messages || log.free.bytes * 4 < bytes { compact(links, now: now) }
+    if log.free.messages * 4 < messages || log.free.bytes * 4 < bytes {
+      _ = rotate(until: nil, links, now: now)
+    }
     let (free, stream) = (log.free, streams[place])
     let size =
       stream.needed > 0
@@ -115,64 +118,48 @@ extension Broadcasts {
     return max(1, room / UInt64(max(1, streams.incompleteCount)))
   }
 
-  /// Releases all messages that every neighbour has, also those behind one that a neighbour lacks. The others move to the end
-  /// of the log, in their order.
+  /// Moves the first needed messages to the end of the log, to reach those behind them.
   ///
-  /// Members whose logs have overrun would otherwise request one message at a time from each other, for minutes.
-  private mutating func compact(_ links: borrowing Links, now: Instant) {
-    guard urgent.isEmpty, hasMessageToForget(links, now: now) else { return }
-    share = LogShare()
-    for _ in log.needed..<log.head {
-      if releaseNext(links, now: nil) { continue }
-      var pending: SlotSet = []
-      for slot in links.up where isPending(log.needed, on: slot) { pending.insert(slot) }
-      moveToEnd(targets: pending)
-    }
-    // A pause, so that a series of requests copies the log only once.
-    searchRoomAt = now + pace.usual / 8
-  }
-
-  /// Makes room behind the oldest message, when only that cannot be evicted. Kept apart, so that room is made fast
-  /// otherwise.
+  /// That is worth it in two cases. Every neighbour has some of the later messages, which are then released. Or the first messages are
+  /// stranded, and all neighbours would count as stalled for lacking them.
+  ///
+  /// - Parameter message: The message that needs room; nil to release all that can be.
+  /// - Returns: Whether it has released a message, or uncovered one.
   @inline(never)
-  private mutating func clearRoom(
-    for length: Int, of place: Int, _ part: LogPart, _ links: borrowing Links, now: Instant
+  private mutating func rotate(
+    until message: (length: Int, place: Int, part: LogPart)?, _ links: borrowing Links, now: Instant
   ) -> Bool {
-    var (moves, mayPass): (Int, Bool) = (0, true)
-    while !hasRoom(for: length, of: place, part) {
-      if makeSomeRoom(for: length, links, now: now) { continue }
-      if mayPass, passStranded(links, now: now) {
-        // Once more only if that has released a message.
-        mayPass = makeSomeRoom(for: length, links, now: now)
+    guard now >= searchRoomAt else { return false }
+    let (mayRelease, end): (Bool, UInt64) = (hasMessageToForget(links, now: now), log.head)
+    var (hasMoved, hasReleased, hasMovedPushes): (Bool, Bool, Bool) = (false, false, false)
+    while log.needed < end {
+      // Pushes keep their order: after one of them, all others move too.
+      if hasReleased, !hasMovedPushes, let message, hasShare(of: message.place, message.part) { return true }
+      if releaseNext(links, now: nil) {
+        hasReleased = true
         continue
       }
-      guard moves < Self.movesPerMessage, log.needed < log.head, isPushedToAll(log.needed, links),
-        moves > 0 || hasMessageToForget(links, now: now)
-      else { return false }
-      moveToEnd(targets: [])
-      moves += 1
+      var pending: SlotSet = []
+      for slot in links.up where isPending(log.needed, on: slot) { pending.insert(slot) }
+      // Urgent messages are known by their indices.
+      let isWorthIt: Bool =
+        mayRelease
+        ? pending.isEmpty || urgent.isEmpty : pending.isEmpty && isStranded(log.needed, links, now: now)
+      guard isWorthIt else { break }
+      (hasMoved, hasMovedPushes, share) = (true, hasMovedPushes || !pending.isEmpty, LogShare())
+      moveToEnd(targets: pending)
     }
-    return true
+    // A pause bounds the copying. Without a success, only the next digests can change anything.
+    searchRoomAt = now + (hasReleased ? pace.usual / 8 : pace.usual)
+    return hasReleased || hasMoved
   }
 
-  /// Moves the first needed messages to the end while they are behind one that has long been missing here, and returns whether
-  /// that has uncovered another one.
-  ///
-  /// When their sender has crashed, no neighbour's floor passes them for a minute. All neighbours would count as stalled.
-  private mutating func passStranded(_ links: borrowing Links, now: Instant) -> Bool {
-    guard now >= searchRoomAt, log.needed < log.head else { return false }
-    let age: Nanoseconds = links.configuration.stallLimit.asNanoseconds / 5
-    for moves in 0..<log.head - log.needed {
-      let entry: MessageLog.Entry = log[log.needed]
-      let place: Int = Int(entry.stream)
-      guard streams[place].isIncomplete, entry.sequence > streams[place].floor,
-        now.since(streams[place].missingSince) >= age, isPushedToAll(log.needed, links)
-      else { return moves > 0 }
-      moveToEnd(targets: [])
-    }
-    // There are no others.
-    searchRoomAt = now + pace.usual
-    return false
+  /// Whether an entry is behind a message that has long been missing here. When its sender has crashed, no neighbour's floor passes it
+  /// for a minute.
+  private func isStranded(_ index: UInt64, _ links: borrowing Links, now: Instant) -> Bool {
+    let place: Int = Int(log[index].stream)
+    return streams[place].isIncomplete && log[index].sequence > streams[place].floor
+      && now.since(streams[place].missingSince) >= links.configuration.stallLimit.asNanoseconds / 5
   }
 
   /// Makes the first needed message the newest. Older ones stay as far as there is room: members that are away need them.
@@ -233,14 +220,6 @@ extension Broadcasts {
     log.release()
   }
 
-  private mutating func evictOldest() {
-    let entry = log[log.tail]
-    let place = Int(entry.stream)
-    streams[place].logged &-= 1
-    streams[place].didEvict(through: entry.sequence, sentAt: entry.sentAt)
-    log.evict()
-  }
-
   /// Finds out whether every neighbour has the first message that may be needed.
   ///
   /// - Parameter now: Nil to wait for each neighbour, however long that lasts.
@@ -289,7 +268,7 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     var isFree = true
     for slot in links.up {
-      guard isWaitedFor(slot, in: place, links) else { continue }
+      guard isWaitedFor(slot, in: place, links), !isPassed(index, on: slot) else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
       guard !isHeld || isPending(index, on: slot) else { continue }
       if now.map({ isWorthWaitingFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
@@ -298,17 +277,12 @@ extension Broadcasts {
     return isFree
   }
 
-  private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
-    links.up.allSatisfy { states[$0].isLagging || !isPending(index, on: $0) }
-  }
-
   /// Whether the oldest needed message only stands in the way of others that can be released: those that are the first
   /// needed ones of their stream.
   ///
   /// Messages are logged as they arrive. One received before others that were lost is needed for longer than those. Two
   /// members that each have such a one first, and lack the other's, would wait until one of them is skipped.
   private mutating func hasMessageToForget(_ links: borrowing Links, now: Instant) -> Bool {
-    guard now >= searchRoomAt else { return false }
     for place in 0..<streams.placesUsed where streams[place].needed > 0 {
       let first = streams[place].evictedHigh &+ 1 &+ UInt64(streams[place].logged &- streams[place].needed)
       guard first <= streams[place].floor, let index = log.find(stream: place, sequence: first),
@@ -316,8 +290,6 @@ extension Broadcasts {
       else { continue }
       if isHeldByAll(index, links, now: now) { return true }
     }
-    // Neighbours send digests this often.
-    searchRoomAt = now + pace.usual
     return false
   }
 }

@@ -7,6 +7,8 @@
 struct UnsentMessages {
   /// The number of the first one that was pushed on no link.
   private(set) var first: UInt64 = 1
+  /// The slices of them that were sent.
+  var slices: UInt64 = 0
   /// The links that they are to be pushed on, and when more may be added.
   fileprivate var links: SlotSet = []
   fileprivate var extendsAt: Instant = Instant()

@@ -31,10 +31,12 @@ struct LinkState: BitwiseCopyable {
   var confirmationDelay: Nanoseconds = 0
   /// When the other end last confirmed a message of our own; `never` once its silence was reported.
   var confirmedAt = Instant()
-  /// Our own last number when the link was established: its other end is not waited for below it.
+  /// The other end is not waited for below this number of our own; at first our last one when the link was established.
   var ownBase: UInt64 = 0
   /// The index that the next entry of the log had when the link was established.
   var logBase: UInt64 = 0
+  /// The entries below this index leave for the archive without waiting for the other end.
+  var passedUntil: UInt64 = 0
   /// Since when the link alone keeps the log from forgetting; zero when it does not.
   var blockingSince = Instant()
   /// Whether the log has kept a message of another member for it, and lacked room, since the last check for slow neighbours.
@@ -45,8 +47,6 @@ struct LinkState: BitwiseCopyable {
   var urgentPaid = LeakyBucket()
   /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
-  /// See `DigestEntry.isLogNew`.
-  var isLogNew: Bool = false
   /// When a PRUNE was last sent or received, and when we last sent a request.
   var prunedAt = Instant()
   var askedAt = Instant()
@@ -64,6 +64,8 @@ struct Repair: BitwiseCopyable {
   /// The bytes of `next` that are still to be sent, if it is a long message.
   var offset: UInt32 = 0
   var end: UInt32 = .max
+  /// Whether they are history for the neighbour, so that new messages go first.
+  var isHistory: Bool = false
 
   /// Whether it includes all of another repair.
   func covers(_ other: Repair) -> Bool {
@@ -98,10 +100,9 @@ struct Broadcasts: ~Copyable {
   var streams: StreamTable
   var refused = RefusedSenders()
   var log: MessageLog
+  var kept: KeptMessages
   var partials: PartialMessages
   var recalled = RecalledRanges()
-  /// The slices of our own messages that were sent.
-  var ownSlices: UInt64 = 0
   /// The messages of our own that found no room.
   private(set) var refusals: UInt64 = 0
   private(set) var hasHadNeighbours = false
@@ -163,6 +164,7 @@ struct Broadcasts: ~Copyable {
       capacity: capacity, window: configuration.sequenceWindow, slots: configuration.linkSlots,
       seed: generator.next())
     log = MessageLog(messages: configuration.logMessages, bytes: configuration.logBytes)
+    kept = KeptMessages(configuration)
     partials = PartialMessages(bytes: configuration.partialBytes)
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
@@ -181,7 +183,7 @@ struct Broadcasts: ~Copyable {
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageLog.bytes(messages: configuration.logMessages, bytes: configuration.logBytes)
       + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
-      + UrgentMessages.bytes
+      + UrgentMessages.bytes + KeptMessages.bytes(configuration)
   }
 
   /// This run, which is the origin of the first stream.
@@ -199,7 +201,7 @@ extension Broadcasts {
   /// When `Node.advanceBroadcasts` has work.
   var nextDeadline: Instant {
     guard refused.unreported == 0 else { return Instant() }
-    return min(min(min(repairAt, cycleAt), resendAt), min(slowStart.until, releaseAt))
+    return min(min(min(repairAt, cycleAt), resendAt), min(min(slowStart.until, releaseAt), kept.expiresAt))
   }
 
   /// Returns the earliest time to resend a digest on some links.
@@ -230,7 +232,7 @@ extension Broadcasts {
     (windowEnd, marked, hasHadNeighbours) = (0, -1, true)
     forgetHeld()
     var state = LinkState()
-    (state.cursor, state.logBase) = (log.head, log.head)
+    (state.cursor, state.logBase, state.passedUntil) = (log.head, log.head, log.head)
     state.ownBase = streams[0].floor
     (state.digestAt, state.digestBy) = (now, now)
     state.resendAt = .never
@@ -384,7 +386,7 @@ extension Broadcasts {
     _ origin: UInt64, _ level: DeliveryLevel, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
     // Numbers of ours that we do not know are a forgery or of a former run with our id; both are refused.
-    guard origin != identity else { return nil }
+    guard origin != identity, !past.awaitsMeeting else { return nil }
     streams.growIfAllActive(now: now, own: identity)
     if streams.isFull {
       guard let victim = forgettableStream(links, now: now) else {
@@ -425,6 +427,7 @@ extension Broadcasts {
     dropFloor(of: place, links, now: now)
     marked = -1
     recalled.remove(streams[place].origin)
+    if place < kept.cuts.count { kept.cuts[place] = HistoryCut() }
     digests.remove(place)
     streams.remove(place)
   }

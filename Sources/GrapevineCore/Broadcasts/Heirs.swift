@@ -35,7 +35,7 @@ struct Heirs {
 
   /// Handles LEAVING.
   ///
-  /// - Parameter stays: Whether this node is connected, and has not begun to leave.
+  /// - Parameter stays: Whether this node is connected, has not begun to leave, and needs no history from there.
   mutating func onLeaving(_ slot: Int, stays: Bool) {
     leaving.insert(slot)
     if stays { pending.insert(slot) }

@@ -12,8 +12,14 @@ struct MemberPast {
   private var slept: Nanoseconds = 0
   /// The links that this member opened before it first joined. Their start numbers count.
   private(set) var firstLinks: SlotSet = []
-  /// When its cluster last became one with another, at the earliest; `never` when it has not.
-  private(set) var metAt: Instant = .never
+  /// Whether this run has taken start numbers from a meeting, so that history may be younger than its join.
+  var hasMet: Bool = false
+  /// Whether the numbers of a meeting are on their way. No stream is added meanwhile.
+  var awaitsMeeting: Bool = false
+  /// The links whose other end has not confirmed a meeting yet.
+  var unaware: SlotSet = []
+  /// Whether the node has reported that its run went back in time.
+  var hasGoneBack: Bool = false
   /// Whether the member had joined before it did so last: in an earlier run, or earlier in this one.
   var isReturning: Bool = false
   var repetitions: Repetitions = Repetitions()
@@ -52,17 +58,5 @@ struct MemberPast {
     // The clocks that counted the age may run fast. Chosen here: by a thousandth, ten times the error of a poor crystal.
     let (age, since): (Nanoseconds, Nanoseconds) = (age - (age >> 10), now.since(membership.at))
     return age > since && age - since > slept && age - since - slept > membership.duration
-  }
-
-  /// Records that two clusters met, no earlier than some time ago.
-  mutating func didMeet(ago: Nanoseconds, now: Instant) {
-    let time: Instant = Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, ago))
-    metAt = metAt == .never ? time : max(metAt, time)
-  }
-
-  /// Whether a message was sent before the last meeting. Ages are accurate to one unit.
-  @inline(__always)
-  func isBeforeMeeting(age: Nanoseconds, now: Instant) -> Bool {
-    metAt != .never && age + (1 << CoarseTime.shift) > now.since(metAt)
   }
 }

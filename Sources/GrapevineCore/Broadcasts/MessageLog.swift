@@ -59,6 +59,11 @@ struct MessageLog: ~Copyable {
   var messageCount: Int { entries.count }
   var byteCount: Int { bytes.count }
 
+  /// The number of entries, the bytes of their payloads, and the bytes that they count with in `Configuration.keptBytes`.
+  var count: Int { Int(truncatingIfNeeded: head &- tail) }
+  var payloadBytes: Int { isEmpty ? 0 : Int(truncatingIfNeeded: bytesHead &- bytesTail) }
+  var usedBytes: Int { payloadBytes &+ count &* MessageArchive.overhead }
+
   /// The mean length of the present messages; at least 1.
   var meanSize: UInt64 { isEmpty ? 1 : max(1, (bytesHead &- bytesTail) / (head &- tail)) }
 

@@ -37,12 +37,7 @@ extension Node {
   private mutating func findMarks(_ run: inout GossipRun, _ prefix: GossipPrefix, now: Instant) {
     let age: Nanoseconds = Nanoseconds(prefix.age) << CoarseTime.shift
     run.repeatedEnd = broadcasts.past.repetitions.limit(for: run.header, age: age, now: now)
-    guard age > 0 else { return }
-    if isForeign(run.header.origin, age: age, isEarly: prefix.isEarly, now: now) {
-      broadcasts.past.didMeet(ago: age, now: now)
-      run.historyEnd = run.last
-    }
-    guard isHistory(of: run.header.origin, age: prefix.age, now: now) else { return }
+    guard age > 0, isHistory(age: prefix.age, now: now) else { return }
     broadcasts.streams.raiseStart(of: run.place, to: run.last)
     run.historyEnd = run.last
   }
@@ -78,6 +73,7 @@ extension Node {
     }
     broadcasts.slowStart.advance(now: now)
     broadcasts.releaseWithheld(links, now: now)
+    broadcasts.expireKept(now: now)
     broadcasts.advanceRumours(links, now: now, counters: &counters)
     if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
   }

@@ -14,6 +14,8 @@ extension Node {
     throws(DecodeError)
   {
     let dropped: DroppedFloor = try DroppedFloor(from: &cursor, now: now)
+    // The other end sends it again.
+    guard !broadcasts.past.awaitsMeeting else { return }
     broadcasts.streams.dropped.confirm(dropped.origin, on: slot)
     broadcasts.hasten(slot, to: now + configuration.reorderGrace.asNanoseconds)
     guard dropped.origin != identity.value,
@@ -23,7 +25,7 @@ extension Node {
     let age: UInt32 = dropped.sentAt.units(until: now)
     let isStart: Bool =
       broadcasts.past.isNewcomer || dropped.isStart && broadcasts.past.firstLinks.contains(slot)
-    guard !isStart, !isHistory(of: dropped.origin, age: age, now: now) else {
+    guard !isStart, !isHistory(age: age, now: now) else {
       return broadcasts.streams.raiseStart(ofEvicted: dropped.origin, to: dropped.floor)
     }
     if broadcasts.streams.dropped.takeNotice(for: dropped, now: now) {
@@ -50,7 +52,7 @@ extension Broadcasts {
       if streams.starts.number(of: place, on: slot) >= stream.floor { starts.insert(slot) }
     }
     let dropped: DroppedFloor = DroppedFloor(
-      origin: stream.origin, floor: stream.floor, sentAt: stream.dated.sentAt)
+      origin: stream.origin, floor: stream.floor, sentAt: stream.departed.dated.sentAt)
     announce(dropped, on: lacking, starts: starts, now: now)
   }
 

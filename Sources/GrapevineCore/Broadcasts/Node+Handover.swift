@@ -51,7 +51,7 @@ extension Node {
     let confirmed = links.up.reduce(0) {
       $0 &+ broadcasts.streams[0, on: $1].floor &+ lane.broadcasts.streams[0, on: $1].floor
     }
-    return confirmed &+ broadcasts.ownSlices &+ transfers.handoverProgress
+    return confirmed &+ broadcasts.unsent.slices &+ transfers.handoverProgress &+ history.uploads.progress
   }
 
   /// Returns until when a node that is about to leave waits for its neighbours. The first call starts the wait.
@@ -83,7 +83,7 @@ extension Broadcasts {
   {
     guard let index = log.find(stream: 0, sequence: sequence) else { return false }
     return slots.contains {
-      form(of: index, on: $0, links) == .sliced && streams[0, on: $0].has(sequence)
+      form(of: log[index], on: $0, links) == .sliced && streams[0, on: $0].has(sequence)
     }
   }
 
@@ -100,7 +100,7 @@ extension Broadcasts {
         guard isFromApplication(index), place != 0 || !counted.contains(sequence) else { return false }
         guard place != 0 || sequence <= confirmed else { return true }
         guard let heirs, streams[place].level == .reliable else { return false }
-        return !heirs.contains { streams[place, on: $0].has(sequence) }
+        return !isInherited(sequence, of: place, by: heirs)
       }
   }
 

@@ -1,13 +1,14 @@
 // Where a member's streams begin: the messages up to a stream's start are history, and all later ones are delivered or reported.
 //
-// A start rises to a number that a neighbour knew when it accepted this newcomer, to one that is known here on connecting, or to
-// one whose age proves that it was sent before the member first joined.
+// A start rises to a number that a neighbour knew when it accepted this newcomer, to one that is known here on connecting, to
+// one whose age proves that it was sent before the member first joined, or to one that another cluster knew when the two met.
 
 extension Node {
   /// Prepares the start numbers and the dropped floors of a new link.
   mutating func beginFloors(on slot: Int, now: Instant) {
     let isOurs: Bool = links[slot].handshake.isOurs
     if isOurs { broadcasts.past.didLink(slot) }
+    findHistory()
     if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
     guard links[slot].level >= .floors else { return }
     let hasStarts: Bool =
@@ -21,23 +22,34 @@ extension Node {
       broadcasts.streams.raiseStart(of: place, to: broadcasts.streams[place].knownHigh)
     }
     broadcasts.past.didJoin(now: now)
+    history.didJoin(now: now)
   }
 
   /// Handles a neighbour's digest of the application's messages.
-  mutating func onDigest(asking: Bool, from slot: Int, entries cursor: inout Cursor, now: Instant)
-    throws(DecodeError)
-  {
+  mutating func onDigest(
+    asking: Bool, from slot: Int, entries cursor: inout Cursor, now: Instant, into effects: inout Effects
+  ) throws(DecodeError) {
     for _ in 0..<(try cursor.read(UInt8.self)) {
-      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor)
+      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor, links[slot].level)
       let start: UInt64 = start(in: entry, high: high, from: slot, now: now)
       guard
         let place = broadcasts.onEntry(
           entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
       else { continue }
       if place >= 2 { broadcasts.streams.raiseStart(of: place, to: start) }
+      if place >= 2, links[slot].level >= .archives {
+        if broadcasts.past.isNewcomer
+          || broadcasts.streams[place].floor < broadcasts.streams[place].settled.start
+        {
+          limitHistory(of: place, after: entry, now: now, into: &effects)
+        }
+        considerCopy(of: place, after: entry, from: slot, now: now)
+      }
       if !transfers.occupied.isEmpty, broadcasts.isWaitedFor(slot, in: place, links) {
         let floor: UInt64 = broadcasts.streams[place, on: slot].floor
-        transfers.didApproach(slot, floor: floor, of: entry.origin, now: now)
+        // Older transfers stay available after they have left the table.
+        let since: Instant = broadcasts.kept.canTakeOver(broadcasts.log) ? links[slot].upSince : Instant()
+        transfers.didApproach(slot, floor: floor, of: entry.origin, since: since, now: now)
       }
     }
     broadcasts.spareUplink(links, now: now)
@@ -45,7 +57,7 @@ extension Node {
 
   /// Returns the highest number that a digest's entry proves to be history; 0 for none.
   private func start(in entry: DigestEntry, high: UInt64, from slot: Int, now: Instant) -> UInt64 {
-    let aged: UInt64 = entry.age > 0 && isHistory(of: entry.origin, age: entry.age, now: now) ? entry.low : 0
+    let aged: UInt64 = entry.age > 0 && isHistory(age: entry.age, now: now) ? entry.low : 0
     guard broadcasts.past.firstLinks.contains(slot) else { return aged }
     guard links[slot].level < .floors else { return max(aged, entry.start) }
     // A released member names no start. As for its own newcomers, the first number that it announces counts.
@@ -56,7 +68,7 @@ extension Node {
   /// Returns the latest time at which a message can have been sent, also one that never arrived here.
   package mutating func latestSending(of sequence: UInt64, by origin: MemberID, now: Instant) -> Instant {
     guard let place = broadcasts.streams.find(origin.value, .reliable) else { return now }
-    let dated: (high: UInt64, sentAt: CoarseTime) = broadcasts.streams[place].dated
+    let dated: (high: UInt64, sentAt: CoarseTime) = broadcasts.streams[place].departed.dated
     var latest: Instant = sequence <= dated.high ? dated.sentAt.latest(at: now) : now
     for number in [sequence, sequence &+ 1] {
       guard let index = broadcasts.log.find(stream: place, sequence: number) else { continue }
@@ -65,11 +77,8 @@ extension Node {
     return latest
   }
 
-  /// Whether an age, in units of `CoarseTime`, proves that a message was sent before this member first joined, or in a cluster
-  /// that it has just met.
-  func isHistory(of origin: UInt64, age: UInt32, now: Instant) -> Bool {
-    let age: Nanoseconds = Nanoseconds(age) << CoarseTime.shift
-    return broadcasts.past.isBeforeJoining(age: age, now: now)
-      || isFromClusterJustMet(origin, age: age, now: now)
+  /// Whether an age, in units of `CoarseTime`, proves that a message was sent before this member first joined.
+  func isHistory(age: UInt32, now: Instant) -> Bool {
+    broadcasts.past.isBeforeJoining(age: Nanoseconds(age) << CoarseTime.shift, now: now)
   }
 }

@@ -5,8 +5,8 @@
 extension Node {
   /// Reports once that neighbours have messages of this run that the node has not sent.
   mutating func reportOvertaking(into effects: inout Effects) {
-    guard broadcasts.isOvertaken || lane.broadcasts.isOvertaken, !hasGoneBack else { return }
-    hasGoneBack = true
+    guard broadcasts.isOvertaken || lane.broadcasts.isOvertaken, !broadcasts.past.hasGoneBack else { return }
+    broadcasts.past.hasGoneBack = true
     effects.add(Notice(.wentBack))
   }
 }

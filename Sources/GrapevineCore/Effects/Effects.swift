@@ -90,7 +90,7 @@ public struct Effects: ~Copyable {
   private static var noticeLimit: Int { 64 }
 
   /// Queues a notice, unless the queue is full.
-  mutating func add(_ notice: Notice) {
+  package mutating func add(_ notice: Notice) {
     if notices.count < Self.noticeLimit { notices.append(notice) }
   }
 

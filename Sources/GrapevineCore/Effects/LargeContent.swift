@@ -51,7 +51,15 @@ public final class LargeContent: @unchecked Sendable {
   /// A 64-bit checksum of the bytes. It detects damage, but does not authenticate.
   ///
   /// Folded 64 x 64 bit multiplications in four lanes, as the checksum of frames.
-  public var checksum: UInt64 {
+  public var checksum: UInt64 { Self.checksum(of: bytes) }
+
+  /// Returns the same checksum of any bytes.
+  static func checksum(of bytes: UnsafeRawBufferPointer) -> UInt64 {
+    guard let base = bytes.baseAddress, !bytes.isEmpty else { return 0 }
+    let count: Int = bytes.count
+    @inline(__always) func load(_ offset: Int) -> UInt64 {
+      UInt64(littleEndian: base.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+    }
     var lanes = SIMD4<UInt64>(
       0xa076_1d64_78bd_642f, 0xe703_7ed1_a0b4_28db, 0x8ebc_6af0_9c88_c6e3, 0x5899_65cc_7537_4cc3)
     var offset = 0
@@ -78,12 +86,7 @@ public final class LargeContent: @unchecked Sendable {
   }
 
   @inline(__always)
-  private func load(_ offset: Int) -> UInt64 {
-    UInt64(littleEndian: base.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
-  }
-
-  @inline(__always)
-  private func fold(_ left: UInt64, _ right: UInt64) -> UInt64 {
+  private static func fold(_ left: UInt64, _ right: UInt64) -> UInt64 {
     let product = left.multipliedFullWidth(by: right)
     return product.high ^ product.low
   }

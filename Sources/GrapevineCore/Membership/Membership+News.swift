@@ -195,7 +195,6 @@ extension Membership {
       return false
     }
     let change = change(of: entry, by: alive, place, &counters)
-    if entry.hasFailed, entry.run == alive.run { reconnects.returnedAt = now }
     table.update(place) {
       if !entry.isAlive || change != nil { $0.since = now }
       if entry.run != alive.run { $0.listedAt = now }

@@ -6,8 +6,6 @@ struct Reconnects {
   var at: Instant = .never
   /// No member that failed or left exceeds `MembershipRules.memory` before this time.
   var forgetAt: Instant = Instant()
-  /// When a partition last healed: a failed run was alive again, or news came late. Nil before that.
-  var returnedAt: Instant?
 
   /// When the next members that seem alive are probed, the index at which the search starts, and their number.
   private var hintAt: Instant = .never

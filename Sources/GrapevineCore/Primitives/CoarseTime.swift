@@ -20,6 +20,12 @@ public struct CoarseTime: Equatable, Sendable, BitwiseCopyable {
   /// Returns the whole units that have passed at least, so that the ages that several members add up are never too long.
   func leastUnits(until instant: Instant) -> UInt32 { max(1, units(until: instant)) &- 1 }
 
+  /// Whether it precedes another time by more than a duration. Both must lie within two years.
+  @inline(__always)
+  func isBefore(_ other: CoarseTime, by duration: Nanoseconds = 0) -> Bool {
+    Int64(Int32(bitPattern: other.units &- units)) > Int64(duration >> Self.shift)
+  }
+
   /// Returns the latest instant that it can stand for.
   package func latest(at now: Instant) -> Instant {
     Instant(

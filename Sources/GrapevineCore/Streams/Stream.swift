@@ -32,10 +32,7 @@ struct Stream: BitwiseCopyable {
   var knownHigh: UInt64 = 0
   /// The highest number that an earlier run of this node received. It needs no neighbour to vouch for it.
   var recalledHigh: UInt64 = 0
-  /// The messages up to this number, which is `evictedHigh` at least, were sent by that time.
-  private(set) var dated: (high: UInt64, sentAt: CoarseTime) = (0, CoarseTime())
-  /// The highest number evicted from the log.
-  private(set) var evictedHigh: UInt64 = 0
+  var departed: DepartedMessages = DepartedMessages()
   /// Every neighbour has the messages up to this number.
   var heldThrough: UInt64 = 0
   /// The value of `knownHigh` when lags were last checked.
@@ -56,19 +53,18 @@ struct Stream: BitwiseCopyable {
   var floor: UInt64 { @inline(__always) get { settled.value } }
   var ahead: UInt32 { @inline(__always) get { settled.ahead } }
 
+  /// See `DepartedMessages`.
+  var evictedHigh: UInt64 { @inline(__always) get { departed.evictedHigh } }
+  var droppedHigh: UInt64 { @inline(__always) get { departed.dropped.high } }
+
   /// Records that somebody holds the messages up to a number.
   @inline(__always)
   mutating func show(_ last: UInt64) { knownHigh = max(knownHigh, last) }
 
-  /// Records that the messages up to a number were sent by a time.
-  @inline(__always)
-  mutating func date(_ high: UInt64, _ sentAt: CoarseTime) { if high > dated.high { dated = (high, sentAt) } }
-
-  /// Records that the log supplies no message up to a number, which was sent by a time.
+  /// Records that neither the log nor the archive supplies a message up to a number, which was sent by a time.
   @inline(__always)
   mutating func didEvict(through high: UInt64, sentAt: CoarseTime) {
-    evictedHigh = max(evictedHigh, high)
-    date(high, sentAt)
+    departed.didDrop(through: high, sentAt: sentAt)
   }
 
   /// Records that a message of the stream was added to the log.

@@ -29,7 +29,7 @@ extension Node {
         continue
       }
       let isKept: Bool =
-        message.sequence <= confirmed || broadcasts.log.find(stream: 0, sequence: message.sequence) != nil
+        message.sequence <= confirmed || broadcasts.message(message.sequence, of: 0) != nil
       guard !isKept || now >= transfers.followed.deadline else { return }
       effects.transfers.append(.failed(id, .unavailable))
       transfers.followed.removeFirst(confirmedAt: nil)

@@ -117,12 +117,13 @@ extension Node {
   ) throws(DecodeError) -> Bool {
     let head = try TransferHead(from: &cursor)
     var status = TransferReply.Status.unknown
+    if transfers.hasRetired { keepRetired() }
     if transfers.place(of: head.origin, head.number) == nil, !transfers.isWaiting(head.origin, head.number),
       broadcasts.streams.hasTaken((head.origin, broadcasts.streams.sequence(head.number, of: head.origin)))
     {
-      let index = longEntry(for: head)
-      status = index == nil ? .gone : .logged
-      if let index, kind == MessageKind.want { offer(index, to: slot, now: now) }
+      let (entry, isWanted): (LoggedMessage?, Bool) = (longEntry(for: head), kind == MessageKind.want)
+      if let entry, isWanted { _ = offer(entry, to: slot, now: now) }
+      status = entry != nil || offerKept(head, to: slot, isWanted: isWanted, now: now) ? .logged : .gone
     }
     return try transfers.onLinkMessage(
       kind, head, from: slot, &cursor, status: status, routes, now: now, counters: &counters, into: &effects)
@@ -132,6 +133,7 @@ extension Node {
   /// ones.
   @inline(__always)
   mutating func settleLarge(into effects: inout Effects, now: Instant) {
+    if transfers.hasRetired { keepRetired() }
     if transfers.followed.first != nil { reportFollowed(now: now, into: &effects) }
     guard !transfers.settled.isEmpty || !transfers.heldBack.isEmpty else { return }
     settleLargeContents(into: &effects, now: now)

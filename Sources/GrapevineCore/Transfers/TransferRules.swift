@@ -19,7 +19,7 @@ public struct TransferRules: Sendable, Equatable {
   public var memory = 256 << 20
 
   /// Time for which a message is kept after it was complete, for neighbours that were late; one of up to 16 KiB is kept
-  /// four times as long.
+  /// four times as long. Within `Configuration.keptBytes` it is kept for longer.
   ///
   /// Default: 30 s, chosen here: longer than links need to notice a failure and to be replaced.
   public var linger = Duration.seconds(30)

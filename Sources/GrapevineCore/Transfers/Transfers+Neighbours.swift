@@ -33,11 +33,13 @@ extension Transfers {
 
   /// Keeps an origin's messages for a neighbour that is still receiving what precedes their announcements.
   ///
-  /// - Parameter floor: The number up to which it has the origin's messages.
-  mutating func didApproach(_ slot: Int, floor: UInt64, of origin: UInt64, now: Instant) {
+  /// - Parameters:
+  ///   - floor: The number up to which it has the origin's messages.
+  ///   - since: Messages that began earlier are not kept for it.
+  mutating func didApproach(_ slot: Int, floor: UInt64, of origin: UInt64, since: Instant, now: Instant) {
     for place in occupied {
       guard let transfer = places[place], transfer.phase == .complete, transfer.head.origin == origin,
-        floor < transfer.id?.sequence ?? 0,
+        floor < transfer.id?.sequence ?? 0, transfer.startedAt >= since,
         transfer.links[slot].approached != UInt32(truncatingIfNeeded: floor)
       else { continue }
       transfer.links[slot].approached = UInt32(truncatingIfNeeded: floor)
@@ -92,7 +94,7 @@ extension Transfers {
   }
 }
 
-// Long messages of the log, for neighbours that accept no slices.
+// Messages that are not in the table: kept ones, and long ones of the log for neighbours that accept no slices.
 extension Transfers {
   /// Begins to send a neighbour a message that was delivered here.
   ///
@@ -105,11 +107,23 @@ extension Transfers {
       origin: name.origin, number: UInt32(truncatingIfNeeded: name.sequence),
       length: UInt32(truncatingIfNeeded: bytes.count), unit: unit)
     if let place = place(of: head.origin, head.number), places[place]?.phase != .complete { remove(place) }
-    guard
-      let place = place(of: head.origin, head.number)
-        ?? adopt(bytes, head, name.sequence, isTagged: isTagged, now: now),
-      let transfer = places[place]
-    else { return nil }
+    if let place = place(of: head.origin, head.number) { return offer(place, to: slot, routes, now: now) }
+    guard hasRoom(for: head) else { return nil }
+    // The log has the message, so the copy counts as too old to keep.
+    let sentAt: CoarseTime = CoarseTime(now, age: UInt32((2 * KeptMessages.lifetime) >> CoarseTime.shift))
+    let kept: KeptContent = KeptContent(
+      head: head, sequence: name.sequence, isTagged: isTagged, sentAt: sentAt, content: LargeContent(bytes))
+    return adopt(kept, now: now).flatMap { offer($0, to: slot, routes, now: now) }
+  }
+
+  /// Begins to send a neighbour a message that had left the table, and returns whether there was room.
+  mutating func offer(_ kept: KeptContent, to slot: Int, _ routes: Routes, now: Instant) -> Bool {
+    guard hasRoom(for: kept.head), let place = adopt(kept, now: now) else { return false }
+    return offer(place, to: slot, routes, now: now) != nil
+  }
+
+  private mutating func offer(_ place: Int, to slot: Int, _ routes: Routes, now: Instant) -> Announcement? {
+    guard let transfer = places[place] else { return nil }
     transfer.audience.insert(slot)
     transfer.wanting.insert(slot)
     markReady(place, on: SlotSet(slot), routes)
@@ -117,17 +131,13 @@ extension Transfers {
     return transfer.announcement
   }
 
-  private mutating func adopt(
-    _ bytes: UnsafeRawBufferPointer, _ head: TransferHead, _ sequence: UInt64, isTagged: Bool, now: Instant
-  ) -> Int? {
-    guard hasRoom(for: head), let place = add(head, isOwn: false, isAnnounced: true, now: now),
-      let transfer = places[place]
+  private mutating func adopt(_ kept: KeptContent, now: Instant) -> Int? {
+    guard let place = add(kept.head, isOwn: false, isAnnounced: true, now: now), let transfer = places[place]
     else { return nil }
-    let content = LargeContent(bytes)
-    var announcement = Announcement(head: head, isTagged: isTagged, checksum: content.checksum)
-    announcement.sequence = sequence
+    var announcement = Announcement(head: kept.head, isTagged: kept.isTagged, checksum: kept.content.checksum)
+    (announcement.sequence, announcement.arrival.sentAt) = (kept.sequence, kept.sentAt)
     transfer.announcement = announcement
-    guard allocate(transfer, content: content) else {
+    guard allocate(transfer, content: kept.content) else {
       remove(place)
       return nil
     }

@@ -35,7 +35,7 @@ struct TransferReply: BitwiseCopyable {
     case unknown
     /// It has ended here, or is never accepted.
     case gone
-    /// It is a long message in the log.
+    /// It is a long message in the log, or its content is kept.
     case logged
   }
 
@@ -66,7 +66,6 @@ struct Transfers: ~Copyable {
   let patience: Nanoseconds
   let unit: UInt8
   let ablations: Ablations
-  let slots: Int
   /// By index, which is also its number in sets of transfers. Empty until there is one.
   var places: [Transfer?]
   var occupied: SlotSet = []
@@ -110,13 +109,14 @@ struct Transfers: ~Copyable {
     patience = rules.patience.asNanoseconds
     unit = TransferHead.unit(datagramLimit: configuration.datagramLimit)
     ablations = configuration.ablations
-    slots = configuration.linkSlots
     places = []
-    peers = FixedTable(count: slots)
+    peers = FixedTable(count: configuration.linkSlots)
+    retired = configuration.keptBytes == nil ? nil : []
     followed = FollowedMessages(timeout: max(linger, patience))
   }
 
   var isEnabled: Bool { limit > 0 }
+  var slots: Int { peers.count }
 
   /// Returns the bytes that the tables and the messages of a configuration use at most.
   static func bytes(_ configuration: Configuration) -> Int {
@@ -154,6 +154,9 @@ struct Transfers: ~Copyable {
 
   /// Indices of those that were accepted and may still wait for others to be delivered first.
   var heldBack: SlotSet = []
+
+  /// Complete messages that have left the table, for the node to keep; nil when it keeps none.
+  var retired: [KeptContent]?
 
   /// Announcements that wait for room, and when they are looked at.
   var waiting: [Announcement] = []
@@ -206,6 +209,7 @@ extension Transfers {
 
   /// Forgets a transfer.
   mutating func remove(_ place: Int) {
+    if retired != nil, let content = places[place]?.keptContent { retired?.append(content) }
     if let transfer = places[place] { release(transfer) }
     places[place] = nil
     occupied.remove(place)
@@ -317,12 +321,7 @@ extension Transfers {
     while used > max(0, room), let victim = oldest(where: { $0.store != nil && Self.isOnlyKept($0) }) {
       remove(victim)
     }
-    guard used > 0 else { return 0 }
-    var needed: Int = 0
-    for case let transfer? in places where transfer.store != nil && !Self.isOnlyKept(transfer) {
-      needed += TransferStore.bytes(transfer.head)
-    }
-    return needed
+    return used - onlyKeptBytes
   }
 
   /// Whether there is memory for it. All unannounced messages together can use only a part of it.

@@ -1,6 +1,7 @@
 // The messages of a stream that a member holds, and those that it lacks, in a compact form.
 //
-//   DIGEST   count(v)  then per stream: origin(8)  floor(v)  available(v)  hops(1)  [age(v)]  [start(v)]  ranges(v) x [skip(v) length(v)]
+//   DIGEST   count(v)  then per stream: origin(8)  floor(v)  available(v)  hops(1)  [age(v)]  [start(v)]  [cuts(v v)]
+//            ranges(v) x [skip(v) length(v)]
 //   REQUEST  origin(8)  first(v)  ranges(v) x [skip(v) length(v)]
 //
 // Up to `floor` the stream is complete; of that, the last `available` are still in the log. A push of `floor`
@@ -8,8 +9,8 @@
 // then a number of messages held (DIGEST) or requested (REQUEST). Only reliable streams appear.
 //
 // From `ProtocolLevel.floors` on, `hops` has three flags: 0x80, the number below the available ones was skipped; 0x40, its age
-// follows; 0x20, a start follows. From `ProtocolLevel.trains` on, 0x10 says that the log is new, and 0x40 in `ranges` that no
-// neighbour supplies the next message.
+// follows; 0x20, a start follows. From `ProtocolLevel.trains` on, 0x40 in `ranges` says that no neighbour supplies the next message.
+// From `ProtocolLevel.archives` on, 0x10 says that the two numbers of a `HistoryCut` follow; from earlier members it is ignored.
 
 /// The fixed part of a stream's entry in a digest.
 struct DigestEntry: Equatable {
@@ -21,19 +22,19 @@ struct DigestEntry: Equatable {
   var ranges: UInt64
   /// Whether the message `low` was skipped, and not received.
   var isSkipped: Bool = false
-  /// Whether the sender has restarted, and has evicted no message from its log since.
-  var isLogNew: Bool = false
   /// Whether the sender's neighbours have forgotten its first missing message, so that it will report a gap.
   var isUnsupplied: Bool = false
   /// How long ago the message `low` was sent at least, in units of `CoarseTime`; 0 when that is not stated.
   var age: UInt32 = 0
   /// The highest number that the sender knew when it accepted the link; 0 when that is not stated.
   var start: UInt64 = 0
+  /// Where the history for newcomers begins; zeros when that is not stated.
+  var history: HistoryCut = HistoryCut()
 
   /// Ranges read or written for one stream at most. Chosen here: further holes are sent next time.
   static let rangesLimit: UInt64 = 32
   /// The maximum size of an entry in bytes, without its ranges.
-  static let headLimit = 8 + 10 + 10 + 1 + 5 + 10 + 1
+  static let headLimit = 8 + 10 + 10 + 1 + 5 + 10 + 20 + 1
   /// The maximum size of a range in bytes: both its numbers stay below the sequence window.
   static let rangeLimit = 6
 
@@ -55,21 +56,27 @@ struct DigestEntry: Equatable {
 
   /// Reads an entry with its ranges, and returns the highest number that it shows too.
   @_lifetime(cursor: copy cursor)
-  static func read(from cursor: inout Cursor) throws(DecodeError) -> (entry: DigestEntry, high: UInt64) {
-    let entry: DigestEntry = try DigestEntry(from: &cursor)
+  static func read(from cursor: inout Cursor, _ level: ProtocolLevel) throws(DecodeError) -> (
+    entry: DigestEntry, high: UInt64
+  ) {
+    let entry: DigestEntry = try DigestEntry(from: &cursor, level)
     var high: UInt64 = entry.floor
     for _ in 0..<entry.ranges { high = try SequenceRange(after: &high, from: &cursor).last }
     return (entry, high)
   }
 
-  init(from cursor: inout Cursor) throws(DecodeError) {
+  /// - Parameter level: That of the sender.
+  init(from cursor: inout Cursor, _ level: ProtocolLevel) throws(DecodeError) {
     origin = try cursor.read(UInt64.self)
     floor = try cursor.readVariable(in: 0...UInt64.max / 2)
     available = try cursor.readVariable(in: 0...floor)
     let flags: UInt8 = try cursor.read(UInt8.self)
-    (hops, isSkipped, isLogNew) = (flags & GossipHeader.hopsLimit, flags & 0x80 != 0, flags & 0x10 != 0)
+    (hops, isSkipped) = (flags & GossipHeader.hopsLimit, flags & 0x80 != 0)
     if flags & 0x40 != 0 { age = UInt32(try cursor.readVariable(in: 1...UInt64(UInt32.max))) }
     if flags & 0x20 != 0 { start = try cursor.readVariable(in: 1...UInt64.max / 2) }
+    if flags & 0x10 != 0, level >= .archives {
+      history = HistoryCut(ofLog: try cursor.readVariable(), ofBudget: try cursor.readVariable())
+    }
     let last: UInt64 = try cursor.readVariable(in: 0...0x7f)
     (ranges, isUnsupplied) = (last & ~0x40, last & 0x40 != 0)
     guard origin != 0, ranges <= Self.rangesLimit else { throw .outOfRange }
@@ -79,10 +86,14 @@ struct DigestEntry: Equatable {
     writer.write(origin)
     writer.writeVariable(floor)
     writer.writeVariable(available)
-    let marks: UInt8 = (isSkipped ? 0x80 : 0) | (isLogNew ? 0x10 : 0)
+    let marks: UInt8 = (isSkipped ? 0x80 : 0) | (history.highest > 0 ? 0x10 : 0)
     writer.write(hops | marks | (age > 0 ? 0x40 : 0) | (start > 0 ? 0x20 : 0))
     if age > 0 { writer.writeVariable(UInt64(age)) }
     if start > 0 { writer.writeVariable(start) }
+    if history.highest > 0 {
+      writer.writeVariable(history.ofLog)
+      writer.writeVariable(history.ofBudget)
+    }
     writer.write(lastByte)
   }
 

@@ -98,6 +98,8 @@ enum MessageKind {
 
   /// The age of the messages of the next run. Only for members with `Extensions.ages` in their handshake.
   static let age: UInt8 = 0x1a
+  /// The same, which members of 0.5.0 and before send for messages from before a meeting.
+  static let earlyAge: UInt8 = 0x2f
 
   /// The message of the next run is urgent. Only for members with `Extensions.urgency` in their handshake.
   static let urgent: UInt8 = 0x1b
@@ -117,7 +119,8 @@ enum MessageKind {
   static let rumourFeedback: UInt8 = 0x20
   /// A request for rumours.
   static let rumourPull: UInt8 = 0x21
-  // 0x2b: `dropped`, 0x2c: `droppedSeen`, 0x2d: `leaving`, 0x2e: `staying`, 0x2f: `earlyAge`; each is defined with its feature.
+  // 0x22: `historyWanted`, 0x23: `historyPiece`, 0x24: `requestEarlier`; see `HistoryMessages.swift`.
+  // 0x2b: `dropped`, 0x2c: `droppedSeen`, 0x2d: `leaving`, 0x2e: `staying`; each is defined with its feature.
 
   static let gossip: UInt8 = 0x80
 }

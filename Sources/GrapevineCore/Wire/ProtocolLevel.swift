@@ -10,8 +10,10 @@ struct ProtocolLevel: Comparable, BitwiseCopyable {
   static var floors: ProtocolLevel { ProtocolLevel(1) }
   /// WINDOW, PADDING, slices of short messages, and long frames on one host.
   static var trains: ProtocolLevel { ProtocolLevel(2) }
+  /// Cuts in digests, copies of the history, and the numbers of a meeting.
+  static var archives: ProtocolLevel { ProtocolLevel(3) }
   /// The level of this program.
-  static var current: ProtocolLevel { .trains }
+  static var current: ProtocolLevel { .archives }
 
   private init(_ number: UInt8) { self.number = number }
 

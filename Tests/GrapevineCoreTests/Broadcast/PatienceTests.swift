@@ -8,18 +8,14 @@ import Testing
 struct PatienceTests {
   private static let origin: UInt64 = 77
 
-  @Test(
-    "a neighbour that lacks a message has time to find it, if the other one has only restarted",
-    arguments: [false, true])
-  func restarted(isLogNew: Bool) throws {
+  @Test("a message that one neighbour has passed and the other lacks is reported after the timeout")
+  func passed() throws {
     var stage = try Stage.withTwoNeighbours(logMessages: 64)
     stage.send(1, .forwarded(Self.origin, 2, "second", hops: 1))
-    var passed = WireMessage.StreamState(Self.origin, floor: 2)
-    passed.entry.isLogNew = isLogNew
-    stage.send(0, .digest(asking: false, [passed]))
-    stage.pass(10_000)
-    #expect(stage.member.gaps.isEmpty == isLogNew)
-    stage.pass(15_000)
+    stage.send(0, .digest(asking: false, [WireMessage.StreamState(Self.origin, floor: 2)]))
+    stage.pass(4_000)
+    #expect(stage.member.gaps.isEmpty)
+    stage.pass(6_000)
     #expect(stage.member.gaps.count == 1)
   }
 

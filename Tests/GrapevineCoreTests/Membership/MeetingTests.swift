@@ -123,6 +123,65 @@ struct MeetingTests {
     #expect(ours[2].deliveries.count + ours[2].reported(of: ours[1]) == sent)
   }
 
+  @Test(arguments: [false, true], [0, 300, 3_000] as [UInt64])
+  func `a meeting hides no message of a new member from one that is cut off`(isOverrun: Bool, delay: UInt64) throws {
+    let (ours, lone) = (try cluster(1...4), try cluster(11...11)[0])
+    try world.broadcast("known", from: ours[0])
+    world.run(8_000)
+    world.isolate(ours[3])
+    world.run(2_000)
+    let new = try world.add(5, configuration: ours[0].node.configuration)
+    world.join(new, [ours[0].endpoint])
+    try #require(world.run(5_000) { new.node.lifecycle == .connected })
+    let count = try world.send(10, of: [10], from: new).count + (isOverrun ? world.overrun(from: new) : 0)
+    world.run(500)
+    join(lone, to: ours[1])
+    world.run(delay)
+    world.isLost = { _ in false }
+    world.run(60_000)
+    #expect(ours[3].settled(of: new) == count && (isOverrun || ours[3].gaps.isEmpty))
+  }
+
+  @Test(arguments: [1, 300] as [UInt64])
+  func `a message that is sent as the first link comes up is no history`(milliseconds: UInt64) throws {
+    world.latency = milliseconds * World.millisecond
+    let (ours, theirs) = (try cluster(1...3), try cluster(11...13))
+    for member in [ours[0], theirs[0]] { try world.broadcast("old", from: member) }
+    world.run(5_000)
+    join(theirs[0], to: ours[0])
+    try #require(world.run(5_000) { theirs[0].node.neighbourCount == 3 })
+    for member in [ours[0], theirs[0]] { try world.broadcast("new", from: member) }
+    world.run(30_000)
+    #expect((ours[1...] + theirs[1...]).allSatisfy { $0.texts == ["old", "new", "new"] })
+  }
+
+  @Test func `clusters with a common sender owe each other their messages`() throws {
+    let first = try cluster(1...2)
+    try world.broadcast("common", from: first[0])
+    world.run(1_000)
+    let taken = first[1].node.takenMessages(without: [])
+    // A member that has forgotten the others, and founds a cluster.
+    let apart = try world.add(11, configuration: first[0].node.configuration)
+    apart.node.recall(taken, memberFor: .max, killedFor: nil, now: world.now)
+    world.join(apart, [])
+    try world.broadcast("missed", from: first[1])
+    world.run(20_000)
+    join(apart, to: first[0])
+    world.run(20_000)
+    #expect(apart.texts == ["missed"])
+  }
+
+  @Test func `a side with many members and senders travels in parts`() throws {
+    let numbers = Dictionary(uniqueKeysWithValues: (1...500 as ClosedRange<UInt64>).map { ($0, $0 << 20) })
+    let side = MeetingSide(end: 1, partner: 2, runs: Set(1_000...1_400), numbers: numbers)
+    let parts = try side.parts(limit: 480).map { part in
+      try read(Array(part.dropFirst(2))) { try MeetingSide(end: 1, from: &$0) }
+    }
+    var whole = parts[0]
+    for part in parts.dropFirst() { whole.add(part) }
+    #expect(parts.count > 10 && whole.missing == 0 && whole.runs == side.runs && whole.numbers == numbers)
+  }
+
   @Test func `a join that heals a partition makes no history`() throws {
     let members = try cluster(1...3)
     world.isLost = { ($0.source == members[0].endpoint) != ($0.destination == members[0].endpoint) }

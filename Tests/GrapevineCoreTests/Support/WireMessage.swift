@@ -266,7 +266,7 @@ extension WireMessage {
   private static func states(from cursor: inout Cursor) throws(DecodeError) -> [StreamState] {
     var states: [StreamState] = []
     for _ in 0..<(try cursor.read(UInt8.self)) {
-      let entry = try DigestEntry(from: &cursor)
+      let entry = try DigestEntry(from: &cursor, .current)
       let ranges = try ranges(after: entry.floor, entry.ranges, from: &cursor)
       var state = StreamState(entry.origin, floor: entry.floor, ranges: ranges)
       state.entry = entry

@@ -56,6 +56,8 @@ final class Member {
   let endpoint: Endpoint
   var effects: Effects
   var deliveries: [Delivery] = []
+  /// The number of deliveries that were marked as history.
+  var historyCount = 0
   var events: [Event] = []
   var notices: [Notice] = []
   var changes: [Change] = []
@@ -330,6 +332,7 @@ final class World {
   func takeDeliveries(_ member: Member) {
     for index in 0..<member.effects.deliveries.count {
       let record = member.effects.deliveries.record(index)
+      if record.traits.contains(.history) { member.historyCount += 1 }
       member.deliveries.append(
         Delivery(
           origin: record.origin.value, sequence: record.sequence, level: record.level,

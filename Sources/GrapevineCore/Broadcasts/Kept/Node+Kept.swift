@@ -1,29 +1,118 @@
-// What a node keeps for members that are away.
+// What a node keeps for members that are away: the budget, large messages, and the log over a restart.
 
 /// The messages that a node holds for repair.
 package struct KeptUse: Sendable, Equatable {
   /// Their bytes, with those of their entries.
   package var bytes: Int = 0
-  /// The entries of the log, and the large messages.
+  /// The entries of the log and the archive, and the large messages.
   package var messages: Int = 0
   package var largeMessages: Int = 0
+  /// The bytes of the entries' payloads.
+  package var payloadBytes: Int = 0
+
+  package init() {}
 }
 
+/// How reading the log of an earlier run ended.
+package enum LogRecovery: Sendable, Equatable {
+  case restored
+  /// Another run has used the directory since.
+  case outdated
+  case damaged
+}
+
+// The budget.
 extension Node {
-  package var keptUse: KeptUse {
-    let count: Int = Int(broadcasts.log.head - broadcasts.log.tail)
-    return KeptUse(
-      bytes: count * Int(broadcasts.log.meanSize), messages: count, largeMessages: transfers.occupied.count)
+  /// The present budget.
+  package var keptBytes: Int? { broadcasts.kept.budget }
+
+  /// Replaces `Configuration.keptBytes`. Messages beyond a lower budget are dropped at once.
+  package mutating func setKeptBytes(_ bytes: Int?) {
+    broadcasts.kept.budget = bytes
+    transfers.retired = bytes == nil ? nil : transfers.retired ?? []
+    broadcasts.trimKept()
   }
+
+  /// Drops kept messages until so many bytes of `Configuration.memoryBudget` are free, and keeps these free for some seconds.
+  package mutating func reserveMemory(_ bytes: Int, now: Instant) {
+    broadcasts.kept.reserve(bytes, now: now)
+    broadcasts.trimKept()
+  }
+
+  package var keptUse: KeptUse {
+    var use: KeptUse = KeptUse()
+    use.bytes = broadcasts.log.usedBytes + broadcasts.kept.archive.bytes + broadcasts.kept.contents.bytes
+    use.bytes += transfers.onlyKeptBytes
+    use.messages = broadcasts.log.count + broadcasts.kept.archive.count
+    use.largeMessages = transfers.occupied.count + broadcasts.kept.contents.all.count
+    use.payloadBytes = broadcasts.log.payloadBytes + broadcasts.kept.archive.payloadBytes
+    return use
+  }
+
+  /// Returns the longest absence after which a member could now fetch all that it has missed from this node.
+  package func coveredTime(now: Instant) -> Nanoseconds { broadcasts.coveredTime(now: now) }
 
   /// Whether this node has all bytes of a message.
   package func keeps(_ id: MessageID, isLarge: Bool) -> Bool {
     guard let place = broadcasts.streams.place(of: id.origin.value, .reliable),
       broadcasts.log.find(stream: place, sequence: id.sequence) != nil
+        || broadcasts.kept.archive.find((id.origin.value, id.sequence)) != nil
     else { return false }
-    return !isLarge
-      || transfers.places.contains {
-        $0?.phase == .complete && $0?.id == TransferID(origin: id.origin, sequence: id.sequence)
-      }
+    return !isLarge || keptContents.contains { $0.id == id }
+  }
+}
+
+// Large messages.
+extension Node {
+  /// The complete large messages, also those of the table of transfers.
+  var keptContents: [KeptContent] { broadcasts.kept.contents.all + transfers.completeContents }
+
+  /// Keeps the contents that have left the table of transfers.
+  @inline(never)
+  mutating func keepRetired() {
+    broadcasts.kept.inTransfers = transfers.onlyKeptBytes
+    for content in transfers.takeRetired() { broadcasts.keep(content) }
+  }
+
+  /// Answers a neighbour's message about a transfer that has ended, and returns whether its content is kept.
+  ///
+  /// - Parameter isWanted: Whether the neighbour requests it. It then returns to the table of transfers, if there is room.
+  mutating func offerKept(_ head: TransferHead, to slot: Int, isWanted: Bool, now: Instant) -> Bool {
+    guard let index = broadcasts.kept.contents.index(of: head) else { return false }
+    broadcasts.kept.hasServed = true
+    if isWanted, transfers.offer(broadcasts.kept.contents.all[index], to: slot, routes, now: now) {
+      broadcasts.kept.contents.remove(at: index)
+    }
+    return true
+  }
+
+  /// Finds where the history for newcomers begins now.
+  mutating func findHistory() {
+    broadcasts.kept.cuts = broadcasts.cuts(limit: HistoryCut.bytes, contents: keptContents)
+  }
+}
+
+// Restarts.
+extension Node {
+  /// Writes all kept messages, and returns whether the output took them.
+  func saveLog(run: UInt64, now: Instant, to output: SavedLogWriter.Output) -> Bool {
+    broadcasts.save(keptContents, run: run, now: now, to: output)
+  }
+
+  /// Reads the messages that an earlier run kept. Call it after `recall`, and before joining.
+  ///
+  /// - Parameters:
+  ///   - run: The run whose record of messages was recalled; nil when that did not end in order.
+  ///   - age: How long ago it ended, at least.
+  mutating func restoreLog(run: UInt64?, age: Nanoseconds, from input: SavedLogReader.Input, now: Instant)
+    -> LogRecovery
+  {
+    guard var reader = SavedLogReader(from: input) else { return .damaged }
+    guard reader.run == run else { return .outdated }
+    if let budget = configuration.memoryBudget { shareMemory(budget) }
+    let units: UInt32 = UInt32(clamping: age >> CoarseTime.shift)
+    guard broadcasts.restore(&reader, age: units, from: input, links, now: now) else { return .damaged }
+    history.didRestoreLog()
+    return .restored
   }
 }

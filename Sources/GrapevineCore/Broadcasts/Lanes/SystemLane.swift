@@ -100,6 +100,7 @@ extension Configuration {
   fileprivate var ofSystemLane: Configuration {
     var lane = self
     lane.logBytes = min(logBytes, 1 << 20)
+    lane.keptBytes = nil
     lane.logMessages = min(logMessages, 8_192)
     lane.sequenceWindow = min(sequenceWindow, 4_096)
     // No message is longer than a datagram, and none can wait for the cycles of rumours.

@@ -211,10 +211,10 @@ extension Broadcasts {
   /// - Returns: The offset after them; nil when none fits.
   @inline(__always)
   mutating func writeSlice(
-    of index: UInt64, from offset: Int, to end: Int, on slot: Int, to writer: inout Writer,
+    of message: LoggedMessage, from offset: Int, to end: Int, on slot: Int, to writer: inout Writer,
     _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
-    let entry = log[index]
+    let entry = message.entry
     let (header, age) = (header(of: entry, count: 1), age(of: entry, for: slot, links, now: now))
     // A byte stays free for the probe that measures the round trip.
     let room =
@@ -222,10 +222,10 @@ extension Broadcasts {
       - Slice.overhead(header, length: Int(entry.length), offset: offset)
     guard room > 0 else { return nil }
     let range = offset..<min(end, offset + room)
-    write(age: age, on: slot, links, to: &writer, now: now)
-    Slice.write(range, of: log.payload(of: entry), header, to: &writer)
+    Self.write(age: age, to: &writer)
+    Slice.write(range, of: message.payload, header, to: &writer)
     if entry.length > links.configuration.payloadLimit { counters.fragmentsSent &+= 1 }
-    if entry.stream == 0 { ownSlices &+= 1 }
+    if entry.stream == 0 { unsent.slices &+= 1 }
     if range.upperBound == entry.length { counters.copiesSent &+= 1 }
     return range.upperBound
   }

@@ -8,54 +8,45 @@ extension Node {
   /// Writes the announcement for a long entry, and begins its transfer to the neighbour.
   ///
   /// - Returns: Whether there was room for both.
-  mutating func writeAnnouncement(of index: UInt64, on slot: Int, to writer: inout Writer, now: Instant)
-    -> Bool
-  {
-    guard let long = longPayload(index),
+  mutating func writeAnnouncement(
+    of name: (sequence: UInt64, place: Int), on slot: Int, to writer: inout Writer, now: Instant
+  ) -> Bool {
+    guard var message = broadcasts.message(name.sequence, of: name.place), let long = longPayload(message),
       writer.remaining >= Broadcasts.singleOverhead + long.head.count + Announcement.byteCount,
-      let announcement = offer(long, of: index, to: slot, now: now)
+      let announcement = offer(message, to: slot, now: now)
     else { return false }
     var payload = Array(long.head)
     if !payload.isEmpty { payload[1] |= OrderedMessage.tagBit }
     announcement.withPayload { payload += $0 }
     counters.copiesSent &+= 1
-    return payload.withUnsafeBytes {
-      broadcasts.writeSingle(
-        index, as: $0, isTagged: true, hops: broadcasts.log[index].hops, on: slot, to: &writer, links,
-        now: now)
+    return payload.withUnsafeBytes { payload in
+      (message.payload, message.entry.isTagged) = (payload, true)
+      return broadcasts.writeSingle(message, on: slot, to: &writer, links, now: now)
     }
   }
 
-  /// Returns the index of the long entry that a transfer stands for: a neighbour may have its announcement from a third
-  /// member.
-  func longEntry(for head: TransferHead) -> UInt64? {
+  /// Returns the long entry that a transfer stands for: a neighbour may have its announcement from a third member.
+  func longEntry(for head: TransferHead) -> LoggedMessage? {
     guard let place = broadcasts.streams.place(of: head.origin, .reliable),
-      let index = broadcasts.log.find(
-        stream: place, sequence: broadcasts.streams.sequence(head.number, of: head.origin)),
-      longPayload(index)?.body.count == Int(head.length), head.unit == transfers.unit,
-      broadcasts.log[index].length > configuration.payloadLimit
+      let message = broadcasts.message(broadcasts.streams.sequence(head.number, of: head.origin), of: place),
+      longPayload(message)?.body.count == Int(head.length), head.unit == transfers.unit,
+      message.entry.length > configuration.payloadLimit
     else { return nil }
-    return index
+    return message
   }
 
-  /// Begins the transfer of a long entry to a neighbour that asked for it, if there is room.
-  mutating func offer(_ index: UInt64, to slot: Int, now: Instant) {
-    if let long = longPayload(index) { _ = offer(long, of: index, to: slot, now: now) }
+  /// Begins the transfer of a long entry to a neighbour.
+  ///
+  /// - Returns: Its announcement; nil when there is no room.
+  mutating func offer(_ message: LoggedMessage, to slot: Int, now: Instant) -> Announcement? {
+    guard let long = longPayload(message) else { return nil }
+    let name: MessageName = (broadcasts.streams[Int(message.entry.stream)].origin, message.entry.sequence)
+    return transfers.offer(long.body, name, isTagged: long.isTagged, to: slot, routes, now: now)
   }
 
-  private mutating func offer(_ long: LongPayload, of index: UInt64, to slot: Int, now: Instant)
-    -> Announcement?
-  {
-    let entry = broadcasts.log[index]
-    return transfers.offer(
-      long.body, (broadcasts.streams[Int(entry.stream)].origin, entry.sequence), isTagged: long.isTagged,
-      to: slot, routes, now: now)
-  }
-
-  private func longPayload(_ index: UInt64) -> LongPayload? {
-    let entry = broadcasts.log[index]
-    return LongPayload(
-      broadcasts.log.payload(of: entry), sequence: entry.sequence, isTagged: entry.isTagged,
+  private func longPayload(_ message: LoggedMessage) -> LongPayload? {
+    LongPayload(
+      message.payload, sequence: message.entry.sequence, isTagged: message.entry.isTagged,
       payloadLimit: configuration.payloadLimit)
   }
 }

@@ -1,8 +1,9 @@
 // Decides what a data directory records of the messages that the application took, and when. The library and the simulator
 // only add the disk.
 //
-// There are two files. The record has the messages that were handled, and is replaced twice a second at most. The marks have the
-// highest numbers that were handed over, and are changed before that; see `DeliveryMarks`.
+// There are three files. The record has the messages that were handled, and is replaced twice a second at most. The marks have the
+// highest numbers that were handed over, and are changed before that; see `DeliveryMarks`. The log has the kept messages, from an
+// orderly end to the next start; see `SavedLog`.
 
 /// The record and the marks of one run.
 package struct MessageRecorder {
@@ -12,6 +13,8 @@ package struct MessageRecorder {
   private var marks: DeliveryMarks?
   /// Nil for a new directory, and after `recall`.
   private var earlier: EarlierRun?
+  /// The earlier run and the time since its end, if that was orderly.
+  private var ended: (run: UInt64, age: Nanoseconds)?
   /// The sum of the node's counters when the messages were last examined, and the changes of its starts.
   private var seen: UInt64 = 0
   private var seenStarts: UInt64 = 0
@@ -47,6 +50,9 @@ package struct MessageRecorder {
     let earlier: EarlierRun? =
       stored != nil || hadRun || file != nil ? EarlierRun(stored, marks: file, boot: boot) : nil
     record = earlier?.record ?? StoredMessages()
+    if record.isComplete, earlier?.isUnknown == false {
+      ended = (record.run, record.age(at: time) &* 1_000_000)
+    }
     if earlier?.isUnknown == false { record.killedFor = record.killedFor.map { $0 &+ record.age(at: time) } }
     if earlier?.joinedAt != nil, record.joinedAt == 0 { record.joinedAt = max(1, time.timeOfDay) }
     record.date(time)
@@ -73,6 +79,23 @@ package struct MessageRecorder {
     node.order.passed.begin()
     // The application knows all that it sends.
     marks?.change(node.identity.value) { $0.handedOver = .max }
+  }
+
+  /// Loads the earlier run's log into a node, after `recall`.
+  ///
+  /// - Parameter read: Fills a buffer with the next bytes of the file, and returns whether there were enough.
+  package func restoreLog(into node: inout Node, now: Instant, read: (UnsafeMutableRawBufferPointer) -> Bool)
+    -> LogRecovery
+  {
+    node.restoreLog(run: ended?.run, age: ended?.age ?? 0, from: read, now: now)
+  }
+
+  /// Passes the bytes of the log to `write`, and returns whether that took all.
+  ///
+  /// - Parameter now: The time of `last`: the next run adds the age of that record to the ages of the messages.
+  package func saveLog(of node: borrowing Node, now: Instant, write: (UnsafeRawBufferPointer) -> Bool) -> Bool
+  {
+    node.saveLog(run: record.run, now: now, to: write)
   }
 
   /// Schedules a record of the members that have failed.

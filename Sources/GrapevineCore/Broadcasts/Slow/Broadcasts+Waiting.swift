@@ -1,7 +1,8 @@
 // Whom the log keeps messages for.
 //
 // It keeps them for every neighbour, but for three kinds: one that makes no progress, one that has been slow for longer than
-// the configuration allows, and one that lacks a message that has left the logs of all its neighbours.
+// the configuration allows, and one that lacks a message that has left the logs of all its neighbours. A neighbour that
+// catches up after an absence is served from the archive meanwhile.
 
 extension Broadcasts {
   /// Whether messages of a stream are kept until a neighbour has them.
@@ -34,6 +35,26 @@ extension Broadcasts {
     streams[place, on: slot].isBehindLog =
       isUnsupplied && streams[place, on: slot].floor < streams[place].evictedHigh
     if !didKeepUp, keepsUp(slot, in: place) { forgetHeld() }
+  }
+
+  /// Lets the log move on ahead of a neighbour that catches up, by half of its progress.
+  ///
+  /// Senders thus need not wait until it has fetched all that it missed, and its backlog shrinks however fast they are.
+  mutating func passBeyond(_ slot: Int, whoseFloorOf place: Int, risesTo floor: UInt64) {
+    let before: UInt64 = streams[place, on: slot].floor
+    let index: UInt64? = log.find(stream: place, sequence: before &+ 1)
+    guard index.map({ $0 < states[slot].passedUntil }) ?? (before < streams[place].evictedHigh) else {
+      return
+    }
+    let step: UInt64 = floor / 2 - before / 2
+    states[slot].passedUntil = min(log.head, states[slot].passedUntil &+ step)
+    if place == 0 { states[slot].ownBase = min(streams[0].floor, states[slot].ownBase &+ step) }
+  }
+
+  /// Whether an entry may leave for the archive although a neighbour lacks it.
+  @inline(__always)
+  func isPassed(_ index: UInt64, on slot: Int) -> Bool {
+    index < states[slot].passedUntil && kept.canTakeOver(log)
   }
 
   /// Whether a neighbour that holds others back may still do so; it is not waited for after the limit.

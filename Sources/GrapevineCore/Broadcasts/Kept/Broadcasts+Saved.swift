@@ -1,0 +1,191 @@
+// Writes kept messages as a `SavedLog`, and puts those of an earlier run or of a neighbour into the archive.
+
+// Writing.
+extension Broadcasts {
+  /// Writes all messages, the oldest first, and returns whether the output took them.
+  func save(_ contents: [KeptContent], run: UInt64, now: Instant, to output: SavedLogWriter.Output) -> Bool {
+    guard var writer = SavedLogWriter(run: run, to: output) else { return false }
+    for place in 0..<streams.placesUsed where streams[place].level == .reliable && streams[place].origin != 0
+    {
+      // The record of messages says which of the later numbers are here.
+      guard writeStream(place, (streams[place].droppedHigh, .max), with: &writer, now: now, to: output) else {
+        return false
+      }
+    }
+    let hasArchive: Bool = kept.archive.forEach(newestFirst: false) { record, payload in
+      let saved: SavedRecord = SavedRecord(
+        kind: .message, name: (record.origin, record.sequence), age: record.sentAt.leastUnits(until: now),
+        detail: record.hops, isTagged: record.isTagged)
+      return writer.write(saved, payload, to: output)
+    }
+    guard hasArchive else { return false }
+    for index in log.tail..<log.head where streams[Int(log[index].stream)].level == .reliable {
+      guard write(self[logged: index], with: &writer, now: now, to: output) else { return false }
+    }
+    return finish(contents, with: &writer, now: now, to: output)
+  }
+
+  /// Writes the messages after some cuts, stream by stream, and returns whether the output took them.
+  func saveHistory(
+    after cuts: [HistoryCut], _ contents: [KeptContent], now: Instant, to output: SavedLogWriter.Output
+  ) -> Bool {
+    guard var writer = SavedLogWriter(run: 0, to: output) else { return false }
+    var lows: [UInt64: UInt64] = [:]
+    for place in 0..<streams.placesUsed where streams[place].level == .reliable {
+      let low: UInt64 = max(streams[place].droppedHigh, place < cuts.count ? cuts[place].ofBudget : 0)
+      guard low < streams[place].floor else { continue }
+      lows[streams[place].origin] = low
+      guard writeStream(place, (low, streams[place].floor), with: &writer, now: now, to: output) else {
+        return false
+      }
+      for sequence in low + 1...streams[place].floor {
+        guard let message = message(sequence, of: place), write(message, with: &writer, now: now, to: output)
+        else { return false }
+      }
+    }
+    let recent: [KeptContent] = contents.filter { content in
+      lows[content.head.origin].map { $0 < content.sequence } ?? false
+        && content.sequence <= streams.floor(of: content.head.origin)
+    }
+    return finish(recent, with: &writer, now: now, to: output)
+  }
+
+  private func writeStream(
+    _ place: Int, _ numbers: (low: UInt64, high: UInt64), with writer: inout SavedLogWriter, now: Instant,
+    to output: SavedLogWriter.Output
+  ) -> Bool {
+    // A message is no younger than its successor.
+    let successor: UInt32 = message(numbers.low &+ 1, of: place)?.entry.sentAt.leastUnits(until: now) ?? 0
+    let record: SavedRecord = SavedRecord(
+      kind: .stream, name: (streams[place].origin, numbers.low),
+      age: max(successor, streams[place].departed.age(of: numbers.low, now: now)))
+    return withUnsafeBytes(of: numbers.high.bigEndian) { writer.write(record, $0, to: output) }
+  }
+
+  private func write(
+    _ message: LoggedMessage, with writer: inout SavedLogWriter, now: Instant,
+    to output: SavedLogWriter.Output
+  ) -> Bool {
+    let entry: MessageLog.Entry = message.entry
+    let record: SavedRecord = SavedRecord(
+      kind: .message, name: (streams[Int(entry.stream)].origin, entry.sequence),
+      age: entry.sentAt.leastUnits(until: now), detail: entry.hops, isTagged: entry.isTagged)
+    return writer.write(record, message.payload, to: output)
+  }
+
+  private func finish(
+    _ contents: [KeptContent], with writer: inout SavedLogWriter, now: Instant,
+    to output: SavedLogWriter.Output
+  ) -> Bool {
+    for kept in contents {
+      let record: SavedRecord = SavedRecord(
+        kind: .content, name: (kept.head.origin, kept.sequence), age: kept.sentAt.leastUnits(until: now),
+        detail: kept.head.unit, isTagged: kept.isTagged)
+      guard writer.write(record, kept.content.bytes, to: output) else { return false }
+    }
+    return writer.write(SavedRecord(kind: .end), UnsafeRawBufferPointer(start: nil, count: 0), to: output)
+  }
+}
+
+// Reading.
+extension Broadcasts {
+  /// The longest entry and the longest large message that any configuration allows.
+  private static var longest: (entry: Int, content: Int) { (512 << 10, 1 << 30) }
+
+  /// Adds the messages of a saved log that precede those kept here. After a damage, the archive is empty.
+  ///
+  /// - Parameters:
+  ///   - age: How long ago the log was written, at least.
+  ///   - didAdd: Told each message that was not here.
+  /// - Returns: Whether the log was intact.
+  mutating func restore(
+    _ reader: inout SavedLogReader, age: UInt32, from input: SavedLogReader.Input, _ links: borrowing Links,
+    now: Instant, didAdd: (MessageName) -> Void = { _ in }
+  ) -> Bool {
+    // By origin, the number up to which messages are taken.
+    var ends: [UInt64: UInt64] = [:]
+    let scratch: LargeContent? = LargeContent(count: Self.longest.entry)
+    while let record = reader.next(from: input),
+      record.length <= (record.kind == .content ? Self.longest.content : Self.longest.entry),
+      let memory = record.kind == .content ? LargeContent(count: record.length) : scratch
+    {
+      let bytes: UnsafeMutableRawBufferPointer = .init(start: memory.base, count: record.length)
+      guard reader.read(record, into: bytes, from: input) else { break }
+      // Older ages could not be told from times in the future.
+      let sentAt: CoarseTime = CoarseTime(now, age: UInt32(min(UInt64(record.age) + UInt64(age), 1 << 30)))
+      let isTaken: Bool = record.name.sequence <= ends[record.name.origin] ?? 0
+      switch record.kind {
+      case .end: return true
+      case .stream:
+        ends[record.name.origin] = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
+      case .message:
+        if isTaken, add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
+      case .content: if isTaken { add(record, memory, sentAt, links) }
+      }
+      withExtendedLifetime(memory) {}
+    }
+    (kept.archive, kept.contents) = (MessageArchive(), KeptContents())
+    for place in 0..<streams.placesUsed {
+      streams[place].departed.didDrop(through: streams[place].evictedHigh, sentAt: CoarseTime(now))
+    }
+    return false
+  }
+
+  /// Offers a stream from an earlier number on, if the messages that follow reach those kept here.
+  ///
+  /// - Returns: The number up to which they are to be added; nil when they do not.
+  private mutating func extend(
+    _ record: SavedRecord, _ high: UnsafeRawBufferPointer, _ sentAt: CoarseTime, _ links: borrowing Links,
+    now: Instant
+  ) -> UInt64? {
+    guard high.count == 8, record.name.origin != 0, let place = streams.find(record.name.origin, .reliable)
+    else { return nil }
+    let end: UInt64 = streams[place].droppedHigh
+    guard record.name.sequence < end, end <= high.loadUnaligned(as: UInt64.self).bigEndian else { return nil }
+    streams[place].departed.didRestore(after: record.name.sequence, sentAt: sentAt)
+    announce(place, links, now: now)
+    return end
+  }
+
+  /// Adds a message to the archive, and returns whether it was new.
+  private mutating func add(
+    _ record: SavedRecord, _ payload: UnsafeRawBufferPointer, _ sentAt: CoarseTime, _ links: borrowing Links
+  ) -> Bool {
+    let (sequence, limit): (UInt64, Int) = (record.name.sequence, links.configuration.payloadLimit)
+    guard let place = streams.find(record.name.origin, .reliable), sequence > streams[place].droppedHigh,
+      log.find(stream: place, sequence: sequence) == nil
+    else { return false }
+    let entry: MessageLog.Entry = MessageLog.Entry(
+      position: 0, sequence: sequence, older: 0, stream: 0, sentAt: sentAt, length: UInt32(payload.count),
+      targets: [], hops: min(record.detail, GossipHeader.hopsLimit), isTagged: record.isTagged)
+    // Another configuration may have allowed longer ones.
+    let canSend: Bool =
+      payload.count <= limit
+      || payload.count <= links.slicedLimit
+        && LongPayload(payload, sequence: sequence, isTagged: record.isTagged, payloadLimit: limit) != nil
+    guard canSend, kept.archive.append(MessageArchive.Record(entry, origin: record.name.origin), payload)
+    else {
+      streams[place].departed.didDrop(through: sequence, sentAt: sentAt)
+      return false
+    }
+    kept.didAdd()
+    trimKept()
+    return true
+  }
+
+  private mutating func add(
+    _ record: SavedRecord, _ content: LargeContent, _ sentAt: CoarseTime, _ links: borrowing Links
+  ) {
+    guard content.count <= links.configuration.transfers?.limit ?? 0, TransferHead.units ~= record.detail
+    else {
+      return
+    }
+    let head: TransferHead = TransferHead(
+      origin: record.name.origin, number: UInt32(truncatingIfNeeded: record.name.sequence),
+      length: UInt32(content.count), unit: record.detail)
+    keep(
+      KeptContent(
+        head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt,
+        content: content))
+  }
+}

@@ -1,0 +1,31 @@
+// The bytes of large messages whose transfers have ended. Their announcements are in the log or the archive.
+
+/// A complete large message.
+struct KeptContent {
+  let head: TransferHead
+  let sequence: UInt64
+  let isTagged: Bool
+  let sentAt: CoarseTime
+  let content: LargeContent
+
+  var id: MessageID { MessageID(origin: MemberID(head.origin), sequence: sequence) }
+}
+
+/// Large messages, the oldest first.
+struct KeptContents {
+  private(set) var all: [KeptContent] = []
+  private(set) var bytes: Int = 0
+
+  /// Returns the bytes that a message counts with. The least is chosen here: it keeps the list short enough to search.
+  private static func size(of kept: KeptContent) -> Int { max(16 << 10, kept.content.count) }
+
+  mutating func insert(_ kept: KeptContent) {
+    guard index(of: kept.head) == nil else { return }
+    all.insert(kept, at: all.lastIndex { !kept.sentAt.isBefore($0.sentAt) }.map { $0 + 1 } ?? 0)
+    bytes += Self.size(of: kept)
+  }
+
+  func index(of head: TransferHead) -> Int? { all.lastIndex { $0.head == head } }
+
+  mutating func remove(at index: Int) { bytes -= Self.size(of: all.remove(at: index)) }
+}

@@ -1,0 +1,110 @@
+// What a node keeps beyond its log, and for how long.
+//
+// The log is the window of flow control: senders wait for it. Nobody waits for the archive and the contents of ended transfers. They
+// only serve members that were away, within `Configuration.keptBytes`. Without that budget they hold what an earlier run has saved, until
+// the log has filled.
+
+/// The archive, the contents of large messages, and their limits.
+struct KeptMessages {
+  /// The queue whose oldest message is to be dropped.
+  enum Excess { case message, content }
+
+  var archive: MessageArchive = MessageArchive()
+  var contents: KeptContents = KeptContents()
+  /// See `Configuration.keptBytes`.
+  var budget: Int?
+  /// The bytes of complete messages that the table of transfers still has. They count towards the budget.
+  var inTransfers: Int = 0
+  /// The memory that the node's other parts leave.
+  var room: Int = .max
+  /// When old messages are dropped next; `never` while there are none.
+  var expiresAt: Instant = .never
+  /// Whether a neighbour has fetched a message since then. It may need older ones too.
+  var hasServed: Bool = false
+  /// When the newest large message that was dropped had been sent.
+  private(set) var droppedContent: CoarseTime?
+  /// By the index of the stream, where the history for newcomers begins.
+  var cuts: [HistoryCut] = []
+  private let linger: Nanoseconds
+  private var reserved: (bytes: Int, until: Instant) = (0, Instant())
+
+  /// The age at which a message leaves the budget. Chosen here: Kubernetes evicts the pods of an unreachable node after as long
+  /// (https://kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration/, `tolerationSeconds=300`).
+  static var lifetime: Nanoseconds { 300_000_000_000 }
+  /// The time between two looks at the ages, and for which memory is reserved. Chosen here: small beside the lifetime.
+  static var period: Nanoseconds { 10_000_000_000 }
+
+  init(_ configuration: Configuration) {
+    budget = configuration.keptBytes
+    linger = (configuration.transfers ?? TransferRules()).linger.asNanoseconds
+  }
+
+  /// Returns the bytes that a budget uses at most: the first and the last segment are partly empty.
+  static func bytes(_ configuration: Configuration) -> Int {
+    configuration.keptBytes.map { $0 + 2 * MessageArchive.segmentBytes } ?? 0
+  }
+
+  var isEmpty: Bool { archive.isEmpty && contents.all.isEmpty }
+
+  /// Whether messages that leave the log enter the archive.
+  var isUsed: Bool { @inline(__always) get { budget != nil || !archive.isEmpty } }
+
+  /// Whether the archive can take a whole log while a neighbour fetches two older ones.
+  func canTakeOver(_ log: borrowing MessageLog) -> Bool {
+    budget.map { min($0 - inTransfers, room - reserved.bytes) >= 3 * log.byteCount } ?? false
+  }
+
+  /// Keeps memory free for a period.
+  mutating func reserve(_ bytes: Int, now: Instant) {
+    reserved = (max(bytes, now < reserved.until ? reserved.bytes : 0), now + Self.period)
+    expiresAt = min(expiresAt, reserved.until)
+  }
+
+  /// Whether a message has exceeded the lifetime at a time.
+  func isExpired(_ sentAt: CoarseTime, at time: CoarseTime) -> Bool {
+    sentAt.isBefore(time, by: Self.lifetime)
+  }
+
+  /// Returns what must be dropped next.
+  ///
+  /// - Parameter time: The present, when ages count too.
+  func excess(beside log: borrowing MessageLog, at time: CoarseTime?) -> Excess? {
+    let bytes: Int = archive.bytes &+ contents.bytes
+    let mustYield: Bool = bytes &+ 2 &* MessageArchive.segmentBytes &+ reserved.bytes > room
+    let isOver: Bool = bytes &+ inTransfers &+ log.usedBytes > budget ?? 0
+    guard mustYield || isOver || time != nil else { return nil }
+    var (message, content): (CoarseTime?, CoarseTime?) = (archive.oldest?.sentAt, contents.all.first?.sentAt)
+    if !mustYield, let sentAt = message {
+      // What the log itself could hold stays, however old it is.
+      let fitsLog: Bool =
+        archive.payloadBytes &+ log.payloadBytes <= log.byteCount
+        && archive.count &+ log.count <= log.messageCount
+      if fitsLog || !isOver && !isExpired(sentAt, at: time ?? sentAt) { message = nil }
+    }
+    if !mustYield, !isOver || budget == nil, let sentAt = content {
+      let lifetime: Nanoseconds = budget == nil ? linger : max(linger, Self.lifetime)
+      if !sentAt.isBefore(time ?? sentAt, by: lifetime) { content = nil }
+    }
+    guard let content else { return message == nil ? nil : .message }
+    return message.map { $0.isBefore(content) } == true ? .message : .content
+  }
+
+  mutating func dropOldestContent() {
+    droppedContent = contents.all.first?.sentAt
+    contents.remove(at: 0)
+  }
+
+  /// Ends a period: frees unused memory, and schedules the next one.
+  mutating func endPeriod(now: Instant) {
+    archive.releaseSpare()
+    if now >= reserved.until { reserved.bytes = 0 }
+    hasServed = false
+    expiresAt = isEmpty && reserved.bytes == 0 ? .never : now + Self.period
+  }
+
+  /// Starts the periods, since a message is kept.
+  @inline(__always)
+  mutating func didAdd() { if expiresAt == .never { expiresAt = Instant() } }
+
+  func cut(of place: Int) -> HistoryCut { place < cuts.count ? cuts[place] : HistoryCut() }
+}

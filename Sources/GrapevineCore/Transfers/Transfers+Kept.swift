@@ -1,0 +1,33 @@
+// Complete messages, for the node to keep beyond the table and over a restart.
+
+extension Transfer {
+  /// Its bytes and its name; nil unless it is complete.
+  var keptContent: KeptContent? {
+    guard phase == .complete, let announcement, let store else { return nil }
+    return KeptContent(
+      head: head, sequence: announcement.sequence, isTagged: announcement.isTagged,
+      sentAt: isOwn ? CoarseTime(startedAt) : announcement.arrival.sentAt, content: store.content)
+  }
+}
+
+extension Transfers {
+  /// The complete messages of the table, and those that have just left it.
+  var completeContents: [KeptContent] { (retired ?? []) + places.compactMap { $0?.keptContent } }
+
+  /// The memory of the messages that nobody but late neighbours would miss.
+  var onlyKeptBytes: Int {
+    guard used > 0 else { return 0 }
+    var bytes: Int = 0
+    for case let transfer? in places where transfer.store != nil && Self.isOnlyKept(transfer) {
+      bytes += TransferStore.bytes(transfer.head)
+    }
+    return bytes
+  }
+
+  var hasRetired: Bool { @inline(__always) get { retired?.isEmpty == false } }
+
+  mutating func takeRetired() -> [KeptContent] {
+    defer { retired?.removeAll() }
+    return retired ?? []
+  }
+}

@@ -1,0 +1,127 @@
+// The budget of messages for members that are away.
+
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("One budget for absent members")
+struct BudgetTests {
+  private let world = World()
+  /// Short, long and large messages of the small configuration.
+  private static let mixed = [20, 20, 200, 20, 3_000, 20, 20, 20, 20, 20, 20, 20, 20, 20, 20, 20_000]
+
+  private func cluster(keeping bytes: Int?) throws -> [Member] {
+    try world.cluster(3, configuration: World.small.keeping(bytes))
+  }
+
+  private func heal() {
+    world.isLost = { _ in false }
+    world.run(60_000)
+  }
+
+  @Test(arguments: [50_000, 300_000_000] as [Nanoseconds], [false, true])
+  func `a minute's absence loses nothing within the budget, whatever the lengths`(latency: Nanoseconds, hasBudget: Bool) throws {
+    world.latency = latency
+    let members = try cluster(keeping: hasBudget ? 8 << 20 : nil)
+    world.run(10_000)
+    world.isolate(members[2])
+    world.run(10_000)
+    // More messages than the log has entries, and more than 64 large ones, over more than 30 s.
+    let sent = try world.send(1_600, of: Self.mixed, from: members[0], every: 35)
+    heal()
+    #expect((members[2].payloads == sent) == hasBudget && members[2].gaps.isEmpty == hasBudget)
+    #expect(members[2].settled(of: members[0]) == sent.count)
+  }
+
+  @Test func `a full budget drops the oldest messages, and the gap names only those`() throws {
+    let members = try cluster(keeping: 1 << 20)
+    world.isolate(members[2])
+    world.run(10_000)
+    try world.send(3_000, of: [1_000], from: members[0], every: 10)
+    let (use, seconds) = (members[1].node.keptUse, members[1].node.coveredTime(now: world.now) / World.second)
+    #expect((1_000_000...(1 << 20) + 1_032).contains(use.bytes) && (9...10).contains(seconds))
+    heal()
+    #expect(members[2].deliveries.map(\.sequence).sorted() == Array(UInt64(3_001 - use.messages)...3_000))
+    #expect(members[2].settled(of: members[0]) == 3_000)
+  }
+
+  @Test func `a member gets all from the one neighbour whose budget suffices`() throws {
+    let members = try [nil, 8 << 20, nil].enumerated().map { index, bytes in
+      let member = try world.add(index + 1, configuration: World.small.keeping(bytes))
+      world.join(member, index == 0 ? [] : [World.endpoint(1)])
+      return member
+    }
+    world.run(5_000)
+    world.isolate(members[2])
+    world.run(10_000)
+    let sent = try world.send(1_600, of: Self.mixed, from: members[0])
+    world.isLost = { $0.source == members[2].endpoint && $0.destination == members[0].endpoint && members[2].node.neighbourCount == 0 }
+    world.run(60_000)
+    #expect(members[2].payloads == sent && members[2].gaps.isEmpty)
+  }
+
+  @Test func `what exceeds the log is released after five minutes`() throws {
+    let members = try cluster(keeping: 8 << 20)
+    try world.send(1_600, of: Self.mixed, from: members[0])
+    world.run(280_000)
+    #expect(members.allSatisfy { $0.node.keptUse.bytes > 2_000_000 })
+    world.run(50_000)
+    for member in members {
+      let kept = member.node.broadcasts.kept
+      #expect(kept.isEmpty && !kept.archive.hasSpare && kept.expiresAt == .never)
+    }
+  }
+
+  @Test func `a quiet member maps no segment`() throws {
+    let members = try cluster(keeping: 8 << 20)
+    try world.send(40, of: [4_000], from: members[0], every: 30_000)
+    #expect(members.allSatisfy { $0.node.broadcasts.log.tail > 1 && $0.node.broadcasts.kept.expiresAt == .never })
+  }
+
+  @Test func `kept messages yield to a large message and to reserved memory`() throws {
+    var configuration = World.small.keeping(64 << 20)
+    configuration.memoryBudget = 8 << 20
+    let members = try world.cluster(2, configuration: configuration)
+    try world.send(2_000, of: [4_000], from: members[0])
+    let node = members[1]
+    #expect((5 << 20...8 << 20).contains(node.node.keptUse.bytes) && node.node.freeMemory == 8 << 20)
+    let large = try world.send(1, of: [5 << 20], from: members[0], every: 5_000)
+    #expect(node.payloads.isSuperset(of: large) && node.node.keptUse.bytes < 8 << 20)
+    #expect(node.node.broadcasts.kept.archive.bytes > 0)
+    node.node.reserveMemory(2 << 20, now: world.now)
+    #expect(node.node.broadcasts.kept.archive.bytes == 0)
+  }
+
+  @Test func `a lower budget applies at once`() throws {
+    let members = try cluster(keeping: 8 << 20)
+    try world.send(1_000, of: [3_000], from: members[0])
+    members[1].node.setKeptBytes(1 << 20)
+    #expect((1_000_000...1 << 20).contains(members[1].node.keptUse.bytes))
+  }
+
+  @Test func `a sender does not wait while a slow member catches up`() throws {
+    let members = try cluster(keeping: 8 << 20)
+    world.isolate(members[2])
+    world.run(10_000)
+    try world.send(4_000, of: [1_000], from: members[0])
+    world.throttle(members[2], datagrams: 5)
+    try #require(world.run(30_000) { !members[2].deliveries.isEmpty })
+    let start = world.now
+    try world.send(400, of: [1_000], from: members[0], every: 20)
+    #expect(world.now.since(start) < 9 * World.second)
+    heal()
+    #expect(members[2].deliveries.count == 4_400 && members[2].gaps.isEmpty)
+  }
+
+  @Test func `a flood cannot outrun a member that catches up`() throws {
+    let members = try cluster(keeping: 1 << 20)
+    world.isolate(members[2])
+    world.run(10_000)
+    try world.send(500, of: [1_000], from: members[0])
+    world.throttle(members[2], datagrams: 5)
+    try #require(world.run(30_000) { !members[2].deliveries.isEmpty })
+    try world.send(3_000, of: [1_000], from: members[0], every: 0)
+    heal()
+    #expect(members[2].deliveries.count == 3_500 && members[2].gaps.isEmpty)
+  }
+}

@@ -1,0 +1,134 @@
+// The history that newcomers fetch, and deploys without data directories.
+
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("History for newcomers")
+struct HistoryTests {
+  /// What a member does with history: as an agent by default, with `--history skip`, and with `--redis`.
+  enum Use: CaseIterable {
+    case deliver, skip, redis
+
+    var configuration: Configuration {
+      var configuration = World.roomy.keeping(64 << 20)
+      (configuration.deliversHistory, configuration.waitsForHistory) = (self != .skip, self != .redis)
+      return configuration
+    }
+  }
+
+  private let world = World()
+
+  private func admit(_ configuration: Configuration) throws -> Member {
+    let member = try world.add(9, configuration: configuration)
+    world.join(member, [World.endpoint(1)])
+    try #require(world.run(5_000) { member.node.lifecycle == .connected })
+    return member
+  }
+
+  @Test(arguments: Use.allCases, [50_000, 400_000])
+  func `a newcomer fetches the last 4 MiB and no more`(use: Use, length: Int) throws {
+    let members = try world.cluster(2, configuration: use.configuration)
+    try world.send(10_000_000 / length, of: [length], from: members[0], every: 20)
+    let newcomer = try admit(use.configuration)
+    world.run(20_000)
+    let count = (4 << 20) / (length + 100)
+    #expect((3_900_000...4_700_000).contains(newcomer.counters.bytesReceived))
+    #expect(newcomer.node.keptUse.messages == count && newcomer.gaps.isEmpty)
+    #expect(newcomer.deliveries.count == (use == .skip ? 0 : count))
+    #expect(newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
+  }
+
+  @Test(arguments: [false, true])
+  func `a newcomer without a budget fetches as much as a log holds`(isReleased: Bool) throws {
+    let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))
+    try world.send(1_000, of: [1_000], from: members[0])
+    var configuration = World.small
+    if isReleased { configuration.ablations = .levels }
+    let newcomer = try admit(configuration)
+    world.run(20_000)
+    #expect(newcomer.deliveries.count == 65 && newcomer.gaps.isEmpty)
+  }
+
+  @Test(arguments: Use.allCases)
+  func `a new message does not wait behind history on a thin link`(use: Use) throws {
+    let members = try world.cluster(2, configuration: use.configuration)
+    // Where history is delivered, its order would hold a later message back.
+    let order: MessageOrder = use == .deliver ? .unordered : .causal
+    try world.send(use == .deliver ? 3_000 : 20_000, of: [use == .deliver ? 1_000 : 100], from: members[0], every: 0, order: order)
+    world.run(1_000)
+    let newcomer = try admit(use.configuration)
+    world.throttle(newcomer, datagrams: 3)
+    world.run(500)
+    let start = world.now
+    let new = try world.send(1, of: [100], from: members[0], order: order)
+    try #require(world.run(60_000) { newcomer.deliveries.last.map { new.contains($0.payload) } == true || newcomer.deliveries.count > newcomer.historyCount })
+    #expect(world.now.since(start) < World.second && newcomer.node.keptUse.bytes < 1_500_000)
+    world.run(60_000)
+    #expect(newcomer.node.keptUse.messages == members[0].node.keptUse.messages)
+  }
+
+  @Test(arguments: Use.allCases, [0, 5])
+  func `a member misses nothing while all others are replaced`(use: Use, lossPercent: Int) throws {
+    var members = try world.cluster(3, configuration: use.configuration)
+    let away = try world.end(members[2])
+    // More messages than the log has entries.
+    var sent = try world.send(34_000, of: [20], from: members[0], every: 0)
+    sent.formUnion(try world.send(3, of: [2_000, 100_000, 300_000], from: members[1]))
+    var generator = Generator(seed: 1)
+    world.isLost = { _ in generator.below(100) < lossPercent }
+    for index in 0...1 {
+      members[index] = try world.resume(try world.end(members[index]), hasData: false, at: members[1 - index])
+    }
+    world.run(5_000)
+    let back = try world.resume(away, at: members[0])
+    world.run(30_000)
+    #expect(back.payloads == sent && back.deliveries.count == sent.count && back.gaps.isEmpty)
+  }
+
+  @Test func `a member that restarts without its log fetches the history, and delivers none of it again`() throws {
+    let members = try world.cluster(2, configuration: Use.deliver.configuration)
+    try world.send(100, of: [100, 5_000], from: members[0])
+    var ended = try world.end(members[1])
+    ended.log = nil
+    let next = try world.resume(ended, at: members[0])
+    world.run(5_000)
+    #expect(next.node.keptUse.messages == 100 && next.deliveries.isEmpty)
+  }
+
+  @Test func `another neighbour supplies the copy when the first one crashes`() throws {
+    let members = try world.cluster(3, configuration: Use.skip.configuration)
+    try world.send(20, of: [100_000], from: members[0])
+    let newcomer = try admit(Use.skip.configuration)
+    try #require(world.run(5_000) { newcomer.node.history.memory > 0 })
+    let slot = try #require(newcomer.node.history.download?.slot)
+    for member in members where member.id.value == newcomer.node.links[slot].peer { world.crash(member) }
+    world.run(30_000)
+    #expect(newcomer.node.keptUse.messages == 20)
+    #expect(world.members.allSatisfy { !$0.isRunning || $0.node.history.memory == 0 })
+  }
+
+  @Test func `the documented examples are written and read`() throws {
+    func bytes(_ write: (inout Writer) -> Void) -> [UInt8] {
+      [UInt8](unsafeUninitializedCapacity: 100) { bytes, count in
+        var writer = Writer(UnsafeMutableRawBufferPointer(bytes))
+        write(&writer)
+        count = writer.count
+      }
+    }
+    let request = HistoryRequest(copy: 1, limit: 4 << 20, pieces: [2..<5, 9..<10])
+    let copy = try #require([UInt8](repeating: 7, count: 258).withUnsafeBytes { LargeContent(copying: $0) })
+    var entry = DigestEntry(origin: 0x3333_3333_3333_3333, floor: 40, available: 40, hops: 1, ranges: 0)
+    entry.history = HistoryCut(ofLog: 10, ofBudget: 30)
+    let side = MeetingSide(end: 1, partner: 0x2222_2222_2222_2222, runs: [0x1111_1111_1111_1111], numbers: [entry.origin: 40])
+    let examples = [
+      "history-wanted": bytes { request.write(to: &$0) },
+      "history-piece": bytes { HistoryPiece(Offer(upload: 1, length: 258, pieceLength: 256), index: 1, of: copy).write(to: &$0) },
+      "entry-with-cuts": bytes { entry.write(to: &$0) },
+      "meeting": side.parts(limit: 1_000)[0],
+    ]
+    #expect(documentedVectors("vectors history") == examples)
+    #expect(try read(Array(bytes { request.write(to: &$0) }.dropFirst())) { try HistoryRequest(from: &$0) } == request)
+    #expect(try read(bytes { entry.write(to: &$0) }) { try DigestEntry(from: &$0, .archives) } == entry)
+  }
+}

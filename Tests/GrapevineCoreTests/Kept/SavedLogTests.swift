@@ -1,0 +1,69 @@
+// The log over an orderly restart.
+
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("A saved log")
+struct SavedLogTests {
+  private let world = World()
+
+  @Test(arguments: [nil, 8 << 20])
+  func `a member misses nothing while all others restart with their logs`(budget: Int?) throws {
+    var members = try world.cluster(3, configuration: World.small.keeping(budget))
+    let away = try world.end(members[2])
+    // With a budget, more than the log and the history hold.
+    var sent = try world.send(budget == nil ? 30 : 1_200, of: [20, 3_000, 10_000], from: members[0])
+    for index in [0, 1, 0] {
+      members[index] = try world.resume(try world.end(members[index]), at: members[1 - index])
+      sent.formUnion(try world.send(2, of: [20, 5_000], from: members[index], every: 100))
+    }
+    let back = try world.resume(away, at: members[0])
+    world.run(30_000)
+    #expect(back.payloads == sent && back.deliveries.count == sent.count && back.gaps.isEmpty)
+  }
+
+  @Test func `a restored log outlasts the five minutes, as a running one does`() throws {
+    let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))
+    try world.send(200, of: [1_000], from: members[0])
+    let next = try world.resume(try world.end(members[1]), at: members[0])
+    #expect(next.node.keptUse.messages == 200)
+    world.run(400_000)
+    #expect(next.node.keptUse.messages == 65)
+  }
+
+  @Test func `a smaller budget keeps the newest messages of a saved log`() throws {
+    let members = try world.cluster(3, configuration: World.small.keeping(8 << 20))
+    let away = try world.end(members[2])
+    try world.send(2_000, of: [1_000], from: members[0])
+    var ended = try world.end(members[1])
+    ended.configuration.keptBytes = 1 << 20
+    let next = try world.resume(ended, at: members[0])
+    world.crash(members[0])
+    let (count, back) = (next.node.keptUse.messages, try world.resume(away, at: next))
+    world.run(30_000)
+    #expect(count > 1_000 && back.deliveries.map(\.sequence).sorted() == Array(UInt64(2_001 - count)...2_000))
+    #expect(back.settled(of: members[0]) == 2_000)
+  }
+
+  @Test func `any changed or missing byte costs the log, and nothing of it is offered`() throws {
+    let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))
+    try world.send(4, of: [20, 20, 20, 4_200], from: members[0], every: 100)
+    let ended = try world.end(members[1])
+    let log = try #require(ended.log)
+    func restore(_ bytes: [UInt8], run: UInt64? = 1) throws -> (LogRecovery, Int, UInt64) {
+      let member = try Member(7, at: World.endpoint(7), configuration: ended.configuration, seed: 1, deliveryMessages: 16)
+      member.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: world.now)
+      let recovery = member.restore(bytes, run: run, now: world.now)
+      return (recovery, member.node.keptUse.bytes, member.node.broadcasts.streams[2].droppedHigh)
+    }
+    #expect(try restore(log).0 == .restored)
+    #expect(try restore(log, run: 3) == (.outdated, 0, 4) && restore(log, run: nil) == (.outdated, 0, 4))
+    for offset in log.indices where offset < 400 || offset > log.count - 60 {
+      var changed = log
+      changed[offset] ^= 0x10
+      #expect(try restore(changed) == ((8..<16).contains(offset) ? .outdated : .damaged, 0, 4), "\(offset)")
+      #expect(try restore(Array(log[..<offset])) == (.damaged, 0, 4), "\(offset)")
+    }
+  }
+}
