@@ -235,6 +235,8 @@ function refresh() {
   tellPast();
   write(find("cluster"), cluster.agent?.cluster ?? "");
   write(find("summary"), summary(cluster));
+  const covered = cluster.time === null ? cluster.agent?.keptSeconds : undefined;
+  write(find("covered"), covered === undefined ? "" : `The log covers ${duration(covered * 1000)}`);
   wrong.refresh();
   write(find("speed"), graph.speed());
   const missed = `${number(cluster.missed)} more are not shown: they came too fast, or while this page was away.`;

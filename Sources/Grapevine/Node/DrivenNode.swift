@@ -260,6 +260,8 @@ public final class DrivenNode {
     {
       driver.keeper?.writer.writeNow(last)
       if let messages = driver.lastMessages() { driver.keeper?.taken.writer.writeNow(messages) }
+      driver.saveLog()
+      if let notice = driver.keeper?.taken.logFailure { driver.effects.add(notice) }
     }
     for event in events {
       let memberEvent = onMember == nil ? nil : driver.memberEvent(of: event)

@@ -91,6 +91,22 @@ extension GossipNode {
     try client.driver.node.setLimits(rules)
   }
 
+  /// The messages that the node keeps for absent members, and the absence that they cover.
+  package var kept: (bytes: Int, budget: Int?, seconds: Int) {
+    let seconds: Nanoseconds = client.driver.node.coveredTime(now: MonotonicClock.now()) / 1_000_000_000
+    return (client.driver.node.keptUse.bytes, client.driver.node.keptBytes, Int(seconds))
+  }
+
+  /// Replaces the budget of these messages.
+  package func setKeptBytes(_ bytes: Int?) { client.driver.node.setKeptBytes(bytes) }
+
+  /// Makes kept messages yield the memory that the caller is about to use.
+  package nonisolated func reserveMemory(_ bytes: Int) {
+    guard memoryBudget != nil else { return }
+    client.wantedMemory.max(bytes, ordering: .relaxed)
+    loop.wake()
+  }
+
   /// Whether this node has a reliable message of a run of a member.
   package func holds(_ sequence: UInt64, of origin: MemberID) -> Bool {
     client.driver.node.holds(sequence, of: origin)

@@ -18,7 +18,8 @@ extension GossipNode {
     /// here.
     public var advertise: String?
     /// The directory in which the node keeps the members it knows, so that it finds them again after a restart
-    /// without an address. It is created when only its last part is missing. Each node needs its own.
+    /// without an address. It is created when only its last part is missing. Each node needs its own. From
+    /// `leave` to the next start it has the log of messages too; see `Configuration.savesLog`.
     ///
     /// Default: none, so that nothing is kept; chosen here.
     public var dataDirectory: String?

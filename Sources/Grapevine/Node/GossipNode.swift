@@ -137,6 +137,8 @@ public actor GossipNode {
     public var snapshotFailure: String?
     /// Counters of the store of tuples; nil without one.
     public var tupleStore: TupleStoreStatistics?
+    /// Why the log of messages was not saved when the node left; nil when it was.
+    package var logFailure: Notice?
   }
 
   /// A neighbour: a member with which the node has a link.
@@ -430,6 +432,8 @@ extension GossipNode {
       }
     }
     await tupleWriter?.finish()
+    client.driver.saveLog()
+    client.driver.keeper?.place.close()
     await loop.stopAndWait()
     client.closeTransport()
     seat?.release()
@@ -456,7 +460,7 @@ extension GossipNode {
         &+ (client.log?.lostCount ?? 0),
       snapshotsWritten: snapshots.written,
       snapshotFailures: snapshots.failures, snapshotFailure: snapshots.lastFailure,
-      tupleStore: client.driver.tupleKeeper?.record)
+      tupleStore: client.driver.tupleKeeper?.record, logFailure: client.driver.keeper?.taken.logFailure)
   }
 
   /// Returns all later events: the lifecycle (which is `initialized` until the first of them), neighbours,

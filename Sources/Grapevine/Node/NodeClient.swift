@@ -47,6 +47,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let wantsLongReports = Atomic<Bool>(false)
   /// The free bytes of the memory budget after the last step.
   let freeMemory: Atomic<Int> = Atomic(.max)
+  /// The bytes that another thread is about to use; 0 for none.
+  let wantedMemory: Atomic<Int> = Atomic(0)
   /// The readers of notices.
   let notices: Feed<Notice>
   /// The queue of the application's logger; nil without one.
@@ -126,6 +128,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue || hasYielded
     driver.wantChanges(tuples.isRead || !roles.isEmpty)
     updateLongReports()
+    if wantedMemory.load(ordering: .relaxed) > 0 {
+      driver.node.reserveMemory(wantedMemory.exchange(0, ordering: .relaxed), now: start)
+    }
     // Other steps find nothing to receive. Deadlines count because streams close old connections while they receive.
     if !mustHold, readable || isDue || driver.hasArrived, receiveBatches() { hasProgress = true }
     checkStanding(now: checkedAt)

@@ -62,6 +62,8 @@ final class NodeDriver {
       keeper.taken.recall(into: &node, now: MonotonicClock.now())
     }
     recallTuples()
+    // Last, since it gets the memory that the tuples leave.
+    if let notice = keeper?.taken.restoreLog(into: &node, now: MonotonicClock.now()) { effects.add(notice) }
   }
 
   /// The most datagrams that the core receives in one batch. Chosen here: as many as most transports do.
@@ -240,6 +242,9 @@ final class NodeDriver {
       messages: unread + effects.deliveries.reliable, events: unhandled().events)
     return keeper.taken.last(&node, unhandled: left, seen: seen)
   }
+
+  /// Writes the kept messages to the data directory, after the record of `lastMessages`.
+  func saveLog() { keeper?.taken.saveLog(of: node) }
 
   func removeDeliveries() { effects.removeDeliveries() }
 

@@ -67,6 +67,6 @@ extension GossipNode.Statistics {
   package var diskFailures: [String] {
     let members = snapshotFailure.map { "the members were not always kept in the data directory: \($0)" }
     let tuples = tupleStore?.lastFailure.map { "the last tuples were not kept in the data directory: \($0)" }
-    return [members, tuples].compactMap(\.self)
+    return [members, tuples, logFailure?.description].compactMap(\.self)
   }
 }

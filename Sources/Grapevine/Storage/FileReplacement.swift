@@ -95,7 +95,7 @@ struct FileReplacement: Sendable {
     openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0o600)
   }
 
-  private static func write(_ bytes: [UInt8], to file: Int32) throws(FileFault) {
+  static func write(_ bytes: [UInt8], to file: Int32) throws(FileFault) {
     try bytes.withUnsafeBufferPointer { bytes throws(FileFault) -> Void in
       var rest = bytes[...]
       while !rest.isEmpty {

@@ -26,6 +26,9 @@ package final class SnapshotDirectory: Sendable {
   private let directory: Descriptor
   private let lock: Descriptor
   private let replacement: FileReplacement
+  /// The log of messages, and whether it was removed to make room for the other files.
+  let kept: KeptFile
+  let hasRemovedKept: Bool
 
   /// Opens the directory; creates it, for the owner only, where just its last part is missing.
   ///
@@ -47,6 +50,8 @@ package final class SnapshotDirectory: Sendable {
     }
     var replacement = FileReplacement(directory: directory.raw, name: Self.fileName)
     if let create { replacement.create = create }
+    kept = KeptFile(directory: directory.raw, create: replacement.create)
+    hasRemovedKept = (try? replacement.probe()) == nil && kept.remove()
     do throws(FileFault) {
       try replacement.probe()
     } catch {

@@ -107,10 +107,10 @@ final class SnapshotKeeper {
   /// Forgets that the node was told to leave: it joins again.
   func rejoin() { parting = nil }
 
-  /// Writes the last of all when the node has left, and lets another one have the directory.
+  /// Writes the last of all when the node has left.
   func finish(_ members: StoredSnapshot?, _ messages: StoredMessages) async {
     await taken.writer.finish(messages, closes: false)
-    await writer.finish(members)
+    await writer.finish(members, closes: false)
   }
 
   /// The last snapshot, after which nothing is written until the node joins again; nil when the members never

@@ -10,13 +10,18 @@ final class TakenKeeper {
   let setAside: String?
   private var recorder: MessageRecorder
   private let marks: MarksFile?
+  private let place: DirectoryPlace
+  /// The time of the last record.
+  private var endedAt: Instant = Instant()
+  /// Why the log was not saved; nil when it was.
+  private(set) var logFailure: Notice?
 
   /// Begins with the messages of an earlier run.
   ///
   /// - Parameter hadMembers: Whether there was an earlier run, which may have been of a version that noted no messages.
   init(_ directory: SnapshotDirectory, _ place: DirectoryPlace, hadMembers: Bool) throws {
     let (stored, setAside) = try directory.loadMessages()
-    self.setAside = setAside
+    (self.setAside, self.place) = (setAside, place)
     writer = SnapshotWriter(place) { directory, stored throws(FileFault) in try directory.write(stored) }
     recorder = MessageRecorder(
       stored, marks: try directory.loadMarks(), hadRun: hadMembers || setAside != nil,
@@ -31,6 +36,33 @@ final class TakenKeeper {
   func recall(into node: inout Node, now: Instant) {
     recorder.recall(into: &node, at: .now, now: now)
     writeMarks()
+  }
+
+  /// Loads the earlier run's log into a node, and returns a notice if that is lost.
+  func restoreLog(into node: inout Node, now: Instant) -> Notice? {
+    var notice: Notice = Notice(.logNotRestored)
+    _ = try? place.use { directory in
+      let recovery: LogRecovery? = directory.kept.read {
+        recorder.restoreLog(into: &node, now: now, read: $0)
+      }
+      if recovery == .damaged { notice.subject = "it is damaged" }
+      if directory.hasRemovedKept { notice.subject = "the disk is full" }
+    }
+    return notice.subject == nil ? nil : notice
+  }
+
+  /// Writes the log after the last record, so that it takes no room that the other files need.
+  func saveLog(of node: borrowing Node) {
+    logFailure = nil
+    guard node.configuration.savesLog, node.keptUse.messages > 0 else { return }
+    do {
+      _ = try place.use { directory in
+        try directory.kept.write { recorder.saveLog(of: node, now: endedAt, write: $0) }
+      }
+    } catch {
+      logFailure = Notice(.logNotSaved)
+      logFailure?.subject = "\(error)"
+    }
   }
 
   /// Notes that members came or went.
@@ -68,7 +100,8 @@ final class TakenKeeper {
   /// - Parameter seen: The unhandled messages that a reader may have had. The next run marks them.
   func last(_ node: inout Node, unhandled: Unhandled, seen: [MessageID]) -> StoredMessages {
     recorder.markRepeated(seen)
-    let last: StoredMessages = recorder.last(&node, unhandled: unhandled, at: .now, now: MonotonicClock.now())
+    endedAt = MonotonicClock.now()
+    let last: StoredMessages = recorder.last(&node, unhandled: unhandled, at: .now, now: endedAt)
     writeMarks()
     marks?.synchronize()
     return last

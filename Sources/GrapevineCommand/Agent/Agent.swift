@@ -354,6 +354,7 @@ actor Agent {
       }
       let statistics = await node.statistics
       statistics.diskFailures.forEach(log.complain)
+      if options.isJSON { statistics.logFailure?.write(to: &output) }
       if options.isJSON { Report.counters(statistics, &output) }
     }
     flush()

@@ -83,9 +83,18 @@ enum AgentCommand {
       Option(
         name: "--data", placeholder: "DIR", value: .text(default: ""),
         help:
-          "A directory that keeps the members, the tuples, queued commands and which messages were delivered, for the "
-          + "next start",
+          "A directory that keeps the members, the tuples, queued commands, the log of messages and which of them were delivered, "
+          + "for the next start",
         defaultText: "none: nothing is remembered"),
+      Option(
+        name: "--no-saved-log", value: .flag,
+        help: "Do not write the log of messages to --data when stopping; it has their payloads, unencrypted"),
+      Option(
+        name: "--keep", placeholder: "BYTES", value: .integer(0...1 << 40, default: 0),
+        help:
+          "The messages to keep for members that are away, such as 256MiB. Those beyond 4 MiB are released after five minutes, "
+          + "and yield to all other uses of --memory",
+        defaultText: "half of --memory, 256 MiB at most; 64 MiB without a limit"),
       Option(
         name: "--control", placeholder: "PATH", value: .text(default: ""),
         help: "The socket at which to answer `grapevine members`, `tuples`, `send` and `ask`, or none",
@@ -151,8 +160,9 @@ enum AgentCommand {
         name: "--history", placeholder: "WHAT",
         value: .choice(["deliver", "skip", "handle"], default: "deliver"),
         help:
-          "What to do with messages that were sent before this member first joined, as far as others still have them: "
-          + "deliver, skip, or handle, which also runs the commands of --on for messages from before this run joined"
+          "What to do with messages that were sent before this member first joined, the last 4 MiB at most: "
+          + "deliver, skip, or handle, which also runs the commands of --on for messages from before this run joined. With "
+          + "--redis, those that have an order are skipped"
       ),
       Option(
         name: "--level", placeholder: "LEVEL",
@@ -294,7 +304,7 @@ enum AgentCommand {
 
       SIGINT (Ctrl-C) and SIGTERM make the agent hand over what its neighbours lack, leave the cluster and exit; a second one
       ends it at once. So does SIGHUP when its terminal was closed, unless it runs under nohup. Any other SIGHUP reloads
-      the files of --keys and --config: tags, topics, handlers, rate limits and the log level change at once. SIGUSR1 writes the
+      the files of --keys and --config: tags, topics, handlers, rate limits, --keep and the log level change at once. SIGUSR1 writes the
       counters to the log.
 
       The agent notifies systemd when it is ready (Type=notify), and sends heartbeats (WatchdogSec=). For a service with
@@ -374,6 +384,11 @@ enum AgentCommand {
     Option(
       name: "--on", placeholder: "EVENT=COMMAND", value: .list,
       help: "Run a shell command for each event; may be given several times. See below", defaultText: "none"),
+    Option(
+      name: "--on-missed", placeholder: "WHAT", value: .choice(["skip", "run"], default: "skip"),
+      help:
+        "Whether --on message runs for the messages that an agent with --data has missed during its restart: run, or skip, "
+        + "which logs their number"),
     Option(
       name: "--on-limit", placeholder: "N", value: .integer(1...64, default: 1),
       help: "Commands of each --on that run at once; with more than one, events may overtake each other"),

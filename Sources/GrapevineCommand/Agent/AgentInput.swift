@@ -13,6 +13,8 @@ enum AgentInput {
   ) async {
     let limit = node.inputLimit
     var reader = LineReader(descriptor: 0, limit: limit)
+    // A line is copied as it grows, and once more at its end.
+    reader.didGrow = { node.reserveMemory(3 * $0) }
     var sequence: UInt64 = 0
     while true {
       switch reader.next() {

@@ -19,7 +19,13 @@ struct AgentMemory {
   /// The least budget, whatever the limit. Chosen here: small clusters ran with less than the reserve.
   private static let leastBudget: Int = 4 << 20
 
-  /// The bytes that tuples and large messages share.
+  /// Returns the default of `--keep`. Chosen here: without a limit, a minute of 1 MB/s. With a limit, half of it, and no more than a
+  /// disk writes in the seconds of a stop.
+  static func keptBytes(_ memory: AgentMemory?) -> Int {
+    memory.map { min($0.limit / 2, 256 << 20) } ?? 64 << 20
+  }
+
+  /// The bytes that tuples and large messages share. Messages for absent members use what these leave.
   var budget: Int { max(Self.leastBudget, limit - Self.reserve - redis) }
 
   /// The bytes of Redis clients. Chosen here: half of all that is not reserved.
@@ -87,7 +93,11 @@ extension GossipNode {
   /// - Throws: When the message is too long, or the agent has no memory for it at present.
   nonisolated func checkedLength(_ words: DirectWords) throws(ControlFailure) -> Int {
     let length: Int = try words.checkedLength(limit: inputLimit)
-    guard length > AgentMemory.shortMessage, length > freeMemory / 2 else { return length }
+    guard length > AgentMemory.shortMessage else { return length }
+    guard length > freeMemory / 2 else {
+      reserveMemory(2 * length)
+      return length
+    }
     throw ControlFailure(
       "it has \(length) bytes, and the agent has memory for \(max(AgentMemory.shortMessage, freeMemory / 2)) at present: send it "
         + "later or in parts, or give the agent more (--memory)")

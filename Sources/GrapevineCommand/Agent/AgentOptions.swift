@@ -74,6 +74,8 @@ struct AgentOptions: Sendable {
     Self.setOverlay(of: &core, arguments)
     core.broadcast = Self.broadcast(arguments)
     core.deliversHistory = arguments.text("--history") != "skip"
+    core.waitsForHistory = !arguments.has("--redis")
+    core.savesLog = !arguments.has("--no-saved-log")
     core.fanout = arguments.integer("--fanout")
     core.prefersNear = try Self.hasRegion(arguments)
     core.membership = try Self.membership(arguments)
@@ -186,6 +188,7 @@ struct AgentOptions: Sendable {
       ? AgentMemory(limit: arguments.integer("--memory")) : group ?? .ofControlGroup()
     memory?.hasRedis = arguments.has("--redis")
     memory?.apply(to: &core)
+    core.keptBytes = arguments.has("--keep") ? arguments.integer("--keep") : AgentMemory.keptBytes(memory)
     return memory
   }
 

@@ -11,7 +11,7 @@ extension Agent {
   /// The options that a reload applies immediately.
   private static let changeable: Set<String> = [
     "--tag", "--topic", "--on", "--on-limit", "--on-timeout", "--log-level", "--rate-limit",
-    "--link-rate-limit",
+    "--link-rate-limit", "--on-missed", "--keep",
   ]
 
   /// The options for joining, which is over. A change applies at the next start and is not reported.
@@ -49,6 +49,7 @@ extension Agent {
       try keys?.reload()
       if changed.contains("--tag") { try await setTags(new.node.core.membership?.tags ?? [:], node) }
       try await node.setSendingLimits(new.node.core.sending)
+      if changed.contains("--keep") { await node.setKeptBytes(new.node.core.keptBytes) }
       isLimited.withLock { $0 = new.node.core.sending != SendingRules() }
       if changed.contains("--topic") { try await listeners?.setTopics(new.topics) }
       try await setHandlers(new)

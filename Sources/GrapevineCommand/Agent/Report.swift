@@ -175,6 +175,7 @@ enum Report {
         object.field("first", first)
         object.field("last", last)
         object.field("missing", missing)
+        object.field("remedy", gapRemedy)
       case .orderGap(let origin, let sequence, let missing, let missingSequence):
         object.field("event", "orderGap")
         object.field("sender", origin.description)
@@ -199,6 +200,9 @@ enum Report {
   ///
   /// - Parameter name: Finds a member's name; nil for one without a name, or with a name that is not known yet.
   static func text(_ event: Event, name: (MemberID) -> String?) -> String? {
-    event == .joinFailed ? nil : event.text(name: name)
+    if case .gap = event { return "\(event.text(name: name)); \(gapRemedy)" }
+    return event == .joinFailed ? nil : event.text(name: name)
   }
+
+  private static let gapRemedy: String = "to cover longer absences, raise --keep at the other members"
 }

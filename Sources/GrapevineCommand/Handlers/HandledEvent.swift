@@ -67,10 +67,13 @@ struct HandlerLimits: Equatable, Sendable {
   var time: Nanoseconds
   /// Whether messages that were sent before the agent joined are handled too.
   var hasHistory: Bool
+  /// Whether those are that the member missed between two of its runs.
+  var hasMissed: Bool
 
   init(_ arguments: Arguments) {
     count = arguments.integer("--on-limit")
     time = Duration.seconds(arguments.seconds("--on-timeout")).asNanoseconds
     hasHistory = arguments.text("--history") == "handle"
+    hasMissed = hasHistory || arguments.text("--on-missed") == "run"
   }
 }

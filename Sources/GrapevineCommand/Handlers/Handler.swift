@@ -29,6 +29,8 @@ final class Handler: Sendable {
   private struct State: ~Copyable, WaitedFor {
     var events: HandlerQueue = HandlerQueue()
     var missed = 0
+    /// Messages from the time of a restart that were left out, and are not reported yet.
+    var skipped: Int = 0
     /// Commands that run.
     var running = 0
     /// Whether threads end once no event is queued.
@@ -104,6 +106,29 @@ final class Handler: Sendable {
       defer { state.missed = 0 }
       return state.missed
     }
+  }
+
+  /// The same for the messages from the time of a restart.
+  func takeSkipped() -> Int { state.withLock { exchange(&$0.skipped, with: 0) } }
+
+  /// The time in which skipped messages are added up for one report. Chosen here: most have arrived by then.
+  private static let skipDelay: Duration = .seconds(1)
+
+  /// Returns whether the command runs for a message of that age. Reports those that the member has missed and that it skips.
+  func admits(_ message: HeardMessage) -> Bool {
+    guard message.isOld, !(message.isHistory ? limits.hasHistory : limits.hasMissed) else { return true }
+    guard !message.isHistory else { return false }
+    let isFirst: Bool = state.withLock { state in
+      state.skipped += 1
+      return state.skipped == 1
+    }
+    guard isFirst else { return false }
+    Task {
+      try? await Task.sleep(for: Self.skipDelay)
+      let count: Int = takeSkipped()
+      if count > 0 { log.add([.missed(count, .restart)]) }
+    }
+    return false
   }
 
   /// Queues an event. Returns at once.

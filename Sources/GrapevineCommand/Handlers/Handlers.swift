@@ -77,8 +77,7 @@ final class Handlers: Sendable {
   func take(_ message: HeardMessage, isForAgent: Bool) {
     for handler in all {
       guard case .message(let topic) = handler.option.event,
-        topic.map({ $0 == message.topic }) ?? isForAgent,
-        !message.isOld || state.withLock({ $0.limits?.hasHistory == true })
+        topic.map({ $0 == message.topic }) ?? isForAgent, handler.admits(message)
       else { continue }
       var variables = EventVariables(event: "message")
       (variables.sender, variables.topic) = (message.sender.description, message.topic)
@@ -119,10 +118,11 @@ extension Handlers {
   func finish() async -> [HandlerReport] {
     let isKept = await spool.withLock { $0 }?.finish()
     return open.flatMap { handler in
-      let (missed, left) = (handler.takeMissed(), handler.openCount)
+      let (missed, skipped, left) = (handler.takeMissed(), handler.takeSkipped(), handler.openCount)
       let rest: HandlerReport.What =
         isKept == true ? .kept(left) : .missed(left, isKept == nil ? .stopped : .unwritten)
-      return [(missed, .missed(missed, .queueFull)), (left, rest)].filter { $0.0 > 0 }
+      return [(missed, .missed(missed, .queueFull)), (skipped, .missed(skipped, .restart)), (left, rest)]
+        .filter { $0.0 > 0 }
         .map { HandlerReport(handler: handler.option.name, what: $0.1) }
     }
   }

@@ -80,6 +80,7 @@ struct AgentState: Sendable {
   private let removals: TupleRemovals?
   private let statistics: GossipNode.Statistics
   private let backlog: Backlog
+  private let kept: (bytes: Int, budget: Int?, seconds: Int)
   /// The members that senders wait for, and those that they have left behind.
   private let slow: (awaited: [String], leftBehind: [String])
   private let sending: SendingRules
@@ -115,6 +116,7 @@ struct AgentState: Sendable {
     statistics = await node.statistics
     bound = await node.boundEndpoint
     backlog = await node.backlog
+    kept = await node.kept
     let labels = await node.slowMembers.map { slow in
       (
         slow.isLeftBehind,
@@ -166,6 +168,8 @@ struct AgentState: Sendable {
         object.field("until", removals.until)
       }
     }
+    object.field("keptBytes", kept.bytes)
+    object.field("keptSeconds", kept.seconds)
     object.field("waiting") { writeWaiting(to: &$0) }
     object.field("limits") { writeLimits(to: &$0) }
     object.field("at", MonotonicClock.now().nanoseconds)
@@ -193,6 +197,7 @@ struct AgentState: Sendable {
       object.field("valueBytes", rules.valueLimit)
     }
     object.field("messageBytes", node.inputLimit)
+    if let budget = kept.budget { object.field("keptBytes", budget) }
     object.field("directBytes", node.directLimit)
     object.field("questionBytes", node.questionLimit)
     if let rate = sending.rate { object.field("rate", rate) }

@@ -33,6 +33,7 @@ enum InfoText {
     add("gateway", info["gateway"]?.text.map { "\($0) passes messages between this region and others" })
     add("tuples", number(info["tuples"]))
     add("removals", removals(info["removals"]))
+    add("log", log(info))
     add("redis", info["redis"].map { "\($0["address"]?.text ?? ""): \(pairs($0) ?? "")" })
     add("data", info["data"]?.text)
     add("member", [info["id"]?.text, info["member"]?.text].compactMap { $0 }.joined(separator: ", run "))
@@ -49,6 +50,14 @@ enum InfoText {
     guard lifecycle == "connected", let since = info["since"]?.count else { return lifecycle }
     let time = "connected for \(MemberRecord.age(since: since, at: now))"
     return progress(info).map { "\(time), not ready: \($0)" } ?? time
+  }
+
+  private static func log(_ info: JSONValue) -> String? {
+    guard let seconds = info["keptSeconds"]?.count, let bytes = info["keptBytes"]?.count,
+      let budget = info["limits"]?["keptBytes"]?.count
+    else { return nil }
+    return "covers an absence of \(seconds) s, with \(ByteText.text(Int(clamping: bytes))) of "
+      + "\(ByteText.text(Int(clamping: budget))) (--keep)"
   }
 
   /// Returns how many tuples were received; nil when none are missing.

@@ -52,6 +52,10 @@ struct AgentCheck {
     }
     if let memory { add("memory", memory, orElse: "") }
     if let limit = options.node.core.transfers?.limit { add("messages", "up to \(limit) bytes") }
+    if let bytes = options.node.core.keptBytes {
+      let isSaved: Bool = options.node.dataDirectory != nil && options.node.core.savesLog
+      add("keep", "\(bytes) bytes of messages for absent members" + (isSaved ? ", saved at a stop" : ""))
+    }
     seal()
     if options.compresses { add("compression", "large messages and tuples") }
     data()

@@ -14,6 +14,8 @@ package struct LineReader {
     case end
   }
 
+  /// Told the length of a line whenever it has grown by another mebibyte.
+  package var didGrow: (Int) -> Void = { _ in }
   private let descriptor: Int32
   private let limit: Int
   private let isText: Bool
@@ -55,7 +57,10 @@ package struct LineReader {
       length += part.count
       last = part.last ?? last
       // One byte more: it may be a carriage return, which does not count.
-      if length <= limit + 1 { line += part }
+      if length <= limit + 1 {
+        if length >> 20 != line.count >> 20 { didGrow(length) }
+        line += part
+      }
       position = stop.map { $0 + 1 } ?? filled
       if stop != nil { return finished(line, length, last) }
     }
