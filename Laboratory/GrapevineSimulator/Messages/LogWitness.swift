@@ -71,7 +71,9 @@ struct LogWitness {
   private func fault(of neighbour: Int, lacking message: Int) -> String? {
     guard hasRoom(for: message, at: neighbour) else { return nil }
     if ledger.hasPresentRunTaken(message, at: neighbour) {
-      return "its neighbour \(neighbour) had dropped it with room left"
+      let use: KeptUse = simulation.keptUse(of: neighbour) ?? KeptUse()
+      return
+        "its neighbour \(neighbour) had dropped it with room left (\(use.messages) messages, \(use.payloadBytes) B)"
     }
     if saved[neighbour]?.contains(message) == true {
       return "its neighbour \(neighbour) had lost it in an orderly restart"
@@ -94,14 +96,14 @@ struct LogWitness {
     guard let use = simulation.keptUse(of: member) else { return false }
     let (sent, limits): (SentMessage, Configuration) = (ledger.history.messages[message], plan.configuration)
     let age: Nanoseconds = simulation.now.since(sent.sentAt)
-    // The oldest messages are dropped whole, and a log leaves the end of its ring unused.
+    // The oldest messages are dropped whole, also for one that is then refused, and a log leaves the end of its ring unused.
     if let budget = plan.members[member].keptBytes, age < Self.lifetime,
       use.bytes + MessagePlan.longest < budget
     {
       return true
     }
     let isInLog: Bool =
-      use.payloadBytes + 2 * Self.longestLogged < limits.logBytes && use.messages < limits.logMessages
+      use.payloadBytes + 2 * Self.longestLogged < limits.logBytes && use.messages + 1 < limits.logMessages
     guard sent.shape.length > Self.longestLogged else { return isInLog }
     return isInLog && use.largeMessages < Self.mostTransfers && age < TransferRules().linger.asNanoseconds
   }

@@ -22,6 +22,8 @@ extension MessagePlan {
     let start: Double = Self.opening + generator.seconds(1, 15)
     var order: [Int] = Array(0..<founders)
     for index in order.indices { order.swapAt(index, index + generator.below(order.count - index)) }
+    // A member with a member list can only join through another one.
+    for member in order { members[member].isBare = false }
     if let hasDirectory: Bool = generator.pick([true, false, nil]) {
       for member in order { members[member].hasDirectory = hasDirectory }
     }

@@ -2,6 +2,7 @@
 
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// A broadcast, and the number of members that have it.
 package struct CountedBroadcast: Sendable {

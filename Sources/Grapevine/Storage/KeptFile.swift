@@ -37,9 +37,8 @@ struct KeptFile {
     remove()
     let opened = uninterrupted { create(directory, Self.name) }
     guard opened.error == 0 else { throw FileFault(call: "open", error: opened.error) }
-    let (file, latest): (Descriptor, Instant) = (
-      Descriptor(raw: opened.result), MonotonicClock.now() + Self.timeLimit
-    )
+    let file: Descriptor = Descriptor(raw: opened.result)
+    let latest: Instant = MonotonicClock.now() + Self.timeLimit
     var (piece, unflushed, fault): ([UInt8], Int, FileFault?) = ([], 0, nil)
     func flush(isLast: Bool) {
       do throws(FileFault) {

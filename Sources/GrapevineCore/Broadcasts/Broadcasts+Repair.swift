@@ -41,9 +41,9 @@ extension Broadcasts {
     var holders: SlotSet = []
     /// Neighbours that are only known to hold later ones. They may lack it too, or their digests are old.
     var hopefuls: SlotSet = []
-    /// How many held it and have forgotten it, those of them that have later ones which are missing here,
+    /// Those that held it and have forgotten it, those of them that have later ones which are missing here,
     /// and the lowest number that any of them still has.
-    var forgetful = 0
+    var forgetful: SlotSet = []
     var others: SlotSet = []
     var lowest = UInt64.max
     /// Whether one shows messages so far ahead that they cannot be accepted.
@@ -65,7 +65,7 @@ extension Broadcasts {
       } else if theirs.low <= wanted {
         supply.holders.insert(slot)
       } else {
-        supply.forgetful += 1
+        supply.forgetful.insert(slot)
         supply.lowest = min(supply.lowest, theirs.low)
         let isUseful =
           streams.windows.nextRange(
@@ -103,7 +103,7 @@ extension Broadcasts {
       }
       return nil
     }
-    if supply.isUnsent || supply.forgetful == 0 && supply.hopefuls.isEmpty, streams[place].ahead == 0 {
+    if supply.isUnsent || supply.forgetful.isEmpty && supply.hopefuls.isEmpty, streams[place].ahead == 0 {
       // The origin contradicts the neighbour that showed more, or that one has disconnected. The floor stays, and whoever has
       // passed it announces that again.
       streams[place].knownHigh = max(streams[place].floor, streams[place].recalledHigh)
@@ -194,7 +194,7 @@ extension Broadcasts {
   )
     -> Bool
   {
-    guard !supply.isUnsent, supply.forgetful > 0 || supply.isFarAhead else {
+    guard !supply.isUnsent, !supply.forgetful.isEmpty || supply.isFarAhead else {
       streams[place].unsuppliedSince = Instant()
       // All neighbours lack it too. It may still arrive from the other side of a partition, or its sender has crashed.
       let linkedSince: Instant = links.up.reduce(.never) { min($0, links[$1].upSince) }
@@ -203,11 +203,12 @@ extension Broadcasts {
     }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
     // History is skipped soon, and so are further messages at a member that skipped too little because the logs move on. It only
-    // waits while the digests of most neighbours may be on their way.
+    // waits while the digests of other neighbours may be on their way.
     let isBrief: Bool =
       isHasty || streams[place].floor < streams[place].settled.start || streams[place].skips > 0
-    let brief: Nanoseconds =
-      supply.forgetful * 2 > links.up.count ? 0 : links.configuration.repairTimeout.asNanoseconds
+    let brief: Nanoseconds = (links.up - supply.forgetful).reduce(0) {
+      max($0, answerTime($1, links, now: now))
+    }
     return now >= streams[place].unsuppliedSince
       + (isBrief ? brief : links.configuration.gapPatience.asNanoseconds)
   }
@@ -237,7 +238,7 @@ extension Broadcasts {
     let lost: GivenUpMessages = streams[place].settled.skip(
       through: last, of: origin, streams.windows, at: place, reportingTo: &events)
     let sentAt: Instant = lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now
-    streams[place].didEvict(through: lost.range.upperBound, sentAt: CoarseTime(sentAt))
+    streams[place].departed.didSkip(lost.range, isHistory: lost.isHistory, sentAt: CoarseTime(sentAt))
     if streams[place].hasRecalled { absorbRecalled(place) }
     announce(place, links, now: now)
     return lost
@@ -256,7 +257,7 @@ extension Broadcasts {
   func awaitsGap(in place: Int, _ links: borrowing Links) -> Bool {
     guard streams[place].isIncomplete, streams[place].skips == 0 else { return false }
     let supply: Supply = supply(of: place, links)
-    return supply.holders.isEmpty && supply.forgetful > 0
+    return supply.holders.isEmpty && !supply.forgetful.isEmpty
   }
 
   /// Whether a neighbour is known to hold a stream's first missing message.

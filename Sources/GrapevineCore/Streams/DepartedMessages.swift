@@ -9,6 +9,9 @@ struct DepartedMessages: BitwiseCopyable {
   /// The messages up to this number, which is `evictedHigh` at least, were sent by that time.
   private(set) var dated: (high: UInt64, sentAt: CoarseTime) = (0, CoarseTime())
 
+  /// The most missing numbers in a row between messages that are offered. Chosen here: a search for the next one stays short.
+  static var longestHole: UInt64 { 1_024 }
+
   /// Records that the messages up to a number were sent by a time.
   @inline(__always)
   mutating func date(_ high: UInt64, _ sentAt: CoarseTime) { if high > dated.high { dated = (high, sentAt) } }
@@ -25,6 +28,17 @@ struct DepartedMessages: BitwiseCopyable {
   mutating func didDrop(through high: UInt64, sentAt: CoarseTime) {
     didArchive(high, sentAt: sentAt)
     if high > dropped.high { dropped = (high, sentAt) }
+  }
+
+  /// Records that the floor has passed missing messages. The kept ones before a short gap stay on offer.
+  mutating func didSkip(_ range: ClosedRange<UInt64>, isHistory: Bool, sentAt: CoarseTime) {
+    if isHistory || dropped.high &+ 1 >= range.lowerBound
+      || range.upperBound - range.lowerBound >= Self.longestHole
+    {
+      didDrop(through: range.upperBound, sentAt: sentAt)
+    } else {
+      didArchive(range.upperBound, sentAt: sentAt)
+    }
   }
 
   /// Records that the archive has all messages after an earlier number again.

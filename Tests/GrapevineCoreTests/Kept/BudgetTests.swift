@@ -20,7 +20,9 @@ struct BudgetTests {
   }
 
   @Test(arguments: [50_000, 300_000_000] as [Nanoseconds], [false, true])
-  func `a minute's absence loses nothing within the budget, whatever the lengths`(latency: Nanoseconds, hasBudget: Bool) throws {
+  func `a minute's absence loses nothing within the budget, whatever the lengths`(
+    latency: Nanoseconds, hasBudget: Bool
+  ) throws {
     world.latency = latency
     let members = try cluster(keeping: hasBudget ? 8 << 20 : nil)
     world.run(10_000)
@@ -55,7 +57,10 @@ struct BudgetTests {
     world.isolate(members[2])
     world.run(10_000)
     let sent = try world.send(1_600, of: Self.mixed, from: members[0])
-    world.isLost = { $0.source == members[2].endpoint && $0.destination == members[0].endpoint && members[2].node.neighbourCount == 0 }
+    world.isLost = {
+      $0.source == members[2].endpoint && $0.destination == members[0].endpoint
+        && members[2].node.neighbourCount == 0
+    }
     world.run(60_000)
     #expect(members[2].payloads == sent && members[2].gaps.isEmpty)
   }
@@ -75,7 +80,8 @@ struct BudgetTests {
   @Test func `a quiet member maps no segment`() throws {
     let members = try cluster(keeping: 8 << 20)
     try world.send(40, of: [4_000], from: members[0], every: 30_000)
-    #expect(members.allSatisfy { $0.node.broadcasts.log.tail > 1 && $0.node.broadcasts.kept.expiresAt == .never })
+    #expect(
+      members.allSatisfy { $0.node.broadcasts.log.tail > 1 && $0.node.broadcasts.kept.expiresAt == .never })
   }
 
   @Test func `kept messages yield to a large message and to reserved memory`() throws {

@@ -36,7 +36,8 @@ struct HistoryTests {
     #expect((3_900_000...4_700_000).contains(newcomer.counters.bytesReceived))
     #expect(newcomer.node.keptUse.messages == count && newcomer.gaps.isEmpty)
     #expect(newcomer.deliveries.count == (use == .skip ? 0 : count))
-    #expect(newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
+    #expect(
+      newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
   }
 
   @Test(arguments: [false, true])
@@ -55,14 +56,20 @@ struct HistoryTests {
     let members = try world.cluster(2, configuration: use.configuration)
     // Where history is delivered, its order would hold a later message back.
     let order: MessageOrder = use == .deliver ? .unordered : .causal
-    try world.send(use == .deliver ? 3_000 : 20_000, of: [use == .deliver ? 1_000 : 100], from: members[0], every: 0, order: order)
+    try world.send(
+      use == .deliver ? 3_000 : 20_000, of: [use == .deliver ? 1_000 : 100], from: members[0], every: 0,
+      order: order)
     world.run(1_000)
     let newcomer = try admit(use.configuration)
     world.throttle(newcomer, datagrams: 3)
     world.run(500)
     let start = world.now
     let new = try world.send(1, of: [100], from: members[0], order: order)
-    try #require(world.run(60_000) { newcomer.deliveries.last.map { new.contains($0.payload) } == true || newcomer.deliveries.count > newcomer.historyCount })
+    try #require(
+      world.run(60_000) {
+        newcomer.deliveries.last.map { new.contains($0.payload) } == true
+          || newcomer.deliveries.count > newcomer.historyCount
+      })
     #expect(world.now.since(start) < World.second && newcomer.node.keptUse.bytes < 1_500_000)
     world.run(60_000)
     #expect(newcomer.node.keptUse.messages == members[0].node.keptUse.messages)
@@ -86,7 +93,9 @@ struct HistoryTests {
     #expect(back.payloads == sent && back.deliveries.count == sent.count && back.gaps.isEmpty)
   }
 
-  @Test func `a member that restarts without its log fetches the history, and delivers none of it again`() throws {
+  @Test func `a member that restarts without its log fetches the history, and delivers none of it again`()
+    throws
+  {
     let members = try world.cluster(2, configuration: Use.deliver.configuration)
     try world.send(100, of: [100, 5_000], from: members[0])
     var ended = try world.end(members[1])
@@ -120,15 +129,20 @@ struct HistoryTests {
     let copy = try #require([UInt8](repeating: 7, count: 258).withUnsafeBytes { LargeContent(copying: $0) })
     var entry = DigestEntry(origin: 0x3333_3333_3333_3333, floor: 40, available: 40, hops: 1, ranges: 0)
     entry.history = HistoryCut(ofLog: 10, ofBudget: 30)
-    let side = MeetingSide(end: 1, partner: 0x2222_2222_2222_2222, runs: [0x1111_1111_1111_1111], numbers: [entry.origin: 40])
+    let side = MeetingSide(
+      end: 1, partner: 0x2222_2222_2222_2222, runs: [0x1111_1111_1111_1111], numbers: [entry.origin: 40])
     let examples = [
       "history-wanted": bytes { request.write(to: &$0) },
-      "history-piece": bytes { HistoryPiece(Offer(upload: 1, length: 258, pieceLength: 256), index: 1, of: copy).write(to: &$0) },
+      "history-piece": bytes {
+        HistoryPiece(Offer(upload: 1, length: 258, pieceLength: 256), index: 1, of: copy).write(to: &$0)
+      },
       "entry-with-cuts": bytes { entry.write(to: &$0) },
       "meeting": side.parts(limit: 1_000)[0],
     ]
     #expect(documentedVectors("vectors history") == examples)
-    #expect(try read(Array(bytes { request.write(to: &$0) }.dropFirst())) { try HistoryRequest(from: &$0) } == request)
+    #expect(
+      try read(Array(bytes { request.write(to: &$0) }.dropFirst())) { try HistoryRequest(from: &$0) }
+        == request)
     #expect(try read(bytes { entry.write(to: &$0) }) { try DigestEntry(from: &$0, .archives) } == entry)
   }
 }

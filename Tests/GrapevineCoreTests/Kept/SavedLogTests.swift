@@ -52,7 +52,8 @@ struct SavedLogTests {
     let ended = try world.end(members[1])
     let log = try #require(ended.log)
     func restore(_ bytes: [UInt8], run: UInt64? = 1) throws -> (LogRecovery, Int, UInt64) {
-      let member = try Member(7, at: World.endpoint(7), configuration: ended.configuration, seed: 1, deliveryMessages: 16)
+      let member = try Member(
+        7, at: World.endpoint(7), configuration: ended.configuration, seed: 1, deliveryMessages: 16)
       member.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: world.now)
       let recovery = member.restore(bytes, run: run, now: world.now)
       return (recovery, member.node.keptUse.bytes, member.node.broadcasts.streams[2].droppedHigh)

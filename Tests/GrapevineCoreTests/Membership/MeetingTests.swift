@@ -124,7 +124,9 @@ struct MeetingTests {
   }
 
   @Test(arguments: [false, true], [0, 300, 3_000] as [UInt64])
-  func `a meeting hides no message of a new member from one that is cut off`(isOverrun: Bool, delay: UInt64) throws {
+  func `a meeting hides no message of a new member from one that is cut off`(isOverrun: Bool, delay: UInt64)
+    throws
+  {
     let (ours, lone) = (try cluster(1...4), try cluster(11...11)[0])
     try world.broadcast("known", from: ours[0])
     world.run(8_000)

@@ -36,7 +36,10 @@ extension World {
     var payloads: Set<[UInt8]> = []
     for index in 0..<count {
       let name = Array("\(member.id.value)/\(member.counters.broadcasts) ".utf8)
-      let payload = name + repeatElement(UInt8(truncatingIfNeeded: index), count: max(0, lengths[index % lengths.count] - name.count))
+      let payload =
+        name
+        + repeatElement(
+          UInt8(truncatingIfNeeded: index), count: max(0, lengths[index % lengths.count] - name.count))
       try broadcast(bytes: payload, from: member, topic: topic, order: order)
       payloads.insert(payload)
       run(milliseconds)

@@ -101,10 +101,18 @@ extension Broadcasts {
   ///
   /// Members of 0.5.0 and before fetch all that is offered. So one that may be a newcomer is offered as much as a log holds.
   func offeredLow(of place: Int, on slot: Int, _ links: borrowing Links) -> UInt64 {
-    guard links[slot].level < .archives, streams[place, on: slot].floor == 0 else {
-      return streams[place].droppedHigh
+    let theirs: UInt64 = streams[place, on: slot].floor
+    let mayBeNew: Bool = theirs == 0 && links[slot].level < .archives
+    let low: UInt64 = max(streams[place].droppedHigh, mayBeNew ? kept.cut(of: place).ofLog : 0)
+    // The neighbour may have reached a gap of this node.
+    let reached: UInt64 = max(low, theirs)
+    var absent: UInt64 = reached
+    while absent < min(streams[place].evictedHigh, reached &+ DepartedMessages.longestHole),
+      message(absent &+ 1, of: place) == nil
+    {
+      absent &+= 1
     }
-    return max(streams[place].droppedHigh, kept.cut(of: place).ofLog)
+    return absent > reached ? absent : low
   }
 
   /// Returns the time since which no message was dropped.

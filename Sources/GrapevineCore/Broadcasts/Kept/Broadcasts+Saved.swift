@@ -39,8 +39,8 @@ extension Broadcasts {
         return false
       }
       for sequence in low + 1...streams[place].floor {
-        guard let message = message(sequence, of: place), write(message, with: &writer, now: now, to: output)
-        else { return false }
+        guard let message = message(sequence, of: place) else { continue }
+        guard write(message, with: &writer, now: now, to: output) else { return false }
       }
     }
     let recent: [KeptContent] = contents.filter { content in
@@ -155,9 +155,10 @@ extension Broadcasts {
     guard let place = streams.find(record.name.origin, .reliable), sequence > streams[place].droppedHigh,
       log.find(stream: place, sequence: sequence) == nil
     else { return false }
+    // Without hops, a message would count as one of this run: see `GossipHeader`.
     let entry: MessageLog.Entry = MessageLog.Entry(
       position: 0, sequence: sequence, older: 0, stream: 0, sentAt: sentAt, length: UInt32(payload.count),
-      targets: [], hops: min(record.detail, GossipHeader.hopsLimit), isTagged: record.isTagged)
+      targets: [], hops: min(max(1, record.detail), GossipHeader.hopsLimit), isTagged: record.isTagged)
     // Another configuration may have allowed longer ones.
     let canSend: Bool =
       payload.count <= limit

@@ -52,11 +52,10 @@ extension Node {
   /// Returns the longest absence after which a member could now fetch all that it has missed from this node.
   package func coveredTime(now: Instant) -> Nanoseconds { broadcasts.coveredTime(now: now) }
 
-  /// Whether this node has all bytes of a message.
+  /// Whether this node has all bytes of a message, and has dropped no later one of its sender.
   package func keeps(_ id: MessageID, isLarge: Bool) -> Bool {
     guard let place = broadcasts.streams.place(of: id.origin.value, .reliable),
-      broadcasts.log.find(stream: place, sequence: id.sequence) != nil
-        || broadcasts.kept.archive.find((id.origin.value, id.sequence)) != nil
+      id.sequence > broadcasts.streams[place].droppedHigh, broadcasts.message(id.sequence, of: place) != nil
     else { return false }
     return !isLarge || keptContents.contains { $0.id == id }
   }
