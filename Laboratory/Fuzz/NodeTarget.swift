@@ -52,6 +52,7 @@ final class NodeTarget: FuzzTarget {
     configuration.logMessages = 64
     configuration.logBytes = 64 << 10
     configuration.passiveCapacity = 8
+    configuration.keptBytes = number % 3 == 0 ? nil : 256 << 10
     var rules = TupleRules()
     (rules.capacity, rules.bytes, rules.valueLimit, rules.symbolLimit) = (64, 64 << 10, 4_096, 256)
     configuration.tuples = rules
@@ -68,8 +69,8 @@ final class NodeTarget: FuzzTarget {
       preconditionFailure("\(error)")
     }
     node.join([], now: now, into: &effects)
-    link(neighbour, id: 2)
-    link(second, id: 3)
+    link(neighbour, id: 2, level: number % 5 == 4 ? .released : .archives)
+    link(second, id: 3, level: .released)
     precondition(node.neighbourCount == 2, "the handshakes of the harness do not work")
     node.assumeMembers([(MemberID(2), neighbour), (MemberID(3), second)], now: now)
     for level in DeliveryLevel.allCases { broadcast(level) }
@@ -86,6 +87,7 @@ final class NodeTarget: FuzzTarget {
     guard let choice = input.first else { return }
     let body = UnsafeRawBufferPointer(rebasing: input.dropFirst())
     switch choice & 7 {
+    case 0 where choice & 0x80 != 0: restore(body)
     case 0: receive(body, from: stranger)
     case 1: receive(body, from: neighbour)
     case 2: if choice & 8 == 0 { receiveOpen(body, from: stranger) } else { receiveDirect(body) }
@@ -126,6 +128,32 @@ final class NodeTarget: FuzzTarget {
     writer.write(body)
     Frame.finish(&writer, key: node.links[slot].receiveKey)
     receive(writer.written(from: 0), from: source)
+  }
+
+  /// Makes a saved log with the right checks from the input, and has the node read it. A neighbour's history has that format too.
+  private func restore(_ body: UnsafeRawBufferPointer) {
+    var log: [UInt8] = []
+    func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
+      log += bytes
+      return true
+    }
+    guard var writer = SavedLogWriter(run: 0, to: append) else { return }
+    for piece in body.split(separator: 0xff, maxSplits: 16) where piece.count >= 4 {
+      let head: [UInt8] = Array(piece.prefix(4))
+      let record: SavedRecord = SavedRecord(
+        kind: SavedRecord.Kind(rawValue: head[0] & 3) ?? .end,
+        name: (UInt64(head[0] >> 2 & 3), UInt64(head[1]) << (head[0] & 0x80 == 0 ? 0 : 56)),
+        age: UInt32(head[2]) << 24, detail: head[3], isTagged: head[0] & 0x40 != 0)
+      _ = writer.write(record, UnsafeRawBufferPointer(rebasing: piece.dropFirst(4)), to: append)
+    }
+    var rest: ArraySlice<UInt8> = log[...]
+    func read(into bytes: UnsafeMutableRawBufferPointer) -> Bool {
+      guard rest.count >= bytes.count else { return false }
+      bytes.copyBytes(from: rest.prefix(bytes.count))
+      rest = rest.dropFirst(bytes.count)
+      return true
+    }
+    _ = node.restoreLog(run: 0, age: 0, from: read, now: now)
   }
 
   /// Takes the body of a member frame of the first neighbour or of a stranger, or of a link frame.
@@ -183,7 +211,7 @@ final class NodeTarget: FuzzTarget {
   }
 
   /// Makes a link by the handshake, as a peer would.
-  private func link(_ endpoint: Endpoint, id: UInt64) {
+  private func link(_ endpoint: Endpoint, id: UInt64, level: ProtocolLevel) {
     open(endpoint) { Hello(nonce: 5, sender: id).write(to: &$0) }
     guard effects.datagrams.count == 1 else { return }
     var cookie: UInt64 = 0
@@ -199,7 +227,7 @@ final class NodeTarget: FuzzTarget {
     open(endpoint) {
       Connect(
         nonce: 5, cookie: cookie, sender: id, need: .high, window: 64, extensions: [.compression, .slices],
-        slicedLimit: 8_192
+        slicedLimit: 8_192, level: level
       ).write(to: &$0)
     }
     settle()

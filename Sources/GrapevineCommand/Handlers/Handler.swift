@@ -126,7 +126,7 @@ final class Handler: Sendable {
     Task {
       try? await Task.sleep(for: Self.skipDelay)
       let count: Int = takeSkipped()
-      if count > 0 { log.add([.missed(count, .restart)]) }
+      if count > 0 { log.add([.skipped(count)]) }
     }
     return false
   }

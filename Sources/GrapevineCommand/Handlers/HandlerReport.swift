@@ -13,6 +13,8 @@ struct HandlerReport: Sendable {
     case end(ShellRun.End)
     /// Events for which it was not run.
     case missed(Int, Reason)
+    /// Messages from the time of the agent's restart, for which it is not to run.
+    case skipped(Int)
     /// Events for which it runs after the next start.
     case kept(Int)
     /// Runs whose reports were dropped.
@@ -22,7 +24,6 @@ struct HandlerReport: Sendable {
   /// Why a command was not run: a name for programs, and a text for people.
   enum Reason: String, Sendable {
     case queueFull = "the command takes too long"
-    case restart = "they were sent while the agent restarted; with --on-missed run they are handled"
     case stopped = "the agent stopped first; with --data they are handled after the next start"
     case unwritten = "the agent stopped first, and could not write all of them to the data directory"
     case interrupted = "the agent stopped each time while the command ran"
@@ -38,7 +39,7 @@ struct HandlerReport: Sendable {
     switch what {
     case .output, .kept: .info
     case .end(let end): end.fault == nil ? .info : .warning
-    case .missed, .unlogged: .warning
+    case .missed, .skipped, .unlogged: .warning
     }
   }
 
@@ -50,6 +51,9 @@ struct HandlerReport: Sendable {
       "on \(handler): \(end.fault ?? "done") after \(Fixed.text(Double(end.time) / 1e9, decimals: 2)) s"
     case .missed(let count, let reason):
       "on \(handler): \(counted(count, "event")) \(count == 1 ? "was" : "were") left out: \(reason.rawValue)"
+    case .skipped(let count):
+      "on \(handler): the command was skipped for \(counted(count, "message")) from the time of the agent's restart. "
+        + "With --on-missed run, it runs for such messages"
     case .kept(let count): "on \(handler): \(counted(count, "event")) will be handled after the next start"
     case .unlogged(let count):
       "on \(handler): the log lacks \(counted(count, "run")), because its reader was too slow"
@@ -59,7 +63,7 @@ struct HandlerReport: Sendable {
   /// Writes the report as JSON.
   func write(to output: inout JSONWriter) {
     output.object { object in
-      object.field("event", "handler")
+      if case .skipped = what { object.field("event", "notice") } else { object.field("event", "handler") }
       object.field("on", handler)
       switch what {
       case .output(let line): object.field("output", line)
@@ -69,6 +73,10 @@ struct HandlerReport: Sendable {
       case .missed(let count, let reason):
         object.field("missed", count)
         object.field("reason", "\(reason)")
+      case .skipped(let count):
+        object.field("kind", "commandsSkipped")
+        object.field("count", count)
+        object.field("text", text)
       case .kept(let count): object.field("kept", count)
       case .unlogged(let count): object.field("unlogged", count)
       }

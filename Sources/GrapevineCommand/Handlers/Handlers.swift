@@ -121,7 +121,7 @@ extension Handlers {
       let (missed, skipped, left) = (handler.takeMissed(), handler.takeSkipped(), handler.openCount)
       let rest: HandlerReport.What =
         isKept == true ? .kept(left) : .missed(left, isKept == nil ? .stopped : .unwritten)
-      return [(missed, .missed(missed, .queueFull)), (skipped, .missed(skipped, .restart)), (left, rest)]
+      return [(missed, .missed(missed, .queueFull)), (skipped, .skipped(skipped)), (left, rest)]
         .filter { $0.0 > 0 }
         .map { HandlerReport(handler: handler.option.name, what: $0.1) }
     }

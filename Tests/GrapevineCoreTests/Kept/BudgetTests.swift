@@ -65,6 +65,24 @@ struct BudgetTests {
     #expect(members[2].payloads == sent && members[2].gaps.isEmpty)
   }
 
+  @Test func `a gap of all neighbours does not hide the messages before it`() throws {
+    let members = try world.cluster(4, configuration: World.small.keeping(8 << 20))
+    let away = try world.end(members[3])
+    var sent = try world.send(100, of: [1_000], from: members[0])
+    world.run(1_000)
+    // The sender crashes before anybody has fetched one of its messages.
+    let lost = Array(repeating: UInt8(0xa5), count: 100)
+    world.isLost = { $0.bytes.firstRange(of: lost) != nil }
+    try world.broadcast(bytes: lost, from: members[0])
+    world.run(1)
+    sent.formUnion(try world.send(5, of: [20], from: members[0]))
+    world.crash(members[0])
+    try #require(world.run(120_000) { !members[1].gaps.isEmpty && !members[2].gaps.isEmpty })
+    let back = try world.resume(away, at: members[1])
+    world.run(30_000)
+    #expect(back.payloads == sent && back.gaps.count == 1 && back.settled(of: members[0]) == 106)
+  }
+
   @Test func `what exceeds the log is released after five minutes`() throws {
     let members = try cluster(keeping: 8 << 20)
     try world.send(1_600, of: Self.mixed, from: members[0])
