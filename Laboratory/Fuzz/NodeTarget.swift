@@ -153,7 +153,7 @@ final class NodeTarget: FuzzTarget {
       rest = rest.dropFirst(bytes.count)
       return true
     }
-    _ = node.restoreLog(run: 0, age: 0, from: read, now: now)
+    _ = node.restoreLog(run: 0, age: LogAge(), from: read, now: now)
   }
 
   /// Takes the body of a member frame of the first neighbour or of a stranger, or of a link frame.

@@ -17,7 +17,7 @@ enum JoinCommand {
     ],
     notes: """
       The clusters must have the same --cluster, and keys in common. One contact that answers is enough. Each cluster gets
-      the other's tuples. Its earlier messages are history, and run no commands.
+      the other's tuples. Its earlier messages are history, and run no commands, except beside agents of 0.5.0 and earlier.
       """,
     exitCodes: [
       (ExitCode.success, "a contact is a member of the agent's cluster"),

@@ -62,8 +62,9 @@ extension ControlRequest {
     var rounds: Int = 0
     while rounds <= catchingUpLimit {
       // With memory to spare, all changes are read at once, however fast they arrive.
-      let piece: TuplePieces.Piece = await pieces.next(
-        bytes: max(BackupTurns.pieceBytes, rounds > 0 ? node.freeMemory / 4 : 0))
+      let bytes: Int = max(BackupTurns.pieceBytes, rounds > 0 ? node.freeMemory / 4 : 0)
+      node.reserveMemory(bytes)
+      let piece: TuplePieces.Piece = await pieces.next(bytes: bytes)
       guard !piece.isOverrun else { break }
       if rounds > 0 || piece.steps.contains(.upToDate) { rounds += 1 }
       try await onDisk { try writer.add(piece.steps) }

@@ -90,6 +90,9 @@ extension Broadcasts {
       return nil
     }
     streams[place].lastRequest.dropRest()
+    if supply.holders.isEmpty, !supply.forgetful.isEmpty {
+      askForRanges(of: place, supply.hopefuls, links, now: now)
+    }
     let hasHope = !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
@@ -112,13 +115,14 @@ extension Broadcasts {
     streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
     let isLost: Bool = isLost(place, supply, isHasty: isHasty, links, now: now)
     let lost: GivenUpMessages? = isLost ? skipMissing(place, supply, links, now: now, into: &events) : nil
-    let others = supply.hopefuls | supply.others
+    let others = preferShown(supply.hopefuls | supply.others, of: place)
     if lost == nil, !others.isEmpty { ask(others, place, isTreeAlive: false, links, now: now) }
     return lost
   }
 
   /// Returns the neighbours to ask. While messages wait in the tree, only its neighbours know which of them are still to come.
   private func suppliers(of place: Int, _ supply: Supply, _ links: borrowing Links, now: Instant) -> SlotSet {
+    if supply.holders.isEmpty, !supply.forgetful.isEmpty { return preferShown(supply.hopefuls, of: place) }
     let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.eager
     guard parents.isEmpty || !isQueued(place, links, now: now) else { return parents }
     return supply.holders.isEmpty ? supply.hopefuls : supply.holders
@@ -205,7 +209,8 @@ extension Broadcasts {
     // History is skipped soon, and so are further messages at a member that skipped too little because the logs move on. It only
     // waits while the digests of other neighbours may be on their way.
     let isBrief: Bool =
-      isHasty || streams[place].floor < streams[place].settled.start || streams[place].skips > 0
+      isHasty || streams[place].skips > 0
+      || streams[place].floor < max(streams[place].settled.start, streams[place].holes.overdueHigh)
     let brief: Nanoseconds = (links.up - supply.forgetful).reduce(0) {
       max($0, answerTime($1, links, now: now))
     }
@@ -221,7 +226,8 @@ extension Broadcasts {
     let held = streams.windows.nextRange(
       held: true, after: stream.floor, through: stream.knownHigh, in: stream, at: place)
     let offered = stream.skips < Self.skipLimit ? supply.lowest : stream.knownHigh &+ 1
-    let resume = min(held?.first ?? .max, offered, recalled.first(of: stream.origin) ?? .max)
+    let supplied: UInt64 = stream.holes.end(above: stream.floor)
+    let resume = min(held?.first ?? .max, offered, supplied, recalled.first(of: stream.origin) ?? .max)
     // A neighbour that is far ahead says in its next digest where its log begins.
     guard resume != .max || !supply.isFarAhead else { return nil }
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
@@ -240,6 +246,10 @@ extension Broadcasts {
     let sentAt: Instant = lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now
     streams[place].departed.didSkip(lost.range, isHistory: lost.isHistory, sentAt: CoarseTime(sentAt))
     if streams[place].hasRecalled { absorbRecalled(place) }
+    let (floor, high): (UInt64, UInt64) = (streams[place].floor, streams[place].knownHigh)
+    if streams[place].holes.didSkip(lost, floor: floor, knownHigh: high) {
+      streams[place].requests.reset()
+    }
     announce(place, links, now: now)
     return lost
   }

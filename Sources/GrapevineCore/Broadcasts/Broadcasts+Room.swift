@@ -142,11 +142,11 @@ extension Broadcasts {
       var pending: SlotSet = []
       for slot in links.up where isPending(log.needed, on: slot) { pending.insert(slot) }
       // Urgent messages are known by their indices.
+      let isPushed: Bool = pending.allSatisfy { states[$0].isLagging }
       let isWorthIt: Bool =
-        mayRelease
-        ? pending.isEmpty || urgent.isEmpty : pending.isEmpty && isStranded(log.needed, links, now: now)
+        mayRelease ? isPushed || urgent.isEmpty : isPushed && isStranded(log.needed, links, now: now)
       guard isWorthIt else { break }
-      (hasMoved, hasMovedPushes, share) = (true, hasMovedPushes || !pending.isEmpty, LogShare())
+      (hasMoved, hasMovedPushes, share) = (true, hasMovedPushes || !isPushed, LogShare())
       moveToEnd(targets: pending)
     }
     // A pause bounds the copying. Without a success, only the next digests can change anything.

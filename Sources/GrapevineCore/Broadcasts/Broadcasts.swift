@@ -386,7 +386,7 @@ extension Broadcasts {
     _ origin: UInt64, _ level: DeliveryLevel, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
     // Numbers of ours that we do not know are a forgery or of a former run with our id; both are refused.
-    guard origin != identity, !past.awaitsMeeting else { return nil }
+    guard origin != identity, !past.awaitsMeeting || level == .bestEffort else { return nil }
     streams.growIfAllActive(now: now, own: identity)
     if streams.isFull {
       guard let victim = forgettableStream(links, now: now) else {

@@ -44,6 +44,7 @@ struct Stream: BitwiseCopyable {
   var requestAt = Instant()
   /// Since when nobody offers the first missing message; zero when somebody does.
   var unsuppliedSince = Instant()
+  var holes: LaterHoles = LaterHoles()
 
   var lastActive = Instant()
 

@@ -109,10 +109,9 @@ extension Transfers {
     if let place = place(of: head.origin, head.number), places[place]?.phase != .complete { remove(place) }
     if let place = place(of: head.origin, head.number) { return offer(place, to: slot, routes, now: now) }
     guard hasRoom(for: head) else { return nil }
-    // The log has the message, so the copy counts as too old to keep.
-    let sentAt: CoarseTime = CoarseTime(now, age: UInt32((2 * KeptMessages.lifetime) >> CoarseTime.shift))
     let kept: KeptContent = KeptContent(
-      head: head, sequence: name.sequence, isTagged: isTagged, sentAt: sentAt, content: LargeContent(bytes))
+      head: head, sequence: name.sequence, isTagged: isTagged, sentAt: CoarseTime(now),
+      content: LargeContent(bytes))
     return adopt(kept, now: now).flatMap { offer($0, to: slot, routes, now: now) }
   }
 

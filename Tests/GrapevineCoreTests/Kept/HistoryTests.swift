@@ -40,6 +40,16 @@ struct HistoryTests {
       newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
   }
 
+  @Test(arguments: [nil, 64 << 20])
+  func `large messages that do not fit into the history leave it to other senders`(budget: Int?) throws {
+    let members = try world.cluster(2, configuration: Use.deliver.configuration)
+    let short = try world.send(100, of: [1_000], from: members[0])
+    try world.send(2, of: [5 << 20], from: members[1], every: 40_000)
+    let newcomer = try admit(World.roomy.keeping(budget))
+    world.run(20_000)
+    #expect(newcomer.payloads == short && newcomer.counters.bytesReceived < 1 << 20)
+  }
+
   @Test(arguments: [false, true])
   func `a newcomer without a budget fetches as much as a log holds`(isReleased: Bool) throws {
     let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))

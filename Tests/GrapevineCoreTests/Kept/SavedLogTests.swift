@@ -29,7 +29,27 @@ struct SavedLogTests {
     let next = try world.resume(try world.end(members[1]), at: members[0])
     #expect(next.node.keptUse.messages == 200)
     world.run(400_000)
-    #expect(next.node.keptUse.messages == 65)
+    #expect(next.node.keptUse.messages == 65 && next.node.broadcasts.kept.expiresAt == .never)
+  }
+
+  @Test(arguments: [false, true])
+  func `after a power cut, messages are marked whose age a reboot has shortened`(isExact: Bool) throws {
+    let members = try world.cluster(2, configuration: World.small)
+    let before = members[1].node.takenMessages(without: [])
+    try world.send(3, of: [20, 3_000], from: members[0], every: 100)
+    world.crash(members[1])
+    let ended = try world.end(members[0])
+    world.run(100_000)
+    let keeper = try world.add(1, id: 101, configuration: World.small)
+    keeper.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: world.now)
+    let age = LogAge(least: (isExact ? 100 : 10) * World.second, isExact: isExact)
+    #expect(keeper.restore(ended.log ?? [], age: age, now: world.now) == .restored)
+    world.join(keeper, [])
+    let back = try world.add(2, id: 102, configuration: World.small)
+    back.node.recall(before, memberFor: .max, killedFor: 90 * World.second, now: world.now)
+    world.join(back, [keeper.endpoint])
+    world.run(10_000)
+    #expect(back.deliveries.count == 3 && back.repeatedCount == 3)
   }
 
   @Test func `a smaller budget keeps the newest messages of a saved log`() throws {

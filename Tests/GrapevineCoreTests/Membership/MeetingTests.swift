@@ -173,6 +173,38 @@ struct MeetingTests {
     #expect(apart.texts == ["missed"])
   }
 
+  @Test func `members that know only each other's earlier runs are no strangers`() throws {
+    func start(_ name: String, _ number: Int, at contacts: [Endpoint] = []) throws -> Member {
+      var configuration = World.tuples
+      (configuration.deliversHistory, configuration.membership?.name) = (false, name)
+      let member = try world.add(number, configuration: configuration)
+      world.join(member, contacts)
+      world.run(10_000)
+      return member
+    }
+    let one = try start("one", 1)
+    world.crash(try start("two", 2, at: [one.endpoint]))
+    let two = try start("two", 12)
+    try world.broadcast("owed", from: two)
+    world.run(20_000)
+    join(two, to: one)
+    world.run(20_000)
+    #expect(one.texts == ["owed"])
+  }
+
+  @Test func `a partner that cannot meet does not keep new senders waiting`() throws {
+    let (ours, lone) = (try cluster(1...3), try cluster(11...11)[0])
+    // It still joins, through a contact that does not exist.
+    world.leave(lone)
+    world.run(5_000)
+    world.join(lone, [World.endpoint(99)])
+    join(ours[0], to: lone)
+    world.run(2_000)
+    try world.broadcast("first", from: ours[1])
+    world.run(1_000)
+    #expect(ours[0].texts == ["first"] && ours[2].texts == ["first"])
+  }
+
   @Test func `a side with many members and senders travels in parts`() throws {
     let numbers = Dictionary(uniqueKeysWithValues: (1...500 as ClosedRange<UInt64>).map { ($0, $0 << 20) })
     let side = MeetingSide(end: 1, partner: 2, runs: Set(1_000...1_400), numbers: numbers)

@@ -80,7 +80,7 @@ extension World {
 extension Member {
   var payloads: Set<[UInt8]> { Set(deliveries.map(\.payload)) }
 
-  func restore(_ log: [UInt8], run: UInt64? = 1, now: Instant) -> LogRecovery {
+  func restore(_ log: [UInt8], run: UInt64? = 1, age: LogAge = LogAge(), now: Instant) -> LogRecovery {
     var rest = log[...]
     func read(into bytes: UnsafeMutableRawBufferPointer) -> Bool {
       guard rest.count >= bytes.count else { return false }
@@ -88,6 +88,6 @@ extension Member {
       rest = rest.dropFirst(bytes.count)
       return true
     }
-    return node.restoreLog(run: run, age: 0, from: read, now: now)
+    return node.restoreLog(run: run, age: age, from: read, now: now)
   }
 }

@@ -58,6 +58,7 @@ final class Member {
   var deliveries: [Delivery] = []
   /// The number of deliveries that were marked as history.
   var historyCount = 0
+  var repeatedCount = 0
   var events: [Event] = []
   var notices: [Notice] = []
   var changes: [Change] = []
@@ -333,6 +334,7 @@ final class World {
     for index in 0..<member.effects.deliveries.count {
       let record = member.effects.deliveries.record(index)
       if record.traits.contains(.history) { member.historyCount += 1 }
+      if record.traits.contains(.repeated) { member.repeatedCount += 1 }
       member.deliveries.append(
         Delivery(
           origin: record.origin.value, sequence: record.sequence, level: record.level,

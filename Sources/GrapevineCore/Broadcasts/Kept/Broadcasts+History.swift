@@ -18,6 +18,34 @@ struct HistoryCut: Equatable {
   var highest: UInt64 { max(ofLog, ofBudget) }
 }
 
+/// Lowers the cut of each stream for the newest messages that fit into a history.
+private struct HistorySearch {
+  private(set) var cuts: [UInt64]
+  private var left: (bytes: Int, messages: Int)
+  /// The streams that have ended at a large message, and the bytes of them that may still be passed over.
+  private var ended: Set<Int> = []
+  private var patience: Int
+
+  init(_ floors: [UInt64], bytes: Int, messages: Int) {
+    // Chosen here: the search then reads a small part of a full archive.
+    (cuts, left, patience) = (floors, (bytes, messages), 2 * bytes)
+  }
+
+  var isOver: Bool { min(left.bytes, left.messages, patience) < 0 }
+
+  /// Adds the next older message. A large one that does not fit ends only the history of its own stream.
+  mutating func add(_ bytes: Int, content: Int, of place: Int) {
+    guard !isOver else { return }
+    if content > left.bytes { ended.insert(place) }
+    guard ended.isEmpty || !ended.contains(place) else {
+      patience -= bytes + HistoryCut.overhead
+      return
+    }
+    left = (left.bytes - bytes - content, left.messages - 1)
+    if !isOver, cuts[place] > 0 { cuts[place] -= 1 }
+  }
+}
+
 extension Broadcasts {
   /// Finds where the history of each stream begins.
   ///
@@ -28,18 +56,18 @@ extension Broadcasts {
     guard !kept.archive.isEmpty || !contents.isEmpty || log.usedBytes > limit else { return [] }
     let lengths: [MessageID: Int] = Dictionary(
       contents.map { ($0.id, $0.content.count) }, uniquingKeysWith: max)
-    var cuts: [HistoryCut] = (0..<streams.placesUsed).map { place in
-      HistoryCut(ofLog: kept.archive.isEmpty ? 0 : streams[place].floor, ofBudget: streams[place].floor)
-    }
-    var (bytes, logBytes, logCount): (Int, Int, Int) = (limit, log.byteCount, log.messageCount)
+    let floors: [UInt64] = (0..<streams.placesUsed).map { streams[$0].floor }
+    // Without budgets, only the table of transfers would have contents.
+    let beyondTable: Set<MessageID> = Set(kept.contents.all.map(\.id))
+    var ofBudget: HistorySearch = HistorySearch(floors, bytes: limit, messages: .max)
+    var ofLog: HistorySearch = HistorySearch(floors, bytes: log.byteCount, messages: log.messageCount)
     func add(_ sequence: UInt64, of place: Int, _ payload: UnsafeRawBufferPointer) -> Bool {
       guard streams[place].level == .reliable, sequence <= streams[place].floor else { return true }
       let id: MessageID = MessageID(origin: MemberID(streams[place].origin), sequence: sequence)
-      bytes -= HistoryCut.overhead + payload.count + (payload.first == 0 ? lengths[id] ?? 0 : 0)
-      (logBytes, logCount) = (logBytes - payload.count, logCount - 1)
-      if bytes >= 0, cuts[place].ofBudget > 0 { cuts[place].ofBudget -= 1 }
-      if min(logBytes, logCount) >= 0, cuts[place].ofLog > 0 { cuts[place].ofLog -= 1 }
-      return bytes >= 0 || min(logBytes, logCount) >= 0
+      let content: Int = payload.first == 0 ? lengths[id] ?? 0 : 0
+      ofBudget.add(HistoryCut.overhead + payload.count, content: content, of: place)
+      ofLog.add(payload.count, content: content > 0 && beyondTable.contains(id) ? content : 0, of: place)
+      return !ofBudget.isOver || !ofLog.isOver
     }
     for index in (log.tail..<log.head).reversed() {
       _ = add(log[index].sequence, of: Int(log[index].stream), log.payload(of: log[index]))
@@ -48,7 +76,8 @@ extension Broadcasts {
       guard let place = streams.place(of: record.origin, .reliable) else { return true }
       return add(record.sequence, of: place, payload)
     }
-    return cuts
+    let hasOnlyLog: Bool = kept.archive.isEmpty && beyondTable.isEmpty
+    return zip(ofLog.cuts, ofBudget.cuts).map { HistoryCut(ofLog: hasOnlyLog ? 0 : $0, ofBudget: $1) }
   }
 
   /// Skips a stream's history up to a number, as far as that lies below its start.

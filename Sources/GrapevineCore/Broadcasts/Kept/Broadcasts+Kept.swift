@@ -54,9 +54,10 @@ extension Broadcasts {
 
   /// Drops the messages that are too old, unless a neighbour is still fetching.
   mutating func expireKept(now: Instant) {
+    kept.watch(log)
     guard now >= kept.expiresAt else { return }
     trimKept(at: kept.hasServed ? nil : CoarseTime(now))
-    kept.endPeriod(now: now)
+    kept.endPeriod(beside: log, now: now)
   }
 
   /// Keeps the content of a large message.
@@ -104,15 +105,17 @@ extension Broadcasts {
     let theirs: UInt64 = streams[place, on: slot].floor
     let mayBeNew: Bool = theirs == 0 && links[slot].level < .archives
     let low: UInt64 = max(streams[place].droppedHigh, mayBeNew ? kept.cut(of: place).ofLog : 0)
-    // The neighbour may have reached a gap of this node.
+    // The neighbour's floor may be just before a gap of this node, or in it.
     let reached: UInt64 = max(low, theirs)
+    let isInGap: Bool =
+      theirs > low && theirs <= streams[place].settled.skipped && message(theirs, of: place) == nil
     var absent: UInt64 = reached
     while absent < min(streams[place].evictedHigh, reached &+ DepartedMessages.longestHole),
       message(absent &+ 1, of: place) == nil
     {
       absent &+= 1
     }
-    return absent > reached ? absent : low
+    return absent > reached || isInGap ? absent : low
   }
 
   /// Returns the time since which no message was dropped.

@@ -32,7 +32,11 @@ extension Broadcasts {
     guard var writer = SavedLogWriter(run: 0, to: output) else { return false }
     var lows: [UInt64: UInt64] = [:]
     for place in 0..<streams.placesUsed where streams[place].level == .reliable {
-      let low: UInt64 = max(streams[place].droppedHigh, place < cuts.count ? cuts[place].ofBudget : 0)
+      // No stream has more messages than all together, whatever a neighbour's copy has claimed.
+      let most: UInt64 = UInt64(log.count + kept.archive.count) + DepartedMessages.longestHole
+      let low: UInt64 = max(
+        streams[place].droppedHigh, place < cuts.count ? cuts[place].ofBudget : 0,
+        streams[place].floor - min(streams[place].floor, most))
       guard low < streams[place].floor else { continue }
       lows[streams[place].origin] = low
       guard writeStream(place, (low, streams[place].floor), with: &writer, now: now, to: output) else {
@@ -95,24 +99,26 @@ extension Broadcasts {
   /// Adds the messages of a saved log that precede those kept here. After a damage, the archive is empty.
   ///
   /// - Parameters:
-  ///   - age: How long ago the log was written, at least.
+  ///   - age: How long ago the log was written.
   ///   - didAdd: Told each message that was not here.
   /// - Returns: Whether the log was intact.
   mutating func restore(
-    _ reader: inout SavedLogReader, age: UInt32, from input: SavedLogReader.Input, _ links: borrowing Links,
+    _ reader: inout SavedLogReader, age: LogAge, from input: SavedLogReader.Input, _ links: borrowing Links,
     now: Instant, didAdd: (MessageName) -> Void = { _ in }
   ) -> Bool {
     // By origin, the number up to which messages are taken.
     var ends: [UInt64: UInt64] = [:]
     let scratch: LargeContent? = LargeContent(count: Self.longest.entry)
-    while let record = reader.next(from: input),
+    while var record = reader.next(from: input),
       record.length <= (record.kind == .content ? Self.longest.content : Self.longest.entry),
       let memory = record.kind == .content ? LargeContent(count: record.length) : scratch
     {
       let bytes: UnsafeMutableRawBufferPointer = .init(start: memory.base, count: record.length)
       guard reader.read(record, into: bytes, from: input) else { break }
       // Older ages could not be told from times in the future.
-      let sentAt: CoarseTime = CoarseTime(now, age: UInt32(min(UInt64(record.age) + UInt64(age), 1 << 30)))
+      let units: UInt64 = min(UInt64(record.age) + age.least >> CoarseTime.shift, 1 << 30)
+      let sentAt: CoarseTime = CoarseTime(now, age: UInt32(units))
+      if record.kind == .message, !age.isExact { record.detail = Repetitions.undatedHops }
       let isTaken: Bool = record.name.sequence <= ends[record.name.origin] ?? 0
       switch record.kind {
       case .end: return true

@@ -100,7 +100,10 @@ struct HistoryReplay {
 
   var first: MessageName? { pending.first }
 
-  mutating func didSkip(_ numbers: ClosedRange<UInt64>, of origin: UInt64) { skipped[origin] = numbers }
+  mutating func didSkip(_ numbers: ClosedRange<UInt64>, of origin: UInt64) {
+    // Messages between two ranges were delivered, and are in the log: no copy adds them.
+    skipped[origin] = (skipped[origin]?.lowerBound ?? numbers.lowerBound)...numbers.upperBound
+  }
 
   /// Queues a fetched message if it was skipped.
   mutating func add(_ name: MessageName, now: Instant) {

@@ -65,6 +65,16 @@ struct KeptMessages {
     sentAt.isBefore(time, by: Self.lifetime)
   }
 
+  /// Whether the log itself could hold the archive too. Such messages stay, however old they are.
+  private func fits(_ log: borrowing MessageLog) -> Bool {
+    archive.payloadBytes &+ log.payloadBytes <= log.byteCount
+      && archive.count &+ log.count <= log.messageCount
+  }
+
+  /// Starts the periods when the log has grown beside a small archive.
+  @inline(__always)
+  mutating func watch(_ log: borrowing MessageLog) { if !archive.isEmpty, !fits(log) { didAdd() } }
+
   /// Returns what must be dropped next.
   ///
   /// - Parameter time: The present, when ages count too.
@@ -75,11 +85,7 @@ struct KeptMessages {
     guard mustYield || isOver || time != nil else { return nil }
     var (message, content): (CoarseTime?, CoarseTime?) = (archive.oldest?.sentAt, contents.all.first?.sentAt)
     if !mustYield, let sentAt = message {
-      // What the log itself could hold stays, however old it is.
-      let fitsLog: Bool =
-        archive.payloadBytes &+ log.payloadBytes <= log.byteCount
-        && archive.count &+ log.count <= log.messageCount
-      if fitsLog || !isOver && !isExpired(sentAt, at: time ?? sentAt) { message = nil }
+      if fits(log) || !isOver && !isExpired(sentAt, at: time ?? sentAt) { message = nil }
     }
     if !mustYield, !isOver || budget == nil, let sentAt = content {
       let lifetime: Nanoseconds = budget == nil ? linger : max(linger, Self.lifetime)
@@ -90,16 +96,18 @@ struct KeptMessages {
   }
 
   mutating func dropOldestContent() {
-    droppedContent = contents.all.first?.sentAt
+    if let sentAt = contents.all.first?.sentAt, droppedContent?.isBefore(sentAt) != false {
+      droppedContent = sentAt
+    }
     contents.remove(at: 0)
   }
 
   /// Ends a period: frees unused memory, and schedules the next one.
-  mutating func endPeriod(now: Instant) {
+  mutating func endPeriod(beside log: borrowing MessageLog, now: Instant) {
     archive.releaseSpare()
     if now >= reserved.until { reserved.bytes = 0 }
     hasServed = false
-    expiresAt = isEmpty && reserved.bytes == 0 ? .never : now + Self.period
+    expiresAt = contents.all.isEmpty && fits(log) && reserved.bytes == 0 ? .never : now + Self.period
   }
 
   /// Starts the periods, since a message is kept.

@@ -95,9 +95,17 @@ extension Node {
       offset += bytes.count
       return true
     }
+    // A damage that is found later would cost the whole archive.
+    guard let scratch = LargeContent(count: copy.count),
+      withExtendedLifetime(
+        scratch, { SavedLogReader.isIntact(read, buffer: .init(start: $0.base, count: $0.count)) })
+    else { return false }
+    offset = 0
     guard var reader = SavedLogReader(from: read) else { return false }
     defer { history.replay = replay }
-    return broadcasts.restore(&reader, age: 0, from: read, links, now: now) { replay.add($0, now: now) }
+    return broadcasts.restore(&reader, age: LogAge(), from: read, links, now: now) {
+      replay.add($0, now: now)
+    }
   }
 
   /// Writes the pending HISTORY? of a link.

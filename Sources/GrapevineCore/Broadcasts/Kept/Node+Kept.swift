@@ -64,13 +64,18 @@ extension Node {
 // Large messages.
 extension Node {
   /// The complete large messages, also those of the table of transfers.
-  var keptContents: [KeptContent] { broadcasts.kept.contents.all + transfers.completeContents }
+  var keptContents: [KeptContent] {
+    broadcasts.kept.contents.all + transfers.completeContents.filter { longEntry(for: $0.head) == nil }
+  }
 
   /// Keeps the contents that have left the table of transfers.
   @inline(never)
   mutating func keepRetired() {
     broadcasts.kept.inTransfers = transfers.onlyKeptBytes
-    for content in transfers.takeRetired() { broadcasts.keep(content) }
+    // The others were copies of long entries.
+    for content in transfers.takeRetired() where longEntry(for: content.head) == nil {
+      broadcasts.keep(content)
+    }
   }
 
   /// Answers a neighbour's message about a transfer that has ended, and returns whether its content is kept.
@@ -102,15 +107,14 @@ extension Node {
   ///
   /// - Parameters:
   ///   - run: The run whose record of messages was recalled; nil when that did not end in order.
-  ///   - age: How long ago it ended, at least.
-  mutating func restoreLog(run: UInt64?, age: Nanoseconds, from input: SavedLogReader.Input, now: Instant)
+  ///   - age: How long ago it ended.
+  mutating func restoreLog(run: UInt64?, age: LogAge, from input: SavedLogReader.Input, now: Instant)
     -> LogRecovery
   {
     guard var reader = SavedLogReader(from: input) else { return .damaged }
     guard reader.run == run else { return .outdated }
     if let budget = configuration.memoryBudget { shareMemory(budget) }
-    let units: UInt32 = UInt32(clamping: age >> CoarseTime.shift)
-    guard broadcasts.restore(&reader, age: units, from: input, links, now: now) else { return .damaged }
+    guard broadcasts.restore(&reader, age: age, from: input, links, now: now) else { return .damaged }
     history.didRestoreLog()
     return .restored
   }

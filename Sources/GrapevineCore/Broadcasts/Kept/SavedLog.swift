@@ -7,6 +7,13 @@
 // the bytes begin with a tag. Without 0x80, origin and sequence are missing: the record names the successor of the one before it.
 // `check` covers the record and all before it, so a reader stops at the first damage.
 
+/// The time since a log was written.
+struct LogAge {
+  var least: Nanoseconds = 0
+  /// Whether it is no longer than that. The time for which a machine was off is unknown.
+  var isExact: Bool = true
+}
+
 /// The fields of a record.
 struct SavedRecord {
   enum Kind: UInt8 {
@@ -91,6 +98,18 @@ struct SavedLogReader {
       return nil
     }
     (run, check) = (words.run.bigEndian, words.run.bigEndian)
+  }
+
+  /// Reads a whole log, none of whose records is longer than a buffer, and returns whether it is intact.
+  static func isIntact(_ input: Input, buffer: UnsafeMutableRawBufferPointer) -> Bool {
+    guard var reader = SavedLogReader(from: input) else { return false }
+    while let record = reader.next(from: input), record.length <= buffer.count,
+      reader.read(
+        record, into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<record.length]), from: input)
+    {
+      if record.kind == .end { return true }
+    }
+    return false
   }
 
   /// Reads the fields of the next record; nil when the input ends.

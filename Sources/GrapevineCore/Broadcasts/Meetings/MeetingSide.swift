@@ -14,6 +14,7 @@ struct MeetingSide {
   /// The runs at this end of the link and at the other.
   let end: UInt64
   let partner: UInt64
+  /// The runs and the ids of the members.
   private(set) var runs: Set<UInt64> = []
   private(set) var numbers: [UInt64: UInt64] = [:]
   /// The parts that have not arrived.

@@ -4,7 +4,7 @@
 // starts. Every other member, and every message above those numbers, is treated as usual: the message is delivered or reported.
 //
 // The numbers should arrive before the messages. So a neighbour hears of no unknown stream until it has confirmed a part, and a member
-// that has a part adds no stream until it has all. Both waits end after a time, which costs marks and never a message.
+// that has a part adds no reliable stream until it has all. Both waits end after a time, and the messages then arrive without marks.
 
 extension Node {
   /// The longest wait. Chosen here: as long as for a missing message, for each of the two sides.
@@ -29,10 +29,13 @@ extension Node {
   ///
   /// - Parameter isInvited: Whether the other end has begun the meeting, so that the link is older.
   private mutating func broadcastSide(on slot: Int, isInvited: Bool, now: Instant) {
-    var runs: Set<UInt64> = [identity.value]
+    // With the ids: two members that have both restarted know only each other's earlier runs.
+    var runs: Set<UInt64> = [identity.value, membership.own.id]
     for place in 1..<membership.table.placesUsed {
       let member: MemberEntry = membership.table[place]
-      if !member.isFree, member.run != 0, member.listedAt < links[slot].upSince { runs.insert(member.run) }
+      if !member.isFree, member.run != 0, member.listedAt < links[slot].upSince {
+        runs.formUnion([member.run, member.id])
+      }
     }
     var numbers: [UInt64: UInt64] = [:]
     for origin in broadcasts.streams.dropped.announced {
@@ -45,8 +48,11 @@ extension Node {
         isInvited
         ? broadcasts.streams.starts.number(of: place, on: slot) : broadcasts.streams.highestKnown(of: origin)
     }
-    let side: MeetingSide = MeetingSide(
-      end: identity.value, partner: links[slot].peer, runs: runs, numbers: numbers)
+    broadcast(
+      MeetingSide(end: identity.value, partner: links[slot].peer, runs: runs, numbers: numbers), now: now)
+  }
+
+  private mutating func broadcast(_ side: MeetingSide, now: Instant) {
     let name: MessageName = (identity.value, lane.broadcasts.nextSequence + UInt64(meetings.unsent.count))
     meetings.add(side, named: name, until: now + meetingTimeout, now: now)
     meetings.unsent += side.parts(limit: configuration.payloadLimit)
@@ -64,11 +70,16 @@ extension Node {
     let isFirst: Bool = !meetings.hasSide(of: part.end, partner: part.partner)
     let until: Instant = now + (meetingTimeout - min(age, meetingTimeout))
     meetings.add(part, named: (part.end, run.sequence), until: until, now: now)
-    if isFirst, part.partner == identity.value, canMeet, now < until,
-      !meetings.hasSide(of: identity.value, partner: part.end),
-      let slot = links.up.first(where: { links[$0].peer == part.end })
+    if isFirst, part.partner == identity.value, now < until,
+      !meetings.hasSide(of: identity.value, partner: part.end)
     {
-      broadcastSide(on: slot, isInvited: true, now: now)
+      if canMeet, let slot = links.up.first(where: { links[$0].peer == part.end }) {
+        broadcastSide(on: slot, isInvited: true, now: now)
+      } else {
+        // A side with the partner's own run is no stranger, and ends all waits.
+        broadcast(
+          MeetingSide(end: identity.value, partner: part.end, runs: [part.end], numbers: [:]), now: now)
+      }
     }
     settleMeetings(now: now)
   }

@@ -14,7 +14,7 @@ package struct MessageRecorder {
   /// Nil for a new directory, and after `recall`.
   private var earlier: EarlierRun?
   /// The earlier run and the time since its end, if that was orderly.
-  private var ended: (run: UInt64, age: Nanoseconds)?
+  private var ended: (run: UInt64, age: LogAge)?
   /// The sum of the node's counters when the messages were last examined, and the changes of its starts.
   private var seen: UInt64 = 0
   private var seenStarts: UInt64 = 0
@@ -51,7 +51,9 @@ package struct MessageRecorder {
       stored != nil || hadRun || file != nil ? EarlierRun(stored, marks: file, boot: boot) : nil
     record = earlier?.record ?? StoredMessages()
     if record.isComplete, earlier?.isUnknown == false {
-      ended = (record.run, record.age(at: time) &* 1_000_000)
+      ended = (
+        record.run, LogAge(least: record.age(at: time) &* 1_000_000, isExact: record.isAgeExact(at: time))
+      )
     }
     if earlier?.isUnknown == false { record.killedFor = record.killedFor.map { $0 &+ record.age(at: time) } }
     if earlier?.joinedAt != nil, record.joinedAt == 0 { record.joinedAt = max(1, time.timeOfDay) }
@@ -87,7 +89,7 @@ package struct MessageRecorder {
   package func restoreLog(into node: inout Node, now: Instant, read: (UnsafeMutableRawBufferPointer) -> Bool)
     -> LogRecovery
   {
-    node.restoreLog(run: ended?.run, age: ended?.age ?? 0, from: read, now: now)
+    node.restoreLog(run: ended?.run, age: ended?.age ?? LogAge(), from: read, now: now)
   }
 
   /// Passes the bytes of the log to `write`, and returns whether that took all.

@@ -11,6 +11,9 @@ struct Repetitions {
   /// link that delays more is closed.
   private static var slack: Nanoseconds { 5_000_000_000 }
 
+  /// The hops of a message whose age may be far too short, because it was on a disk during a reboot. Forwarding leaves them as they are.
+  static var undatedHops: UInt8 { GossipHeader.hopsLimit }
+
   var isEmpty: Bool { unknown == nil && limits.isEmpty }
 
   /// Marks the messages of an origin up to a number.
@@ -24,7 +27,11 @@ struct Repetitions {
 
   /// Returns the number up to which the messages of a run are marked.
   func limit(for header: GossipHeader, age: Nanoseconds, now: Instant) -> UInt64 {
-    if let killedFor = killedFor(now: now), age + Self.slack >= killedFor { return header.last }
+    if let killedFor = killedFor(now: now),
+      age + Self.slack >= killedFor || age > 0 && header.hops == Self.undatedHops
+    {
+      return header.last
+    }
     return header.level == .reliable ? limits[header.origin] ?? 0 : 0
   }
 }

@@ -60,6 +60,12 @@ package struct StoredMessages: Sendable, Equatable {
       time.timeOfDay > writtenAt ? time.timeOfDay - writtenAt : 0,
       time.uptime >= uptime ? time.uptime - uptime : time.uptime)
   }
+
+  /// Whether `age` is also the longest that is possible, within a second: both clocks agree. After a reboot they do not.
+  func isAgeExact(at time: MachineTime) -> Bool {
+    guard time.timeOfDay >= writtenAt, time.uptime >= uptime else { return false }
+    return max(time.timeOfDay - writtenAt, time.uptime - uptime) - age(at: time) <= 1_000
+  }
 }
 
 extension StoredMessages {

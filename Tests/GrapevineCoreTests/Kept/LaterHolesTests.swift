@@ -1,0 +1,42 @@
+// Holes behind one that nobody can fill.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct LaterHolesTests {
+  private let world = World()
+
+  @Test func `a gap ends where a neighbour that waits at the same hole has a message`() throws {
+    // The last member's patience ends first.
+    let members = try [10, 10, 5].enumerated().map { index, seconds in
+      var configuration = World.small
+      configuration.gapPatience = .seconds(seconds)
+      let member = try world.add(index + 1, configuration: configuration)
+      world.join(member, index == 0 ? [] : [World.endpoint(1)])
+      return member
+    }
+    world.run(5_000)
+    let (sender, holder, late) = (members[0], members[1], members[2])
+    let (lost, rare) = ([UInt8](repeating: 0xa5, count: 100), [UInt8](repeating: 0x5a, count: 100))
+    // Nobody gets the first message. The third cannot reach one member until that has reported a gap.
+    world.isLost = { packet in
+      packet.bytes.firstRange(of: lost) != nil
+        || packet.destination == late.endpoint && late.gaps.isEmpty
+          && packet.bytes.firstRange(of: rare) != nil
+    }
+    for payload in [lost, [1], rare, [2]] {
+      try world.broadcast(bytes: payload, from: sender)
+      world.run(1)
+    }
+    // The sender's log drops them.
+    world.run(50)
+    sender.node.dropOwnMessages()
+    world.run(30_000)
+    #expect(holder.payloads == [[1], rare, [2]] && late.payloads == holder.payloads)
+  }
+}
+
+extension Node {
+  fileprivate mutating func dropOwnMessages() { _ = broadcasts.clearLog(of: 0, isForced: true, links) }
+}
