@@ -230,6 +230,7 @@ extension Node {
       heirs.onLeaving(slot, stays: lifecycle == .connected && !history.depends(on: slot))
     case MessageKind.staying:
       heirs.onStaying(slot)
+      transfers.askHeir(slot, now: now)
     case MessageKind.historyWanted, MessageKind.historyPiece:
       try onHistory(kind, from: slot, &cursor, now: now)
       return true

@@ -74,8 +74,7 @@ struct AgentOptions: Sendable {
     Self.setOverlay(of: &core, arguments)
     core.broadcast = Self.broadcast(arguments)
     core.deliversHistory = arguments.text("--history") != "skip"
-    core.waitsForHistory = !arguments.has("--redis")
-    core.savesLog = !arguments.has("--no-saved-log")
+    (core.waitsForHistory, core.savesLog) = (!arguments.has("--redis"), !arguments.has("--no-saved-log"))
     core.fanout = arguments.integer("--fanout")
     core.prefersNear = try Self.hasRegion(arguments)
     core.membership = try Self.membership(arguments)

@@ -122,7 +122,7 @@ extension Broadcasts {
       if links[slot].level >= .archives, max(theirs, low) < kept.cut(of: place).highest {
         entry.history = kept.cut(of: place)
       }
-      entry.isUnsupplied = links[slot].level >= .trains && awaitsGap(in: place, links)
+      entry.isUnsupplied = links[slot].level >= .trains && awaitsGap(in: place, links, now: now)
     }
     entry.write(to: &writer)
     let rangesAt = writer.count - 1

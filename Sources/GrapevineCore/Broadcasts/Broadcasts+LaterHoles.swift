@@ -26,6 +26,16 @@ extension Broadcasts {
     }
   }
 
+  /// Whether a later hole waits for neighbours that are still at an earlier one. They are fetching the messages behind that, and their
+  /// floors will say which they have. All holes of a stream share one such wait.
+  func awaitsEarlierHoles(in place: Int, _ slots: SlotSet, _ links: borrowing Links, now: Instant) -> Bool {
+    let (floor, overdue): (UInt64, (high: UInt64, since: Instant)) = (
+      streams[place].floor, streams[place].holes.overdue
+    )
+    return floor < overdue.high && now.since(overdue.since) < links.configuration.gapPatience.asNanoseconds
+      && !slots.allSatisfy { streams[place, on: $0].floor >= floor }
+  }
+
   /// Asks neighbours for their ranges of a stream.
   func askForRanges(of place: Int, _ slots: SlotSet, _ links: borrowing Links, now: Instant) {
     for slot in slots {

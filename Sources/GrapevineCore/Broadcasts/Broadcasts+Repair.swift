@@ -206,11 +206,12 @@ extension Broadcasts {
         && now.since(max(linkedSince, streams[place].missingSince)) >= StreamTable.retention
     }
     if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
+    guard isHasty || !awaitsEarlierHoles(in: place, supply.hopefuls, links, now: now) else { return false }
     // History is skipped soon, and so are further messages at a member that skipped too little because the logs move on. It only
     // waits while the digests of other neighbours may be on their way.
     let isBrief: Bool =
       isHasty || streams[place].skips > 0
-      || streams[place].floor < max(streams[place].settled.start, streams[place].holes.overdueHigh)
+      || streams[place].floor < max(streams[place].settled.start, streams[place].holes.overdue.high)
     let brief: Nanoseconds = (links.up - supply.forgetful).reduce(0) {
       max($0, answerTime($1, links, now: now))
     }
@@ -237,17 +238,20 @@ extension Broadcasts {
   }
 
   /// Skips the missing messages of a stream up to a number above its floor, and reports those that are no history.
+  ///
+  /// - Parameter dropsEarlier: Whether the messages before them are no longer offered.
   mutating func skip(
-    through last: UInt64, of place: Int, _ links: borrowing Links, now: Instant, into events: inout [Event]
+    through last: UInt64, of place: Int, dropsEarlier: Bool = false, _ links: borrowing Links, now: Instant,
+    into events: inout [Event]
   ) -> GivenUpMessages {
     let origin: UInt64 = streams[place].origin
     let lost: GivenUpMessages = streams[place].settled.skip(
       through: last, of: origin, streams.windows, at: place, reportingTo: &events)
     let sentAt: Instant = lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now
-    streams[place].departed.didSkip(lost.range, isHistory: lost.isHistory, sentAt: CoarseTime(sentAt))
+    streams[place].departed.didSkip(lost.range, dropsEarlier: dropsEarlier, sentAt: CoarseTime(sentAt))
     if streams[place].hasRecalled { absorbRecalled(place) }
     let (floor, high): (UInt64, UInt64) = (streams[place].floor, streams[place].knownHigh)
-    if streams[place].holes.didSkip(lost, floor: floor, knownHigh: high) {
+    if streams[place].holes.didSkip(lost, floor: floor, knownHigh: high, now: now) {
       streams[place].requests.reset()
     }
     announce(place, links, now: now)
@@ -264,10 +268,11 @@ extension Broadcasts {
   /// Whether neighbours have forgotten a stream's first missing message, and this node waits before it reports that.
   ///
   /// After a gap it skips at once, and must be waited for. In a flood, it would otherwise never reach the oldest message.
-  func awaitsGap(in place: Int, _ links: borrowing Links) -> Bool {
-    guard streams[place].isIncomplete, streams[place].skips == 0 else { return false }
+  func awaitsGap(in place: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    guard streams[place].isIncomplete else { return false }
     let supply: Supply = supply(of: place, links)
     return supply.holders.isEmpty && !supply.forgetful.isEmpty
+      && (streams[place].skips == 0 || awaitsEarlierHoles(in: place, supply.hopefuls, links, now: now))
   }
 
   /// Whether a neighbour is known to hold a stream's first missing message.

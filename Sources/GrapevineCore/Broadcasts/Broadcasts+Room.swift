@@ -129,29 +129,34 @@ extension Broadcasts {
   private mutating func rotate(
     until message: (length: Int, place: Int, part: LogPart)?, _ links: borrowing Links, now: Instant
   ) -> Bool {
-    guard now >= searchRoomAt else { return false }
+    // Pushes keep their order, so they move only when all entries do. Urgent messages are known by their indices.
+    let movesPushes: Bool = message == nil && urgent.isEmpty
+    guard now >= searchRoomAt, log.needed < log.head, movesPushes || isPushedToAll(log.needed, links) else {
+      return false
+    }
     let (mayRelease, end): (Bool, UInt64) = (hasMessageToForget(links, now: now), log.head)
-    var (hasMoved, hasReleased, hasMovedPushes): (Bool, Bool, Bool) = (false, false, false)
+    var (hasMoved, hasReleased): (Bool, Bool) = (false, false)
     while log.needed < end {
-      // Pushes keep their order: after one of them, all others move too.
-      if hasReleased, !hasMovedPushes, let message, hasShare(of: message.place, message.part) { return true }
+      if hasReleased, let message, hasShare(of: message.place, message.part) { return true }
       if releaseNext(links, now: nil) {
         hasReleased = true
         continue
       }
+      guard mayRelease && movesPushes || isPushedToAll(log.needed, links),
+        mayRelease || isStranded(log.needed, links, now: now)
+      else { break }
       var pending: SlotSet = []
       for slot in links.up where isPending(log.needed, on: slot) { pending.insert(slot) }
-      // Urgent messages are known by their indices.
-      let isPushed: Bool = pending.allSatisfy { states[$0].isLagging }
-      let isWorthIt: Bool =
-        mayRelease ? isPushed || urgent.isEmpty : isPushed && isStranded(log.needed, links, now: now)
-      guard isWorthIt else { break }
-      (hasMoved, hasMovedPushes, share) = (true, hasMovedPushes || !isPushed, LogShare())
+      (hasMoved, share) = (true, LogShare())
       moveToEnd(targets: pending)
     }
     // A pause bounds the copying. Without a success, only the next digests can change anything.
     searchRoomAt = now + (hasReleased ? pace.usual / 8 : pace.usual)
     return hasReleased || hasMoved
+  }
+
+  private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
+    links.up.allSatisfy { states[$0].isLagging || !isPending(index, on: $0) }
   }
 
   /// Whether an entry is behind a message that has long been missing here. When its sender has crashed, no neighbour's floor passes it

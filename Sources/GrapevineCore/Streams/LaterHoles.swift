@@ -9,8 +9,8 @@ struct LaterHoles: BitwiseCopyable {
   private(set) var shown: (sequence: UInt64, slot: UInt8) = (0, 0)
   /// Whether a shown message has not arrived, and no other since: ranges also name messages that have left a log.
   private var isDisappointed: Bool = false
-  /// The messages up to this number were missing at a gap, so their patience is over too.
-  private(set) var overdueHigh: UInt64 = 0
+  /// The messages up to this number were missing at a gap, so their timeout is over too. The first such gap was at that time.
+  private(set) var overdue: (high: UInt64, since: Instant) = (0, Instant())
 
   /// Records that a neighbour has a missing message.
   ///
@@ -28,8 +28,8 @@ struct LaterHoles: BitwiseCopyable {
   }
 
   /// Records a gap, and returns whether the floor has reached the shown message. The log has room for that one.
-  mutating func didSkip(_ gap: GivenUpMessages, floor: UInt64, knownHigh: UInt64) -> Bool {
-    if !gap.isHistory { overdueHigh = knownHigh }
+  mutating func didSkip(_ gap: GivenUpMessages, floor: UInt64, knownHigh: UInt64, now: Instant) -> Bool {
+    if !gap.isHistory { overdue = (knownHigh, gap.range.lowerBound > overdue.high ? now : overdue.since) }
     if gap.range.contains(shown.sequence) { isDisappointed = true }
     return !isDisappointed && shown.sequence == floor &+ 1
   }

@@ -49,6 +49,16 @@ extension Transfers {
     }
   }
 
+  /// Asks a neighbour that stays about this node's messages. It may have them from its saved log or from a copy of the history.
+  mutating func askHeir(_ slot: Int, now: Instant) {
+    for case let transfer? in places
+    where transfer.isOwn && transfer.phase == .complete && !transfer.satisfied.contains(slot) {
+      transfer.gone.remove(slot)
+      transfer.audience.insert(slot)
+      schedule(transfer, at: now)
+    }
+  }
+
   /// Whether this node's messages have reached all neighbours, and each message that a neighbour still fetches one of
   /// `heirs`.
   func isHandedOver(_ routes: Routes, heirs: SlotSet = .all) -> Bool {

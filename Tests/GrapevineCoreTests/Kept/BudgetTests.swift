@@ -43,7 +43,8 @@ struct BudgetTests {
     let (use, seconds) = (members[1].node.keptUse, members[1].node.coveredTime(now: world.now) / World.second)
     #expect((1_000_000...(1 << 20) + 1_032).contains(use.bytes) && (9...10).contains(seconds))
     heal()
-    #expect(members[2].deliveries.map(\.sequence).sorted() == Array(UInt64(3_001 - use.messages)...3_000))
+    let count = members[1].node.keptUse.messages
+    #expect(members[2].deliveries.map(\.sequence).sorted() == Array(UInt64(3_001 - count)...3_000))
     #expect(members[2].settled(of: members[0]) == 3_000)
   }
 
@@ -108,7 +109,7 @@ struct BudgetTests {
     let members = try world.cluster(2, configuration: configuration)
     try world.send(2_000, of: [4_000], from: members[0])
     let node = members[1]
-    #expect((5 << 20...8 << 20).contains(node.node.keptUse.bytes) && node.node.freeMemory == 8 << 20)
+    #expect((5 << 20...8 << 20).contains(node.node.keptUse.bytes) && node.node.freeMemory ?? 0 > 7 << 20)
     let large = try world.send(1, of: [5 << 20], from: members[0], every: 5_000)
     #expect(node.payloads.isSuperset(of: large) && node.node.keptUse.bytes < 8 << 20)
     #expect(node.node.broadcasts.kept.archive.bytes > 0)

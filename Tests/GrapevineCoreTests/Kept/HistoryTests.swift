@@ -127,6 +127,20 @@ struct HistoryTests {
     #expect(world.members.allSatisfy { !$0.isRunning || $0.node.history.memory == 0 })
   }
 
+  @Test func `a message that two copies bring is delivered once`() {
+    var replay = HistoryReplay()
+    for numbers in [1...2, 4...4] as [ClosedRange<UInt64>] {
+      replay.didSkip(numbers, of: 7)
+      for sequence in 1...numbers.upperBound { replay.add((7, sequence), now: world.now) }
+    }
+    var delivered: [UInt64] = []
+    while let name = replay.first {
+      delivered.append(name.sequence)
+      replay.removeFirst()
+    }
+    #expect(delivered == [1, 2, 4])
+  }
+
   @Test func `the documented examples are written and read`() throws {
     func bytes(_ write: (inout Writer) -> Void) -> [UInt8] {
       [UInt8](unsafeUninitializedCapacity: 100) { bytes, count in

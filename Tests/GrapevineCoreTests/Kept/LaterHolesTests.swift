@@ -7,6 +7,16 @@ import Testing
 struct LaterHolesTests {
   private let world = World()
 
+  @Test func `the messages before one long gap stay on offer`() {
+    var departed = DepartedMessages()
+    for range in [11...5_000, 5_001...5_002] as [ClosedRange<UInt64>] {
+      departed.didSkip(range, dropsEarlier: false, sentAt: CoarseTime())
+    }
+    #expect(departed.dropped.high == 0 && [9, 10, 5_002].map(departed.passingLongGap) == [9, 5_002, 5_002])
+    departed.didSkip(6_000...9_000, dropsEarlier: false, sentAt: CoarseTime())
+    #expect(departed.dropped.high == 5_002 && departed.passingLongGap(5_999) == 9_000)
+  }
+
   @Test func `a gap ends where a neighbour that waits at the same hole has a message`() throws {
     // The last member's patience ends first.
     let members = try [10, 10, 5].enumerated().map { index, seconds in

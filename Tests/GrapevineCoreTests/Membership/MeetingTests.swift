@@ -176,7 +176,8 @@ struct MeetingTests {
   @Test func `members that know only each other's earlier runs are no strangers`() throws {
     func start(_ name: String, _ number: Int, at contacts: [Endpoint] = []) throws -> Member {
       var configuration = World.tuples
-      (configuration.deliversHistory, configuration.membership?.name) = (false, name)
+      configuration.deliversHistory = false
+      configuration.membership?.name = name
       let member = try world.add(number, configuration: configuration)
       world.join(member, contacts)
       world.run(10_000)

@@ -82,13 +82,17 @@ extension Broadcasts {
 
   /// Skips a stream's history up to a number, as far as that lies below its start.
   ///
+  /// - Parameter isCopied: Whether a copy will bring them. That adds only messages below all that are offered.
   /// - Returns: The messages that were skipped.
-  mutating func skipHistory(through last: UInt64, of place: Int, _ links: borrowing Links, now: Instant)
+  mutating func skipHistory(
+    through last: UInt64, of place: Int, isCopied: Bool, _ links: borrowing Links, now: Instant
+  )
     -> GivenUpMessages?
   {
     guard min(last, streams[place].settled.start) > streams[place].floor else { return nil }
     var gaps: [Event] = []
-    let skipped: GivenUpMessages = skip(through: last, of: place, links, now: now, into: &gaps)
+    let skipped: GivenUpMessages = skip(
+      through: last, of: place, dropsEarlier: isCopied, links, now: now, into: &gaps)
     if streams[place].isIncomplete { scheduleRequest(place, at: now) }
     return skipped
   }

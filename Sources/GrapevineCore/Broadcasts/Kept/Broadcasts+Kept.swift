@@ -109,7 +109,7 @@ extension Broadcasts {
     let reached: UInt64 = max(low, theirs)
     let isInGap: Bool =
       theirs > low && theirs <= streams[place].settled.skipped && message(theirs, of: place) == nil
-    var absent: UInt64 = reached
+    var absent: UInt64 = streams[place].departed.passingLongGap(reached)
     while absent < min(streams[place].evictedHigh, reached &+ DepartedMessages.longestHole),
       message(absent &+ 1, of: place) == nil
     {

@@ -108,6 +108,8 @@ extension Broadcasts {
   ) -> Bool {
     // By origin, the number up to which messages are taken.
     var ends: [UInt64: UInt64] = [:]
+    // Searching the archive for each message of a whole log would take long.
+    let hadArchive: Bool = !kept.archive.isEmpty
     let scratch: LargeContent? = LargeContent(count: Self.longest.entry)
     while var record = reader.next(from: input),
       record.length <= (record.kind == .content ? Self.longest.content : Self.longest.entry),
@@ -125,7 +127,8 @@ extension Broadcasts {
       case .stream:
         ends[record.name.origin] = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
       case .message:
-        if isTaken, add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
+        guard isTaken, !hadArchive || kept.archive.find(record.name) == nil else { continue }
+        if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
       case .content: if isTaken { add(record, memory, sentAt, links) }
       }
       withExtendedLifetime(memory) {}

@@ -89,8 +89,8 @@ struct HistoryExchange {
 
 /// The fetched messages that are still to be delivered as history.
 struct HistoryReplay {
-  /// By origin, the numbers that this run has skipped to begin at a start.
-  private var skipped: [UInt64: ClosedRange<UInt64>] = [:]
+  /// By origin, the numbers that this run has skipped to begin at a start, and that no copy has brought yet.
+  private var skipped: [UInt64: RangeSet<UInt64>] = [:]
   private var pending: ArraySlice<MessageName> = []
   /// When the next ones are delivered.
   private(set) var dueAt: Instant = .never
@@ -101,13 +101,13 @@ struct HistoryReplay {
   var first: MessageName? { pending.first }
 
   mutating func didSkip(_ numbers: ClosedRange<UInt64>, of origin: UInt64) {
-    // Messages between two ranges were delivered, and are in the log: no copy adds them.
-    skipped[origin] = (skipped[origin]?.lowerBound ?? numbers.lowerBound)...numbers.upperBound
+    skipped[origin, default: RangeSet()].insert(contentsOf: numbers.lowerBound..<numbers.upperBound &+ 1)
   }
 
   /// Queues a fetched message if it was skipped.
   mutating func add(_ name: MessageName, now: Instant) {
     guard skipped[name.origin]?.contains(name.sequence) == true else { return }
+    skipped[name.origin]?.remove(contentsOf: name.sequence..<name.sequence &+ 1)
     pending.append(name)
     dueAt = now
   }

@@ -17,7 +17,8 @@ extension Node {
     let last: UInt64 = isCopied ? entry.floor : min(cut, entry.floor)
     // All that a newcomer hears of before it has joined will be history.
     if broadcasts.past.isNewcomer { broadcasts.streams.raiseStart(of: place, to: last) }
-    guard let skipped = broadcasts.skipHistory(through: last, of: place, links, now: now) else { return }
+    guard let skipped = broadcasts.skipHistory(through: last, of: place, isCopied: isCopied, links, now: now)
+    else { return }
     // An earlier run may have delivered some of them.
     if isCopied, configuration.deliversHistory, !broadcasts.past.isReturning {
       history.replay.didSkip(skipped.range, of: entry.origin)

@@ -49,8 +49,8 @@ struct MeetingSide {
     missing -= 1
   }
 
-  /// Whether the two clusters have neither a member nor a sender in common. Otherwise they were one before, and their messages are
-  /// owed to each other.
+  /// Whether the two clusters have neither a member nor a sender in common. Otherwise they were one before, and each must
+  /// deliver the other's messages.
   func isStranger(to other: MeetingSide) -> Bool {
     runs.isDisjoint(with: other.runs)
       && !numbers.keys.contains { other.numbers[$0] != nil || other.runs.contains($0) }

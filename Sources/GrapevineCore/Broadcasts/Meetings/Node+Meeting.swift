@@ -15,7 +15,7 @@ extension Node {
   /// Begins a meeting if a new link leads to a stranger that this node was told to join. A member that is listed, also as failed, is
   /// no stranger.
   ///
-  /// A second link may lead to the same cluster, whose numbers since the first one are owed. So a node has one meeting at a time.
+  /// A second link may lead to the same cluster, whose messages since the first one are no history. So a node has one meeting at a time.
   mutating func announceMeeting(on slot: Int, now: Instant) {
     guard meetings.take(links[slot].endpoint), canMeet, links[slot].level >= .archives,
       membership.table.place(ofAnyRun: links[slot].peer) == nil,
