@@ -87,7 +87,7 @@ def a_cut_of_twenty_seconds_and_a_restart_close_nobody(cluster):
 
 
 def a_gap_closes_those_that_had_subscribed_before_it(cluster):
-    first, second = cluster.add(count=2)
+    first, second = cluster.add("--keep", "0", count=2)
     early, writer, bystander = second.subscriber("numbers"), first.client(), second.client()
     cluster.cut([second])
     until(lambda: first.ask("info")["neighbours"] == 0 == second.ask("info")["neighbours"])

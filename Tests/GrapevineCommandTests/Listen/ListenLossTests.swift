@@ -40,7 +40,7 @@ private final class Agents {
 
   init(_ more: [String] = [], hasData: Bool = true) throws {
     directory = try TemporaryDirectory()
-    sender = try WatchedAgent(["--name", "a"], control: directory.file("a"))
+    sender = try WatchedAgent(["--name", "a", "--keep", "0"], control: directory.file("a"))
     options = ["--name", "b"] + more + (hasData ? ["--data", directory.file("data")] : [])
     try #require(sender.connects())
     receiver = try WatchedAgent(options, join: try sender.address(), control: directory.file("b"))
