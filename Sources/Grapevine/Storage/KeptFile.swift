@@ -118,6 +118,6 @@ extension Notice.Kind {
   /// The messages that the last run kept for absent members could not be read from the data directory.
   public static let logNotRestored: Notice.Kind = Notice.Kind("logNotRestored") { notice in
     "the log of the last run's messages was removed from the data directory, because \(notice.subject ?? ""): "
-      + "members that are away may report gaps. Check the disk"
+      + "members that are away may report gaps. Check the disk, and give stops the time to end"
   }
 }

@@ -45,7 +45,7 @@ final class TakenKeeper {
       let recovery: LogRecovery? = directory.kept.read {
         recorder.restoreLog(into: &node, now: now, read: $0)
       }
-      if recovery == .damaged { notice.subject = "it is damaged" }
+      if recovery == .damaged { notice.subject = "it is damaged, or was not written to its end" }
       if directory.hasRemovedKept { notice.subject = "the disk is full" }
     }
     return notice.subject == nil ? nil : notice

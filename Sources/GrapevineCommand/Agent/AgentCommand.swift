@@ -92,7 +92,7 @@ enum AgentCommand {
       Option(
         name: "--keep", placeholder: "BYTES", value: .integer(0...1 << 40, default: 0),
         help:
-          "The messages to keep for members that are away, such as 256MiB. Those beyond 4 MiB are released after five minutes, "
+          "The messages to keep for members that are away, such as 256MiB. The last 4 MiB are always kept; the others are released after five minutes, "
           + "and yield to all other uses of --memory",
         defaultText: "half of --memory, 256 MiB at most; 64 MiB without a limit"),
       Option(

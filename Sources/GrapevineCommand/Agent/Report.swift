@@ -204,5 +204,6 @@ enum Report {
     return event == .joinFailed ? nil : event.text(name: name)
   }
 
-  private static let gapRemedy: String = "to cover longer absences, raise --keep at the other members"
+  private static let gapRemedy: String =
+    "to cover absences of up to five minutes, raise --keep at the other members"
 }

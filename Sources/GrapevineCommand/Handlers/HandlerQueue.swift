@@ -6,16 +6,22 @@ import GrapevineTransport
 struct HandlerQueue: ~Copyable {
   /// Its limits in events and bytes; a single event may be larger. Chosen here.
   private static let limit: (events: Int, bytes: Int) = (1_024, 16 << 20)
+  /// The bytes that a missed message counts with besides its payload. Chosen here: about its place in the queue, with its variables.
+  private static let missedBytes: Int = 512
 
   private var events: FrontQueue<HandlerEvent> = FrontQueue()
   private var bytes: Int = 0
+  /// The messages from the time of a restart. They arrive all at once, so only their bytes are limited.
+  private var missed: Int = 0
   /// The number of changes of each tuple.
   private var changes: [[UInt8]: Int] = [:]
   private var wasFull: Bool = false
 
   var count: Int { events.count }
 
-  private var isOverfull: Bool { events.count > Self.limit.events || bytes > Self.limit.bytes }
+  private var isOverfull: Bool {
+    events.count - missed > Self.limit.events || bytes + missed * Self.missedBytes > Self.limit.bytes
+  }
 
   /// Queues an event, and returns those that it displaces: earlier changes of the same tuples, and then the oldest.
   mutating func append(_ event: HandlerEvent) -> [HandlerEvent] {
@@ -40,12 +46,14 @@ struct HandlerQueue: ~Copyable {
   private mutating func push(_ event: HandlerEvent) {
     events.append(event)
     bytes += event.input.count
+    if event.isMissed { missed += 1 }
     if let key = event.key { changes[key, default: 0] += 1 }
   }
 
   private mutating func pop() -> HandlerEvent? {
     guard let event = events.popFirst() else { return nil }
     bytes -= event.input.count
+    if event.isMissed { missed -= 1 }
     if let key = event.key, let count = changes[key] { changes[key] = count > 1 ? count - 1 : nil }
     return event
   }

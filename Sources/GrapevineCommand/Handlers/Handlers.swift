@@ -83,7 +83,10 @@ final class Handlers: Sendable {
       (variables.sender, variables.topic) = (message.sender.description, message.topic)
       (variables.isDirect, variables.time) = (message.isDirect, message.sentAt)
       (variables.isRepeated, variables.isHistory) = (message.mayBeRepeated, message.isHistory)
-      handler.take(HandlerEvent(variables: variables, input: message.content, sender: message.sender))
+      var event: HandlerEvent = HandlerEvent(
+        variables: variables, input: message.content, sender: message.sender)
+      event.isMissed = message.isOld && !message.isHistory
+      handler.take(event)
     }
   }
 

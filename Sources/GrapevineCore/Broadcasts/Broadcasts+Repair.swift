@@ -215,8 +215,14 @@ extension Broadcasts {
     let brief: Nanoseconds = (links.up - supply.forgetful).reduce(0) {
       max($0, answerTime($1, links, now: now))
     }
-    return now >= streams[place].unsuppliedSince
-      + (isBrief ? brief : links.configuration.gapPatience.asNanoseconds)
+    let timeout: Nanoseconds = links.configuration.gapPatience.asNanoseconds
+    var end: Instant = streams[place].unsuppliedSince + (isBrief ? brief : timeout)
+    guard !isHasty, streams[place].floor >= streams[place].settled.start else { return now >= end }
+    // A new neighbour has not named its messages yet. Chosen here: its digest may be lost once.
+    for slot in links.up where streams[place, on: slot].high == 0 {
+      end = max(end, links[slot].upSince + 3 * answerTime(slot, links, now: now))
+    }
+    return now >= min(end, streams[place].unsuppliedSince + 2 * timeout)
   }
 
   /// Skips a stream's first missing messages, up to one that is here or on offer.

@@ -124,6 +124,12 @@ extension Node {
       let (entry, isWanted): (LoggedMessage?, Bool) = (longEntry(for: head), kind == MessageKind.want)
       if let entry, isWanted { _ = offer(entry, to: slot, now: now) }
       status = entry != nil || offerKept(head, to: slot, isWanted: isWanted, now: now) ? .logged : .gone
+      // A copy of the history may still bring it.
+      if status == .gone, kind == MessageKind.have || isWanted,
+        history.download != nil || history.chooseAt != .never
+      {
+        status = .unknown
+      }
     }
     return try transfers.onLinkMessage(
       kind, head, from: slot, &cursor, status: status, routes, now: now, counters: &counters, into: &effects)

@@ -32,6 +32,16 @@ struct HandlerQueueTests {
     #expect(later == ["hot=1", "hot=2"])
   }
 
+  @Test func `the messages of a restart are limited by their bytes alone`() {
+    var queue = HandlerQueue()
+    var event = HandlerEvent(variables: EventVariables(event: "message"), input: .copied([]))
+    event.isMissed = true
+    var dropped = 0
+    for _ in 0..<33_000 { dropped += queue.append(event).count }
+    let count = queue.count
+    #expect(count == 32_768 && dropped == 33_000 - count)
+  }
+
   @Test func `more keys than fit displace the oldest`() {
     var queue = HandlerQueue()
     for key in 0..<1_100 { _ = queue.append(change("k\(key)", 0)) }

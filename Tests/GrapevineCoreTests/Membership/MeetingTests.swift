@@ -193,6 +193,21 @@ struct MeetingTests {
     #expect(one.texts == ["owed"])
   }
 
+  @Test func `clusters whose former members had one address are strangers`() throws {
+    let (ours, theirs) = (try cluster(1...2), try cluster(11...12))
+    for (id, contact) in [(105, ours[0]), (205, theirs[0])] as [(UInt64, Member)] {
+      let guest = try world.add(5, id: id, configuration: contact.node.configuration)
+      world.join(guest, [contact.endpoint])
+      world.run(5_000)
+      try world.broadcast("\(id)", from: guest)
+      _ = try world.end(guest)
+    }
+    world.run(5_000)
+    join(theirs[0], to: ours[0])
+    world.run(20_000)
+    #expect(ours.allSatisfy { $0.texts == ["105"] } && theirs.allSatisfy { $0.texts == ["205"] })
+  }
+
   @Test func `a partner that cannot meet does not keep new senders waiting`() throws {
     let (ours, lone) = (try cluster(1...3), try cluster(11...11)[0])
     // It still joins, through a contact that does not exist.

@@ -29,12 +29,14 @@ extension Node {
   ///
   /// - Parameter isInvited: Whether the other end has begun the meeting, so that the link is older.
   private mutating func broadcastSide(on slot: Int, isInvited: Bool, now: Instant) {
-    // With the ids: two members that have both restarted know only each other's earlier runs.
-    var runs: Set<UInt64> = [identity.value, membership.own.id]
+    // With the ids: two members that have both restarted know only each other's earlier runs. They are inverted so that only those of
+    // the two ends can match, since other members of both clusters may have had one address.
+    let mask: UInt64 = isInvited ? .max : 0
+    var runs: Set<UInt64> = [identity.value, membership.own.id ^ mask]
     for place in 1..<membership.table.placesUsed {
       let member: MemberEntry = membership.table[place]
       if !member.isFree, member.run != 0, member.listedAt < links[slot].upSince {
-        runs.formUnion([member.run, member.id])
+        runs.formUnion([member.run, member.id ^ ~mask])
       }
     }
     var numbers: [UInt64: UInt64] = [:]
