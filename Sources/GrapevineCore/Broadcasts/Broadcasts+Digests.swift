@@ -226,6 +226,13 @@ extension Broadcasts {
     }
     reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, links)
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
+    // The neighbour has the next hole too, so no answer is to be waited for.
+    let wanted: UInt64 = streams[place].floor &+ 1
+    if wanted <= min(entry.low, streams[place].holes.overdue.high), streams[place, on: slot].low <= wanted,
+      streams[place].isIncomplete
+    {
+      scheduleRequest(place, at: now)
+    }
     streams[place, on: slot].low = entry.low + 1
     streams[place, on: slot].isSkipped = entry.isSkipped
     states[slot].hops = entry.hops

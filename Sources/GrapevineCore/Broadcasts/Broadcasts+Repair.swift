@@ -79,7 +79,19 @@ extension Broadcasts {
   private mutating func seek(
     _ place: Int, isHasty: Bool, _ links: borrowing Links, now: Instant, into events: inout [Event]
   ) -> GivenUpMessages? {
-    let supply = supply(of: place, links)
+    var supply: Supply = supply(of: place, links)
+    // A neighbour with gaps of its own names one of them in each digest. When only gaps have followed for a whole timeout, it has sent
+    // all that it has.
+    let (high, since): (UInt64, Instant) = streams[place].holes.overdue
+    if streams[place].floor < high,
+      now.since(max(since, streams[place].missingSince)) >= links.configuration.gapPatience.asNanoseconds
+    {
+      for slot in supply.holders where streams[place, on: slot].isSkipped {
+        supply.holders.remove(slot)
+        supply.forgetful.insert(slot)
+        supply.lowest = min(supply.lowest, streams[place, on: slot].floor &+ 1)
+      }
+    }
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
     let asked = Int(streams[place].requestSlot)
     // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.

@@ -17,6 +17,27 @@ struct LaterHolesTests {
     #expect(departed.dropped.high == 5_002 && departed.passingLongGap(5_999) == 9_000)
   }
 
+  @Test func `hundreds of holes that a neighbour has skipped take no round trip each`() throws {
+    world.latency = 300 * World.millisecond
+    let members = try [5, 5, 10].enumerated().map { index, seconds in
+      var configuration = World.roomy
+      configuration.gapPatience = .seconds(seconds)
+      let member = try world.add(index + 1, configuration: configuration)
+      world.join(member, index == 0 ? [] : [World.endpoint(1)])
+      return member
+    }
+    world.run(20_000)
+    let lost = [UInt8](repeating: 0xa5, count: 300)
+    world.isLost = { $0.bytes.firstRange(of: lost) != nil }
+    for index in 0..<400 {
+      try world.broadcast(bytes: index.isMultiple(of: 2) ? lost : [1], from: members[0])
+      world.run(5)
+    }
+    members[0].node.dropOwnMessages()
+    world.run(60_000)
+    #expect(members[1...].allSatisfy { $0.settled(of: members[0]) == 400 })
+  }
+
   @Test func `a gap ends where a neighbour that waits at the same hole has a message`() throws {
     // The last member's patience ends first.
     let members = try [10, 10, 5].enumerated().map { index, seconds in
