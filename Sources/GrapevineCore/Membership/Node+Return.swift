@@ -42,12 +42,14 @@ extension Node {
     becomeConnected(now: now, into: &effects)
   }
 
-  /// Removes remembered contacts once the node has a neighbour. A node without named ones keeps them for as long as departed
-  /// members are remembered.
+  /// Removes remembered contacts when the node has a neighbour, and has asked them for long enough. A node without named ones keeps
+  /// them for as long as departed members are remembered, and others for as long as messages are kept.
+  ///
+  /// A member that stopped while this one was restarting remembers it as gone, and may know nobody else who still runs.
   mutating func forgetContacts(now: Instant) {
     guard links.contacts.hasRemembered, lifecycle == .connected, !links.up.isEmpty,
-      !links.contacts.areRemembered
-        || now.since(broadcasts.past.joinedAt) > membership.rules.memory.asNanoseconds
+      now.since(broadcasts.past.joinedAt)
+        > (links.contacts.areRemembered ? membership.rules.memory.asNanoseconds : KeptMessages.lifetime)
     else { return }
     links.contacts.forgetRemembered()
   }

@@ -40,6 +40,26 @@ struct ReturnTests {
     #expect(!world.members.flatMap(\.notices).contains { $0.kind == .declaredFailed })
   }
 
+  @Test func `a member is found that stopped while the only other one that stays was restarting`() throws {
+    let world = World()
+    let members = try (1...3).map { number in
+      let member = try world.add(number, configuration: World.tuples, knowsAddress: true)
+      world.join(member, number == 1 ? [] : [World.endpoint(1)])
+      return member
+    }
+    world.run(5_000)
+    let disks = members[...1].map { member in
+      defer { world.run(1_000) }
+      return world.stop(member, isKill: false)
+    }
+    let first = try world.start(1, id: 11, with: disks[0], World.tuples, contacts: [members[2].endpoint])
+    world.run(2_000)
+    _ = world.stop(members[2], isKill: false)
+    world.run(10_000)
+    let second = try world.start(2, id: 12, with: disks[1], World.tuples)
+    #expect(world.run(30_000) { [first, second].allSatisfy { $0.node.memberCounts.alive == 2 } })
+  }
+
   @Test("at most 32 members are asked, those first that were alive, and never the node itself")
   func contacts() throws {
     let world = World()

@@ -32,7 +32,8 @@ extension World {
 
   /// Starts a member as a driver does that has a data directory; without contacts, it returns to the members that it knew.
   func start(
-    _ number: Int, id: UInt64, with disk: Disk, _ configuration: Configuration, clockError: Int64 = 0
+    _ number: Int, id: UInt64, with disk: Disk, _ configuration: Configuration, clockError: Int64 = 0,
+    contacts: [Endpoint] = []
   ) throws -> Member {
     let member = try add(number, id: id, configuration: configuration, knowsAddress: true)
     member.clockError = clockError
@@ -40,7 +41,7 @@ extension World {
     member.node.recall(disk.members)
     member.node.recall(disk.removedKeys)
     _ = member.node.recall(disk.tuples, disk.history, isWhole: true, now: now, into: &member.effects)
-    member.node.rejoin(now: now, into: &member.effects)
+    member.node.rejoin(contacts, now: now, into: &member.effects)
     settle(member)
     return member
   }
