@@ -17,6 +17,8 @@ struct Routes {
 
   func endpoint(_ slot: Int) -> Endpoint { table[slot].endpoint }
 
+  func upSince(_ slot: Int) -> Instant { table[slot].upSince }
+
   /// Returns the path of a link.
   func path(_ slot: Int) -> Path { table[slot].path }
 

@@ -35,6 +35,22 @@ struct BudgetTests {
     #expect(members[2].settled(of: members[0]) == sent.count)
   }
 
+  @Test(arguments: [29_900, 60_000] as [UInt64])
+  func `a large message that a cut interrupts is completed afterwards`(milliseconds: UInt64) throws {
+    let members = try cluster(keeping: 64 << 20)
+    var fragments = 0
+    world.isLost = { packet in
+      if packet.destination == members[2].endpoint, packet.bytes.count > 1_000 { fragments += 1 }
+      return fragments > 100 && [packet.source, packet.destination].contains(members[2].endpoint)
+    }
+    let sent = try world.send(1, of: [1 << 20], from: members[0])
+    world.run(milliseconds)
+    try #require(members[2].deliveries.isEmpty && members[2].node.transferBytes > 0)
+    heal()
+    world.run(30_000)
+    #expect(members[2].payloads == sent && members[2].gaps.isEmpty)
+  }
+
   @Test func `a full budget drops the oldest messages, and the gap names only those`() throws {
     let members = try cluster(keeping: 1 << 20)
     world.isolate(members[2])
