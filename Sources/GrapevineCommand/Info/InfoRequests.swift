@@ -197,7 +197,9 @@ struct AgentState: Sendable {
       object.field("valueBytes", rules.valueLimit)
     }
     object.field("messageBytes", node.inputLimit)
-    if let budget = kept.budget { object.field("keptBytes", budget) }
+    if let budget = kept.budget {
+      object.field("keptBytes", min(budget, configuration.core.memoryBudget ?? .max))
+    }
     object.field("directBytes", node.directLimit)
     object.field("questionBytes", node.questionLimit)
     if let rate = sending.rate { object.field("rate", rate) }

@@ -52,7 +52,7 @@ struct AgentCheck {
     }
     if let memory { add("memory", memory, orElse: "") }
     if let limit = options.node.core.transfers?.limit { add("messages", "up to \(limit) bytes") }
-    if let bytes = options.node.core.keptBytes {
+    if let bytes = options.node.core.keptBytes.map({ min($0, options.memory?.budget ?? .max) }) {
       let isSaved: Bool = options.node.dataDirectory != nil && options.node.core.savesLog
       add("keep", "\(bytes) bytes of messages for absent members" + (isSaved ? ", saved at a stop" : ""))
     }
