@@ -97,7 +97,8 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 5 = log10(n) + 1 at the 10,000 nodes of HyParView (Leitão et al., DSN 2007 §5.1).
   public var viewTarget = 5
 
-  /// The maximum number of neighbours; at least `viewTarget`, at most 56. Two more links may stay open while they are drained.
+  /// The maximum number of neighbours; at least `viewTarget`, at most 56. Two more links may stay open while they are drained, or
+  /// while no other path joins their ends.
   ///
   /// Default: 5, as `viewTarget` (Leitão et al., DSN 2007 §5.1). A full view needs as many as the cluster has
   /// members.

@@ -128,7 +128,14 @@ struct JoinTests {
     }
     world.run(10_000)
     #expect(world.members.allSatisfy { $0.node.lifecycle == .connected })
-    #expect(world.members.allSatisfy { (1...2).contains($0.node.neighbourCount) })
+    // A link that is the only path stays beside the view.
+    #expect(
+      world.members.allSatisfy {
+        (1...2).contains($0.node.neighbourCount - $0.node.links.parting.slots.count)
+      })
+    try world.broadcast("to all", from: world.members[0])
+    world.run(1_000)
+    #expect(world.members[1...].allSatisfy { $0.texts == ["to all"] })
   }
 
   @Test("a member that is its own only contact founds a cluster")

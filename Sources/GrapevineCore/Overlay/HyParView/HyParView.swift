@@ -15,7 +15,7 @@
 // - The records of a shuffle displace random ones, not those that were sent.
 // - Where members are in several regions, near ones are preferred: `HyParView+Distance.swift`.
 // - A view displaces its youngest neighbour, and only so often, so that newcomers in numbers displace each other. The
-//   link is closed once it is drained: `PartingLinks.swift`.
+//   link is closed once it is drained and has a detour: `PartingLinks.swift`.
 
 /// The rules and timers of HyParView.
 struct HyParView: OverlayAlgorithm {

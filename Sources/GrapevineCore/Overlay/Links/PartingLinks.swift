@@ -1,14 +1,15 @@
-// Links that the overlay has given up, and that stay open while they have a backlog.
+// Links that the overlay has given up, and that stay open while they have a backlog or may be the only path.
 //
 // A log keeps a message for the neighbours that it has. The next neighbour of a member that is far behind may have evicted what
 // that member lacks. So a link is drained before it is closed, as a connection of HTTP/2 is after GOAWAY (RFC 9113 §6.8). The
-// other end notices nothing until then.
+// other end notices nothing until then. In a small cluster, a link also waits for a detour: see `DetourSearch`.
 
-/// The links that stand beside the view until they are drained.
+/// The links that stand beside the view until they are drained and have a detour.
 struct PartingLinks {
   private(set) var slots: SlotSet = []
   /// The links with a backlog, as the node has found them before the overlay's present decision.
   fileprivate var backlogged: SlotSet = []
+  var detours: DetourSearch = DetourSearch()
   /// When to look at their backlogs; `never` without any.
   private(set) var checkAt: Instant = .never
 
@@ -26,7 +27,21 @@ struct PartingLinks {
   /// Removes a link that is closed, or returns to the view.
   mutating func remove(_ slot: Int) {
     slots.remove(slot)
+    detours.end(slot)
     if slots.isEmpty { checkAt = .never }
+  }
+
+  /// Records that another path leads to the other end of a link.
+  mutating func didFindDetour(for slot: Int) {
+    guard detours.unproven.contains(slot) else { return }
+    detours.end(slot)
+    checkAt = Instant()
+  }
+
+  /// Schedules the next look for the next search, if that is earlier or all links wait for it.
+  fileprivate mutating func awaitSearch() {
+    guard !detours.unproven.isEmpty else { return }
+    checkAt = detours.unproven == slots ? detours.nextAt : min(checkAt, detours.nextAt)
   }
 
   /// Schedules the next look, and returns whether one is due.
@@ -39,12 +54,14 @@ struct PartingLinks {
 }
 
 extension Links {
-  /// Gives up a link for a new one: at once, unless `Node.findBacklogs` has found a backlog on it.
+  /// Gives up a link for a new one: at once, unless `Node.findBacklogs` has found a backlog on it, or it may be the only path.
   mutating func displace(_ slot: Int, now: Instant, counters: inout Counters, into effects: inout Effects) {
-    guard parting.backlogged.contains(slot) else {
+    let needsDetour: Bool = maySplit && self[slot].level >= .archives
+    guard needsDetour && parting.slots.count < PartingLinks.limit || parting.backlogged.contains(slot) else {
       return close(slot, now: now, counters: &counters, into: &effects)
     }
     parting.insert(slot)
+    if needsDetour { parting.detours.begin(slot) }
   }
 }
 
@@ -57,14 +74,18 @@ extension Node {
     links.parting.backlogged = broadcasts.backlogged(among: links.up, links, now: now)
   }
 
-  /// Closes the parting links that are drained. Beyond their limit, the one with the least backlog is closed too.
+  /// Closes the parting links that are drained and have a detour. Beyond their limit, the one with the least backlog is closed too.
   @inline(never)
   mutating func closeDrainedLinks(now: Instant, into effects: inout Effects) {
-    for slot in links.parting.slots - broadcasts.backlogged(among: links.parting.slots, links, now: now) {
+    links.searchDetours(now: now, counters: &counters, into: &effects)
+    defer { links.parting.awaitSearch() }
+    let bypassed: SlotSet = links.parting.slots - links.parting.detours.unproven
+    for slot in bypassed - broadcasts.backlogged(among: bypassed, links, now: now) {
       links.close(slot, now: now, counters: &counters, into: &effects)
     }
+    let rest: SlotSet = bypassed & links.up
     guard links.parting.slots.count > PartingLinks.limit,
-      let least = links.parting.slots.min(by: {
+      let least = (rest.isEmpty ? links.parting.slots : rest).min(by: {
         broadcasts.backlog(of: $0, links) < broadcasts.backlog(of: $1, links)
       })
     else { return }
