@@ -217,9 +217,11 @@ extension Node {
       if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       try onDigest(
         asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now, into: &effects)
-    case MessageKind.request, MessageKind.requestEarlier, MessageKind.prune, MessageKind.graft:
+    case MessageKind.request, MessageKind.requestEarlier, MessageKind.lowestWanted, MessageKind.lowest,
+      MessageKind.prune, MessageKind.graft:
       if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
-      return try broadcasts.onControl(kind, from: slot, &cursor, links, now: now, counters: &counters)
+      return try broadcasts.onControl(
+        kind, from: slot, &cursor, isCopying: history.isFetching, links, now: now, counters: &counters)
     case MessageKind.lane:
       return try onLane(slot, from: &cursor, now: now, into: &effects)
     case MessageKind.dropped:

@@ -52,16 +52,38 @@ final class TakenKeeper {
   }
 
   /// Writes the log after the last record, so that it takes no room that the other files need.
+  ///
+  /// When the disk is too full or too slow for all messages, the newest are written.
   func saveLog(of node: borrowing Node) {
     logFailure = nil
-    guard node.configuration.savesLog, node.keptUse.messages > 0 else { return }
+    guard node.configuration.savesLog, node.keptUse.messages > 0,
+      let failure = writeLog(of: node, newest: nil)
+    else { return }
+    // Chosen here: a quarter of what the disk took, so that a slow one needs about another second.
+    let limit: Int = failure.written / 4
+    let isPartlySaved: Bool = limit > 0 && writeLog(of: node, newest: limit) == nil
+    logFailure = Notice(.logNotSaved)
+    logFailure?.subject = failure.cause + (isPartlySaved ? "; only its newest \(limit) bytes were" : "")
+  }
+
+  /// Writes the log, or its newest bytes.
+  ///
+  /// - Returns: After a failure, its cause and the bytes that were written before it.
+  private func writeLog(of node: borrowing Node, newest limit: Int?) -> (cause: String, written: Int)? {
+    var written: Int = 0
     do {
       _ = try place.use { directory in
-        try directory.kept.write { recorder.saveLog(of: node, now: endedAt, write: $0) }
+        try directory.kept.write { write in
+          recorder.saveLog(of: node, newest: limit, now: endedAt) { bytes in
+            guard write(bytes) else { return false }
+            written += bytes.count
+            return true
+          }
+        }
       }
+      return nil
     } catch {
-      logFailure = Notice(.logNotSaved)
-      logFailure?.subject = "\(error)"
+      return ("\(error)", written)
     }
   }
 

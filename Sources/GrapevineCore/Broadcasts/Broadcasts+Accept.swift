@@ -118,7 +118,6 @@ extension Broadcasts {
         return true
       }
       counters.deferred &+= 1
-      didShow(missing: run.sequence, of: run.place, on: run.slot)
     case .duplicate:
       counters.duplicates &+= 1
       if run.sequence <= streams[run.place].lastRequest.through { noteLate(run, links, now: now) }
@@ -251,7 +250,6 @@ extension Broadcasts {
     if passing == nil {
       streams[place].requests.reset()
       streams[place].skips = 0
-      streams[place].holes.didProgress()
       (streams[place].unsuppliedSince, streams[place].missingSince) = (Instant(), now)
       expectFirst(of: place, within: timeout, links, now: now)
     }
@@ -295,7 +293,6 @@ extension Broadcasts {
     guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
     streams[place].isIncomplete = true
     streams[place].skips = 0
-    streams[place].holes.didProgress()
     streams[place].lastRequest.dropRest()
     streams[place].requests.reset()
     streams[place].unsuppliedSince = Instant()

@@ -32,8 +32,8 @@ extension Broadcasts {
       count += 1
     }
     if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
-    didWriteDigest(
-      slot, isComplete: next == nil && !streams.answers.has(for: slot), links[slot].path, now: now)
+    let hasRest: Bool = next != nil || streams.answers.has(for: slot) || streams.polls.pending.contains(slot)
+    didWriteDigest(slot, isComplete: !hasRest, links[slot].path, now: now)
   }
 
   private mutating func didWriteDigest(_ slot: Int, isComplete: Bool, _ path: Path, now: Instant) {
@@ -106,7 +106,7 @@ extension Broadcasts {
     let pending: UInt64? = firstUnannounced(of: place, on: slot, links, now: now)
     let stream = streams[place]
     let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
-    let low = min(offeredLow(of: place, on: slot, links), floor)
+    let low = min(max(keptLow(of: place, for: slot, links), stream.departed.gapHigh), floor)
     // Others are asked first for the messages of a sender with a thin uplink.
     let isSpared: Bool = place == 0 && uplink.spares(slot, now: now) && !tree.isEager(slot)
     var entry: DigestEntry = DigestEntry(
@@ -116,13 +116,13 @@ extension Broadcasts {
       let (theirs, start): (UInt64, UInt64) = (
         streams[place, on: slot].floor, streams.starts.number(of: place, on: slot)
       )
-      entry.isSkipped = low > 0 && low <= stream.settled.skipped
+      entry.isSkipped = low > 0 && low <= max(stream.settled.skipped, stream.departed.gapHigh)
       if theirs < low { entry.age = stream.departed.age(of: low, now: now) }
       if theirs < start { entry.start = start }
-      if links[slot].level >= .archives, max(theirs, low) < kept.cut(of: place).highest {
+      if links[slot].level >= .archives, max(theirs, stream.droppedHigh) < kept.cut(of: place).highest {
         entry.history = kept.cut(of: place)
       }
-      entry.isUnsupplied = links[slot].level >= .trains && awaitsGap(in: place, links, now: now)
+      entry.isUnsupplied = links[slot].level >= .trains && awaitsGap(in: place, links)
     }
     entry.write(to: &writer)
     let rangesAt = writer.count - 1
@@ -226,13 +226,6 @@ extension Broadcasts {
     }
     reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, links)
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
-    // The neighbour has the next hole too, so no answer is to be waited for.
-    let wanted: UInt64 = streams[place].floor &+ 1
-    if wanted <= min(entry.low, streams[place].holes.overdue.high), streams[place, on: slot].low <= wanted,
-      streams[place].isIncomplete
-    {
-      scheduleRequest(place, at: now)
-    }
     streams[place, on: slot].low = entry.low + 1
     streams[place, on: slot].isSkipped = entry.isSkipped
     states[slot].hops = entry.hops

@@ -1,12 +1,8 @@
-// Anti-entropy: finding missing messages, requesting them, and reporting them lost.
+// Anti-entropy: finding missing messages, and requesting them.
 
 extension Broadcasts {
   /// Requests in a row without success after which hope for a mere chance ends.
   private static var fruitlessLimit: UInt8 { 4 }
-
-  /// Gaps in a row after which a member continues at the latest message: the oldest ones leave the logs before its requests
-  /// arrive. Chosen here: the digests of more than a second in a steady flow.
-  private static var skipLimit: UInt8 { 32 }
 
   /// Checks a stream with something missing: when it is due, chooses a neighbour to ask, or skips lost messages.
   ///
@@ -22,6 +18,7 @@ extension Broadcasts {
     let place = Int(streams.incomplete[position])
     guard streams[place].floor < streams[place].knownHigh else {
       streams[place].isIncomplete = false
+      streams.polls.end(place)
       streams.incompleteCount -= 1
       streams.incomplete[position] = streams.incomplete[streams.incompleteCount]
       return nil
@@ -36,62 +33,67 @@ extension Broadcasts {
   }
 
   /// The neighbours that can supply a stream's first missing message.
-  private struct Supply {
-    /// Those that hold it.
+  struct Supply {
+    /// Those that hold it, and those of them that have said so only in a poll.
     var holders: SlotSet = []
+    var offering: SlotSet = []
     /// Neighbours that are only known to hold later ones. They may lack it too, or their digests are old.
     var hopefuls: SlotSet = []
-    /// Those that held it and have forgotten it, those of them that have later ones which are missing here,
-    /// and the lowest number that any of them still has.
+    /// Those that have passed it and do not offer it, and those of them that keep nothing before their offer.
     var forgetful: SlotSet = []
+    var gapless: SlotSet = []
+    /// Those that may have later messages which are missing here.
     var others: SlotSet = []
-    var lowest = UInt64.max
     /// Whether one shows messages so far ahead that they cannot be accepted.
     var isFarAhead: Bool = false
     /// Whether the origin itself is a neighbour, and has not sent the message yet.
-    var isUnsent = false
+    var isUnsent: Bool = false
+
+    /// Whether a neighbour is beyond the message.
+    var isPassed: Bool { !forgetful.isEmpty || isFarAhead }
   }
 
-  private func supply(of place: Int, _ links: borrowing Links) -> Supply {
-    let wanted = streams[place].floor &+ 1
+  func supply(of place: Int, _ links: borrowing Links) -> Supply {
+    let wanted: UInt64 = streams[place].floor &+ 1
     var supply = Supply()
     for slot in links.up {
-      let theirs = streams[place, on: slot]
+      let theirs: LinkProgress = streams[place, on: slot]
       if theirs.high >= streams[place].floor &+ streams.windows.width { supply.isFarAhead = true }
-      if theirs.high < wanted {
+      if theirs.floor >= wanted, theirs.low <= wanted {
+        supply.holders.insert(slot)
+        continue
+      }
+      let isGapless: Bool = theirs.floor >= wanted && !theirs.isSkipped
+      let answer: PollAnswer? = isGapless ? nil : streams.polls.received(for: place, on: slot)?.answer
+      if answer?.offers(wanted) == true {
+        supply.holders.insert(slot)
+        supply.offering.insert(slot)
+      } else if theirs.high < wanted {
         if links[slot].peer == streams[place].origin { supply.isUnsent = true }
       } else if theirs.floor < wanted {
         supply.hopefuls.insert(slot)
-      } else if theirs.low <= wanted {
-        supply.holders.insert(slot)
+        if answer.map({ $0.lacked < wanted }) ?? true { supply.others.insert(slot) }
       } else {
         supply.forgetful.insert(slot)
-        supply.lowest = min(supply.lowest, theirs.low)
-        let isUseful =
-          streams.windows.nextRange(
-            held: false, after: theirs.low &- 1, through: theirs.floor, in: streams[place], at: place) != nil
-        if isUseful { supply.others.insert(slot) }
+        if isGapless { supply.gapless.insert(slot) }
+        if lacksAny(of: place, after: theirs.low &- 1, through: theirs.floor) { supply.others.insert(slot) }
+      }
+      if let answer, lacksAny(of: place, after: answer.lacked, through: answer.lacked &+ answer.count) {
+        supply.others.insert(slot)
       }
     }
     return supply
   }
 
+  private func lacksAny(of place: Int, after position: UInt64, through last: UInt64) -> Bool {
+    streams.windows.nextRange(held: false, after: position, through: last, in: streams[place], at: place)
+      != nil
+  }
+
   private mutating func seek(
     _ place: Int, isHasty: Bool, _ links: borrowing Links, now: Instant, into events: inout [Event]
   ) -> GivenUpMessages? {
-    var supply: Supply = supply(of: place, links)
-    // A neighbour with gaps of its own names one of them in each digest. When only gaps have followed for a whole timeout, it has sent
-    // all that it has.
-    let (high, since): (UInt64, Instant) = streams[place].holes.overdue
-    if streams[place].floor < high,
-      now.since(max(since, streams[place].missingSince)) >= links.configuration.gapPatience.asNanoseconds
-    {
-      for slot in supply.holders where streams[place, on: slot].isSkipped {
-        supply.holders.remove(slot)
-        supply.forgetful.insert(slot)
-        supply.lowest = min(supply.lowest, streams[place, on: slot].floor &+ 1)
-      }
-    }
+    let supply: Supply = supply(of: place, links)
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
     let asked = Int(streams[place].requestSlot)
     // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.
@@ -102,12 +104,16 @@ extension Broadcasts {
       return nil
     }
     streams[place].lastRequest.dropRest()
-    if supply.holders.isEmpty, !supply.forgetful.isEmpty {
-      askForRanges(of: place, supply.hopefuls, links, now: now)
-    }
-    let hasHope = !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
+    // The neighbour may have dropped the messages that it offered.
+    if streams[place].requests.count > 0 { poll(supply.offering, about: place, now: now) }
+    let hasHope: Bool =
+      !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
+      && (supply.forgetful.isEmpty || streams[place].floor >= streams[place].overdueHigh)
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
+      if supply.holders.isEmpty, !supply.forgetful.isEmpty, !isHasty {
+        poll(unanswered(about: place, since: Instant(), supply, links), about: place, now: now)
+      }
       let suppliers: SlotSet = suppliers(of: place, supply, links, now: now)
       let end = treeEnd(place, suppliers, hopefuls: supply.hopefuls, links, now: now)
       if now < end {
@@ -124,17 +130,45 @@ extension Broadcasts {
       streams[place].knownHigh = max(streams[place].floor, streams[place].recalledHigh)
       if streams[place].knownHigh == streams[place].floor { return nil }
     }
+    return awaitGap(place, supply, isHasty: isHasty, links, now: now, into: &events)
+  }
+
+  /// Fetches later messages and polls the neighbours while none offers a stream's first missing message, or skips it.
+  private mutating func awaitGap(
+    _ place: Int, _ supply: Supply, isHasty: Bool, _ links: borrowing Links, now: Instant,
+    into events: inout [Event]
+  ) -> GivenUpMessages? {
+    let isDoomed: Bool = supply.isPassed && !supply.isUnsent
+    if !isDoomed || streams[place].unsuppliedSince == Instant() {
+      streams[place].unsuppliedSince = isDoomed ? now : Instant()
+    }
     streams[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
-    let isLost: Bool = isLost(place, supply, isHasty: isHasty, links, now: now)
-    let lost: GivenUpMessages? = isLost ? skipMissing(place, supply, links, now: now, into: &events) : nil
-    let others = preferShown(supply.hopefuls | supply.others, of: place)
-    if lost == nil, !others.isEmpty { ask(others, place, isTreeAlive: false, links, now: now) }
-    return lost
+    // A hasty member only waits while digests may be on their way.
+    let waited: Nanoseconds = now.since(streams[place].unsuppliedSince)
+    let isOver: Bool =
+      isHasty
+      ? isDoomed && (links.up - supply.forgetful).allSatisfy { waited >= answerTime($0, links, now: now) }
+      : isLost(place, supply, links, now: now)
+    if isOver, let lost = skipMissing(place, supply, links, now: now, into: &events) { return lost }
+    let end: Instant = gapTime(place, supply, links, now: now)
+    let silent: SlotSet =
+      isHasty ? [] : unanswered(about: place, since: now < end ? Instant() : end, supply, links)
+    if isDoomed || now >= end { poll(silent, about: place, now: now) }
+    guard now < end || silent.isEmpty else {
+      // Chosen here: a neighbour that expects the message is asked less and less often.
+      let timeout: Nanoseconds = silent.reduce(0) { max($0, answerTime($1, links, now: now)) }
+      streams[place].requestAt = now + max(timeout, now.since(end) / 4)
+      return nil
+    }
+    let others: SlotSet = isDoomed ? supply.others : supply.others | supply.hopefuls
+    if !others.isEmpty { ask(others, place, isTreeAlive: false, links, now: now) }
+    if now < end { streams[place].requestAt = min(streams[place].requestAt, end) }
+    return nil
   }
 
   /// Returns the neighbours to ask. While messages wait in the tree, only its neighbours know which of them are still to come.
   private func suppliers(of place: Int, _ supply: Supply, _ links: borrowing Links, now: Instant) -> SlotSet {
-    if supply.holders.isEmpty, !supply.forgetful.isEmpty { return preferShown(supply.hopefuls, of: place) }
+    if supply.holders.isEmpty, !supply.forgetful.isEmpty { return supply.hopefuls }
     let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.eager
     guard parents.isEmpty || !isQueued(place, links, now: now) else { return parents }
     return supply.holders.isEmpty ? supply.hopefuls : supply.holders
@@ -202,95 +236,11 @@ extension Broadcasts {
     states[slot].askedAt = now
   }
 
-  /// Returns whether the wait is over for a stream's first missing message, which no neighbour offers.
-  ///
-  /// Any neighbour that has passed its number is believed, unless the origin contradicts it.
-  private mutating func isLost(
-    _ place: Int, _ supply: Supply, isHasty: Bool, _ links: borrowing Links, now: Instant
-  )
-    -> Bool
-  {
-    guard !supply.isUnsent, !supply.forgetful.isEmpty || supply.isFarAhead else {
-      streams[place].unsuppliedSince = Instant()
-      // All neighbours lack it too. It may still arrive from the other side of a partition, or its sender has crashed.
-      let linkedSince: Instant = links.up.reduce(.never) { min($0, links[$1].upSince) }
-      return !supply.isUnsent
-        && now.since(max(linkedSince, streams[place].missingSince)) >= StreamTable.retention
-    }
-    if streams[place].unsuppliedSince == Instant() { streams[place].unsuppliedSince = now }
-    guard isHasty || !awaitsEarlierHoles(in: place, supply.hopefuls, links, now: now) else { return false }
-    // History is skipped soon, and so are further messages at a member that skipped too little because the logs move on. It only
-    // waits while the digests of other neighbours may be on their way.
-    let isBrief: Bool =
-      isHasty || streams[place].skips > 0
-      || streams[place].floor < max(streams[place].settled.start, streams[place].holes.overdue.high)
-    let brief: Nanoseconds = (links.up - supply.forgetful).reduce(0) {
-      max($0, answerTime($1, links, now: now))
-    }
-    let timeout: Nanoseconds = links.configuration.gapPatience.asNanoseconds
-    var end: Instant = streams[place].unsuppliedSince + (isBrief ? brief : timeout)
-    guard !isHasty, streams[place].floor >= streams[place].settled.start else { return now >= end }
-    // A new neighbour has not named its messages yet. Chosen here: its digest may be lost once.
-    for slot in links.up where streams[place, on: slot].high == 0 {
-      end = max(end, links[slot].upSince + 3 * answerTime(slot, links, now: now))
-    }
-    return now >= min(end, streams[place].unsuppliedSince + 2 * timeout)
-  }
-
-  /// Skips a stream's first missing messages, up to one that is here or on offer.
-  private mutating func skipMissing(
-    _ place: Int, _ supply: Supply, _ links: borrowing Links, now: Instant, into events: inout [Event]
-  ) -> GivenUpMessages? {
-    let stream: Stream = streams[place]
-    let held = streams.windows.nextRange(
-      held: true, after: stream.floor, through: stream.knownHigh, in: stream, at: place)
-    let offered = stream.skips < Self.skipLimit ? supply.lowest : stream.knownHigh &+ 1
-    let supplied: UInt64 = stream.holes.end(above: stream.floor)
-    let resume = min(held?.first ?? .max, offered, supplied, recalled.first(of: stream.origin) ?? .max)
-    // A neighbour that is far ahead says in its next digest where its log begins.
-    guard resume != .max || !supply.isFarAhead else { return nil }
-    // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
-    streams[place].requestAt = now
-    streams[place].skips = held == nil ? min(stream.skips + 1, Self.skipLimit) : 1
-    return skip(through: min(resume &- 1, stream.knownHigh), of: place, links, now: now, into: &events)
-  }
-
-  /// Skips the missing messages of a stream up to a number above its floor, and reports those that are no history.
-  ///
-  /// - Parameter dropsEarlier: Whether the messages before them are no longer offered.
-  mutating func skip(
-    through last: UInt64, of place: Int, dropsEarlier: Bool = false, _ links: borrowing Links, now: Instant,
-    into events: inout [Event]
-  ) -> GivenUpMessages {
-    let origin: UInt64 = streams[place].origin
-    let lost: GivenUpMessages = streams[place].settled.skip(
-      through: last, of: origin, streams.windows, at: place, reportingTo: &events)
-    let sentAt: Instant = lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now
-    streams[place].departed.didSkip(lost.range, dropsEarlier: dropsEarlier, sentAt: CoarseTime(sentAt))
-    if streams[place].hasRecalled { absorbRecalled(place) }
-    let (floor, high): (UInt64, UInt64) = (streams[place].floor, streams[place].knownHigh)
-    if streams[place].holes.didSkip(lost, floor: floor, knownHigh: high, now: now) {
-      streams[place].requests.reset()
-    }
-    announce(place, links, now: now)
-    return lost
-  }
-
   /// Asks at once for all that is missing: the application has room again.
   mutating func resumeRequests(now: Instant) {
     for position in 0..<streams.incompleteCount {
       scheduleRequest(Int(streams.incomplete[position]), at: now)
     }
-  }
-
-  /// Whether neighbours have forgotten a stream's first missing message, and this node waits before it reports that.
-  ///
-  /// After a gap it skips at once, and must be waited for. In a flood, it would otherwise never reach the oldest message.
-  func awaitsGap(in place: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    guard streams[place].isIncomplete else { return false }
-    let supply: Supply = supply(of: place, links)
-    return supply.holders.isEmpty && !supply.forgetful.isEmpty
-      && (streams[place].skips == 0 || awaitsEarlierHoles(in: place, supply.hopefuls, links, now: now))
   }
 
   /// Whether a neighbour is known to hold a stream's first missing message.

@@ -2,13 +2,14 @@
 
 extension Broadcasts {
   /// The room that a request needs to be worth writing.
-  private static var requestRoom: Int { 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit }
+  static var requestRoom: Int { 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit }
 
   /// Writes the requests due on a link, as many as fit, and returns whether there were any.
   mutating func writeRequests(
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Bool {
     let start = writer.count
+    if streams.polls.pending.contains(slot) { writePolls(slot, to: &writer) }
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
       guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
@@ -91,17 +92,24 @@ extension Broadcasts {
     return nil
   }
 
-  /// Handles a request, a PRUNE or a GRAFT.
+  /// Handles a request, a part of a poll, a PRUNE or a GRAFT.
   ///
+  /// - Parameter isCopying: Whether this node is fetching a copy of the history.
   /// - Returns: Whether it calls for an acknowledgement.
   mutating func onControl(
-    _ kind: UInt8, from slot: Int, _ cursor: inout Cursor, _ links: borrowing Links, now: Instant,
-    counters: inout Counters
+    _ kind: UInt8, from slot: Int, _ cursor: inout Cursor, isCopying: Bool = false, _ links: borrowing Links,
+    now: Instant, counters: inout Counters
   ) throws(DecodeError) -> Bool {
     switch kind {
     case MessageKind.request, MessageKind.requestEarlier:
       let isHistory: Bool = kind == MessageKind.requestEarlier
       try onRequest(from: slot, isHistory: isHistory, cursor: &cursor, links, now: now, counters: &counters)
+      return true
+    case MessageKind.lowestWanted where links[slot].level >= .archives:
+      try onQuestion(from: slot, &cursor, isCopying: isCopying, links, now: now)
+      return true
+    case MessageKind.lowest where links[slot].level >= .archives:
+      onAnswer(try PollAnswer(from: &cursor), from: slot, links, now: now)
       return true
     case MessageKind.prune: onPrune(slot, now: now)
     case MessageKind.graft: onGraft(slot, now: now)
@@ -115,13 +123,10 @@ extension Broadcasts {
     from slot: Int, isHistory: Bool, cursor: inout Cursor, _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) throws(DecodeError) {
-    let origin = try cursor.read(UInt64.self)
-    guard origin != 0 else { throw .outOfRange }
-    var position = try cursor.readVariable(in: 0...UInt64.max / 2)
-    let ranges = try cursor.read(UInt8.self)
-    guard ranges <= DigestEntry.rangesLimit else { throw .outOfRange }
-    let place = requestedStream(origin, from: slot, links, now: now, counters: &counters)
-    for _ in 0..<ranges {
+    let head: RequestHead = try RequestHead(from: &cursor)
+    var position: UInt64 = head.floor
+    let place = requestedStream(head.origin, from: slot, links, now: now, counters: &counters)
+    for _ in 0..<head.ranges {
       let range = try SequenceRange(after: &position, from: &cursor)
       guard let place else { continue }
       let repair: Repair = Repair(
@@ -145,10 +150,17 @@ extension Broadcasts {
   /// kept ones begin.
   func supply(_ wanted: Repair, to slot: Int, _ links: borrowing Links, now: Instant) {
     let place = Int(wanted.stream)
-    let low: UInt64 = offeredLow(of: place, on: slot, links)
-    if wanted.next <= low { tell(place, slot, links, now: now) }
+    let (low, gapHigh): (UInt64, UInt64) = (
+      keptLow(of: place, for: slot, links), streams[place].departed.gapHigh
+    )
+    if wanted.next <= max(low, gapHigh) { tell(place, slot, links, now: now) }
     var repair = wanted
     repair.next = max(wanted.next, low &+ 1)
+    if repair.next <= gapHigh, let gap = kept.gaps.first(of: place, from: repair.next),
+      gap.contains(repair.next)
+    {
+      repair.next = gap.upperBound
+    }
     repair.last = min(wanted.last, streams[place].floor &+ streams.windows.width)
     if repair.next <= repair.last { queueRepair(repair, on: slot) }
   }

@@ -428,6 +428,8 @@ extension Broadcasts {
     marked = -1
     recalled.remove(streams[place].origin)
     if place < kept.cuts.count { kept.cuts[place] = HistoryCut() }
+    kept.gaps.remove(of: place)
+    streams.polls.end(place)
     digests.remove(place)
     streams.remove(place)
   }

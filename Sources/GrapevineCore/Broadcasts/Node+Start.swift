@@ -30,7 +30,6 @@ extension Node {
     asking: Bool, from slot: Int, entries cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) {
     for _ in 0..<(try cursor.read(UInt8.self)) {
-      var ranges: Cursor = cursor
       let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor, links[slot].level)
       let start: UInt64 = start(in: entry, high: high, from: slot, now: now)
       guard
@@ -38,9 +37,6 @@ extension Node {
           entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
       else { continue }
       if place >= 2 { broadcasts.streams.raiseStart(of: place, to: start) }
-      if entry.ranges > 0, broadcasts.streams[place].isIncomplete {
-        try broadcasts.readRanges(of: place, from: slot, &ranges, links)
-      }
       if place >= 2, links[slot].level >= .archives {
         if broadcasts.past.isNewcomer
           || broadcasts.streams[place].floor < broadcasts.streams[place].settled.start

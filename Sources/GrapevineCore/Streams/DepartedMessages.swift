@@ -8,11 +8,8 @@ struct DepartedMessages: BitwiseCopyable {
   private(set) var dropped: (high: UInt64, sentAt: CoarseTime) = (0, CoarseTime())
   /// The messages up to this number, which is `evictedHigh` at least, were sent by that time.
   private(set) var dated: (high: UInt64, sentAt: CoarseTime) = (0, CoarseTime())
-  /// The last gap that is too long to search.
-  private var longGap: (first: UInt64, last: UInt64) = (0, 0)
-
-  /// The most missing numbers in a row that are searched for the next kept message. Chosen here: that takes microseconds.
-  static var longestHole: UInt64 { 1_024 }
+  /// The highest number that was passed without its message while earlier ones were kept; see `KeptGaps`.
+  private(set) var gapHigh: UInt64 = 0
 
   /// Records that the messages up to a number were sent by a time.
   @inline(__always)
@@ -32,28 +29,12 @@ struct DepartedMessages: BitwiseCopyable {
     if high > dropped.high { dropped = (high, sentAt) }
   }
 
-  /// Records that the floor has passed missing messages. The kept ones before them stay on offer, back to an earlier long gap.
-  mutating func didSkip(_ range: ClosedRange<UInt64>, dropsEarlier: Bool, sentAt: CoarseTime) {
-    guard !dropsEarlier, dropped.high &+ 1 < range.lowerBound else {
-      return didDrop(through: range.upperBound, sentAt: sentAt)
-    }
-    if range.lowerBound == longGap.last &+ 1 {
-      longGap.last = range.upperBound
-    } else if range.upperBound - range.lowerBound >= Self.longestHole {
-      if longGap.last > dropped.high { didDrop(through: longGap.last, sentAt: sentAt) }
-      longGap = (range.lowerBound, range.upperBound)
-    }
-    didArchive(range.upperBound, sentAt: sentAt)
-  }
+  /// Records the end of a gap among the kept messages.
+  mutating func didLeaveGap(through high: UInt64) { gapHigh = max(gapHigh, high) }
 
-  /// Returns the end of the long gap if the successor of a number is in it; otherwise that number.
-  func passingLongGap(_ number: UInt64) -> UInt64 {
-    number &+ 1 >= longGap.first && number < longGap.last ? longGap.last : number
-  }
-
-  /// Records that the archive has all messages after an earlier number again.
+  /// Records that the archive has the messages after an earlier number again. Their gaps are found anew.
   mutating func didRestore(after high: UInt64, sentAt: CoarseTime) {
-    if longGap.first <= dropped.high { longGap = (0, 0) }
+    if gapHigh <= dropped.high { gapHigh = 0 }
     dropped = (high, sentAt)
   }
 

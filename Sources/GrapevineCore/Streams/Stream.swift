@@ -44,7 +44,8 @@ struct Stream: BitwiseCopyable {
   var requestAt = Instant()
   /// Since when nobody offers the first missing message; zero when somebody does.
   var unsuppliedSince = Instant()
-  var holes: LaterHoles = LaterHoles()
+  /// The messages up to this number were known at the last gap, so their timeout has ended too.
+  var overdueHigh: UInt64 = 0
 
   var lastActive = Instant()
 

@@ -46,6 +46,7 @@ struct StreamTable: ~Copyable {
   private(set) var startChanges: UInt64 = 0
   var dropped: DroppedFloors = DroppedFloors()
   var answers: FloorAnswers = FloorAnswers()
+  var polls: GapPolls = GapPolls()
 
   /// The initial `limit`, unless a quarter of the capacity is more. Chosen here: 2 MiB of idle streams.
   private static var firstLimit: Int { 8_192 }
@@ -92,6 +93,7 @@ struct StreamTable: ~Copyable {
     starts.release(slot)
     dropped.linkDown(slot)
     answers.linkDown(slot)
+    polls.linkDown(slot)
     for place in 0..<placesUsed { self[place, on: slot] = LinkProgress() }
   }
 

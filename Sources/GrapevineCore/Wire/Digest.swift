@@ -101,6 +101,21 @@ struct DigestEntry: Equatable {
   var lastByte: UInt8 { UInt8(truncatingIfNeeded: ranges) | (isUnsupplied ? 0x40 : 0) }
 }
 
+/// The fields of a request before its ranges.
+struct RequestHead {
+  let origin: UInt64
+  let floor: UInt64
+  let ranges: UInt8
+
+  init(from cursor: inout Cursor) throws(DecodeError) {
+    origin = try cursor.read(UInt64.self)
+    guard origin != 0 else { throw .outOfRange }
+    floor = try cursor.readVariable(in: 0...UInt64.max / 2)
+    ranges = try cursor.read(UInt8.self)
+    guard ranges <= DigestEntry.rangesLimit else { throw .outOfRange }
+  }
+}
+
 /// A run of consecutive sequence numbers after a position: skip some, then hold or request some.
 struct SequenceRange: Equatable {
   var first: UInt64

@@ -114,12 +114,14 @@ enum MessageKind {
   static let overlay: ClosedRange<UInt8> = 0x30...0x3f
   static let forwardJoin: UInt8 = 0x30
   static let shuffle: UInt8 = 0x31
+  // 0x32: `detour`; see `DetourSearch.swift`.
 
   /// Notifies the sender of rumours which of them the receiver needed.
   static let rumourFeedback: UInt8 = 0x20
   /// A request for rumours.
   static let rumourPull: UInt8 = 0x21
   // 0x22: `historyWanted`, 0x23: `historyPiece`, 0x24: `requestEarlier`; see `HistoryMessages.swift`.
+  // 0x25: `lowestWanted`, 0x26: `lowest`; see `GapPolls.swift`.
   // 0x2b: `dropped`, 0x2c: `droppedSeen`, 0x2d: `leaving`, 0x2e: `staying`; each is defined with its feature.
 
   static let gossip: UInt8 = 0x80

@@ -10,7 +10,7 @@ struct ProtocolLevel: Comparable, BitwiseCopyable {
   static var floors: ProtocolLevel { ProtocolLevel(1) }
   /// WINDOW, PADDING, slices of short messages, and long frames on one host.
   static var trains: ProtocolLevel { ProtocolLevel(2) }
-  /// Cuts in digests, copies of the history, and the numbers of a meeting.
+  /// Cuts in digests, copies of the history, the numbers of a meeting, polls before a gap, and detours.
   static var archives: ProtocolLevel { ProtocolLevel(3) }
   /// The level of this program.
   static var current: ProtocolLevel { .archives }

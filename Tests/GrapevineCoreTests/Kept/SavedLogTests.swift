@@ -66,6 +66,24 @@ struct SavedLogTests {
     #expect(back.settled(of: members[0]) == 2_000)
   }
 
+  @Test func `the newest part of a log can be saved alone`() throws {
+    let configuration = World.small.keeping(8 << 20)
+    let members = try world.cluster(2, configuration: configuration)
+    try world.send(1_000, of: [984], from: members[0])
+    var ended = try world.end(members[1])
+    var log: [UInt8] = []
+    let isSaved = members[1].node.saveLog(run: 1, newest: 200_000, now: world.now) { bytes in
+      log += bytes
+      return true
+    }
+    ended.log = log
+    let next = try world.resume(ended, at: members[0])
+    let kept = (1...1_000).filter {
+      next.node.keeps(MessageID(origin: members[0].id, sequence: $0), isLarge: false)
+    }
+    #expect(isSaved && kept == Array(801...1_000))
+  }
+
   @Test func `any changed or missing byte costs the log, and nothing of it is offered`() throws {
     let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))
     try world.send(4, of: [20, 20, 20, 4_200], from: members[0], every: 100)

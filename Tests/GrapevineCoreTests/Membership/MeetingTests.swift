@@ -62,6 +62,23 @@ struct MeetingTests {
     #expect(world.members.allSatisfy { $0.counters.messagesUnwanted == 1 })
   }
 
+  @Test func `an end of the join that skips history passes it on to the members behind it`() throws {
+    let theirs = try cluster(11...11)[0]
+    let sent = try world.send(20, of: [100, 2_000], from: theirs)
+    var skipping = World.tuples.keeping(8 << 20)
+    skipping.deliversHistory = false
+    let (end, behind) = (
+      try world.add(1, configuration: skipping), try world.add(2, configuration: World.tuples)
+    )
+    world.isLost = { Set([$0.source, $0.destination]) == [theirs.endpoint, behind.endpoint] }
+    world.join(end, [])
+    world.join(behind, [end.endpoint])
+    world.run(90_000)
+    join(end, to: theirs)
+    world.run(30_000)
+    #expect(end.deliveries.isEmpty && behind.payloads == sent && behind.historyCount == 20)
+  }
+
   @Test func `messages that have left the other cluster's logs are no gap`() throws {
     let (ours, theirs) = (try cluster(1...3), try cluster(11...13))
     for _ in 0..<3_000 {

@@ -14,6 +14,9 @@ enum WireMessage: Equatable {
   case acknowledge(highest: UInt16, count: UInt16)
   case digest(asking: Bool, [StreamState])
   case request(origin: UInt64, floor: UInt64, [SequenceRange])
+  case question(origin: UInt64, floor: UInt64, [SequenceRange])
+  case answer(PollAnswer)
+  case detour(Detour)
   case probe
   case prune
   case graft
@@ -100,13 +103,8 @@ extension WireMessage {
         var position = state.entry.floor
         for range in state.ranges { range.write(after: &position, to: &writer) }
       }
-    case .request(let origin, let floor, let ranges):
-      writer.write(MessageKind.request)
-      writer.write(origin)
-      writer.writeVariable(floor)
-      writer.write(UInt8(ranges.count))
-      var position = floor
-      for range in ranges { range.write(after: &position, to: &writer) }
+    case .request, .question, .answer: writeRepair(to: &writer)
+    case .detour(let detour): detour.write(to: &writer)
     case .probe: writer.write(MessageKind.probe)
     case .prune: writer.write(MessageKind.prune)
     case .graft: writer.write(MessageKind.graft)
@@ -149,6 +147,22 @@ extension WireMessage {
     case .ping, .pingRequest, .pingAnswer, .nack, .alive, .verdict, .claim, .claimed, .compare,
       .contents, .compared:
       writeMembership(to: &writer)
+    }
+  }
+
+  private func writeRepair(to writer: inout Writer) {
+    switch self {
+    case .request(let origin, let floor, let ranges), .question(let origin, let floor, let ranges):
+      writer.write(
+        self == .request(origin: origin, floor: floor, ranges)
+          ? MessageKind.request : MessageKind.lowestWanted)
+      writer.write(origin)
+      writer.writeVariable(floor)
+      writer.write(UInt8(ranges.count))
+      var position = floor
+      for range in ranges { range.write(after: &position, to: &writer) }
+    case .answer(let answer): answer.write(to: &writer)
+    default: break
     }
   }
 
@@ -201,12 +215,12 @@ extension WireMessage {
       self = .acknowledge(highest: try cursor.read(UInt16.self), count: try cursor.read(UInt16.self))
     case MessageKind.digest, MessageKind.digestAsking:
       self = .digest(asking: kind == MessageKind.digestAsking, try Self.states(from: &cursor))
-    case MessageKind.request:
-      let origin = try cursor.read(UInt64.self)
-      let floor = try cursor.readVariable()
-      let count = try cursor.read(UInt8.self)
-      self = .request(
-        origin: origin, floor: floor, try Self.ranges(after: floor, UInt64(count), from: &cursor))
+    case MessageKind.request, MessageKind.lowestWanted:
+      let head = try RequestHead(from: &cursor)
+      let ranges = try Self.ranges(after: head.floor, UInt64(head.ranges), from: &cursor)
+      self = (kind == MessageKind.request ? Self.request : Self.question)(head.origin, head.floor, ranges)
+    case MessageKind.lowest: self = .answer(try PollAnswer(from: &cursor))
+    case MessageKind.detour: self = .detour(try Detour(from: &cursor))
     case MessageKind.probe: self = .probe
     case MessageKind.prune: self = .prune
     case MessageKind.graft: self = .graft

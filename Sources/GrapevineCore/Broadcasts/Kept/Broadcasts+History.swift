@@ -77,7 +77,11 @@ extension Broadcasts {
       return add(record.sequence, of: place, payload)
     }
     let hasOnlyLog: Bool = kept.archive.isEmpty && beyondTable.isEmpty
-    return zip(ofLog.cuts, ofBudget.cuts).map { HistoryCut(ofLog: hasOnlyLog ? 0 : $0, ofBudget: $1) }
+    return floors.enumerated().map { place, floor in
+      HistoryCut(
+        ofLog: hasOnlyLog ? 0 : kept.gaps.widen(ofLog.cuts[place], of: place, below: floor),
+        ofBudget: kept.gaps.widen(ofBudget.cuts[place], of: place, below: floor))
+    }
   }
 
   /// Skips a stream's history up to a number, as far as that lies below its start.

@@ -101,21 +101,9 @@ extension Broadcasts {
   /// Returns the number of a stream above which a neighbour can request messages.
   ///
   /// Members of 0.5.0 and before fetch all that is offered. So one that may be a newcomer is offered as much as a log holds.
-  func offeredLow(of place: Int, on slot: Int, _ links: borrowing Links) -> UInt64 {
-    let theirs: UInt64 = streams[place, on: slot].floor
-    let mayBeNew: Bool = theirs == 0 && links[slot].level < .archives
-    let low: UInt64 = max(streams[place].droppedHigh, mayBeNew ? kept.cut(of: place).ofLog : 0)
-    // The neighbour's floor may be just before a gap of this node, or in it.
-    let reached: UInt64 = max(low, theirs)
-    let isInGap: Bool =
-      theirs > low && theirs <= streams[place].settled.skipped && message(theirs, of: place) == nil
-    var absent: UInt64 = streams[place].departed.passingLongGap(reached)
-    while absent < min(streams[place].evictedHigh, reached &+ DepartedMessages.longestHole),
-      message(absent &+ 1, of: place) == nil
-    {
-      absent &+= 1
-    }
-    return absent > reached || isInGap ? absent : low
+  func keptLow(of place: Int, for slot: Int, _ links: borrowing Links) -> UInt64 {
+    let mayBeNew: Bool = streams[place, on: slot].floor == 0 && links[slot].level < .archives
+    return max(streams[place].droppedHigh, mayBeNew ? kept.cut(of: place).ofLog : 0)
   }
 
   /// Returns the time since which no message was dropped.

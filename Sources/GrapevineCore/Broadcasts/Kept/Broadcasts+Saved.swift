@@ -26,25 +26,29 @@ extension Broadcasts {
   }
 
   /// Writes the messages after some cuts, stream by stream, and returns whether the output took them.
+  ///
+  /// - Parameter run: The run whose successor reads them; nil for a neighbour.
   func saveHistory(
-    after cuts: [HistoryCut], _ contents: [KeptContent], now: Instant, to output: SavedLogWriter.Output
+    after cuts: [HistoryCut], _ contents: [KeptContent], run: UInt64? = nil, now: Instant,
+    to output: SavedLogWriter.Output
   ) -> Bool {
-    guard var writer = SavedLogWriter(run: 0, to: output) else { return false }
+    guard var writer = SavedLogWriter(run: run ?? 0, to: output) else { return false }
     var lows: [UInt64: UInt64] = [:]
     for place in 0..<streams.placesUsed where streams[place].level == .reliable {
-      // No stream has more messages than all together, whatever a neighbour's copy has claimed.
-      let most: UInt64 = UInt64(log.count + kept.archive.count) + DepartedMessages.longestHole
-      let low: UInt64 = max(
-        streams[place].droppedHigh, place < cuts.count ? cuts[place].ofBudget : 0,
-        streams[place].floor - min(streams[place].floor, most))
+      let low: UInt64 = max(streams[place].droppedHigh, place < cuts.count ? cuts[place].ofBudget : 0)
       guard low < streams[place].floor else { continue }
       lows[streams[place].origin] = low
-      guard writeStream(place, (low, streams[place].floor), with: &writer, now: now, to: output) else {
+      let high: UInt64 = run == nil ? streams[place].floor : .max
+      guard writeStream(place, (low, high), with: &writer, now: now, to: output) else {
         return false
       }
-      for sequence in low + 1...streams[place].floor {
-        guard let message = message(sequence, of: place) else { continue }
-        guard write(message, with: &writer, now: now, to: output) else { return false }
+      var rest: SequenceRange = SequenceRange(first: low + 1, last: streams[place].floor)
+      while let run = firstKept(of: place, in: rest) {
+        for sequence in run.first...run.last {
+          guard let message = message(sequence, of: place) else { break }
+          guard write(message, with: &writer, now: now, to: output) else { return false }
+        }
+        rest.first = run.last + 1
       }
     }
     let recent: [KeptContent] = contents.filter { content in
@@ -106,8 +110,8 @@ extension Broadcasts {
     _ reader: inout SavedLogReader, age: LogAge, from input: SavedLogReader.Input, _ links: borrowing Links,
     now: Instant, didAdd: (MessageName) -> Void = { _ in }
   ) -> Bool {
-    // By origin, the number up to which messages are taken.
-    var ends: [UInt64: UInt64] = [:]
+    // By origin, the number up to which messages are taken, and those of them that have not been read.
+    var (ends, unread): ([UInt64: UInt64], [UInt64: RangeSet<UInt64>]) = ([:], [:])
     // Searching the archive for each message of a whole log would take long.
     let hadArchive: Bool = !kept.archive.isEmpty
     let scratch: LargeContent? = LargeContent(count: Self.longest.entry)
@@ -123,11 +127,22 @@ extension Broadcasts {
       if record.kind == .message, !age.isExact { record.detail = Repetitions.undatedHops }
       let isTaken: Bool = record.name.sequence <= ends[record.name.origin] ?? 0
       switch record.kind {
-      case .end: return true
+      case .end:
+        for (origin, numbers) in unread.sorted(by: { $0.key < $1.key }) {
+          findGaps(among: numbers, of: origin)
+        }
+        return true
       case .stream:
-        ends[record.name.origin] = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
+        guard ends[record.name.origin] == nil,
+          let end = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
+        else { continue }
+        (ends[record.name.origin], unread[record.name.origin]) = (
+          end, RangeSet(record.name.sequence + 1..<end + 1)
+        )
       case .message:
-        guard isTaken, !hadArchive || kept.archive.find(record.name) == nil else { continue }
+        guard isTaken else { continue }
+        unread[record.name.origin]?.remove(contentsOf: record.name.sequence..<record.name.sequence + 1)
+        guard !hadArchive || kept.archive.find(record.name) == nil else { continue }
         if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
       case .content: if isTaken { add(record, memory, sentAt, links) }
       }
@@ -151,9 +166,18 @@ extension Broadcasts {
     else { return nil }
     let end: UInt64 = streams[place].droppedHigh
     guard record.name.sequence < end, end <= high.loadUnaligned(as: UInt64.self).bigEndian else { return nil }
+    kept.gaps.remove(through: end, of: place)
     streams[place].departed.didRestore(after: record.name.sequence, sentAt: sentAt)
     announce(place, links, now: now)
     return end
+  }
+
+  /// Records the gaps of a restored stream: the numbers without a message that this node will not request.
+  private mutating func findGaps(among unread: RangeSet<UInt64>, of origin: UInt64) {
+    guard !unread.isEmpty, let place = streams.find(origin, .reliable) else { return }
+    var taken: RangeSet<UInt64> = RangeSet(0..<streams[place].floor + 1)
+    for range in ranges(of: streams[place], at: place) { taken.insert(contentsOf: Range(range)) }
+    addGaps(unread.intersection(taken), of: place)
   }
 
   /// Adds a message to the archive, and returns whether it was new.

@@ -45,6 +45,9 @@ struct HistoryExchange {
     now < allowance.until && allowance.copies > 0 && allowance.bytes > HistoryCut.bytes / 4
   }
 
+  /// Whether a copy is under way, or about to begin.
+  var isFetching: Bool { chooseAt != .never || download != nil }
+
   /// Whether a neighbour that leaves may take history with it that is still to be fetched.
   func depends(on slot: Int) -> Bool { chooseAt != .never || download?.slot == slot }
 

@@ -11,6 +11,7 @@ struct KeptMessages {
 
   var archive: MessageArchive = MessageArchive()
   var contents: KeptContents = KeptContents()
+  var gaps: KeptGaps = KeptGaps()
   /// See `Configuration.keptBytes`.
   var budget: Int?
   /// The bytes of complete messages that the table of transfers still has. They count towards the budget.

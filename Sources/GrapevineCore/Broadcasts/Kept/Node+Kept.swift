@@ -52,6 +52,14 @@ extension Node {
   /// Returns the longest absence after which a member could now fetch all that it has missed from this node.
   package func coveredTime(now: Instant) -> Nanoseconds { broadcasts.coveredTime(now: now) }
 
+  /// Whether this node is still fetching messages from before it joined.
+  package var isFetchingHistory: Bool {
+    history.isFetching
+      || (2..<broadcasts.streams.placesUsed).contains {
+        broadcasts.streams[$0].floor < broadcasts.streams[$0].settled.start
+      }
+  }
+
   /// Whether this node has all bytes of a message, and has dropped no later one of its sender.
   package func keeps(_ id: MessageID, isLarge: Bool) -> Bool {
     guard let place = broadcasts.streams.place(of: id.origin.value, .reliable),
@@ -98,9 +106,15 @@ extension Node {
 
 // Restarts.
 extension Node {
-  /// Writes all kept messages, and returns whether the output took them.
-  func saveLog(run: UInt64, now: Instant, to output: SavedLogWriter.Output) -> Bool {
-    broadcasts.save(keptContents, run: run, now: now, to: output)
+  /// Writes the kept messages, and returns whether the output took them.
+  ///
+  /// - Parameter limit: The bytes of the newest ones to write; nil for all.
+  func saveLog(run: UInt64, newest limit: Int? = nil, now: Instant, to output: SavedLogWriter.Output) -> Bool
+  {
+    let contents: [KeptContent] = keptContents
+    guard let limit else { return broadcasts.save(contents, run: run, now: now, to: output) }
+    let cuts: [HistoryCut] = broadcasts.cuts(limit: limit, contents: contents)
+    return broadcasts.saveHistory(after: cuts, contents, run: run, now: now, to: output)
   }
 
   /// Reads the messages that an earlier run kept. Call it after `recall`, and before joining.

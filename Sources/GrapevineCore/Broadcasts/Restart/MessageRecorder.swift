@@ -94,10 +94,13 @@ package struct MessageRecorder {
 
   /// Passes the bytes of the log to `write`, and returns whether that took all.
   ///
-  /// - Parameter now: The time of `last`: the next run adds the age of that record to the ages of the messages.
-  package func saveLog(of node: borrowing Node, now: Instant, write: (UnsafeRawBufferPointer) -> Bool) -> Bool
-  {
-    node.saveLog(run: record.run, now: now, to: write)
+  /// - Parameters:
+  ///   - limit: The bytes of the newest messages to write; nil for all.
+  ///   - now: The time of `last`: the next run adds the age of that record to the ages of the messages.
+  package func saveLog(
+    of node: borrowing Node, newest limit: Int? = nil, now: Instant, write: (UnsafeRawBufferPointer) -> Bool
+  ) -> Bool {
+    node.saveLog(run: record.run, newest: limit, now: now, to: write)
   }
 
   /// Schedules a record of the members that have failed.

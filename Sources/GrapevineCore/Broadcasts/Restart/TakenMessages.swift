@@ -113,7 +113,8 @@ extension Broadcasts {
     return TakenMessages(origins: forgotten + present)
   }
 
-  private func ranges(of stream: Stream, at place: Int) -> [ClosedRange<UInt64>] {
+  /// Returns the messages that were received beyond the floor of a stream.
+  func ranges(of stream: Stream, at place: Int) -> [ClosedRange<UInt64>] {
     var ranges: [ClosedRange<UInt64>] = []
     var position = stream.floor
     while stream.ahead > 0,

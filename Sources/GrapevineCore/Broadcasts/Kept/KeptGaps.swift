@@ -1,0 +1,76 @@
+// A member keeps the messages before its own gaps too: a neighbour may lack those.
+
+/// The numbers that streams have passed without keeping their messages, above those that were dropped.
+struct KeptGaps {
+  /// By the index of the stream.
+  private var gaps: [Int: RangeSet<UInt64>] = [:]
+  /// The ranges that may be added until the dropped ones are removed.
+  private var untilSweep: Int = 0
+
+  /// Adds gaps of a stream.
+  ///
+  /// - Parameter dropped: Returns the number up to which a stream keeps nothing.
+  mutating func add(_ numbers: RangeSet<UInt64>, of place: Int, dropped: (Int) -> UInt64) {
+    for range in numbers.ranges { gaps[place, default: RangeSet()].insert(contentsOf: range) }
+    untilSweep -= numbers.ranges.count
+    guard untilSweep < 0 else { return }
+    for stream in Array(gaps.keys) { remove(through: dropped(stream), of: stream) }
+    untilSweep = gaps.values.reduce(0) { $0 + $1.ranges.count }
+  }
+
+  /// Removes the gaps of a stream up to a number.
+  mutating func remove(through last: UInt64 = .max - 1, of place: Int) {
+    guard !gaps.isEmpty else { return }
+    gaps[place]?.remove(contentsOf: 0..<last + 1)
+    if gaps[place]?.isEmpty == true { gaps[place] = nil }
+  }
+
+  /// Returns the first gap of a stream that contains a number or follows it.
+  func first(of place: Int, from number: UInt64) -> Range<UInt64>? {
+    guard let ranges = gaps[place]?.ranges else { return nil }
+    var (low, high): (Int, Int) = (0, ranges.count)
+    while low < high {
+      let middle: Int = (low + high) / 2
+      if ranges[middle].upperBound <= number { low = middle + 1 } else { high = middle }
+    }
+    return low < ranges.count ? ranges[low] : nil
+  }
+
+  /// Lowers a cut that was found by counting messages down from a floor, by the gaps between the two.
+  func widen(_ cut: UInt64, of place: Int, below floor: UInt64) -> UInt64 {
+    guard cut < floor, let ranges = gaps[place]?.ranges else { return cut }
+    return ranges.reversed().reduce(cut) { cut, gap in
+      gap.lowerBound <= floor && gap.upperBound > cut + 1
+        ? cut - min(cut, gap.upperBound - gap.lowerBound) : cut
+    }
+  }
+}
+
+extension Broadcasts {
+  /// Records numbers of a stream whose messages are not kept.
+  mutating func addGaps(_ numbers: RangeSet<UInt64>, of place: Int) {
+    guard let last = numbers.ranges.last else { return }
+    streams[place].departed.didLeaveGap(through: last.upperBound - 1)
+    var gaps: KeptGaps = exchange(&kept.gaps, with: KeptGaps())
+    gaps.add(numbers, of: place) { streams[$0].droppedHigh }
+    kept.gaps = gaps
+  }
+
+  /// Returns the first kept messages in a row that begin in a range.
+  func firstKept(of place: Int, in range: SequenceRange) -> SequenceRange? {
+    let stream: Stream = streams[place]
+    var position: UInt64 = max(range.first &- 1, stream.droppedHigh)
+    while position < range.last, position < stream.floor || stream.ahead > 0 {
+      let next: SequenceRange? =
+        position < stream.floor
+        ? SequenceRange(first: position + 1, last: stream.floor)
+        : streams.windows.nextRange(held: true, after: position, through: range.last, in: stream, at: place)
+      guard let taken = next, let gap = kept.gaps.first(of: place, from: taken.first) else { return next }
+      guard gap.contains(taken.first) else {
+        return SequenceRange(first: taken.first, last: min(taken.last, gap.lowerBound - 1))
+      }
+      position = gap.upperBound - 1
+    }
+    return nil
+  }
+}
