@@ -57,6 +57,17 @@ struct LogWitness {
     history[member] = found
   }
 
+  /// Records that a member is paused, or that the network splits. Newcomers that are cut off while they fetch history need only
+  /// keep what has arrived: logs do not wait for them.
+  mutating func willCut(_ paused: Int?) {
+    for (member, messages) in history where simulation.isFetchingHistory(at: member) {
+      guard paused.map({ $0 == member || simulation.neighbours(of: member).contains($0) }) ?? true else {
+        continue
+      }
+      history[member] = messages.filter { keeps($0, at: member) }
+    }
+  }
+
   /// Judges a message that a member reports as lost now.
   func judge(_ message: Int, at member: Int, neighbours: [Int]) -> GapFinding {
     let holders: [Int] = plan.members.indices.filter { $0 != member && keeps(message, at: $0) }

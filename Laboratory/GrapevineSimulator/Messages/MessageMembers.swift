@@ -105,6 +105,9 @@ final class MessageMembers {
     }
   }
 
+  /// See `LogWitness.willCut`.
+  func willCut(_ paused: Int?) { logs.willCut(paused) }
+
   func didWarn(_ member: Int) { states[member].hasWarned = true }
 
   /// Lets readers read, and continues joins and leaves.

@@ -38,6 +38,11 @@ extension Simulation {
     processes[process].node?.pointee.keeps(id, isLarge: isLarge) ?? false
   }
 
+  /// Whether the node of a process is still fetching history.
+  func isFetchingHistory(at process: Int) -> Bool {
+    processes[process].node?.pointee.isFetchingHistory ?? false
+  }
+
   /// The messages that the node of a process holds for repair; nil when it does not run.
   func keptUse(of process: Int) -> KeptUse? { processes[process].node?.pointee.keptUse }
 
