@@ -31,6 +31,8 @@ actor CommandSpool {
   private static let (syncTime, lastSyncTime) = (Duration.milliseconds(100), Duration.seconds(1))
   /// The longest file: the longest message, and as much again for the rest.
   private static let fileLimit = 128 << 20
+  /// The bytes that stay free on the volume. Chosen here: the other files of a stop, and those of the next start.
+  private static let spareBytes: UInt64 = 256 << 10
 
   nonisolated let directory: String
   private nonisolated let queue = Mutex(Queue())
@@ -141,6 +143,7 @@ extension CommandSpool {
       }
       (command.event.number, command.event.starts) = (number, starts)
       command.event.variables.isRepeated = true
+      command.event.isLate = command.event.variables.event == "message"
       found.append((number, command))
     }
     if damaged > 0 {
@@ -213,13 +216,14 @@ extension CommandSpool {
     let error = create(path, command.encoded)
     guard error == 0 else { return error }
     (files[number], _) = (command.event.starts, unsynced.insert(number))
-    hasFailed = false
     return 0
   }
 
   private func create(_ path: String, _ bytes: [UInt8]) -> Int32 {
     _ = mkdir(String(directory.dropLast("/commands".count)), 0o700)
     _ = mkdir(directory, 0o700)
+    // A volume without a size states no free bytes.
+    if (1..<Self.spareBytes + UInt64(bytes.count)).contains(PathCheck.room(in: directory)) { return ENOSPC }
     let (new, flags) = (directory + "/new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW)
     let file = open(new, flags, 0o600)
     guard file >= 0 else { return errno }
@@ -232,10 +236,10 @@ extension CommandSpool {
     return rename(new, path) == 0 ? 0 : errno
   }
 
-  /// Reports a failure, unless no file was written since the last one.
+  /// Reports a failure, unless the last attempt has failed too.
   private func report(_ error: Int32) {
+    defer { hasFailed = error != 0 }
     guard error != 0, !hasFailed else { return }
-    hasFailed = true
     warn(
       "queued commands are not kept for the next start: \(directory): \(String(cString: strerror(error)))")
   }

@@ -32,10 +32,10 @@ struct HandlerQueueTests {
     #expect(later == ["hot=1", "hot=2"])
   }
 
-  @Test func `the messages of a restart are limited by their bytes alone`() {
+  @Test func `late messages are limited by their bytes alone`() {
     var queue = HandlerQueue()
     var event = HandlerEvent(variables: EventVariables(event: "message"), input: .copied([]))
-    event.isMissed = true
+    event.isLate = true
     var dropped = 0
     for _ in 0..<33_000 { dropped += queue.append(event).count }
     let count = queue.count

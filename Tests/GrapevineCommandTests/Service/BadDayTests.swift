@@ -140,6 +140,28 @@ struct BadDayTests {
     #expect(end.output.contains("can start only when the volume of its data has room"), "\(end)")
   }
 
+  @Test(.enabled(if: mayUnshare(), "it needs root, and the right to create mount namespaces"))
+  func `queued commands leave room for the next start`() throws {
+    let script = """
+      set -e; cd \(directory.path); mkdir data; mount -t tmpfs -o size=1m,mode=700 none data
+      "$0" agent --bind 127.0.0.1:0 --data data --control none --join "$1" --history handle --on 'message=sleep 1' \\
+        >/dev/null 2>log & agent=$!
+      for attempt in $(seq 600); do grep -q 'are not kept' log && break; sleep 0.1; done
+      kill $agent; wait $agent || true
+      grep -c 'are not kept' log
+      "$0" agent --bind 127.0.0.1:0 --data data --control none --join "$1" --exit-at-end </dev/null >/dev/null
+      """
+    let sender = try WatchedAgent()
+    try #require(sender.connects())
+    sender.say(String(repeating: "a line\n", count: 600))
+    let end = try RunningProgram(
+      ["-m", "sh", "-c", script, RunningProgram.grapevine.path, try sender.address()],
+      program: URL(filePath: "/usr/bin/unshare")
+    ).finish()
+    #expect(end.code == 0 && end.output == "1\n", "\(end)")
+    stop(sender)
+  }
+
   @Test func `without deliveries an agent prints no message, and its listeners still get them`() throws {
     let quiet = try start("--no-deliveries")
     let listener = try WatchedAgent(running: ["listen", "--json", "--from", "start", "--agent", socket])

@@ -27,11 +27,26 @@ struct KeepTests {
   @Test(arguments: [
     (["--memory", "128MiB"], 64 << 20), (["--memory", "4GiB"], 256 << 20),
     (["--memory", "128MiB", "--keep", "5MiB"], 5 << 20),
+    (["--memory", "128MiB", "--keep", "1GiB"], 112 << 20),
   ])
   func `the check shows the budget`(options: [String], bytes: Int) throws {
     let line = ["agent", "--check", "--bind", "127.0.0.1:0", "--control", "none"]
     let result = try RunningProgram(line + options).finish()
     #expect(result.code == 0 && result.output.contains("\(bytes) bytes of messages for absent"), "\(result)")
+  }
+
+  @Test func `the newest messages are saved when the disk does not take all`() throws {
+    try directory.write(
+      String(repeating: String(repeating: "x", count: 999) + "\n", count: 3_000), to: "lines")
+    // The unit is 512 bytes, or 1,024 in some shells.
+    let script =
+      "ulimit -f 2000; exec \"$0\" agent --control none --bind 127.0.0.1:0 --exit-at-end --data \"$1\" <\"$2\""
+    let result = try RunningProgram(
+      ["-c", script, RunningProgram.grapevine.path, directory.file("data"), directory.file("lines")],
+      program: URL(filePath: "/bin/sh")
+    ).finish()
+    #expect(result.code == 0 && result.error.contains("only its newest"), "\(result)")
+    #expect((150_000...600_000).contains(try directory.read("data/kept").count))
   }
 
   @Test func `a reload changes the budget, which info and the metrics show with the time that it covers`()
@@ -48,6 +63,22 @@ struct KeepTests {
     #expect(info.contains("covers an absence of") && info.contains("of \(ByteText.text(32 << 20)) (--keep)"))
     #expect(try run("info", "--prometheus", at: "a").contains("\ngrapevine_kept_seconds"))
     stop(agent)
+  }
+
+  @Test func `commands run for the whole backlog of a pause`() throws {
+    let founder = try WatchedAgent()
+    try #require(founder.connects())
+    let agent = try WatchedAgent(
+      ["--on", "message=echo >> \(directory.file("ran"))"], join: try founder.address())
+    try #require(agent.connects())
+    agent.signal(SIGSTOP)
+    // The sender holds the backlog once it has given up the link.
+    try #require(founder.wait { $0.contains { $0["change"]?.text == "failed" } })
+    founder.say(String(repeating: "a line\n", count: 1_500))
+    Thread.sleep(forTimeInterval: 1.5)
+    agent.signal(SIGCONT)
+    #expect(blockUntil { (try? directory.text("ran"))?.count == 1_500 })
+    for program in [agent, founder] { stop(program) }
   }
 
   @Test(arguments: [false, true])
