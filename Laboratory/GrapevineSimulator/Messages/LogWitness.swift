@@ -57,14 +57,15 @@ struct LogWitness {
     history[member] = found
   }
 
-  /// Records that a member is paused, or that the network splits. Newcomers that are cut off while they fetch history need only
-  /// keep what has arrived: logs do not wait for them.
-  mutating func willCut(_ paused: Int?) {
-    for (member, messages) in history where simulation.isFetchingHistory(at: member) {
-      guard paused.map({ $0 == member || simulation.neighbours(of: member).contains($0) }) ?? true else {
-        continue
-      }
-      history[member] = messages.filter { keeps($0, at: member) }
+  /// Returns the newcomers that are fetching history.
+  var fetchers: [Int] { history.keys.filter { simulation.isFetchingHistory(at: $0) } }
+
+  /// Records the end of a pause or a partition. Newcomers that were fetching at its start need not have the messages that it has put
+  /// out of their reach: logs do not wait for them.
+  mutating func didEndOutage(interrupting fetchers: [Int]) {
+    for member in fetchers {
+      let holders: [Int] = [member] + simulation.neighbours(of: member)
+      history[member] = history[member]?.filter { message in holders.contains { keeps(message, at: $0) } }
     }
   }
 

@@ -105,8 +105,11 @@ final class MessageMembers {
     }
   }
 
-  /// See `LogWitness.willCut`.
-  func willCut(_ paused: Int?) { logs.willCut(paused) }
+  /// Records that a pause or a partition begins, and when it ends.
+  func willCut(until end: Instant) {
+    let fetchers: [Int] = logs.fetchers
+    simulation.at(end) { [unowned self] _ in logs.didEndOutage(interrupting: fetchers) }
+  }
 
   func didWarn(_ member: Int) { states[member].hasWarned = true }
 

@@ -183,7 +183,7 @@ extension MessageRun {
   private func noteOutage(of member: Int?, seconds: Double) {
     let time = simulation.now...simulation.now.moved(by: seconds)
     end = max(end, time.upperBound)
-    members.willCut(member)
+    members.willCut(until: time.upperBound)
     ledger.note(Outage(member: member, time: time))
   }
 }
