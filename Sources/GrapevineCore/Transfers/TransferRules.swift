@@ -26,9 +26,9 @@ public struct TransferRules: Sendable, Equatable {
 
   /// Time without any new fragment after which a message is dropped and reported as failed. It starts again with
   /// each fragment of a message that this one may be queued behind. A neighbour that makes no progress for so long is no longer
-  /// waited for.
+  /// waited for. With `Configuration.keptBytes`, a message fails only after four times as long.
   ///
-  /// Default: 30 s, chosen here: as long as neighbours keep a message.
+  /// Default: 30 s, chosen here: as long as neighbours without that budget keep a message.
   public var patience = Duration.seconds(30)
 
   /// Creates the default parameters.

@@ -133,21 +133,20 @@ extension Transfers {
     schedule(transfer, at: max(next, now + 1_000_000))
   }
 
-  /// Returns when a transfer fails unless a fragment arrives. The timeout counts while there are neighbours to ask.
+  /// Returns when a transfer fails unless a fragment arrives.
   private func giveUpTime(_ transfer: Transfer, _ routes: Routes) -> Instant {
     let progress: Instant = max(transfer.lastNew, transfer.queuedAt)
     // A message that nobody announces is not held for long.
     guard transfer.announcement != nil else { return progress + min(patience, 10_000_000_000) }
-    // Chosen here: it outlasts a minute's absence, for which members with a budget keep the message.
-    let latest: Instant = progress + 4 * patience
-    guard !routes.up.isEmpty else { return retired == nil ? progress + patience : latest }
-    var end: Instant = max(progress, routes.up.reduce(.never) { min($0, routes.upSince($1)) }) + patience
+    // Members with a budget keep the message for minutes. Chosen here: the timeout then outlasts a minute's cut or pause.
+    let timeout: Instant = progress + (retired == nil ? patience : 4 * patience)
+    var end: Instant = timeout
     // A new neighbour may have it. Chosen here: several turns of `stallTime`.
     for slot in routes.up - transfer.gone
     where !transfer.answered.contains(slot) || Int(transfer.links[slot].held) > transfer.received {
       end = max(end, routes.upSince(slot) + patience / 4)
     }
-    return min(end, latest)
+    return min(end, timeout + patience)
   }
 
   /// Restarts the timeout of a transfer when others that it may be queued behind have received fragments.
