@@ -201,7 +201,8 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 60 ms, chosen here: above most round trips; measured ones replace it when longer.
   public var repairTimeout = Duration.milliseconds(60)
 
-  /// The timeout after which a gap that no neighbour can fill is reported.
+  /// The timeout after which a gap that no neighbour can fill is reported. A neighbour that is still fetching the message is
+  /// waited for up to six times as long.
   ///
   /// Default: 5 s, chosen here: enough to find another neighbour.
   public var gapPatience = Duration.seconds(5)

@@ -114,6 +114,7 @@ extension Broadcasts {
       if supply.holders.isEmpty, !supply.forgetful.isEmpty, !isHasty {
         poll(unanswered(about: place, since: Instant(), supply, links), about: place, now: now)
       }
+      if !supply.holders.isEmpty { endSilentQueue(place, links, now: now) }
       let suppliers: SlotSet = suppliers(of: place, supply, links, now: now)
       let end = treeEnd(place, suppliers, hopefuls: supply.hopefuls, links, now: now)
       if now < end {
@@ -181,7 +182,20 @@ extension Broadcasts {
 
   /// Returns until when a stream waits for the tree's queue: no longer than neighbours wait for a member.
   func queueEnd(_ place: Int, _ links: borrowing Links) -> Instant {
-    streams[place].missingSince + links.configuration.stallLimit.asNanoseconds
+    let isUnqueued: Bool = streams[place].floor < streams[place].unqueuedHigh
+    return streams[place].missingSince + (isUnqueued ? 0 : links.configuration.stallLimit.asNanoseconds)
+  }
+
+  /// Ends a stream's wait for the tree's queue when its parents have sent nothing on several requests.
+  ///
+  /// The messages of an absence are old without any queue. Members that return together would otherwise wait for each other.
+  private mutating func endSilentQueue(_ place: Int, _ links: borrowing Links, now: Instant) {
+    let asked: Int = Int(streams[place].requestSlot)
+    // Chosen here: about the wait after the last of those requests.
+    guard streams[place].requests.count >= Self.fruitlessLimit, links.up.contains(asked),
+      now.since(tree.queue.activeAt) >= 8 * answerTime(asked, links, now: now)
+    else { return }
+    streams[place].unqueuedHigh = streams[place].knownHigh
   }
 
   /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.

@@ -8,6 +8,8 @@ struct TreeQueue {
   /// When the last one arrived, and how long it had waited.
   private var arrivedAt: Instant = Instant()
   private var age: Nanoseconds = 0
+  /// When a new message or a slice of one last arrived.
+  private(set) var activeAt: Instant = Instant()
   /// The links that have brought messages since the queue began.
   private var slots: SlotSet = []
 
@@ -15,8 +17,11 @@ struct TreeQueue {
   @inline(__always)
   mutating func didBring(sentAt: CoarseTime, on slot: Int, now: Instant) {
     slots = (lasts(now: now) ? slots : []) | SlotSet(slot)
-    (arrivedAt, age) = (now, sentAt.age(at: now))
+    (arrivedAt, activeAt, age) = (now, now, sentAt.age(at: now))
   }
+
+  @inline(__always)
+  mutating func didBringSlice(now: Instant) { activeAt = now }
 
   /// Whether messages probably still wait: a queue takes as long to drain as its last message has waited.
   @inline(__always)

@@ -35,20 +35,64 @@ struct BudgetTests {
     #expect(members[2].settled(of: members[0]) == sent.count)
   }
 
-  @Test(arguments: [29_900, 60_000] as [UInt64])
-  func `a large message that a cut interrupts is completed afterwards`(milliseconds: UInt64) throws {
+  @Test(arguments: [1, 2])
+  func `a large message that a minute's cut interrupts is completed afterwards`(count: Int) throws {
     let members = try cluster(keeping: 64 << 20)
+    let away = members.suffix(count)
     var fragments = 0
     world.isLost = { packet in
-      if packet.destination == members[2].endpoint, packet.bytes.count > 1_000 { fragments += 1 }
-      return fragments > 100 && [packet.source, packet.destination].contains(members[2].endpoint)
+      let ends = away.count { [packet.source, packet.destination].contains($0.endpoint) }
+      if ends == 1, packet.bytes.count > 1_000 { fragments += 1 }
+      return fragments > 100 && ends == 1
     }
     let sent = try world.send(1, of: [1 << 20], from: members[0])
-    world.run(milliseconds)
-    try #require(members[2].deliveries.isEmpty && members[2].node.transferBytes > 0)
+    world.run(60_000)
+    try #require(away.allSatisfy { $0.deliveries.isEmpty && $0.node.transferBytes > 0 })
     heal()
+    #expect(away.allSatisfy { $0.payloads == sent && $0.gaps.isEmpty })
+  }
+
+  @Test func `a large message does not fail before a new neighbour was asked`() throws {
+    var configuration = World.small
+    configuration.transfers?.linger = .seconds(60)
+    let members = try world.cluster(2, configuration: configuration)
+    var fragments = 0
+    world.isLost = { packet in
+      if packet.bytes.count > 1_000 { fragments += 1 }
+      return fragments > 100
+    }
+    let sent = try world.send(1, of: [1 << 20], from: members[0])
+    world.run(29_950)
+    // The link returns in time, and its first fragments are lost.
+    world.isLost = { $0.bytes.count > 1_000 }
+    members[1].node.meet(members[0].endpoint, now: world.now)
+    world.settle(members[1])
+    world.run(1_000)
+    heal()
+    #expect(members[1].payloads == sent && members[1].gaps.isEmpty)
+  }
+
+  @Test func `members that return together do not wait for each other`() throws {
+    var configuration = World.small.keeping(8 << 20)
+    configuration.sequenceWindow = 2_048
+    let members = try world.cluster(3, configuration: configuration)
+    world.isolate(members[0])
+    world.run(10_000)
+    try world.send(1_000, of: [1_000], from: members[0])
     world.run(30_000)
-    #expect(members[2].payloads == sent && members[2].gaps.isEmpty)
+    // Both get a later message first, so each hopes that the other has the earlier ones.
+    world.isLost = { $0.bytes.count > 900 }
+    try #require(world.run(60_000) { members[0].node.neighbours.count == 2 })
+    for slot in members[0].node.links.up { members[0].node.broadcasts.tree.graft(slot) }
+    try world.send(1, of: [20], from: members[0])
+    try #require(world.run(1_000) { members[1...].allSatisfy { $0.deliveries.count == 1 } })
+    world.isLost = { _ in false }
+    let isCurrent = world.run(10_000) {
+      // Each is the other's only parent.
+      for member in members[1...] { member.node.makeLinksEager(except: members[0].id) }
+      return members[1...].allSatisfy { $0.deliveries.count == 1_001 }
+    }
+    #expect(isCurrent && members[1...].contains { $0.node.broadcasts.streams[2].unqueuedHigh > 0 })
   }
 
   @Test func `a full budget drops the oldest messages, and the gap names only those`() throws {
@@ -164,5 +208,18 @@ struct BudgetTests {
     try world.send(3_000, of: [1_000], from: members[0], every: 0)
     heal()
     #expect(members[2].deliveries.count == 3_500 && members[2].gaps.isEmpty)
+  }
+}
+
+extension Node {
+  /// Makes all links eager but that to a member.
+  fileprivate mutating func makeLinksEager(except other: MemberID) {
+    for slot in links.up {
+      if links[slot].peer == other.value {
+        broadcasts.tree.onPrune(slot)
+      } else {
+        broadcasts.tree.onGraft(slot)
+      }
+    }
   }
 }

@@ -102,6 +102,21 @@ struct GapPollTests {
     #expect(world.run(20_000) { members[1].counters.messagesLost == 3 })
   }
 
+  @Test func `a received message stays on offer when the history around it is skipped`() throws {
+    let members = try chain([World.small, World.small])
+    let lost = [UInt8](repeating: 0xa5, count: 100)
+    world.isLost = { $0.bytes.firstRange(of: lost) != nil }
+    for payload in [lost, [1], lost] {
+      try world.broadcast(bytes: payload, from: members[0])
+      world.run(100)
+    }
+    members[1].node.skipAsHistory(through: 3, of: members[0].id, now: world.now)
+    let kept = (1...3).map {
+      members[1].node.keeps(MessageID(origin: members[0].id, sequence: $0), isLarge: false)
+    }
+    #expect(kept == [false, true, false])
+  }
+
   @Test func `gaps are found by number, and lower a cut that was counted in messages`() {
     var gaps = KeptGaps()
     for range in [11..<21, 31..<41, 91..<96] as [Range<UInt64>] {
@@ -180,5 +195,11 @@ struct GapPollTests {
 }
 
 extension Node {
+  fileprivate mutating func skipAsHistory(through last: UInt64, of origin: MemberID, now: Instant) {
+    guard let place = broadcasts.streams.find(origin.value, .reliable) else { return }
+    broadcasts.streams.raiseStart(of: place, to: last)
+    _ = broadcasts.skipHistory(through: last, of: place, isCopied: false, links, now: now)
+  }
+
   fileprivate mutating func dropOwnMessages() { _ = broadcasts.clearLog(of: 0, isForced: true, links) }
 }

@@ -66,22 +66,26 @@ struct SavedLogTests {
     #expect(back.settled(of: members[0]) == 2_000)
   }
 
-  @Test func `the newest part of a log can be saved alone`() throws {
+  @Test func `the newest part of a log can be saved alone, and a copy adds the older messages`() throws {
     let configuration = World.small.keeping(8 << 20)
     let members = try world.cluster(2, configuration: configuration)
     try world.send(1_000, of: [984], from: members[0])
-    var ended = try world.end(members[1])
+    let ended = try world.end(members[1])
     var log: [UInt8] = []
     let isSaved = members[1].node.saveLog(run: 1, newest: 200_000, now: world.now) { bytes in
       log += bytes
       return true
     }
-    ended.log = log
-    let next = try world.resume(ended, at: members[0])
-    let kept = (1...1_000).filter {
-      next.node.keeps(MessageID(origin: members[0].id, sequence: $0), isLarge: false)
+    let next = try world.add(2, id: 12, configuration: configuration)
+    next.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: world.now)
+    try #require(isSaved && next.restore(log, now: world.now) == .restored)
+    var kept: [UInt64] {
+      (1...1_000).filter { next.node.keeps(MessageID(origin: members[0].id, sequence: $0), isLarge: false) }
     }
-    #expect(isSaved && kept == Array(801...1_000))
+    #expect(kept == Array(801...1_000))
+    world.join(next, [members[0].endpoint])
+    world.run(5_000)
+    #expect(kept.count == 1_000)
   }
 
   @Test func `any changed or missing byte costs the log, and nothing of it is offered`() throws {

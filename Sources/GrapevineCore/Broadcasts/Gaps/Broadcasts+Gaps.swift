@@ -108,15 +108,19 @@ extension Broadcasts {
     into events: inout [Event]
   ) -> GivenUpMessages {
     let origin: UInt64 = streams[place].origin
+    // Only skipped history can have received messages in it.
+    let mayPassHeld: Bool = !dropsEarlier && streams[place].floor < streams[place].settled.start
+    let held: [ClosedRange<UInt64>] = mayPassHeld ? ranges(of: streams[place], at: place) : []
     let lost: GivenUpMessages = streams[place].settled.skip(
       through: last, of: origin, streams.windows, at: place, reportingTo: &events)
     let sentAt: CoarseTime = CoarseTime(lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now)
-    if dropsEarlier || lost.range.lowerBound <= streams[place].droppedHigh &+ 1 {
-      streams[place].departed.didDrop(through: lost.range.upperBound, sentAt: sentAt)
-    } else {
-      streams[place].departed.didArchive(lost.range.upperBound, sentAt: sentAt)
-      addGaps(RangeSet(Range(lost.range)), of: place)
+    var gaps: RangeSet<UInt64> = RangeSet(Range(lost.range)).subtracting(RangeSet(held.map { Range($0) }))
+    if let first = gaps.ranges.first, dropsEarlier || first.lowerBound <= streams[place].droppedHigh &+ 1 {
+      streams[place].departed.didDrop(through: first.upperBound - 1, sentAt: sentAt)
+      gaps.remove(contentsOf: first)
     }
+    streams[place].departed.didArchive(lost.range.upperBound, sentAt: sentAt)
+    addGaps(gaps, of: place)
     if streams[place].hasRecalled { absorbRecalled(place) }
     announce(place, links, now: now)
     return lost

@@ -95,6 +95,24 @@ extension Broadcasts {
   }
 }
 
+/// The numbers of a stream that are taken from a saved log, and those of them that it has.
+private struct RestoredNumbers {
+  let wanted: Range<UInt64>
+  /// In the order of the log, which is mostly ascending.
+  private var read: [Range<UInt64>] = []
+
+  init(_ wanted: Range<UInt64>) { self.wanted = wanted }
+
+  var unread: RangeSet<UInt64> {
+    RangeSet(wanted).subtracting(RangeSet(read.sorted { $0.lowerBound < $1.lowerBound }))
+  }
+
+  mutating func didRead(_ sequence: UInt64) {
+    let first: UInt64 = read.last?.upperBound == sequence ? read.removeLast().lowerBound : sequence
+    read.append(first..<sequence + 1)
+  }
+}
+
 // Reading.
 extension Broadcasts {
   /// The longest entry and the longest large message that any configuration allows.
@@ -110,8 +128,7 @@ extension Broadcasts {
     _ reader: inout SavedLogReader, age: LogAge, from input: SavedLogReader.Input, _ links: borrowing Links,
     now: Instant, didAdd: (MessageName) -> Void = { _ in }
   ) -> Bool {
-    // By origin, the number up to which messages are taken, and those of them that have not been read.
-    var (ends, unread): ([UInt64: UInt64], [UInt64: RangeSet<UInt64>]) = ([:], [:])
+    var restored: [UInt64: RestoredNumbers] = [:]
     // Searching the archive for each message of a whole log would take long.
     let hadArchive: Bool = !kept.archive.isEmpty
     let scratch: LargeContent? = LargeContent(count: Self.longest.entry)
@@ -125,23 +142,21 @@ extension Broadcasts {
       let units: UInt64 = min(UInt64(record.age) + age.least >> CoarseTime.shift, 1 << 30)
       let sentAt: CoarseTime = CoarseTime(now, age: UInt32(units))
       if record.kind == .message, !age.isExact { record.detail = Repetitions.undatedHops }
-      let isTaken: Bool = record.name.sequence <= ends[record.name.origin] ?? 0
+      let isTaken: Bool = restored[record.name.origin]?.wanted.contains(record.name.sequence) ?? false
       switch record.kind {
       case .end:
-        for (origin, numbers) in unread.sorted(by: { $0.key < $1.key }) {
-          findGaps(among: numbers, of: origin)
+        for (origin, numbers) in restored.sorted(by: { $0.key < $1.key }) {
+          findGaps(among: numbers.unread, of: origin)
         }
         return true
       case .stream:
-        guard ends[record.name.origin] == nil,
+        guard restored[record.name.origin] == nil,
           let end = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
         else { continue }
-        (ends[record.name.origin], unread[record.name.origin]) = (
-          end, RangeSet(record.name.sequence + 1..<end + 1)
-        )
+        restored[record.name.origin] = RestoredNumbers(record.name.sequence + 1..<end + 1)
       case .message:
         guard isTaken else { continue }
-        unread[record.name.origin]?.remove(contentsOf: record.name.sequence..<record.name.sequence + 1)
+        restored[record.name.origin]?.didRead(record.name.sequence)
         guard !hadArchive || kept.archive.find(record.name) == nil else { continue }
         if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
       case .content: if isTaken { add(record, memory, sentAt, links) }

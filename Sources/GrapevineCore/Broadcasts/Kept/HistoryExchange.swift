@@ -30,7 +30,7 @@ struct HistoryExchange {
 
   mutating func didRestoreLog() { hasLog = true }
 
-  /// Allows copies after a join, unless an earlier run has left its log.
+  /// Allows copies after a join, unless an earlier run has left a log of that size.
   mutating func didBeginJoining() { if !hasLog { allow(until: .never) } }
 
   mutating func didJoin(now: Instant) { allowance.until = min(allowance.until, now + Self.period) }

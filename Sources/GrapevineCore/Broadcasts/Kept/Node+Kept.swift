@@ -129,7 +129,8 @@ extension Node {
     guard reader.run == run else { return .outdated }
     if let budget = configuration.memoryBudget { shareMemory(budget) }
     guard broadcasts.restore(&reader, age: age, from: input, links, now: now) else { return .damaged }
-    history.didRestoreLog()
+    // A short log may be only the newest part.
+    if keptUse.bytes >= HistoryCut.bytes { history.didRestoreLog() }
     return .restored
   }
 }

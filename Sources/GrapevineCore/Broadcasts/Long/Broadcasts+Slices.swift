@@ -62,6 +62,7 @@ extension Broadcasts {
       return nil
     }
     let isNew = partials.store(slice.bytes, at: slice.offset, in: index, now: now)
+    if isNew { tree.queue.didBringSlice(now: now) }
     if !isNew, slice.length > links.configuration.payloadLimit { counters.fragmentsDuplicate &+= 1 }
     if partials.encoded(index) == nil {
       expect(after: slice, isNew: isNew, of: place, from: slot, links, now: now)

@@ -45,7 +45,7 @@ struct DetourSearch {
   private(set) var nextAt: Instant = Instant()
   private var attempts: Retry = Retry()
   /// The nonces that were forwarded last, and the index of the oldest.
-  private var forwarded: SIMD16<UInt32> = SIMD16()
+  private var forwarded: SIMD64<UInt32> = SIMD64()
   private var oldest: Int = 0
   private var rate: LeakyBucket = LeakyBucket()
 
@@ -56,8 +56,8 @@ struct DetourSearch {
   static var memberLimit: Int { 64 }
   /// The least and the longest time between two searches. Chosen here: like the search for neighbours.
   private static var pause: (least: Nanoseconds, longest: Nanoseconds) { (100_000_000, 30_000_000_000) }
-  /// The searches that a node forwards. Chosen here: those of all members when they join at once.
-  private static var forwarding: (interval: Nanoseconds, burst: UInt64) { (5_000_000, 128) }
+  /// The searches that a node forwards. Chosen here: a burst has one of each member, and all its nonces are remembered.
+  private static var forwarding: (interval: Nanoseconds, burst: UInt64) { (5_000_000, 64) }
 
   mutating func begin(_ slot: Int) {
     (unproven, attempts, nextAt) = (unproven | SlotSet(slot), Retry(), Instant())
