@@ -108,7 +108,7 @@ extension Broadcasts {
     if streams[place].requests.count > 0 { poll(supply.offering, about: place, now: now) }
     let hasHope: Bool =
       !supply.hopefuls.isEmpty && streams[place].requests.count < Self.fruitlessLimit
-      && (supply.forgetful.isEmpty || streams[place].floor >= streams[place].overdueHigh)
+      && (supply.forgetful.isEmpty || !streams[place].waits.isOverdue(after: streams[place].floor))
     if !supply.holders.isEmpty || hasHope {
       streams[place].unsuppliedSince = Instant()
       if supply.holders.isEmpty, !supply.forgetful.isEmpty, !isHasty {
@@ -182,7 +182,7 @@ extension Broadcasts {
 
   /// Returns until when a stream waits for the tree's queue: no longer than neighbours wait for a member.
   func queueEnd(_ place: Int, _ links: borrowing Links) -> Instant {
-    let isUnqueued: Bool = streams[place].floor < streams[place].unqueuedHigh
+    let isUnqueued: Bool = streams[place].waits.isUnqueued(after: streams[place].floor)
     return streams[place].missingSince + (isUnqueued ? 0 : links.configuration.stallLimit.asNanoseconds)
   }
 
@@ -195,7 +195,8 @@ extension Broadcasts {
     guard streams[place].requests.count >= Self.fruitlessLimit, links.up.contains(asked),
       now.since(tree.queue.activeAt) >= 8 * answerTime(asked, links, now: now)
     else { return }
-    streams[place].unqueuedHigh = streams[place].knownHigh
+    let high: UInt64 = streams[place].knownHigh
+    streams[place].waits.didEndQueue(knownHigh: high)
   }
 
   /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.

@@ -44,10 +44,7 @@ struct Stream: BitwiseCopyable {
   var requestAt = Instant()
   /// Since when nobody offers the first missing message; zero when somebody does.
   var unsuppliedSince = Instant()
-  /// The messages up to this number were known at the last gap, so their timeout has ended too.
-  var overdueHigh: UInt64 = 0
-  /// The messages up to this number were known when the tree fell silent, so they wait in no queue.
-  var unqueuedHigh: UInt64 = 0
+  var waits: EndedWaits = EndedWaits()
 
   var lastActive = Instant()
 

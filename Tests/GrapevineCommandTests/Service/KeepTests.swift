@@ -65,11 +65,10 @@ struct KeepTests {
     stop(agent)
   }
 
-  @Test func `commands run for the whole backlog of a pause`() throws {
+  @Test func `the whole backlog of a pause is queued for a command`() throws {
     let founder = try WatchedAgent()
     try #require(founder.connects())
-    let agent = try WatchedAgent(
-      ["--on", "message=echo >> \(directory.file("ran"))"], join: try founder.address())
+    let agent = try WatchedAgent(["--on", "message=sleep 1"], join: try founder.address())
     try #require(agent.connects())
     agent.signal(SIGSTOP)
     // The sender holds the backlog once it has given up the link.
@@ -77,8 +76,9 @@ struct KeepTests {
     founder.say(String(repeating: "a line\n", count: 1_500))
     Thread.sleep(forTimeInterval: 1.5)
     agent.signal(SIGCONT)
-    #expect(blockUntil { (try? directory.text("ran"))?.count == 1_500 })
+    try #require(agent.wait { $0.count { $0["payload"] != nil } == 1_500 })
     for program in [agent, founder] { stop(program) }
+    #expect(agent.printed.filter { $0["missed"] != nil }.map { $0["reason"]?.text } == ["stopped"])
   }
 
   @Test(arguments: [false, true])

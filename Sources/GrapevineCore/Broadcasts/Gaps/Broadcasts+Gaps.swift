@@ -15,7 +15,8 @@ extension Broadcasts {
   /// Whether a stream's first missing message needs no timeout of its own: it is history, or follows a gap.
   private func isOverdue(_ place: Int) -> Bool {
     streams[place].skips > 0
-      || streams[place].floor < max(streams[place].settled.start, streams[place].overdueHigh)
+      || streams[place].floor < streams[place].settled.start
+      || streams[place].waits.isOverdue(after: streams[place].floor)
   }
 
   /// Returns when the timeout ends for a stream's first missing message, which no neighbour offers.
@@ -79,7 +80,7 @@ extension Broadcasts {
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
     streams[place].requestAt = now
     streams[place].skips = held == nil ? min(stream.skips + 1, Self.skipLimit) : 1
-    if stream.floor >= stream.settled.start { streams[place].overdueHigh = stream.knownHigh }
+    if stream.floor >= stream.settled.start { streams[place].waits.didReportGap(knownHigh: stream.knownHigh) }
     let lost: GivenUpMessages = skip(
       through: min(resume &- 1, stream.knownHigh), of: place, links, now: now, into: &events)
     if !self.supply(of: place, links).offering.isEmpty { streams[place].requests.reset() }
