@@ -11,6 +11,8 @@ struct TupleWrite {
   var isRemoval = false
   var isEphemeral = false
   var isRenewed = false
+  /// Whether it is a tombstone that was made anew for a tuple that has expired or departed, and that nobody removed.
+  var isRemadeEnd: Bool = false
   /// Dated by a clock that was wrong: others may have given up removals of a later date before they hear of it.
   var isWild = false
   var expiresAt: UInt64 = 0
@@ -131,6 +133,7 @@ extension TupleLedger {
       let removal = versions[key]?.first(where: { $0.clock.bits == record.version.clock.bits + 1 }),
       var write = writes[key, removal], write.isRemoval || write.isEphemeral || write.expiresAt != 0
     else { return }
+    write.isRemadeEnd = write.isRemadeEnd || !write.isRemoval
     (write.isRemoval, write.holders, write.original) = (true, 0, first(removal, of: key))
     writes[key, record.version] = write
     versions[key, default: []].append(record.version)
@@ -260,7 +263,9 @@ extension TupleLedger {
   /// "A tuple that expires or departs may leave none: an older write that it has not replaced, or that is still renewed, may count
   /// again."
   private func outlasts(_ write: TupleWrite, _ version: TupleVersion, _ ended: TupleWrite) -> Bool {
-    !ended.isRemoval && (write.isRenewed || write.isEphemeral || write.isRemoval || ended.follows != version)
+    guard !ended.isRemadeEnd else { return write.isRenewed }
+    return !ended.isRemoval
+      && (write.isRenewed || write.isEphemeral || write.isRemoval || ended.follows != version)
   }
 
   private func forget(
