@@ -125,11 +125,7 @@ extension Node {
       if let entry, isWanted { _ = offer(entry, to: slot, now: now) }
       status = entry != nil || offerKept(head, to: slot, isWanted: isWanted, now: now) ? .logged : .gone
       // A copy of the history may still bring it.
-      if status == .gone, kind == MessageKind.have || isWanted,
-        history.download != nil || history.chooseAt != .never
-      {
-        status = .unknown
-      }
+      if status == .gone, kind == MessageKind.have || isWanted, history.isFetching { status = .unknown }
     }
     return try transfers.onLinkMessage(
       kind, head, from: slot, &cursor, status: status, routes, now: now, counters: &counters, into: &effects)
