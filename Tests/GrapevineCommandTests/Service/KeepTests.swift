@@ -70,9 +70,9 @@ struct KeepTests {
     try #require(founder.connects())
     let agent = try WatchedAgent(["--on", "message=sleep 1"], join: try founder.address())
     try #require(agent.connects())
-    agent.signal(SIGSTOP)
+    agent.freeze()
     // The sender holds the backlog once it has given up the link.
-    try #require(founder.wait { $0.contains { $0["change"]?.text == "failed" } })
+    try #require(founder.wait { $0.contains { $0["event"]?.text == "neighbourDown" } })
     founder.say(String(repeating: "a line\n", count: 1_500))
     Thread.sleep(forTimeInterval: 1.5)
     agent.signal(SIGCONT)
