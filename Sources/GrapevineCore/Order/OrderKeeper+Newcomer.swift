@@ -79,7 +79,7 @@ extension OrderKeeper {
     releaseReady(streams, counters: &counters, into: &effects)
   }
 
-  /// Releases messages that wait for ones that no neighbour is known to have.
+  /// Releases history that waits for messages that no neighbour is known to have, and messages that wait for such history.
   ///
   /// Other members wait longer for these, since the other side of a partition may have them. Their wait began
   /// before this node joined.
@@ -93,7 +93,7 @@ extension OrderKeeper {
       let waiting = held[place]
       next = held.newer(than: place)
       let awaited = (waiting.awaitedOrigin, waiting.awaitedSequence)
-      guard awaited.0 != 0, !isComing(awaited, streams) else { continue }
+      guard awaited.0 != 0, involvesHistory(waiting, streams), !isComing(awaited, streams) else { continue }
       guard goOn(place, streams, counters: &counters, into: &effects), held.ready == nil,
         looks &- looksBefore < Self.stepLimit
       else { return false }
@@ -103,8 +103,17 @@ extension OrderKeeper {
     return true
   }
 
+  /// Whether a held message, or the one that it waits for, was sent before this node joined. Any other message is delivered or
+  /// reported, and may only be missing from the last digests.
+  private func involvesHistory(_ waiting: HeldMessage, _ streams: borrowing StreamTable) -> Bool {
+    guard !waiting.arrival.traits.contains(.history),
+      let place = streams.place(of: waiting.awaitedOrigin, .reliable)
+    else { return true }
+    return waiting.awaitedSequence <= streams[place].settled.start
+  }
+
   /// Whether an undelivered message is held here, or is known to be at a neighbour.
-  private mutating func isComing(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
+  mutating func isComing(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
     looks &+= 1
     // While an announcement is held, its content is in flight, and the transfer has its own timeout.
     return held.contains(name.origin, Self.messageNumber(name.sequence)) || streams.isShown(name)

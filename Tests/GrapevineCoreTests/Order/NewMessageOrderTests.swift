@@ -1,0 +1,24 @@
+// Messages that are sent after a member has joined keep their order, whenever their predecessor is lost on the way.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct NewMessageOrderTests {
+  @Test func `a message that waits at the end of the newcomer period is not released early`() throws {
+    let world = World()
+    let members = try world.cluster(2)
+    let (sender, newcomer) = (members[0], members[1])
+    try world.broadcast("first", from: sender, topic: "", order: .fifo)
+    let end = newcomer.node.order.history.newcomerUntil
+    world.run(end.since(world.now) / World.millisecond - 2)
+    world.isLost = { _ in true }
+    try world.broadcast("second", from: sender, topic: "", order: .fifo)
+    world.isLost = { _ in false }
+    try world.broadcast("third", from: sender, topic: "", order: .fifo)
+    world.run(1)
+    #expect(newcomer.node.heldBackCount == 1)
+    world.run(2_000)
+    #expect(newcomer.texts == ["first", "second", "third"] && newcomer.orderGaps.isEmpty)
+  }
+}
