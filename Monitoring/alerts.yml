@@ -48,6 +48,16 @@ groups:
           description: "The network between them is cut, or agents were started that never joined the others. Each part goes on alone."
           action: "Run 'grapevine members' on two machines and compare. Once they reach each other, they find together; if not, run 'grapevine join ADDRESS' with a member of the other part."
 
+      - alert: GrapevineAgentCutOff
+        expr: grapevine_cut_off == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The agent {{ $labels.instance }} of {{ $labels.job }} reaches no other member."
+          description: "Its network is cut, or all other members have failed. Its clients get no messages of others, and their own messages stay there."
+          action: "Check the network of that machine. If the others never come back, run 'grapevine forget --failed' there."
+
       - alert: GrapevineMessagesLost
         expr: increase(grapevine_messages_lost_total[15m]) > 0
         labels:

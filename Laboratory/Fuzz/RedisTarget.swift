@@ -7,7 +7,7 @@ import GrapevineCore
 /// Connections that keep what they get, and a cluster that accepts everything.
 private final class Recorder: RedisHost {
   var output: [UInt8] = []
-  var counting: (client: Int, topics: Int)?
+  var counting: [CountRounds.Result] = []
 
   func write(_ bytes: UnsafeRawBufferPointer, to client: Int) -> Int? {
     output += bytes
@@ -15,9 +15,13 @@ private final class Recorder: RedisHost {
   }
 
   func watch(_ client: Int, reading: Bool, writing: Bool) {}
-  func close(_ client: Int) {}
+  func bufferedBytes(of client: Int) -> Int { 0 }
+  func close(_ client: Int, discards: Bool) {}
   func publish(_ payload: [UInt8], topic: [UInt8]) {}
-  func countSubscribers(of topics: [[UInt8]], for client: Int) { counting = (client, topics.count) }
+  func countSubscribers(of topics: [[UInt8]], ticket: Int) {
+    counting.append(CountRounds.Result(ticket: ticket, subscribers: topics.map { _ in 0 }))
+  }
+
   func report(_ text: String) {}
 
   func tryPublishing(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer) -> Bool {
@@ -70,7 +74,7 @@ final class RedisTarget: FuzzTarget {
       writer.array(command.count)
       for word in command { writer.bulk(word) }
     }
-    return writer.bytes
+    return Array(writer.bytes)
   }
 
   private static func replies(to bytes: [UInt8], inPiecesOf size: Int, _ rules: RedisRules) -> [UInt8] {
@@ -80,11 +84,9 @@ final class RedisTarget: FuzzTarget {
     for start in stride(from: 0, to: bytes.count, by: size) {
       bytes[start..<min(start + size, bytes.count)].withUnsafeBytes { server.receive($0, from: client) }
       repeat {
-        if let (id, count) = host.counting.take() {
-          server.didCount([Int](repeating: 0, count: count), isComplete: true, for: id)
-        }
+        while let result = host.counting.popLast() { server.didCount(result) }
         server.advance()
-      } while host.counting != nil || server.nextDeadline == Instant()
+      } while !host.counting.isEmpty || server.nextDeadline == Instant()
     }
     server.closeAll()
     precondition(server.counters.memoryBytes == 0 && server.counters.subscriptions == 0, "memory is left")

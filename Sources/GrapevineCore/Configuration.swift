@@ -270,8 +270,8 @@ public struct Configuration: Sendable, Equatable {
   /// Default: false, chosen here: programs of earlier releases start without all of their contacts.
   public var waitsForContacts: Bool = false
 
-  /// The time after which a node with a store of the cluster's tuples serves them alone, if no contact has answered or refused
-  /// its keys; nil for never. It continues to ask its contacts, and `joinTimeout` does not end its wait sooner.
+  /// The time after which a node begins without contacts that have neither answered nor refused its keys; nil for never. A node
+  /// whose store lacks the cluster's tuples never does. It continues to ask its contacts, and `joinTimeout` does not end its wait sooner.
   package var servesAloneAfter: Duration?
 
   /// How long `leave` waits for neighbours to receive the messages that they lack.
@@ -286,6 +286,9 @@ public struct Configuration: Sendable, Equatable {
   ///
   /// Default: 60 s, chosen here: the longest message at 10 Mbit/s, and less than service managers wait.
   package private(set) var leaveLimit = Duration.seconds(60)
+
+  /// Whether `leave` waits for `leaveLimit` while no other member has some of this node's messages, and others may be running.
+  package var insistsOnHandover: Bool = false
 
   /// The list of members: the parameters of SWIM and Lifeguard; nil for a node that keeps no list.
   ///

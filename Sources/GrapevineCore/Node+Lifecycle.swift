@@ -43,7 +43,8 @@ extension Node {
     membership.open(isFounder: isFounder, now: now)
     enter(.joining, into: &effects)
     roll.giveUpAt = now + configuration.joinTimeout.asNanoseconds
-    phaseDeadline = waitBeforeServingAlone.map { now + $0 } ?? roll.giveUpAt
+    roll.aloneAt = waitBeforeServingAlone.map { now + $0 } ?? .never
+    phaseDeadline = roll.aloneAt == .never ? roll.giveUpAt : roll.aloneAt
     if isFounder {
       becomeConnected(now: now, into: &effects)
     } else if links.contacts.all.isEmpty, !areFollowed {
@@ -159,7 +160,7 @@ extension Node {
     askHeirs(now: now)
     let isHandedOver =
       broadcasts.isHandedOver(to: links.up) && isInherited(now: now) && membership.hasTold(links.up)
-      && transfers.isHandedOver(routes, heirs: heirLinks)
+      && transfers.isHandedOver(routes, heirs: heirLinks) && !insistsOnHandover(now: now)
     if phaseDeadline != .never { phaseDeadline = handoverDeadline(now: now) }
     let isOver = now >= phaseDeadline || phaseDeadline == .never
     // First, so that a handover whose time is over ends, also while messages have more.

@@ -210,7 +210,6 @@ extension Node {
         if regions.isOn {
           links.surroundings.isAskerNear = regions.isNear(run: connect.sender, membership.table)
         }
-        if connect.need != .low || regions.isOn { findBacklogs(now: now) }
         overlay.algorithm.onConnect(
           connect, from: source, &links, now: now, counters: &counters, into: &effects)
       }

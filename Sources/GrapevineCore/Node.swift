@@ -179,7 +179,6 @@ extension Node {
         if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
         if lifecycle == .leaving, lane.links.contains(slot) { lane.broadcasts.handOver(to: slot, now: now) }
         announceMeeting(on: slot, now: now)
-        if links.neighbourCount > configuration.viewCapacity { findBacklogs(now: now) }
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
@@ -214,12 +213,12 @@ extension Node {
     case MessageKind.window, MessageKind.padding:
       try onFlowControl(kind, slot, from: &cursor)
     case MessageKind.digest, MessageKind.digestAsking:
-      if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
+      if broadcasts.waits.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       try onDigest(
         asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now, into: &effects)
     case MessageKind.request, MessageKind.requestEarlier, MessageKind.lowestWanted, MessageKind.lowest,
       MessageKind.prune, MessageKind.graft:
-      if broadcasts.slowness.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
+      if broadcasts.waits.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       return try broadcasts.onControl(
         kind, from: slot, &cursor, isCopying: history.isFetching, links, now: now, counters: &counters)
     case MessageKind.lane:
@@ -237,7 +236,7 @@ extension Node {
       try onHistory(kind, from: slot, &cursor, now: now)
       return true
     case MessageKind.waiting:
-      broadcasts.slowness.onWaiting(slot)
+      broadcasts.waits.onWaiting(slot, now: now)
     case MessageKind.slicesWanted:
       try broadcasts.onSlicesWanted(from: slot, cursor: &cursor, links, now: now, counters: &counters)
       return true
@@ -394,7 +393,7 @@ extension Node {
     // For the probe, which follows messages that may fill the rest.
     writer.reserve(MemoryLayout<UInt8>.size)
     broadcasts.tree.write(slot, to: &writer, counters: &counters)
-    broadcasts.slowness.writeWaiting(slot, to: &writer)
+    broadcasts.waits.writeWaiting(slot, to: &writer)
     heirs.write(slot, isLeaving: lifecycle == .leaving, to: &writer)
     broadcasts.writeRumourControl(slot, to: &writer, counters: &counters)
     if direct.receipts.owesControl(slot) { direct.receipts.write(slot, to: &writer) }

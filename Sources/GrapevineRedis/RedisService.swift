@@ -4,20 +4,18 @@ import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
-/// Serves Redis clients for a node. All but `deliver` runs on its own loop.
+/// Serves Redis clients for a node, on its own loop.
 package final class RedisService: @unchecked Sendable {
-  /// Receives each message that a client has published.
-  package typealias Observer =
-    @Sendable (_ payload: UnsafeRawBufferPointer, _ topic: UnsafeRawBufferPointer) -> Void
-
   private let node: GossipNode
   private let loop: EventLoop
   private let sockets: RedisSockets
   private let rules: RedisRules
   private let tap: TopicTap
-  private let didPublish: Observer
+  private let filter: TopicFilter = TopicFilter()
+  private let counts: SubscriberCounts
   private let log: @Sendable (String) -> Void
-  private lazy var server: RedisServer = RedisServer(rules, host: self)
+  private lazy var server: RedisServer = RedisServer(
+    rules, host: self, filter: filter, now: MonotonicClock.now())
   /// The lines that were logged in the present period, and when that ends.
   private var logged: (count: Int, until: Instant) = (0, Instant())
 
@@ -30,13 +28,13 @@ package final class RedisService: @unchecked Sendable {
   ///   - listeners: Sockets that listen. Their connections wait until `start`.
   ///   - log: Must not block.
   package init(
-    node: GossipNode, listeners: [Int32], rules: RedisRules, didPublish: @escaping Observer,
-    log: @escaping @Sendable (String) -> Void
+    node: GossipNode, listeners: [Int32], rules: RedisRules, log: @escaping @Sendable (String) -> Void
   ) async throws {
-    (self.node, self.rules, self.didPublish, self.log) = (node, rules, didPublish, log)
+    (self.node, self.rules, self.log) = (node, rules, log)
     loop = try EventLoop(name: "redis")
     sockets = try RedisSockets(listeners: listeners)
-    tap = try await node.tapTopics { [loop] in loop.wake() }
+    counts = SubscriberCounts(node, on: loop)
+    tap = try await node.tapTopics(filter) { [loop] in loop.wake() }
     try loop.watch(sockets.descriptor)
     loop.attach(self)
   }
@@ -45,7 +43,24 @@ package final class RedisService: @unchecked Sendable {
   package var counters: RedisCounters { get async { await onLoop { $0.server.counters } } }
 
   /// Accepts connections.
-  package func start() async { await onLoop { $0.sockets.startAccepting() } }
+  package func start() async {
+    let events: AsyncStream<Event> = await node.events()
+    await updateReach()
+    await onLoop { $0.sockets.startAccepting() }
+    Task(executorPreference: loop) { [self] in
+      for await event in events {
+        switch event {
+        case .member, .neighbourUp, .neighbourDown: await updateReach()
+        default: break
+        }
+      }
+    }
+  }
+
+  private func updateReach() async {
+    let (members, isCutOff): (Int, Bool) = (await node.reachedMembers, await node.isCutOff)
+    await onLoop { $0.server.didReach(members: members, isCutOff: isCutOff) }
+  }
 
   /// Closes all connections, and accepts no more. The node has accepted each message whose publisher was answered.
   package func stop() async {
@@ -53,11 +68,6 @@ package final class RedisService: @unchecked Sendable {
       service.sockets.stopAccepting()
       service.server.closeAll()
     }
-  }
-
-  /// Sends subscribers a message that this node has broadcast for somebody else.
-  package func deliver(_ payload: [UInt8], topic: String) {
-    tap.append(own: payload, topic: Array(topic.utf8))
   }
 
   /// Returns the answer to another agent's inquiry of `SubscriberCounts.kind`.
@@ -80,16 +90,17 @@ extension RedisService: EventLoopClient {
     let end: Int = server.work + 8 * RedisServer.turn
     let hasMore: Bool = tap.read(while: { server.work < end }, take)
     if readable { sockets.poll(for: server, report: report) }
+    counts.advance(now: server.now).forEach(server.didCount)
     server.advance()
     sockets.advance(now: server.now)
-    return EventLoopWait(deadline: hasMore ? Instant() : min(server.nextDeadline, sockets.nextDeadline))
+    return EventLoopWait(
+      deadline: hasMore ? Instant() : min(server.nextDeadline, sockets.nextDeadline, counts.deadline))
   }
 
   private func take(_ item: TopicTap.Item) {
     switch item {
-    case .message(let payload, let topic, let sentBy, let isLate):
-      server.deliver(payload, topic: topic, sentBy: sentBy, isLate: isLate)
-    case .loss(let sentBy): server.didLose(sentBy: sentBy)
+    case .message(let payload, let topic, let sentBy): server.deliver(payload, topic: topic, sentBy: sentBy)
+    case .loss(let topic, let sentBy): server.didLose(topic: topic, sentBy: sentBy)
     }
   }
 }
@@ -101,20 +112,19 @@ extension RedisService: RedisHost {
     sockets.watch(client, reading: reading, writing: writing)
   }
 
-  func close(_ client: Int) { sockets.close(client) }
+  func bufferedBytes(of client: Int) -> Int { sockets.bufferedBytes(of: client) }
+
+  func close(_ client: Int, discards: Bool) { sockets.close(client, discards: discards) }
 
   func tryPublishing(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer) -> Bool {
-    guard node.tryBroadcast(payload, topic: topic, order: .causal) else { return false }
-    didPublish(payload, topic)
-    return true
+    node.tryBroadcast(served: payload, topic: topic)
   }
 
   func publish(_ payload: [UInt8], topic: [UInt8]) {
     Task(executorPreference: loop) { [self] in
       var fault: String?
       do {
-        try await node.broadcast(payload, topic: topic, order: .causal)
-        payload.withUnsafeBytes { payload in topic.withUnsafeBytes { didPublish(payload, $0) } }
+        try await node.broadcast(served: payload, topic: topic)
       } catch {
         fault = "\(error)"
       }
@@ -123,13 +133,7 @@ extension RedisService: RedisHost {
     }
   }
 
-  func countSubscribers(of topics: [[UInt8]], for client: Int) {
-    Task(executorPreference: loop) { [self] in
-      let (counts, isComplete): ([Int], Bool) = await SubscriberCounts.ask(node, about: topics)
-      server.now = MonotonicClock.now()
-      server.didCount(counts, isComplete: isComplete, for: client)
-    }
-  }
+  func countSubscribers(of topics: [[UInt8]], ticket: Int) { counts.add(topics, ticket: ticket) }
 
   func report(_ text: String) {
     let now: Instant = MonotonicClock.now()

@@ -91,10 +91,20 @@ final class RedisSockets {
         StreamSockets.shut(socket)
         continue
       }
-      if peer != nil { StreamSockets.keepAlive(socket, after: Self.idleSeconds) }
+      prepare(socket, isTCP: peer != nil, server.rules)
       connections[id] = Connection(descriptor: socket)
       if !queue.add(socket, tag: UInt64(id), readable: true, writable: false) { server.didEnd(id) }
     }
+  }
+
+  private func prepare(_ socket: Int32, isTCP: Bool, _ rules: RedisRules) {
+    guard isTCP else {
+      return StreamSockets.limitBuffer(of: socket, isSending: true, to: RedisRules.unixBufferBytes)
+    }
+    StreamSockets.keepAlive(socket, after: Self.idleSeconds)
+    StreamSockets.limitUnsent(of: socket, to: RedisRules.unsentBytes)
+    guard rules.memory < RedisRules.defaultMemory else { return }
+    StreamSockets.limitBuffer(of: socket, isSending: false, to: RedisRules.receiveBufferBytes)
   }
 
   private func read(_ id: Int, for server: RedisServer) {
@@ -131,8 +141,13 @@ final class RedisSockets {
     if !reading, !writing { queue.remove(socket) }
   }
 
-  func close(_ id: Int) {
+  func bufferedBytes(of id: Int) -> Int {
+    connections[id].map { StreamSockets.bufferedBytes(of: $0.descriptor) } ?? 0
+  }
+
+  func close(_ id: Int, discards: Bool) {
     guard let connection = connections.removeValue(forKey: id) else { return }
+    if discards { StreamSockets.discardOnClose(connection.descriptor) }
     queue.remove(connection.descriptor)
     StreamSockets.shut(connection.descriptor)
   }

@@ -33,6 +33,16 @@ struct RedisClientTests {
     "a cut of twenty seconds and a restart close nobody",
     "a gap closes those that had subscribed before it",
     "random faults lose nothing in silence",
+    "any channel passes between agents, and a lost large message closes only its own",
+    "stalled subscribers of both kinds of sockets stay within the memory",
+    "an agent that is cut off says so, and hands its messages over afterwards",
   ])
   func `with real clients`(check: String) throws { try run(check) }
+
+  @Test(
+    .enabled(
+      if: getuid() == 0 && FileManager.default.fileExists(atPath: "/usr/sbin/nft"),
+      "a slow link needs root and nftables"),
+    arguments: ["a bad pod hurts only itself", "floods among healthy pods close nobody"])
+  func `with the sidecar's options`(check: String) throws { try run(check) }
 }

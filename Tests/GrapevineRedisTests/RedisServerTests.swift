@@ -10,13 +10,18 @@ private final class Bench: RedisHost {
   /// The clients that read nothing, and whether the node accepts messages at once.
   var stuck: Set<Int> = []
   var hasRoom = true
+  /// The clients that read nothing, and whose sockets accept everything.
+  var buffering: Set<Int> = []
   private(set) var closed: [Int] = []
+  private(set) var tickets: [Int] = []
   private(set) var published: [String] = []
   private(set) var reports: [String] = []
   private var outputs: [Int: [UInt8]] = [:]
 
-  init(memory: Int? = nil, password: String? = nil) {
-    rules = RedisRules(memory: memory, message: 1 << 20, password: password)
+  init(memory: Int? = nil, password: String? = nil, leastMembers: Int? = nil) {
+    var rules = RedisRules(memory: memory, message: 1 << 20, password: password)
+    rules.leastMembers = leastMembers.map { ($0, 10_000_000_000) }
+    self.rules = rules
   }
 
   func write(_ bytes: UnsafeRawBufferPointer, to client: Int) -> Int? {
@@ -26,8 +31,9 @@ private final class Bench: RedisHost {
   }
 
   func watch(_ client: Int, reading: Bool, writing: Bool) {}
-  func close(_ client: Int) { closed.append(client) }
-  func countSubscribers(of topics: [[UInt8]], for client: Int) {}
+  func bufferedBytes(of client: Int) -> Int { buffering.contains(client) ? outputs[client]?.count ?? 0 : 0 }
+  func close(_ client: Int, discards: Bool) { closed.append(client) }
+  func countSubscribers(of topics: [[UInt8]], ticket: Int) { tickets.append(ticket) }
   func report(_ text: String) { reports.append(text) }
   func publish(_ payload: [UInt8], topic: [UInt8]) {
     published.append(String(decoding: payload, as: UTF8.self))
@@ -52,15 +58,19 @@ private final class Bench: RedisHost {
 
   /// Returns what a client has got since the last call, with spaces for line ends.
   func read(_ client: Int) -> String {
-    repeat { server.advance() } while server.nextDeadline == Instant()
+    repeat {
+      server.advance()
+      server.didDrain(client)
+    } while server.nextDeadline == Instant()
+      || !stuck.contains(client) && server.clients[client]?.output.count ?? 0 > 0
     let bytes = outputs.removeValue(forKey: client) ?? []
     return String(decoding: bytes.filter { $0 != 13 }.map { $0 == 10 ? 32 : $0 }, as: UTF8.self)
   }
 
-  func deliver(_ payload: String, in topic: String, sentAt second: UInt64 = 100, isLate: Bool = false) {
+  func deliver(_ payload: String, in topic: String, sentAt second: UInt64 = 100) {
     Array(payload.utf8).withUnsafeBytes { payload in
       Array(topic.utf8).withUnsafeBytes {
-        _ = server.deliver(payload, topic: $0, sentBy: at(second), isLate: isLate)
+        server.deliver(payload, topic: $0, sentBy: at(second))
       }
     }
   }
@@ -105,7 +115,7 @@ struct RedisServerTests {
     #expect(bench.read(client) == ":0 +PONG >3 $7 message $1 c $4 news ")
   }
 
-  @Test(arguments: ["incr n", "publish \"\" x", "subscribe c"])
+  @Test(arguments: ["incr n", "publish c", "subscribe c"])
   func `a transaction with a refused command publishes nothing`(command: String) throws {
     let bench = Bench()
     let client = try bench.connect("multi\npublish c 1\n\(command)\npublish c 2")
@@ -124,11 +134,11 @@ struct RedisServerTests {
     #expect(bench.send("ping\n", from: idle) == "+PONG ")
   }
 
-  @Test func `a late message closes its subscribers, and reaches none`() throws {
+  @Test func `a loss in a topic closes only the subscribers of that topic`() throws {
     let bench = Bench()
     let (exact, pattern) = (try bench.connect("subscribe c"), try bench.connect("psubscribe c*"))
     _ = try bench.connect("subscribe other")
-    bench.deliver("late", in: "c", isLate: true)
+    Array("c".utf8).withUnsafeBytes { bench.server.didLose(topic: $0, sentBy: at(100)) }
     #expect(
       bench.closed == [exact, pattern] && bench.read(exact) == "" && bench.server.counters.subscriptions == 1)
   }
@@ -233,6 +243,90 @@ struct RedisServerTests {
   @Test func `the name of an unknown command cannot forge a reply`() throws {
     let bench = Bench()
     let reply = bench.send("*1\r\n$7\r\nx\r\n+OK\u{1b}\r\n", from: try bench.connect())
-    #expect(reply.hasSuffix("has no 'x??+ok?' "))
+    #expect(reply == "-ERR unknown command 'x??+ok?' ")
+  }
+}
+
+// Channels, counts, sockets and the cluster.
+extension RedisServerTests {
+  @Test(arguments: [
+    ("", ""), ("", String(repeating: "c", count: 256)), ("", "grapevine.shard.c"), ("s", ""),
+    ("s", String(repeating: "c", count: 240)), ("s", "grapevine.hash.1"),
+  ])
+  func `a name that is no topic is delivered, counted and lost by itself`(letter: String, name: String) throws
+  {
+    let (bench, kind): (Bench, SubscriptionKind) = (Bench(), letter.isEmpty ? .channel : .shard)
+    let reader = try bench.connect("\(letter)subscribe '\(name)'")
+    let other = try bench.connect("\(letter)subscribe " + String(repeating: "d", count: 300))
+    Array(name.utf8).withUnsafeBytes { bytes in
+      Array("x".utf8).withUnsafeBytes { message in
+        ChannelTopics.withBroadcast(of: message, in: bytes, kind) { payload, topic in
+          bench.server.deliver(payload, topic: topic, sentBy: at(1))
+          #expect(
+            bench.read(reader).hasSuffix("message $\(name.count) \(name) $1 x ") && bench.read(other) == "")
+          #expect(bench.server.subscriberCount(of: topic) == 1 && (1...255).contains(topic.count))
+          bench.server.deliver(UnsafeRawBufferPointer(rebasing: payload[..<4]), topic: topic, sentBy: at(1))
+          bench.server.didLose(topic: topic, sentBy: at(1))
+        }
+      }
+    }
+    #expect(bench.closed == [reader] && bench.server.counters.messagesInvalid == 1)
+  }
+
+  @Test func `publishing goes on during counts, and replies keep their order`() throws {
+    let bench = Bench()
+    let client = try bench.connect()
+    #expect(
+      bench.send("pubsub numsub a\npublish c 1\npubsub numsub b\npublish c 2\necho e\n", from: client) == "")
+    #expect(bench.published == ["1", "2"])
+    bench.server.didCount(CountRounds.Result(ticket: bench.tickets[1], subscribers: [4]))
+    #expect(bench.read(client) == "")
+    bench.server.didCount(CountRounds.Result(ticket: bench.tickets[0], subscribers: [3]))
+    #expect(bench.read(client) == "*2 $1 a :3 :0 *2 $1 b :4 :0 $1 e " && bench.server.clients.inputBytes == 0)
+  }
+
+  @Test func `a client that has ended its input still gets its count`() throws {
+    let bench = Bench()
+    let client = try bench.connect("pubsub numsub a")
+    bench.server.didEnd(client)
+    #expect(bench.read(client) == "" && bench.closed.isEmpty)
+    bench.server.didCount(CountRounds.Result(ticket: bench.tickets[0], subscribers: [3]))
+    #expect(bench.read(client) == "*2 $1 a :3 " && bench.closed == [client])
+  }
+
+  @Test func `bytes in a socket count, and close the client that holds them`() throws {
+    let bench = Bench(memory: 1 << 20)
+    let (stuck, reader) = (try bench.connect("subscribe c"), try bench.connect("subscribe c"))
+    bench.buffering = [stuck]
+    for _ in 0..<1_100 {
+      bench.deliver(String(repeating: "x", count: 1_000), in: "c")
+      #expect(bench.read(reader).utf8.count > 1_000)
+    }
+    #expect(bench.closed == [stuck] && bench.server.counters.closedSlow == 1)
+  }
+
+  @Test func `an agent with too few members stops serving after its time, until it sees enough`() throws {
+    let bench = Bench(leastMembers: 2)
+    let (reader, writer) = (try bench.connect("subscribe c"), try bench.connect())
+    bench.server.didReach(members: 1, isCutOff: true)
+    bench.server.now = at(9)
+    #expect(
+      bench.send("ping\ninfo grapevine\n", from: writer).contains("grapevine_cut_off:1 grapevine_serving:1"))
+    bench.server.now = at(10)
+    #expect(bench.read(reader) == "" && bench.closed == [reader])
+    #expect(bench.send("ping\npublish c 1\n", from: writer).ranges(of: "-CLUSTERDOWN").count == 2)
+    let late = try bench.connect("subscribe c")
+    bench.server.didReach(members: 2, isCutOff: false)
+    #expect(bench.closed == [reader, late] && bench.send("ping\npublish c 2\n", from: writer) == "+PONG :0 ")
+  }
+
+  @Test(arguments: [
+    ("role", "*3 $6 master :0 *0 "), ("get k", "-NOPERM "), ("client list", "-NOPERM "),
+    ("client capa redirect", "-ERR unknown subcommand 'capa'"), ("info stats", "total_commands_processed:1 "),
+    ("auth old", "without any password configured for the default user"),
+  ])
+  func `replies have the words that clients look for`(command: String, words: String) throws {
+    let bench = Bench()
+    #expect(bench.send(command + "\n", from: try bench.connect()).contains(words))
   }
 }

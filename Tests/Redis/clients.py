@@ -64,7 +64,7 @@ def redis_cli_and_the_commands_of_grapevine_share_topics(cluster):
     for agent in (first, second):
         agent.run("send", "--topic", "orders", "from send")
         assert [heard.readline() for _ in range(3)][2] == "from send\n"
-    assert "NOPERM this is Grapevine" in cli(first, "incr", "n").read()
+    assert "Grapevine only publishes and subscribes" in cli(first, "incr", "n").read()
     assert f"{second.address}: connections 1" in second.run("info")
     assert "grapevine_redis_subscriptions 1\n" in second.run("info", "--openmetrics")
     assert "grapevine_redis_published_total 1\n" in first.run("info", "--openmetrics")
@@ -117,10 +117,49 @@ def subscribers_are_counted_at_all_agents(cluster):
     until(lambda: client("PUBSUB", "NUMSUB", *channels) == wanted)
     removal = [cluster.program, "tags", "--agent", agents[1].control, "remove", "grapevine.redis"]
     assert "follows --redis" in subprocess.run(removal, capture_output=True, text=True).stderr
-    incomplete = agents[0].counters()["countsIncomplete"]
+    before = agents[0].counters()
     cluster.cut([agents[2]])
-    assert client("PUBSUB", "NUMSUB", channels[200]) == [channels[200], 0]
-    assert agents[0].counters()["countsIncomplete"] == incomplete + 1 and kept
+    count = encode("PUBSUB", "NUMSUB", channels[200], "new")
+    client.socket.sendall(count + encode("PUBLISH", channels[0], "x"))
+    assert kept[1].read()[2] == b"x" and client.read() == [channels[200], 1, b"new", 0] and client.read() == 1
+    after = agents[0].counters()
+    assert all(after[name] == before[name] + 1 for name in ("countsIncomplete", "countsRemembered"))
+
+
+def any_channel_passes_between_agents_and_a_lost_large_message_closes_only_its_own(cluster):
+    first, second = cluster.add() + cluster.add("--message-limit", "512KiB")
+    channels = [b"", b"socket.io#/#" + b"r" * 250, "会".encode() * 2_000, b"grapevine.shard.news", b"reports"]
+    client, readers = first.client(), [second.subscriber(channel) for channel in channels]
+    until(lambda: client("PUBSUB", "NUMSUB", *channels)[1::2] == [1] * 5)
+    while channels:
+        for channel, reader in zip(channels, readers):
+            assert client("PUBLISH", channel, "x") == 0 and reader.read() == [b"message", channel, b"x"]
+        lost, reader = channels.pop(), readers.pop()
+        assert client("PUBLISH", lost, bytes(600_000)) == 0 == client("PUBLISH", lost, "later")
+        assert reader.file.read() == b""
+
+
+def stalled_subscribers_of_both_kinds_of_sockets_stay_within_the_memory(cluster):
+    for place in ("127.0.0.1:0", f"unix:{cluster.folder}/redis"):
+        agent, = cluster.add("--memory", "24MiB", "--redis", place)
+        stalled = [agent.subscriber(place) for _ in range(100)]
+        reader, client, most = agent.subscriber(place), agent.client(), 0
+        for _ in range(100):
+            client("PUBLISH", place, bytes(10_000))
+            assert len(reader.read()[2]) == 10_000
+            most = max(most, unsent_bytes(agent))
+        # Clients have 4 MiB.
+        assert 0 < most <= 4 << 20 and agent.counters()["closedSlow"] >= 90, (most, agent.counters())
+        for one in stalled:
+            one.close()
+
+
+def unsent_bytes(agent):
+    """Returns what the system holds in the sending buffers of an agent's connections."""
+    kind = "-x" if agent.address.startswith("unix:") else "-t"
+    lines = subprocess.check_output(["ss", "-Hnp", kind], text=True).splitlines()
+    own = [line.split() for line in lines if f"pid={agent.process.pid}," in line]
+    return sum(int(fields[3 if kind == "-x" else 2]) for fields in own)
 
 
 def a_password_guards_an_agent_and_costs_strangers_their_connection(cluster):
@@ -188,8 +227,8 @@ def input_past_each_limit_is_refused_in_an_agent_of_64_mib(cluster):
         invalid = agent.client()
         invalid.socket.sendall(data)
         assert invalid.is_closed()
-    for words in (["PUBLISH", "", "x"], ["PUBLISH", "c" * 256, "x"], ["SUBSCRIBE", "a", "c" * 256],
-                  ["PSUBSCRIBE", "*" * 1_025], ["PUBSUB", "NUMSUB", *range(257)]):
+    for words in (["PUBLISH", "c" * 256, bytes(longest)], ["PSUBSCRIBE", "*" * 1_025],
+                  ["PUBSUB", "NUMSUB", *range(257)]):
         assert client(*words).code == "ERR"
     # The error comes before the message, and the connection stays in step.
     client.socket.sendall(b"*3\r\n$7\r\nPUBLISH\r\n$1\r\na\r\n$%d\r\n" % (100 << 20))

@@ -35,7 +35,8 @@ class Publisher(threading.Thread):
     def __init__(self, agent, name, lengths, pause):
         super().__init__(daemon=True)
         self.client, self.id, self.lengths, self.pause = agent.client(timeout=None), name, lengths, pause
-        self.times, self.is_stopped, self.may_lose = [], False, False
+        self.times, self.answers, self.is_stopped, self.may_lose = [], [], False, False
+        self.sent = None
         self.start()
 
     def run(self):
@@ -43,12 +44,20 @@ class Publisher(threading.Thread):
             while not self.is_stopped:
                 number, start = len(self.times), time.monotonic()
                 text = b"%d %d " % (self.id, number) + b"x" * self.lengths[number % len(self.lengths)]
+                self.sent = start
                 if not isinstance(self.client("PUBLISH", "numbers", text), int):
                     return
+                self.sent = None
+                self.answers.append(time.monotonic())
                 self.times.append(start)
                 time.sleep(self.pause)
         except (Closed, OSError):
             pass
+
+    def waits(self):
+        """Returns when each message was sent and answered; the present time for one that still waits."""
+        now, sent = time.monotonic(), self.sent
+        return [*zip(self.times, self.answers), *([(sent, now)] if sent else [])]
 
     def stop(self):
         self.is_stopped = True
@@ -100,6 +109,22 @@ def a_gap_closes_those_that_had_subscribed_before_it(cluster):
     assert early.is_closed() and writer("PUBLISH", "numbers", "1") == 0 and late.read()[2] == b"1"
     assert bystander("PING") == "PONG" and second.counters()["closedForLoss"] == 1
     until(lambda: "1 Redis subscriber was closed, as a sign of loss" in second.log.read_text())
+
+
+def an_agent_that_is_cut_off_says_so_and_hands_its_messages_over_afterwards(cluster):
+    first, = cluster.add()
+    strict, lenient = cluster.add("--redis-min-members", "3", "--redis-cut-off-after", "2s") + cluster.add()
+    until(lambda: strict.client()("PING") == "PONG")
+    there, here, client = first.subscriber("numbers"), strict.subscriber("numbers"), lenient.client()
+    cluster.cut([lenient])
+    assert here.is_closed() and strict.client()("PUBLISH", "numbers", "0").code == "CLUSTERDOWN"
+    until(lambda: b"grapevine_cut_off:1" in client("INFO"))
+    assert "grapevine_cut_off 1" in lenient.run("info", "--prometheus") and not first.ask("info")["cutOff"]
+    assert client("PING") == "PONG" and client("PUBLISH", "numbers", "1") == 0
+    lenient.process.terminate()
+    time.sleep(4)
+    cluster.cut([])
+    assert there.read()[2] == b"1" and lenient.process.wait(120) == 0
 
 
 def random_faults_lose_nothing_in_silence(cluster, seed=1, rounds=6):

@@ -12,7 +12,7 @@ KINDS = ["", "P", "S"]
 
 def name(draw):
     if draw.random() < 0.1:
-        return draw.choice([b"\xff\r\n", b"\0", b"c" * 239])
+        return draw.choice([b"\xff\r\n", b"\0", b"c" * 239, b"c" * 240, b"c" * 300, b""])
     return "".join(draw.choices("ab-]^\\*", weights=[8, 8, 1, 1, 1, 1, 1], k=draw.randint(1, 3))).encode()
 
 
@@ -34,7 +34,7 @@ def command(draw, is_queueing):
         (1, ["CLIENT", "SETNAME", draw.choice(["web", "", "a b"])]), (1, ["CLIENT", "GETNAME"]),
         (1, [draw.choice(["CLIENT", "PUBSUB"])]), (1, draw.choice([["GET", "k"], ["SET", "k", "v"]])),
         (2, ["MULTI"]), (6 if is_queueing else 1, ["EXEC"]), (1, ["DISCARD"]), (0.2, ["EXEC", "now"]),
-        (0.5, ["RESET"]), (0.2, ["QUIT"]),
+        (0.5, ["NOSUCH", "a"]), (0.5, ["CLIENT", "NOSUCH"]), (0.5, ["RESET"]), (0.2, ["QUIT"]),
     ]
     # Redis 7.0 mixes the replies of these into that of EXEC, or lists in another order.
     choices += [] if is_queueing else [

@@ -7,11 +7,13 @@ import sys
 
 import clients
 import faults
+import pods
 import replies
 from servers import Cluster
 
 program, name, *seed = sys.argv[1:]
-check = {**vars(clients), **vars(faults), **vars(replies)}[name.replace(" ", "_").replace("-", "_").lower()]
+checks = {**vars(clients), **vars(faults), **vars(pods), **vars(replies)}
+check = checks[name.replace(",", "").replace(" ", "_").replace("-", "_").lower()]
 with Cluster(program) as cluster:
     try:
         check(cluster, *map(int, seed))

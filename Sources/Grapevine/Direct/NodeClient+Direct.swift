@@ -74,8 +74,11 @@ extension NodeClient {
     do throws(BroadcastError) {
       let now = MonotonicClock.now()
       updateLongReports()
-      let sequence = try message.bytes.withRawBytes { bytes throws(BroadcastError) in
-        try driver.broadcast(bytes, Outbox.Handling(isTagged: message.isTagged), now: now)
+      let sequence: UInt64 = try message.bytes.withRawBytes { bytes throws(BroadcastError) in
+        let handling: Outbox.Handling = Outbox.Handling(isTagged: message.isTagged)
+        let sequence: UInt64 = try driver.broadcast(bytes, handling, now: now)
+        echo(bytes, handling, sequence: sequence)
+        return sequence
       }
       return .done(
         CountedBroadcast(
@@ -93,6 +96,7 @@ extension NodeClient {
     guard driver.node.canCountReceipts(now: MonotonicClock.now()) else { return .mustWait(since: room.epoch) }
     do throws(BroadcastError) {
       let id = try driver.broadcast(large: content, LargeHandling(isTagged: isTagged))
+      echo(content, LargeHandling(isTagged: isTagged), id: id)
       return .done(
         CountedBroadcast(
           sequence: id.sequence, counts: try counts(of: id.sequence, lifetime: lifetime, onEnd: onEnd)))

@@ -42,6 +42,12 @@ final class DeliveryBatch: @unchecked Sendable {
     buffer.larges[Int(record.offset)].bytes
   }
 
+  /// Whether each message has a topic.
+  var hasOnlyTopics: Bool {
+    let records: UnsafePointer<DeliveryBuffer.Record> = buffer.contents.records
+    return (0..<buffer.count).allSatisfy { records[$0].topicLength > 0 }
+  }
+
   /// The number of unread messages, including claimed ones.
   var unreadCount: Int { max(0, buffer.count - progress.pointee.next.load(ordering: .relaxed)) }
 

@@ -52,33 +52,34 @@ extension GossipNode {
     guard try stage(EncodedMessage(payload), level: level) else { throw .wouldBlock }
   }
 
-  /// Broadcasts bytes in a topic of any bytes, and waits while neighbours do not keep up.
-  package nonisolated(nonsending) func broadcast(_ payload: [UInt8], topic: [UInt8], order: MessageOrder)
-    async throws
-  {
-    try await stageWaiting(EncodedMessage(payload), topic: topic, order: order, level: .reliable)
+  /// Broadcasts a causal message of a server's client in a topic of any bytes, and waits while neighbours do not keep up. The
+  /// server delivers it to its own clients, so its `TopicTap` leaves it out.
+  package nonisolated(nonsending) func broadcast(served payload: [UInt8], topic: [UInt8]) async throws {
+    try await stageWaiting(
+      EncodedMessage(payload), topic: topic, order: .causal, level: .reliable, isServed: true)
   }
 
-  /// Broadcasts bytes in a topic of any bytes, and returns false when that needs `broadcast`, which waits or names the cause.
-  package nonisolated func tryBroadcast(
-    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, order: MessageOrder
-  ) -> Bool {
-    (try? stage(payload, Outbox.Handling(order: order, topic: topic))) == true
+  /// The same without waiting. Returns false when it needs `broadcast`, which waits or names the cause.
+  package nonisolated func tryBroadcast(served payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer)
+    -> Bool
+  {
+    (try? stage(payload, Outbox.Handling(order: .causal, topic: topic, isServed: true))) == true
   }
 
   @usableFromInline
   nonisolated(nonsending) func stageWaiting(
-    _ message: EncodedMessage, topic: [UInt8], order: MessageOrder, level: DeliveryLevel
+    _ message: EncodedMessage, topic: [UInt8], order: MessageOrder, level: DeliveryLevel,
+    isServed: Bool = false
   ) async throws {
     let length = message.bytes.count
     guard length <= outbox.shortLimit(topicLength: topic.count, order: order) || outbox.stagesLong(length)
     else {
       guard level == .reliable || order == .unordered else { throw BroadcastError.unordered }
-      let handling = LargeHandling(isTagged: message.isTagged, topic: topic, order: order)
+      let handling = LargeHandling(isTagged: message.isTagged, topic: topic, order: order, isServed: isServed)
       _ = try await broadcastLarge(message.bytes, handling)
       return
     }
-    while try !stage(message, topic: topic, order: order, level: level) {
+    while try !stage(message, topic: topic, order: order, level: level, isServed: isServed) {
       await outbox.stage.waitForRoom()
       try Task.checkCancellation()
     }
@@ -106,10 +107,11 @@ extension GossipNode {
   /// - Returns: False when there is no room.
   @usableFromInline
   nonisolated func stage(
-    _ message: EncodedMessage, topic: [UInt8] = [], order: MessageOrder = .unordered, level: DeliveryLevel
+    _ message: EncodedMessage, topic: [UInt8] = [], order: MessageOrder = .unordered, level: DeliveryLevel,
+    isServed: Bool = false
   ) throws(BroadcastError) -> Bool {
     try topic.withRawBytes { topic throws(BroadcastError) in
-      try stage(message, Outbox.Handling(level: level, order: order, topic: topic))
+      try stage(message, Outbox.Handling(level: level, order: order, topic: topic, isServed: isServed))
     }
   }
 

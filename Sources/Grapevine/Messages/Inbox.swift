@@ -10,6 +10,8 @@ final class Inbox: Sendable {
     /// Batches that were handed over and not read to their end.
     var open: [DeliveryBatch] = []
     var claims: ClaimIndex = ClaimIndex()
+    /// The claims that include losses.
+    var lossReaders: [ObjectIdentifier: ClaimQueue] = [:]
     /// Unread messages of readers that ended; the next reader of the same tag or topic receives them.
     var left: [ClaimQueue] = []
     var isFinished = false
@@ -230,6 +232,14 @@ extension Inbox {
     }
   }
 
+  /// Passes a loss to the readers that ask for losses.
+  func deliver(_ loss: GossipNode.MessageLoss) {
+    state.withLock { state in for queue in state.lossReaders.values { queue.append(loss) } }
+  }
+
+  /// The gap events that those readers have not handled.
+  var unhandledGaps: [Event] { state.withLock { $0.lossReaders.values.flatMap(\.unhandledGaps) } }
+
   /// Begins a claim. Its reader first receives what the previous reader of the same claim left unread, then
   /// the matching messages that are queued while nobody reads `messages`.
   func subscribe(_ claim: Claim, handler: (@Sendable (Message) -> Void)? = nil) -> ClaimQueue {
@@ -240,6 +250,7 @@ extension Inbox {
         left.map { state.left.remove(at: $0) } ?? ClaimQueue(claim, totals: totals, handler: handler)
       mailbox.withUnreadElements { $0.move(to: queue) }
       state.claims.insert(queue)
+      if claim.includesLosses { state.lossReaders[ObjectIdentifier(queue)] = queue }
       publishCounts(of: state.claims)
       queue.setRead(true)
       if state.isFinished { queue.finish() }
@@ -252,6 +263,7 @@ extension Inbox {
     defer { totals.wakeNode() }
     state.withLock { state in
       state.claims.remove(queue)
+      state.lossReaders[ObjectIdentifier(queue)] = nil
       publishCounts(of: state.claims)
       queue.setRead(false)
       // Copies are unhandled only where nobody reads the originals.

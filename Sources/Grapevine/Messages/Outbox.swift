@@ -12,6 +12,8 @@ final class Outbox: Sendable {
     var order = MessageOrder.unordered
     /// Empty for none; valid during the call.
     var topic = UnsafeRawBufferPointer(start: nil, count: 0)
+    /// Whether the sender is a server that delivers it to its own clients.
+    var isServed: Bool = false
 
     /// Whether it travels as it is.
     var isPlain: Bool { order == .unordered && topic.isEmpty }
@@ -74,7 +76,7 @@ extension StageBuffer {
 
 /// The handling of a staged message, and the lengths of its topic and payload.
 ///
-/// From the lowest byte: the level, the order, whether it is tagged, the topic's length, and four bytes for the payload's.
+/// From the lowest byte: the level, the order, bits for tagged and served, the topic's length, and four bytes for the payload's.
 private struct StagedHead {
   let word: UInt64
 
@@ -84,8 +86,13 @@ private struct StagedHead {
   init(_ handling: Outbox.Handling, length: Int) {
     word =
       UInt64(handling.level.rawValue) | UInt64(handling.order.rawValue) << 8
-      | (handling.isTagged ? 1 << 16 : 0) | UInt64(UInt8(truncatingIfNeeded: handling.topic.count)) << 24
+      | Self.flags(of: handling) << 16 | UInt64(UInt8(truncatingIfNeeded: handling.topic.count)) << 24
       | UInt64(length) << 32
+  }
+
+  @inline(__always)
+  private static func flags(of handling: Outbox.Handling) -> UInt64 {
+    (handling.isTagged ? 1 : 0) | (handling.isServed ? 2 : 0)
   }
 
   var topicLength: Int { Int(UInt8(truncatingIfNeeded: word >> 24)) }
@@ -99,6 +106,7 @@ private struct StagedHead {
     handling.level = DeliveryLevel(rawValue: UInt8(truncatingIfNeeded: word)) ?? .reliable
     handling.order = MessageOrder(rawValue: UInt8(truncatingIfNeeded: word >> 8)) ?? .unordered
     handling.isTagged = word >> 16 & 1 != 0
+    handling.isServed = word >> 17 & 1 != 0
     return handling
   }
 }

@@ -30,10 +30,15 @@ extension GossipNode {
   }
 
   private func subscription(_ claim: Claim) throws(TopicError) -> TopicSubscription {
+    TopicSubscription(scope: try subscriptionScope(claim))
+  }
+
+  /// Subscribes to the topic of a claim, until the result is released.
+  func subscriptionScope(_ claim: Claim) throws(TopicError) -> SubscriptionScope {
     try (claim.topic ?? []).withRawBytes { topic throws(TopicError) in
       try client.driver.node.retainTopic(topic, isPrefix: claim.isPrefix)
     }
-    return TopicSubscription(scope: SubscriptionScope(ClaimedReading(client.inbox, claim), of: self))
+    return SubscriptionScope(ClaimedReading(client.inbox, claim), of: self)
   }
 
   /// Ends a subscription. Its claim lasts until then, so that no message of its topic reaches `messages`.
@@ -72,7 +77,7 @@ public struct TopicSubscription: AsyncSequence, Sendable {
 }
 
 /// Ends a subscription when it is released. It does not keep the node alive.
-private final class SubscriptionScope: Sendable {
+final class SubscriptionScope: Sendable {
   let reading: ClaimedReading
   private let node: WeakNode
 

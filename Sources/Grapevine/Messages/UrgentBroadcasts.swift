@@ -36,8 +36,7 @@ extension NodeClient {
         try message.bytes.withRawBytes { bytes throws(BroadcastError) in
           let sequence: UInt64 = try driver.node.broadcast(
             urgent: bytes, topic: topic, isTagged: message.isTagged, now: MonotonicClock.now())
-          guard inbox.wantsOwn else { return }
-          deliverOwn(bytes, Outbox.Handling(isTagged: message.isTagged, topic: topic), sequence: sequence)
+          echo(bytes, Outbox.Handling(isTagged: message.isTagged, topic: topic), sequence: sequence)
         }
       }
     } catch .wouldBlock {

@@ -78,6 +78,15 @@ extension GossipNode {
   /// The members that are too slow for the messages of the others.
   package var slowMembers: [SlowMember] { client.driver.node.slowMembers(now: MonotonicClock.now()) }
 
+  /// Whether the node has no neighbour, although the other members have not all left in order.
+  package var isCutOff: Bool { lifecycle == .connected && client.driver.node.isCutOff }
+
+  /// The members that the node is in touch with, itself included.
+  package var reachedMembers: Int {
+    client.driver.node.neighbourCount == 0
+      ? 1 : max(client.driver.node.memberCounts.alive, client.driver.node.neighbourCount + 1)
+  }
+
   /// Work that the node has accepted and not finished.
   package var backlog: Backlog { client.driver.node.backlog }
 

@@ -41,6 +41,11 @@ import Synchronization
 /// - ``messages``
 /// - ``allMessages-swift.property``
 /// - ``AllMessages-swift.struct``
+/// - ``deliveries(includesOwn:)``
+/// - ``deliveries(topic:includesOwn:)``
+/// - ``Deliveries``
+/// - ``Delivery``
+/// - ``MessageLoss``
 /// - ``messages(of:)``
 /// - ``broadcastCounting(_:within:)``
 /// - ``tryBroadcast(_:level:)``

@@ -76,10 +76,10 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   private(set) var nameHolder: Endpoint?
   /// Whether the driver's buffer for deliveries holds fewer messages than usual, because readers are slow.
   @exclusivity(unchecked) private var hasSmallBuffer = false
-  /// Called for every delivery; see `GossipNode.overhear`.
-  @exclusivity(unchecked) var overhear: (@Sendable (Overheard) -> Void)?
-  /// Receives a copy of the messages that have a topic.
-  @exclusivity(unchecked) var tap: TopicTap?
+  /// Puts messages and losses into one order.
+  let feed: DeliveryFeed
+  /// Whether a `TopicTap` has subscribed to all topics.
+  @exclusivity(unchecked) var hasTap: Bool = false
 
   /// The most batches of datagrams received before responses are sent. Chosen here: keeps a busy loop
   /// responsive.
@@ -98,11 +98,14 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       tupleKeeper: tupleKeeper, signer: signer)
     // Uses the node's configuration, since a layer around the transport occupies part of each datagram.
     let core = driver.node.configuration
-    outbox = Outbox(core)
+    (outbox, feed) = (Outbox(core), DeliveryFeed(inbox))
+    driver.effects.missingContents = []
     staged = outbox.stage.emptyBuffer()
     (patience, pauses) = (ReaderPatience(core), PauseWatch(core.membership))
     driver.unhandled = { [unowned self] in
-      Unhandled(messages: inbox.unread(atWork: true), events: events.unhandledGaps + (missed?.events ?? []))
+      Unhandled(
+        messages: inbox.unread(atWork: true),
+        events: events.unhandledGaps + inbox.unhandledGaps + (missed?.events ?? []))
     }
     driver.withdrawHandedOver = { [inbox] in inbox.withdraw() }
     if let name = keeper?.taken.setAside { notices.send(Notice(.messagesDamaged, name: name)) }
@@ -203,18 +206,11 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Whether this node's messages are to wait, as those of its neighbours do, because readers are behind.
   var waitsForOwnReaders: Bool { inbox.isFull && !patience.isOver }
 
-  /// Delivers a message that this node has broadcast in a topic to the readers that ask for those.
-  func deliverOwn(_ payload: UnsafeRawBufferPointer, _ handling: Outbox.Handling, sequence: UInt64) {
-    guard !handling.topic.isEmpty else { return }
-    var batch: DeliveryBatch? = inbox.emptyBatch()
-    defer { inbox.recycle(&batch) }
-    guard let batch else { return }
-    batch.buffer.append(
-      own: MessageID(origin: driver.node.identity, sequence: sequence), level: handling.level,
-      isTagged: handling.isTagged,
-      now: MonotonicClock.now(), topic: handling.topic, payload: payload)
+  /// Delivers the messages that this node has broadcast to those who ask for them; see `echo`.
+  func deliverOwn() {
+    guard feed.hasOwn else { return }
     if patience.isOver, missed == nil { missed = MissedMessages() }
-    inbox.deliver(own: batch.buffer, missed: &missed)
+    feed.deliverOwn(mayWait: !patience.isOver, missed: &missed)
   }
 
   /// Whether datagrams are to wait in the system's buffer because readers are behind.
@@ -247,18 +243,19 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   @discardableResult
   func takeStaged() -> Bool {
     guard !isBlocked else { return false }
+    defer { deliverOwn() }
     while true {
       if staged.isRead, !outbox.stage.exchange(&staged) { return true }
       updateLongReports()
-      let wantsOwn: Bool = inbox.wantsOwn
-      if wantsOwn, waitsForOwnReaders { return false }
-      let now = MonotonicClock.now()
+      deliverOwn()
+      if inbox.wantsOwn, waitsForOwnReaders { return false }
+      let (wantsOwn, now): (Bool, Instant) = (feed.wantsOwn, MonotonicClock.now())
       while !staged.isRead {
         let position = staged.position
         let message = staged.readMessage()
         do throws(BroadcastError) {
           let sequence: UInt64 = try driver.broadcast(message.payload, message.handling, now: now)
-          if wantsOwn { deliverOwn(message.payload, message.handling, sequence: sequence) }
+          if wantsOwn { queueEcho(message.payload, message.handling, sequence: sequence, now: now) }
         } catch .wouldBlock {
           staged.position = position
           return false
@@ -277,7 +274,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
     // Without a reader, messages stay where they are: a batch for each would only cost memory.
-    guard inbox.isRead || tap != nil || driver.effects.deliveries.fill > 0.5 else { return }
+    guard inbox.isRead || hasTap || driver.effects.deliveries.fill > 0.5 else { return }
     let batch =
       isSlow
       ? DeliveryBatch(messages: patience.takeAllowance(for: driver.effects.deliveries.count))
@@ -286,10 +283,10 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     swap(&batch.isSmall, &hasSmallBuffer)
     // Neighbours resend the messages for which there was no room.
     if isSlow { driver.resumeDelivery() }
-    if let overhear { batch.tell(overhear) }
-    tap?.note(driver.effects.events, of: &driver.node, areReported: false)
+    feed.reportLosses(of: driver, areRemoved: false)
+    feed.deliver(batch, mayWait: !patience.isOver)
     // Without another subscription, readers are not woken for messages that only the tap has asked for.
-    if tap?.append(batch, mayWait: !patience.isOver) == true, driver.node.topicCount == 0, !inbox.hasClaims {
+    if hasTap, driver.node.topicCount == 0, !inbox.hasClaims, batch.hasOnlyTopics {
       return inbox.recycle(consume batch)
     }
     if patience.isOver, missed == nil { missed = MissedMessages() }
@@ -305,6 +302,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
   /// Sends updates, notices and events to their readers.
   func report() {
+    feed.reportLosses(of: driver, areRemoved: true)
     if !driver.effects.transfers.isEmpty { reportTransfers() }
     if !driver.effects.notices.isEmpty { reportNotices() }
     if !driver.effects.events.isEmpty { reportEvents() }
@@ -322,7 +320,6 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   private func reportEvents() {
-    tap?.note(driver.effects.events, of: &driver.node, areReported: true)
     for event in driver.takeEvents() {
       switch event {
       case .lifecycle(let lifecycle): didEnter(lifecycle)
@@ -332,7 +329,6 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       default: break
       }
       directInbox.note(event)
-      overhear?(.event(event))
       report(event)
     }
   }
@@ -356,7 +352,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
   private func didEnter(_ lifecycle: Lifecycle) {
     outbox.stage.setOpen(lifecycle == .connected)
-    if lifecycle == .connected { overhear?(.joined) }
+    if lifecycle == .connected { directInbox.overhear?(.joined) }
     if lifecycle == .connected { joinLatest = MonotonicClock.now() + Self.listTime }
     guard lifecycle == .disconnected || lifecycle == .destroyed else { return }
     endJoin(isConnected: false)

@@ -23,8 +23,6 @@ extension NodeClient {
   func reportNotices() {
     for notice in driver.takeNotices() {
       if notice.isRefusal { refusals = refusals.filter { $0.name != notice.name }.suffix(15) + [notice] }
-      overhear?(.notice(notice))
-      if notice.kind == .sendersForgotten { tap?.didLose(sentBy: .never) }
       notices.send(notice)
     }
   }

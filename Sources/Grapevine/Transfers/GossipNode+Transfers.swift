@@ -119,11 +119,7 @@ extension NodeClient {
       guard handling.order == .unordered || takeStaged() else { return .mustWait(since: room.epoch) }
       guard !inbox.wantsOwn || !waitsForOwnReaders else { return .mustWait(since: room.epoch) }
       let id: TransferID = try driver.broadcast(large: content, handling)
-      guard inbox.wantsOwn else { return .done(id) }
-      handling.topic.withRawBytes { topic in
-        deliverOwn(
-          content.bytes, Outbox.Handling(isTagged: handling.isTagged, topic: topic), sequence: id.sequence)
-      }
+      echo(content, handling, id: id)
       return .done(id)
     } catch .wouldBlock {
       return .mustWait(since: room.epoch)
@@ -131,7 +127,7 @@ extension NodeClient {
   }
 
   func cancelTransfer(_ id: TransferID) -> Bool {
-    defer { reportTransfers() }
+    defer { report() }
     return driver.cancelTransfer(id)
   }
 

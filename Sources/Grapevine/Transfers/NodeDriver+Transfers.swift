@@ -9,6 +9,8 @@ struct LargeHandling: Sendable {
   /// Empty for none.
   var topic: [UInt8] = []
   var order = MessageOrder.unordered
+  /// See `Outbox.Handling.isServed`.
+  var isServed: Bool = false
 }
 
 extension NodeDriver {

@@ -86,7 +86,7 @@ actor Agent {
       self.listeners = listeners
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)
-      try await prepareRedis(node, listeners, password: setup.redisPassword)
+      try await prepareRedis(node, password: setup.redisPassword)
       try await startControl(node, listeners, setup.tags)
       let path = control.withLock { $0?.path }
       write { [isJSON = options.isJSON] in Report.listening(node, control: path, isJSON, &$0) }
@@ -110,7 +110,7 @@ actor Agent {
       try startAnswering(node)
       followInterface(node)
       watchKeyFile()
-      let inquiries = InquiryAnswers(node: node, keys: keys, redis: listeners.redis?.service)
+      let inquiries = InquiryAnswers(node: node, keys: keys, redis: redis.withLock { $0 }?.service)
       Task(executorPreference: node.executor) { await inquiries.answer() }
       let contacts = await contacts(of: node)
       let way = contacts.isEmpty ? "" : " through \(contacts.joined(separator: ", "))"
@@ -125,7 +125,7 @@ actor Agent {
       await startRedis()
       Task { await tellReadiness(of: node) }
       listeners.didJoin()
-      try startInput(node, listeners)
+      try startInput(node)
     } catch JoinError.hasLeft {
       // A signal arrived before joining began.
       await end(ExitCode.success)
@@ -173,9 +173,9 @@ actor Agent {
   /// Returns the contacts without the agent itself. A silent name server does not block this: joining retries
   /// the lookup.
   private func contacts(of node: GossipNode) async -> [String] {
-    let (contacts, own, waits) = (options.contacts, node.localEndpoint, options.node.core.waitsForContacts)
+    let (contacts, own) = (options.contacts, node.localEndpoint)
     let others = await blocking("grapevine-names", atMost: .seconds(2)) {
-      InterfaceAddress.others(among: contacts, than: own, keepsNames: waits)
+      InterfaceAddress.others(among: contacts, than: own)
     }
     if others?.isEmpty == true, !contacts.isEmpty {
       log.write(.info, "the only contact is this agent itself: it founds a cluster, or returns to its own")
@@ -309,6 +309,7 @@ actor Agent {
       if let task { return task }
       let new = Task(executorPreference: node.executor) { [log, handlers] in
         await self.redis.withLock { $0 }?.service.stop()
+        await node.flushBroadcasts()
         await handlers.stop()
         var farewell = Farewell()
         farewell.isHandedOver = await AgentInput.waitForLimits(of: node, longest: Self.longestHandover)
@@ -383,11 +384,11 @@ actor Agent {
     Task(executorPreference: answering) { await program.answer(node.questions, on: answering) }
   }
 
-  private func startInput(_ node: GossipNode, _ listeners: Listeners) throws {
+  private func startInput(_ node: GossipNode) throws {
     let input = try EventLoop(name: "input")
     let (agent, options) = (self, options)
     Task(executorPreference: input) {
-      await AgentInput.broadcastLines(into: node, of: agent, listeners, options)
+      await AgentInput.broadcastLines(into: node, of: agent, options)
       guard options.exitsAtEnd else { return }
       await AgentInput.waitForLimits(of: node)
       await agent.end(ExitCode.success, lossCode: ExitCode.failure)

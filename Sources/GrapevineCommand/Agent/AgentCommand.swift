@@ -44,8 +44,8 @@ enum AgentCommand {
       Option(
         name: "--serve-alone-after", placeholder: "TIME", value: .time(15...3_600, default: 15),
         help:
-          "When no contact has answered for so long, an agent whose --data has the cluster's tuples serves them alone, warns, and "
-          + "keeps asking. It never does when a contact has refused its keys",
+          "When contacts have not answered for so long, the agent begins without them, warns, and keeps asking. It never does when a "
+          + "contact has refused its keys, or with --data that lacks the cluster's tuples",
         defaultText: "never: joining fails after --join-timeout"),
       Option(
         name: "--dialect", placeholder: "SYSTEM",
@@ -210,10 +210,12 @@ enum AgentCommand {
         name: "--link-rate-limit", placeholder: "RATE", value: .rate(SendingRules.allowed),
         help: "The same for the link to each neighbour", defaultText: "no limit"),
       Option(
-        name: "--leave-slow-after", placeholder: "TIME", value: .time(1...1_000_000, default: 1),
+        name: "--leave-slow-after", placeholder: "TIME",
+        value: .time(1...1_000_000, default: 1, isEndless: true),
         help:
-          "Stop waiting for a member that is behind the others' messages for so long; it then has gaps. For all members",
-        defaultText: "senders wait for slow members"),
+          "Stop waiting for a member that is behind the others' messages for so long, or wait forever. It then catches up from --keep, "
+          + "and has gaps beyond that. For all members",
+        defaultText: "1 s with --redis, else forever"),
       Option(
         name: "--datagram-size", placeholder: "BYTES",
         value: .integer(512...2_048, default: Configuration().datagramLimit),

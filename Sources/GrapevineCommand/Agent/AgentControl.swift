@@ -19,7 +19,7 @@ extension Agent {
       let requests = ControlRequest.all(
         of: node, options.node, tuples: options.node.core.tuples, keys: keys, policy: options.keptPolicy,
         tags: tags,
-        listeners: listeners,
+        listeners: listeners, redis: redis.withLock { $0 },
         // Sends a signal, so that the agent has a single shutdown path.
         part: {
           self.partNow()

@@ -9,7 +9,7 @@ import GrapevineTransport
 enum AgentInput {
   /// Broadcasts line after line until the input ends or the node has left.
   static func broadcastLines(
-    into node: GossipNode, of agent: Agent, _ listeners: Listeners, _ options: AgentOptions
+    into node: GossipNode, of agent: Agent, _ options: AgentOptions
   ) async {
     let limit = node.inputLimit
     var reader = LineReader(descriptor: 0, limit: limit)
@@ -30,7 +30,6 @@ enum AgentInput {
         } catch {
           return
         }
-        listeners.sent(line)
         sequence += 1
         let isLarge = line.count > node.payloadLimit
         if options.isJSON { await agent.tookLine(line, isLarge: isLarge, sequence: sequence, at: at) }

@@ -74,15 +74,14 @@ struct AgentOptions: Sendable {
     Self.setOverlay(of: &core, arguments)
     core.broadcast = Self.broadcast(arguments)
     core.deliversHistory = arguments.text("--history") != "skip"
-    (core.waitsForHistory, core.savesLog) = (!arguments.has("--redis"), !arguments.has("--no-saved-log"))
+    core.savesLog = !arguments.has("--no-saved-log")
+    if arguments.has("--redis") { RedisOptions.apply(to: &core) }
     core.fanout = arguments.integer("--fanout")
     core.prefersNear = try Self.hasRegion(arguments)
     core.membership = try Self.membership(arguments)
     core.tuples = try Self.tuples(arguments)
     memory = Self.limitMemory(of: &core, arguments, group)
-    if arguments.has("--leave-slow-after") {
-      core.slowMemberLimit = .seconds(arguments.seconds("--leave-slow-after"))
-    }
+    if arguments.has("--leave-slow-after") { core.slowMemberLimit = arguments.time("--leave-slow-after") }
     core.datagramLimit = arguments.integer("--datagram-size")
     (core.sending.rate, core.sending.linkRate) = (
       arguments.rate("--rate-limit"), arguments.rate("--link-rate-limit")
@@ -248,10 +247,7 @@ struct AgentOptions: Sendable {
   }
 
   private mutating func keepData(_ arguments: Arguments) throws(UsageError) {
-    guard arguments.has("--data") else {
-      guard arguments.has("--serve-alone-after") else { return }
-      throw AgentCommand.table.failure("--serve-alone-after means nothing without --data")
-    }
+    guard arguments.has("--data") else { return }
     let directory: String = arguments.text("--data")
     guard !directory.isEmpty else {
       throw AgentCommand.table.failure("--data is empty; it must be a directory")

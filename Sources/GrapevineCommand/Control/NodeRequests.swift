@@ -11,15 +11,16 @@ extension ControlRequest {
   static func all(
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
     keys: ClusterKeys? = nil, policy: KeptPolicy = KeptPolicy(), tags: AgentTags? = nil, listeners: Listeners,
+    redis: AgentRedis? = nil,
     part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
     let own: OwnFiles = OwnFiles(keys: keys?.file, directory: configuration.dataDirectory)
     return [members(node), watch(node), Self.tags(node, tags), health(node)]
       + tuples(of: node, rules: rules, own: own)
-      + talk(of: node, listeners) + [listen(listeners), events(listeners)]
+      + talk(of: node) + [listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
-      + info(of: node, configuration, listeners)
+      + info(of: node, configuration, listeners, redis)
       + distances(of: node) + [owner(node)]
       + memberChanges(of: node, tags: tags, part: part, end: end)
       + (configuration.cut.map { [deaf($0)] } ?? [])

@@ -7,8 +7,8 @@ import GrapevineTransport
 
 extension ControlRequest {
   /// Returns the requests about messages and questions. Docs/control.md describes them.
-  static func talk(of node: GossipNode, _ listeners: Listeners) -> [ControlRequest] {
-    [send(node), broadcast(node, listeners), ask(node)]
+  static func talk(of node: GossipNode) -> [ControlRequest] {
+    [send(node), broadcast(node), ask(node)]
   }
 
   private static func send(_ node: GossipNode) -> ControlRequest {
@@ -31,7 +31,7 @@ extension ControlRequest {
       })
   }
 
-  private static func broadcast(_ node: GossipNode, _ listeners: Listeners) -> ControlRequest {
+  private static func broadcast(_ node: GossipNode) -> ControlRequest {
     .ofBytes(
       "broadcast", usage: DirectWords.broadcastUsage,
       valueLength: { words in
@@ -54,10 +54,9 @@ extension ControlRequest {
             } else {
               try await node.broadcast(call.value, topic: words.topic, order: words.order)
             }
-            listeners.sent(call.value, topic: words.topic.isEmpty ? nil : words.topic)
             return try await answer.post { $0.object { $0.field("end", true) } }
           }
-          try await count(call.value, for: time, node, answer) { listeners.sent(call.value) }
+          try await count(call.value, for: time, node, answer)
         }
       })
   }
@@ -65,11 +64,9 @@ extension ControlRequest {
   /// Broadcasts, and reports how many members have received the message, until all have or the timeout
   /// expires.
   private static func count(
-    _ payload: [UInt8], for time: Duration, _ node: GossipNode, _ answer: ControlAnswer,
-    whenSent: () -> Void
+    _ payload: [UInt8], for time: Duration, _ node: GossipNode, _ answer: ControlAnswer
   ) async throws {
     let broadcast = try await CountedBroadcast.send(payload, by: node, within: time)
-    whenSent()
     let receivers = await node.members.all.filter { $0.isLiving && $0.run != node.identity }
     let others = receivers.count
     var last = others > 0 ? await follow(broadcast.counts, until: others, for: time, answer) : 0

@@ -9,18 +9,19 @@ import GrapevineTransport
 extension ControlRequest {
   /// Returns the requests about the agent. Docs/control.md describes them.
   static func info(
-    of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners
+    of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners,
+    _ redis: AgentRedis?
   ) -> [ControlRequest] {
-    [info(node, configuration, listeners), counters(node, listeners)]
+    [info(node, configuration, redis), counters(node, listeners, redis)]
   }
 
   private static func info(
-    _ node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners
+    _ node: GossipNode, _ configuration: GossipNode.Configuration, _ server: AgentRedis?
   ) -> ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
       let state = await AgentState(node, configuration)
-      let redis: AgentRedis.Report? = await listeners.redis?.report
+      let redis: AgentRedis.Report? = await server?.report
       try await answer.list(state.neighbours) { neighbour, writer in
         writer.object { neighbour.write(to: &$0) }
       }
@@ -34,11 +35,14 @@ extension ControlRequest {
     }
   }
 
-  private static func counters(_ node: GossipNode, _ listeners: Listeners) -> ControlRequest {
+  private static func counters(_ node: GossipNode, _ listeners: Listeners, _ server: AgentRedis?)
+    -> ControlRequest
+  {
     ControlRequest(name: "counters", usage: "counters") { words, answer in
       try Self.check(words, of: "counters")
+      await node.flushBroadcasts()
       let statistics = await node.statistics
-      let redis: AgentRedis.Report? = await listeners.redis?.report
+      let redis: AgentRedis.Report? = await server?.report
       try await answer.post { writer in
         writer.object { object in
           object.field("end", true)
@@ -75,6 +79,7 @@ struct AgentState: Sendable {
   private let localHealth: Int
   private let lifecycle: Lifecycle
   private let isReady: Bool
+  private let isCutOff: Bool
   private let progress: TupleProgress?
   private let tuples: Int
   private let removals: TupleRemovals?
@@ -109,7 +114,7 @@ struct AgentState: Sendable {
     self.counts = counts
     localHealth = await node.members.localHealth
     lifecycle = await node.lifecycle
-    isReady = await node.isReady
+    (isReady, isCutOff) = (await node.isReady, await node.isCutOff)
     progress = await node.tupleProgress
     tuples = await node.tuples.count
     removals = await node.tuples.removals
@@ -158,6 +163,7 @@ struct AgentState: Sendable {
     if !strays.isEmpty { object.field("withoutRegion", list: strays) }
     if let gateway { object.field("gateway", gateway) }
     object.field("neighbours", neighbours.count)
+    object.field("cutOff", isCutOff)
     object.field("slowMembers", slow.awaited.count + slow.leftBehind.count)
     if !slow.awaited.isEmpty { object.field("slow", list: slow.awaited) }
     if !slow.leftBehind.isEmpty { object.field("leftBehind", list: slow.leftBehind) }

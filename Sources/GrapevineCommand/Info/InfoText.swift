@@ -27,8 +27,14 @@ enum InfoText {
     add("state", state(info, now: now))
     add("health", health(info["localHealth"]?.count ?? 0))
     add("members", members(info["counts"]))
+    add(
+      "cut off",
+      info["cutOff"]?.truth == true
+        ? "no other member answers: check the network, unless they have all failed" : nil)
     add("slow", names(info["slow"]).map { "\($0): senders wait; see --leave-slow-after" })
-    add("left behind", names(info["leftBehind"]).map { "\($0): too slow, so messages are missed there" })
+    add(
+      "left behind",
+      names(info["leftBehind"]).map { "\($0): too slow, so messages arrive late there, or are missed" })
     add("regions", regions(info))
     add("gateway", info["gateway"]?.text.map { "\($0) passes messages between this region and others" })
     add("tuples", number(info["tuples"]))

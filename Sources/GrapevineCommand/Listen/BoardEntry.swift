@@ -1,12 +1,13 @@
 // A message or a gap on its way to listeners.
 
+import Grapevine
 import Synchronization
 
 /// An entry of the board, and its line once a listener has asked for that.
 final class BoardEntry: Sendable {
   enum Content: Sendable {
     case message(HeardMessage)
-    case gap(HeardGap)
+    case gap(MessageLoss)
   }
 
   let content: Content
@@ -32,7 +33,7 @@ final class BoardEntry: Sendable {
   /// Its message; nil for a gap.
   var message: HeardMessage? { if case .message(let message) = content { message } else { nil } }
   /// Its gap; nil for a message.
-  var gap: HeardGap? { if case .gap(let gap) = content { gap } else { nil } }
+  var gap: MessageLoss? { if case .gap(let gap) = content { gap } else { nil } }
 
   /// The length of its payload.
   var length: Int { message?.content.count ?? 0 }

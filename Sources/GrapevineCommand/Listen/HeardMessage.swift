@@ -55,10 +55,13 @@ struct HeardMessage: Sendable {
 
   /// Wraps a broadcast, with or without a topic.
   ///
-  /// - Parameter joinedAt: When the agent joined, or when it started if it has not joined yet.
-  init(_ message: Message, joinedAt: Instant) {
+  /// - Parameter joinedAt: When the agent joined, or when it started if it has not joined yet; nil for a message that was sent
+  ///   through this agent.
+  init(_ message: Message, joinedAt: Instant?) {
     (sender, content) = (message.sender, Content(message.payload))
-    (sequence, topic, level) = (message.sequence, message.topic, message.level)
+    (topic, level, isOwn) = (message.topic, message.level, joinedAt == nil)
+    guard let joinedAt else { return }
+    sequence = message.sequence
     (sentAt, isHistory, mayBeRepeated) = (message.sentAt, message.isHistory, message.mayBeRepeated)
     isOld = isHistory || message.sentTime.age(at: at) > at.since(joinedAt) + Self.slack
   }
@@ -66,11 +69,6 @@ struct HeardMessage: Sendable {
   /// Wraps a direct message.
   init(_ message: DirectMessage) {
     (sender, content, isDirect) = (message.run, .copied(message.payload), true)
-  }
-
-  /// Wraps a message that was sent through this agent.
-  init(own payload: [UInt8], topic: String?, by member: MemberID) {
-    (sender, content, self.topic, isOwn) = (member, .copied(payload), topic, true)
   }
 
   /// The most by which a new message's age can be overestimated: two units of `CoarseTime`.

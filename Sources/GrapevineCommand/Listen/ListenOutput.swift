@@ -1,5 +1,6 @@
 // The output of `grapevine listen`, made from the lines of an agent.
 
+import Grapevine
 import GrapevineConsole
 import GrapevineCore
 import GrapevineTransport
@@ -34,7 +35,7 @@ struct ListenOutput {
     Self.warn("the agent is older than this command, and reports no gaps")
     guard isContinuing else { return true }
     var writer: JSONWriter = JSONWriter()
-    HeardGap(reason: .earlier).write(nil, position: nil, knowsGaps: true, to: &writer)
+    MessageLoss(reason: .earlier).write(nil, position: nil, knowsGaps: true, to: &writer)
     if isJSON { return Standard.write(writer.bytes, to: 1) }
     if let gap = try? JSONReader.read(writer.bytes.dropLast()) { Self.reportLoss(gap) }
     return true

@@ -3,12 +3,11 @@
 import Grapevine
 import GrapevineConsole
 import GrapevineCore
-import GrapevineRedis
 import GrapevineTransport
 import Synchronization
 
 /// Listeners at the control socket, and the subscriptions that they need at the node.
-final class Listeners: Sendable {
+final class Listeners: DeliveryObserver {
   let node: GossipNode
   let names: MemberNames
   let board = MessageBoard()
@@ -16,23 +15,13 @@ final class Listeners: Sendable {
   private let subscriptions: Subscriptions = Subscriptions()
   private let joining = JoiningTime()
   private let sentMessages = Atomic<UInt64>(0)
-  private let redisClients: Mutex<AgentRedis?> = Mutex(nil)
 
   /// Registers for the node's deliveries and losses. Call it before the node joins.
   init(_ node: GossipNode, _ handlers: Handlers) async {
     (self.node, self.handlers) = (node, handlers)
     names = MemberNames(node)
     await node.overhear { [weak self] in self?.take($0) }
-    let updates: AsyncStream<TransferUpdate> = node.transferUpdates
-    Task(executorPreference: node.executor) { [weak self] in
-      for await update in updates { self?.post(HeardGap(update)) }
-    }
-  }
-
-  /// The agent's server for Redis clients; nil without one.
-  var redis: AgentRedis? {
-    get { redisClients.withLock { $0 } }
-    set { redisClients.withLock { $0 = newValue } }
+    await node.observeDeliveries(self)
   }
 
   /// Notes that the agent has joined.
@@ -92,35 +81,25 @@ final class Listeners: Sendable {
     return board.ownTopics.contains(topic)
   }
 
-  /// Notifies listeners and handlers of a broadcast sent through this agent, since the node delivers it only
-  /// to other members.
-  func sent(_ payload: [UInt8], topic: String? = nil) {
-    sentMessages.wrappingAdd(1, ordering: .relaxed)
-    take(count: 1) { _ in HeardMessage(own: payload, topic: topic, by: node.identity) }
-    if let topic { redis?.service.deliver(payload, topic: topic) }
-  }
-
-  /// The same for the message of a Redis client.
-  func published(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer) {
-    sentMessages.wrappingAdd(1, ordering: .relaxed)
-    take(count: 1) { _ in
-      HeardMessage(own: Array(payload), topic: String(decoding: topic, as: UTF8.self), by: node.identity)
-    }
-  }
-
   /// The number of broadcasts sent through this agent. The core's `broadcasts` also counts internal ones,
   /// such as tuples.
   var sentCount: UInt64 { sentMessages.load(ordering: .relaxed) }
 
-  /// Handles deliveries or a report, on the node's thread.
-  func take(_ overheard: Overheard) {
+  func take(_ messages: DeliveredMessages) {
+    let isOwn: Bool = messages.source != .others
+    if isOwn { sentMessages.wrappingAdd(UInt64(messages.count), ordering: .relaxed) }
+    take(count: messages.count) { HeardMessage(messages[$0], joinedAt: isOwn ? nil : joining.time) }
+  }
+
+  /// An overtaken message is delivered later, or reported again.
+  func take(_ loss: MessageLoss) { if loss.reason != .overtaken { board.post(.gap(loss)) } }
+
+  /// Handles a direct message or a question, on the node's thread.
+  private func take(_ overheard: Overheard) {
     switch overheard {
-    case .messages(let all): take(count: all.count) { HeardMessage(all[$0], joinedAt: joining.time) }
     case .direct(let message): take(count: 1) { _ in HeardMessage(message) }
     case .question(let question): handlers.take(question)
     case .joined: joining.didJoin()
-    case .event(let event): post(HeardGap(event))
-    case .notice(let notice): post(HeardGap(notice))
     }
   }
 
@@ -131,10 +110,6 @@ final class Listeners: Sendable {
       board.post(count: 1) { _ in message }
       handlers.take(message, isForAgent: isForAgent(message.topic))
     }
-  }
-
-  private func post(_ gap: HeardGap?) {
-    if let gap { board.post(.gap(gap)) }
   }
 }
 

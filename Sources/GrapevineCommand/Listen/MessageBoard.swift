@@ -3,6 +3,7 @@
 // All listeners share one bounded list. The node's thread appends to it and never waits. A listener that
 // falls behind the oldest entry is notified of how many messages it missed, and of the gaps among them.
 
+import Grapevine
 import GrapevineCore
 import GrapevineTransport
 import Synchronization
@@ -23,7 +24,7 @@ final class MessageBoard: Sendable {
     var opening: ArraySlice<BoardEntry> = []
     var missed = 0
     /// The gaps that were dropped before it read them, as one.
-    var droppedGaps: HeardGap?
+    var droppedGaps: MessageLoss?
     /// The subscribed topics; without any, those of the agent and messages without a topic.
     var topics: Set<String>
     /// Whether it receives only as much as people can read.

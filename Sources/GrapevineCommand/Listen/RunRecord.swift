@@ -1,5 +1,7 @@
 // The messages of an agent's run so far, for listeners that connect late or return.
 
+import Grapevine
+
 /// Where a listener begins.
 struct ListenStart: Sendable {
   /// The position after which it wants all messages; nil for those from now on.
@@ -61,11 +63,11 @@ struct RunRecord {
     let heard: [BoardEntry]? = kept?[after...].filter(hears)
     let replay: [BoardEntry]? = start.position == nil ? nil : heard
     let omitted: UInt64? = replay == nil ? count(heard, after: after) : 0
-    let missing: UInt64? = HeardGap.sum(omitted, start.unsubscribed)
-    var gaps: [HeardGap] = missing == 0 ? [] : [HeardGap(reason: .earlier, missing: missing)]
+    let missing: UInt64? = MessageLoss.sum(omitted, start.unsubscribed)
+    var gaps: [MessageLoss] = missing == 0 ? [] : [MessageLoss(reason: .earlier, count: missing)]
     // One report is enough for a listener that asks for nothing earlier.
     if start.followsRestart, gaps.isEmpty || start.position != nil {
-      gaps.insert(HeardGap(reason: .restart), at: 0)
+      gaps.insert(MessageLoss(reason: .restart), at: 0)
     }
     let begin: Int = replay == nil ? position : after
     let reports: [BoardEntry] = gaps.indices.map {
@@ -78,7 +80,7 @@ struct RunRecord {
   private func count(_ entries: [BoardEntry]?, after: Int) -> UInt64? {
     guard let entries else { return latestGap > after ? nil : UInt64(position - after) }
     var count: UInt64? = 0
-    for entry in entries { count = HeardGap.sum(count, entry.gap == nil ? 1 : entry.gap?.missing) }
+    for entry in entries { count = MessageLoss.sum(count, entry.gap == nil ? 1 : entry.gap?.count) }
     return count
   }
 }

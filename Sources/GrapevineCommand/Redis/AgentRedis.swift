@@ -45,18 +45,17 @@ struct AgentRedis: Sendable {
 
 extension Agent {
   /// Listens for Redis clients, if the user asked for that. They wait until `startRedis`.
-  func prepareRedis(_ node: GossipNode, _ listeners: Listeners, password: String?) async throws {
+  func prepareRedis(_ node: GossipNode, password: String?) async throws {
     guard let given = options.redis else { return }
-    let rules: RedisRules = RedisRules(
+    var rules: RedisRules = RedisRules(
       memory: options.memory?.redis, message: node.inputLimit, password: password)
+    rules.leastMembers = given.leastMembers
     let (descriptors, address, socket): ([Int32], String, ControlSocket?) = try Self.listen(at: given.place)
     let service: RedisService = try await RedisService(
       node: node, listeners: descriptors, rules: rules,
-      didPublish: { listeners.published($0, topic: $1) },
       // The log may block, as the agent's output does.
       log: { [log, loop] text in Task(executorPreference: loop) { log.complain(Terminal.printable(text)) } })
     let server: AgentRedis = AgentRedis(service: service, address: address, socket: socket, rules: rules)
-    listeners.redis = server
     redis.withLock { $0 = server }
   }
 

@@ -1,6 +1,7 @@
-// The options `--redis` and `--redis-password`.
+// The options that begin with `--redis`.
 
 import GrapevineConsole
+import GrapevineCore
 import GrapevineRedis
 
 /// Where Redis clients connect, and how they prove that they may.
@@ -13,6 +14,8 @@ struct RedisOptions: Sendable {
   let place: Place
   /// Nil when clients need no password.
   let passwordFile: String?
+  /// See `RedisRules.leastMembers`.
+  private(set) var leastMembers: (count: Int, timeout: Nanoseconds)?
 
   static let options: [Option] = [
     Option(
@@ -28,7 +31,27 @@ struct RedisOptions: Sendable {
         + "It is read at the start, and required when other machines "
         + "can reach --redis",
       defaultText: "none"),
+    Option(
+      name: "--redis-min-members", placeholder: "N", value: .integer(2...1_000_000, default: 2),
+      help:
+        "While the agent sees fewer members, itself included, it closes Redis subscribers and refuses PUBLISH and PING. That begins "
+        + "after --redis-cut-off-after",
+      defaultText: "none: an agent that is cut off keeps serving"),
+    // Chosen here: longer than a restart of a pod's agent or of its network.
+    Option(
+      name: "--redis-cut-off-after", placeholder: "TIME", value: .time(0...86_400, default: 15),
+      help: "Time for which the agent keeps serving with fewer than --redis-min-members"),
   ]
+
+  /// Sets the defaults of an agent with `--redis`.
+  static func apply(to core: inout Configuration) {
+    (core.waitsForHistory, core.insistsOnHandover) = (false, true)
+    // Chosen here: publishers then wait about two seconds, and redis-py repeats a command after five.
+    core.slowMemberLimit = .seconds(1)
+    // Chosen here: as long as a large message can stall before it fails. An earlier timeout would close its subscribers in a cut that
+    // loses nothing.
+    core.order.patience = TransferRules().patience * 5
+  }
 
   /// The tag by which the agents with `--redis` know each other.
   static let tag: String = "\(SubscriberCounts.tag.key)=\(SubscriberCounts.tag.value)"
@@ -37,8 +60,16 @@ struct RedisOptions: Sendable {
   init?(_ arguments: Arguments) throws(UsageError) {
     let hasPassword: Bool = arguments.has("--redis-password")
     guard arguments.has("--redis") else {
-      guard hasPassword else { return nil }
-      throw AgentCommand.table.failure("--redis-password means nothing without --redis")
+      guard let given = Self.options.first(where: { arguments.has($0.name) }) else { return nil }
+      throw AgentCommand.table.failure("\(given.name) means nothing without --redis")
+    }
+    if arguments.has("--redis-min-members") {
+      leastMembers = (
+        arguments.integer("--redis-min-members"),
+        Duration.seconds(arguments.seconds("--redis-cut-off-after")).asNanoseconds
+      )
+    } else if arguments.has("--redis-cut-off-after") {
+      throw AgentCommand.table.failure("--redis-cut-off-after means nothing without --redis-min-members")
     }
     passwordFile = hasPassword ? try AgentOptions.secret("--redis-password", arguments) : nil
     do throws(ControlFailure) {

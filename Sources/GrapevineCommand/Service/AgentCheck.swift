@@ -42,7 +42,10 @@ struct AgentCheck {
       orElse: "nobody: the agent founds a cluster, or returns to it")
     if options.node.core.waitsForContacts { add("ready", "only when the contacts have answered") }
     if let wait = options.node.core.servesAloneAfter {
-      add("alone", "serves its store when no contact has answered for \(wait.components.seconds) s")
+      add(
+        "alone",
+        "\(options.node.dataDirectory == nil ? "begins" : "serves its store") when no contact has answered for \(wait.components.seconds) s"
+      )
     }
     add("region", options.node.core.region ?? "", orElse: "none: messages cross between regions at random")
     add("limits", limits, orElse: "none: the agent sends as fast as others can receive")
@@ -202,6 +205,11 @@ struct AgentCheck {
   private mutating func redis() {
     guard let redis = options.redis else { return }
     add("redis password", .redisPassword, "must be sent by clients")
+    if let least = redis.leastMembers {
+      add(
+        "redis members",
+        "clients are refused after \(least.timeout / 1_000_000_000) s with fewer than \(least.count)")
+    }
     switch redis.place {
     case .path(let path):
       if let fault = paths.fault(ofControl: path, for: .redis) { return faults.append(fault) }

@@ -45,19 +45,18 @@ package enum InterfaceAddress {
   /// settings.
   ///
   /// An agent with no contact left rejoins the members that it remembers, or founds a cluster. Resolving a
-  /// name may block for seconds. A name is kept if it has no address, or also another machine's.
-  ///
-  /// - Parameter keepsNames: Whether to keep the name of a service that lists only this agent so far.
-  package static func others(among contacts: [String], than own: Endpoint, keepsNames: Bool = false)
-    -> [String]
-  {
+  /// name may block for seconds. Only the names of loopback are left out: a service may list only this agent so far.
+  package static func others(among contacts: [String], than own: Endpoint) -> [String] {
     let places: [Endpoint] = places(of: own)
     return contacts.filter { contact in
       guard contact != "lan", !UnixAddress.isWritten(contact), (try? Endpoint.isService(contact)) == false,
         let endpoints = try? Endpoint.resolve(contact)
       else { return true }
-      let isOwnName = Endpoint.isOwnName(contact, endpoints) && endpoints.allSatisfy { $0.port == own.port }
-      return !isOwnName && (keepsNames || !endpoints.allSatisfy(places.contains))
+      if Endpoint.isOwnName(contact, endpoints), endpoints.allSatisfy({ $0.port == own.port }) {
+        return false
+      }
+      let isFixed: Bool = (try? Endpoint.ifNumeric(contact)) != nil || endpoints.allSatisfy(\.isLoopback)
+      return !isFixed || !endpoints.allSatisfy(places.contains)
     }
   }
 

@@ -8,7 +8,8 @@ extension Broadcasts {
 
   /// Returns the links on which either end may be further behind than any other member can supply.
   func backlogged(among slots: SlotSet, _ links: borrowing Links, now: Instant) -> SlotSet {
-    guard !isBehind(now: now) else { return slots }
+    // Neighbours do not announce messages that wait to be pushed, so a queue counts too.
+    guard !tree.queue.lasts(now: now), !lacksBacklog else { return slots }
     var found: SlotSet = []
     for slot in slots where backlog(of: slot, links) >= drainedBacklog { found.insert(slot) }
     return found
@@ -21,21 +22,20 @@ extension Broadcasts {
       let entry: MessageLog.Entry = log[index]
       let place: Int = Int(entry.stream)
       guard streams[place].level == .reliable, entry.sequence > streams[place, on: slot].floor,
-        isWaitedFor(slot, in: place, links)
+        isWaitedFor(slot, in: place)
       else { continue }
       backlog &+= max(UInt64(entry.length), entryShare)
     }
     return backlog
   }
 
-  /// Whether this node may have a backlog at its neighbours. They do not announce messages that wait to be pushed, so a
-  /// queue counts too.
-  private func isBehind(now: Instant) -> Bool {
+  /// Whether this node lacks a backlog that its neighbours have announced.
+  var lacksBacklog: Bool {
     var missing: UInt64 = 0
     for position in 0..<streams.incompleteCount {
       let place: Int = Int(streams.incomplete[position])
       missing &+= min(streams[place].knownHigh &- streams[place].floor, UInt64(log.messageCount))
     }
-    return tree.queue.lasts(now: now) || missing &* max(log.meanSize, entryShare) >= drainedBacklog
+    return missing &* max(log.meanSize, entryShare) >= drainedBacklog
   }
 }

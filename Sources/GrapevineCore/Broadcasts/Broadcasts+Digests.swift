@@ -218,7 +218,7 @@ extension Broadcasts {
     if place == 0, entry.floor > streams[0].floor { isOvertaken = true }
     let hasRisen = entry.floor > streams[place, on: slot].floor
     // Behind a hole, progress shows only in the highest number.
-    if hasRisen || high > streams[place, on: slot].high { states[slot].blockingSince = Instant() }
+    if hasRisen || high > streams[place, on: slot].high { waits.restartStall(slot) }
     if hasRisen {
       if kept.canTakeOver(log) { passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor) }
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)

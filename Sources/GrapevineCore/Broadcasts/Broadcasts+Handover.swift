@@ -15,10 +15,10 @@ extension Broadcasts {
     for slot in links.up where streams[0, on: slot].floor < streams[0].floor { requestDigest(slot, now: now) }
   }
 
-  /// Whether some neighbours were pushed and have confirmed all that we hold of our own reliable stream. Those that are left
-  /// behind do not count.
+  /// Whether some neighbours were pushed and have confirmed all that we hold of our own reliable stream. Only those count
+  /// that senders wait for.
   func isHandedOver(to slots: SlotSet) -> Bool {
-    for slot in slots - slowness.leftBehind {
+    for slot in slots & waits.awaited {
       if states[slot].cursor < log.head || streams[0, on: slot].floor < streams[0].floor { return false }
     }
     return true

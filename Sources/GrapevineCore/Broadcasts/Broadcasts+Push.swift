@@ -41,7 +41,7 @@ extension Broadcasts {
     let floor = streams[place, on: slot].floor
     if entry.sequence <= floor || isHidden(place, from: slot) { return .unwanted }
     guard floor != 0, entry.sequence &- floor > streams.windows.width else { return .wanted }
-    return isWaitedFor(slot, in: place, links) ? .blocked : .unwanted
+    return isWaitedFor(slot, in: place) ? .blocked : .unwanted
   }
 
   /// Writes as many messages to push as fit into the datagram, and slices of long ones.
@@ -129,7 +129,7 @@ extension Broadcasts {
     else { return false }
     (states[slot].slicedIndex, states[slot].slicedBytes) = (index, end)
     // On a slow link one message takes longer than `stallLimit`, and the window admits a slice only after progress.
-    states[slot].blockingSince = Instant()
+    waits.restartStall(slot)
     if end == length { didPush(on: slot) }
     return true
   }

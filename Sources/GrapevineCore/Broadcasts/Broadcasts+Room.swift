@@ -156,7 +156,7 @@ extension Broadcasts {
   }
 
   private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
-    links.up.allSatisfy { states[$0].isLagging || !isPending(index, on: $0) }
+    links.up.allSatisfy { !isWaitedFor($0, in: Int(log[index].stream)) || !isPending(index, on: $0) }
   }
 
   /// Whether an entry is behind a message that has long been missing here. When its sender has crashed, no neighbour's floor passes it
@@ -213,7 +213,7 @@ extension Broadcasts {
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
     return links.up.allSatisfy { slot in
-      !isWaitedFor(slot, in: place, links) || index < states[slot].logBase
+      !isWaitedFor(slot, in: place) || index < states[slot].logBase
         || !isPending(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
     }
   }
@@ -246,9 +246,9 @@ extension Broadcasts {
   private mutating func findHeld(_ place: Int, _ links: borrowing Links) {
     (pushedUntil, streams[place].heldThrough) = (log.head, .max)
     let isReliable = streams[place].level == .reliable
-    for slot in links.up where !states[slot].isLagging {
+    for slot in waits.awaited {
       pushedUntil = min(pushedUntil, states[slot].cursor)
-      guard isReliable, isWaitedFor(slot, in: place, links) else { continue }
+      guard isReliable, isWaitedFor(slot, in: place) else { continue }
       streams[place].heldThrough = min(
         streams[place].heldThrough, streams[place, on: slot].floor)
     }
@@ -273,10 +273,10 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     var isFree = true
     for slot in links.up {
-      guard isWaitedFor(slot, in: place, links), !isPassed(index, on: slot) else { continue }
+      guard isWaitedFor(slot, in: place), !isPassed(index, on: slot) else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
       guard !isHeld || isPending(index, on: slot) else { continue }
-      if now.map({ isWorthWaitingFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
+      if now.map({ waitFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
     }
     if isFree { findHeld(place, links) }
     return isFree

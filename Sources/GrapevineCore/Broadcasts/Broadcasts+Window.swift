@@ -39,23 +39,23 @@ extension Broadcasts {
       streams[0].floor, min(streams.windows.width, windowShare(for: length, links, now: now))
     )
     windowEnd = sent &+ Self.windowStep
-    for slot in links.up where isWaitedFor(slot, in: 0, links) {
+    for slot in links.up where isWaitedFor(slot, in: 0) {
       let end = ownFloor(on: slot) &+ width
-      if sent < end || isWorthWaitingFor(slot, hops: 0, links, now: now) { windowEnd = min(windowEnd, end) }
+      if sent < end || waitFor(slot, hops: 0, links, now: now) { windowEnd = min(windowEnd, end) }
     }
     if slowStart.applies(sent: sent, now: now) { limitToSlowStart(length: length, links, now: now) }
     return sent < windowEnd
   }
 
   /// Returns the number up to which a neighbour has confirmed our messages, or is not waited for.
-  func ownFloor(on slot: Int) -> UInt64 { max(streams[0, on: slot].floor, states[slot].ownBase) }
+  func ownFloor(on slot: Int) -> UInt64 { max(streams[0, on: slot].floor, waits.ownBase(slot)) }
 
   /// Narrows the window at the start of a burst, and requests the confirmations that will widen it.
   private mutating func limitToSlowStart(length: Int, _ links: borrowing Links, now: Instant) {
     let capacity = UInt64(min(log.messageCount, log.byteCount / max(1, length)))
     var limiting: SlotSet = []
     let stepEnd = windowEnd
-    for slot in links.up where isWaitedFor(slot, in: 0, links) {
+    for slot in links.up where isWaitedFor(slot, in: 0) {
       let end = slowStart.end(confirmed: ownFloor(on: slot), capacity: capacity)
       if end <= stepEnd { limiting.insert(slot) }
       windowEnd = min(windowEnd, end)
@@ -65,10 +65,10 @@ extension Broadcasts {
     for slot in limiting { requestDigest(slot, now: now) }
   }
 
-  /// Asks a neighbour to confirm our own messages now.
-  func requestDigest(_ slot: Int, now: Instant) {
+  /// Asks a neighbour to confirm the messages of a stream now; by default our own.
+  func requestDigest(_ slot: Int, of place: Int = 0, now: Instant) {
     states[slot].asks = true
-    markDirty(0, on: slot)
+    markDirty(place, on: slot)
     hasten(slot, to: now)
   }
 
@@ -97,7 +97,7 @@ extension Broadcasts {
   /// Returns the least floor of a stream among this node and the neighbours that its log can supply.
   private func slowestFloor(of place: Int, _ links: borrowing Links) -> UInt64 {
     var slowest = streams[place].floor
-    for slot in links.up where !states[slot].isLagging && links[slot].peer != streams[place].origin {
+    for slot in links.up where isWaitedFor(slot, in: place) && links[slot].peer != streams[place].origin {
       let floor = streams[place, on: slot].floor
       if floor >= streams[place].evictedHigh { slowest = min(slowest, floor) }
     }

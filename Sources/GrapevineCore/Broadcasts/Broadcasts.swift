@@ -22,8 +22,6 @@ struct LinkState: BitwiseCopyable {
   var digestBy = Instant.never
   /// When to repeat announcements that the other end has not confirmed.
   var resendAt = Instant.never
-  /// The link is too far behind to be waited for.
-  var isLagging = false
   /// Whether the next digest asks for one in return.
   var asks = false
   var resends = Retry()
@@ -31,18 +29,8 @@ struct LinkState: BitwiseCopyable {
   var confirmationDelay: Nanoseconds = 0
   /// When the other end last confirmed a message of our own; `never` once its silence was reported.
   var confirmedAt = Instant()
-  /// The other end is not waited for below this number of our own; at first our last one when the link was established.
-  var ownBase: UInt64 = 0
   /// The index that the next entry of the log had when the link was established.
   var logBase: UInt64 = 0
-  /// The entries below this index leave for the archive without waiting for the other end.
-  var passedUntil: UInt64 = 0
-  /// Since when the link alone keeps the log from forgetting; zero when it does not.
-  var blockingSince = Instant()
-  /// Whether the log has kept a message of another member for it, and lacked room, since the last check for slow neighbours.
-  var hasHeldUp: Bool = false
-  /// Since when the other end is far behind; zero when it is not.
-  var behindSince: Instant = Instant()
   /// Limits the messages of the other end that are forwarded as urgent.
   var urgentPaid = LeakyBucket()
   /// The hops that the other end last announced a message with: how far it is from their origins.
@@ -142,7 +130,7 @@ struct Broadcasts: ~Copyable {
   var urgent = UrgentMessages()
   var unsent: UnsentMessages = UnsentMessages()
   var uplink: Uplink = Uplink()
-  var slowness: SlowNeighbours = SlowNeighbours()
+  var waits: NeighbourWaits
 
   /// Repairs remembered for one link; more are asked for again. Chosen here: the ranges of one stream's requests, and no
   /// more than there are streams.
@@ -165,6 +153,7 @@ struct Broadcasts: ~Copyable {
       seed: generator.next())
     log = MessageLog(messages: configuration.logMessages, bytes: configuration.logBytes)
     kept = KeptMessages(configuration)
+    waits = NeighbourWaits(configuration)
     partials = PartialMessages(bytes: configuration.partialBytes)
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
@@ -177,7 +166,7 @@ struct Broadcasts: ~Copyable {
   /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     let link =
-      MemoryLayout<LinkState>.stride
+      MemoryLayout<LinkState>.stride + NeighbourWaits.linkBytes
       + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
       + StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
@@ -214,7 +203,7 @@ extension Broadcasts {
   /// Returns the kinds of messages to send on a link at once. The digest waits for `LinkState.digestAt`.
   @inline(__always)
   mutating func pending(on slot: Int, _ links: borrowing Links) -> Agenda {
-    let hasControl = tree.owes(slot) || slowness.owesWaiting.contains(slot) || owesRumourControl(slot)
+    let hasControl = tree.owes(slot) || waits.hasWaitingDue(slot) || owesRumourControl(slot)
     var agenda = hasControl ? Agenda.control : .none
     if !repairs.isEmpty(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .applicationMessages }
     return agenda
@@ -232,8 +221,8 @@ extension Broadcasts {
     (windowEnd, marked, hasHadNeighbours) = (0, -1, true)
     forgetHeld()
     var state = LinkState()
-    (state.cursor, state.logBase, state.passedUntil) = (log.head, log.head, log.head)
-    state.ownBase = streams[0].floor
+    (state.cursor, state.logBase) = (log.head, log.head)
+    waits.linkUp(slot, ownFloor: streams[0].floor, logHead: log.head, links, now: now)
     (state.digestAt, state.digestBy) = (now, now)
     state.resendAt = .never
     (state.confirmationDelay, state.confirmedAt) = (pace.usual, now)
@@ -254,7 +243,7 @@ extension Broadcasts {
     loseFromTree(slot, others: others, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
-    slowness.linkDown(slot)
+    waits.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now)
     past.linkDown(slot)
     uplink.set(slot, isUnserved: false)
     unsent.didCancel(slot)

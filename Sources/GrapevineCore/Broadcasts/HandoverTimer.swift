@@ -3,6 +3,8 @@
 /// The deadline of leaving, which moves on while neighbours receive more.
 struct HandoverTimer {
   private(set) var deadline = Instant.never
+  private(set) var startedAt: Instant = .never
+  /// The end of the overall limit.
   private var latest = Instant.never
   private var progress: UInt64 = 0
 
@@ -18,14 +20,17 @@ struct HandoverTimer {
   mutating func start(_ links: borrowing Links, progress: UInt64, now: Instant) {
     let timeout = Self.timeout(links)
     latest = max(now + timeout, min(latest, now + links.configuration.leaveLimit.asNanoseconds))
-    (deadline, self.progress) = (now + timeout, progress)
+    (deadline, self.progress, startedAt) = (now + timeout, progress, min(startedAt, now))
   }
 
   /// Moves the deadline on if there was progress before it.
   mutating func update(_ links: borrowing Links, progress: UInt64, now: Instant) {
-    if progress > self.progress, now < deadline {
-      deadline = min(latest, now + Self.timeout(links))
-    }
+    if progress > self.progress, now < deadline { extend(links, now: now) }
     self.progress = progress
+  }
+
+  /// Starts the timeout anew, up to the overall limit.
+  mutating func extend(_ links: borrowing Links, now: Instant) {
+    deadline = min(latest, now + Self.timeout(links))
   }
 }

@@ -52,12 +52,14 @@ extension Node {
       $0 &+ broadcasts.streams[0, on: $1].floor &+ lane.broadcasts.streams[0, on: $1].floor
     }
     return confirmed &+ broadcasts.unsent.slices &+ transfers.handoverProgress &+ history.uploads.progress
+      &+ inheritedProgress
   }
 
   /// Returns until when a node that is about to leave waits for its neighbours. The first call starts the wait.
   package mutating func handoverDeadline(now: Instant) -> Instant {
     if handover.deadline == .never { handover.start(links, progress: handoverProgress, now: now) }
     handover.update(links, progress: handoverProgress, now: now)
+    if insistsOnHandover(now: now) { handover.extend(links, now: now) }
     return handover.deadline
   }
 

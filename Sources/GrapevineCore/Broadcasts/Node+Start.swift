@@ -45,7 +45,7 @@ extension Node {
         }
         considerCopy(of: place, after: entry, from: slot, now: now)
       }
-      if !transfers.occupied.isEmpty, broadcasts.isWaitedFor(slot, in: place, links) {
+      if !transfers.occupied.isEmpty, broadcasts.isWaitedFor(slot, in: place) {
         let floor: UInt64 = broadcasts.streams[place, on: slot].floor
         // Older transfers stay available after they have left the table.
         let since: Instant = broadcasts.kept.canTakeOver(broadcasts.log) ? links[slot].upSince : Instant()

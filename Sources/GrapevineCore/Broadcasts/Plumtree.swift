@@ -32,6 +32,8 @@ struct Plumtree {
   var shaper = TreeShaper()
   /// Whether the tree's messages wait on their way here.
   var queue: TreeQueue = TreeQueue()
+  /// When to look for late parents next.
+  fileprivate var checkAt: Instant = Instant()
 
   /// Replaces the set of links on which messages are only announced.
   mutating func setQuiet(_ slots: SlotSet) {
@@ -293,10 +295,12 @@ extension Broadcasts {
     prune(parent, now: now)
   }
 
-  /// Replaces the parents that still lack messages which lazy neighbours had announced at the last check. Such a parent is
+  /// Replaces the parents that still lack messages which lazy neighbours had announced a second ago. Such a parent is
   /// slow, or behind a slow member. It brings a message often enough to escape the graft timeout.
   mutating func leaveLateParents(_ links: borrowing Links, now: Instant) {
-    guard strategy == .plumtree, !tree.queue.isAtOwnPort(now: now) else { return }
+    guard strategy == .plumtree, now >= tree.checkAt else { return }
+    tree.checkAt = now + DigestPace.longest
+    guard !tree.queue.isAtOwnPort(now: now) else { return }
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
       let (announced, parent) = (streams[place].checkedHigh, Int(streams[place].parent))

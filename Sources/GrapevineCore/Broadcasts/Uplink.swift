@@ -2,7 +2,8 @@
 //
 // The sender's links bring every message first, so the tree keeps them all, and each gets a share of the uplink. When its
 // pushes wait on all of them, it prunes all but one. The others then graft each other. A neighbour that falls behind that
-// way gets its own copy again: the bottleneck may not be the sender's.
+// way gets its own copy again: the bottleneck may not be the sender's. A single link may also lead to a slow neighbour, so a
+// second one is tried first.
 
 /// Whether the sender's pushes wait for its uplink, and the neighbours that others cannot supply.
 struct Uplink {
@@ -12,10 +13,24 @@ struct Uplink {
   /// When the neighbours are checked next, and the last message that had left at the check before.
   private var checkAt: Instant = Instant()
   private var sent: UInt64 = 0
+  /// Until when a second link is tried.
+  private var trialUntil: Instant?
 
   /// The wait of a push that shows a bottleneck, besides the round trips in which a window opens. Chosen here: five times the
   /// queue at which a window stops growing.
   static var longWait: Nanoseconds { 250_000_000 }
+
+  /// Whether a neighbour has stopped answering. One behind a thin uplink acknowledges all the time.
+  static func isSilent(_ link: borrowing Link, now: Instant) -> Bool {
+    now.since(link.lastHeard) >= longWait + link.path.roundTrip.least
+  }
+
+  /// Returns the time in which a link shows its rate.
+  static func period(_ links: borrowing Links) -> Nanoseconds { 2 * longWait + 4 * links.longestRoundTrip }
+
+  func isOnTrial(now: Instant) -> Bool { trialUntil.map { now < $0 } ?? false }
+
+  mutating func beginTrial(until end: Instant) { trialUntil = end }
 
   /// Whether the uplink counts as thin.
   func isThin(now: Instant) -> Bool { now < thinUntil }
@@ -61,7 +76,13 @@ extension Broadcasts {
       else { return }
       if states[slot].cursor >= kept.map({ states[$0].cursor }) ?? 0 { kept = slot }
     }
-    guard let kept else { return }
+    guard let kept, !uplink.isOnTrial(now: now) else { return }
+    if tree.eager.count == 1, !uplink.isThin(now: now) || Uplink.isSilent(links[kept], now: now),
+      let other = nearest(of: waits.awaited - tree.eager - tree.quiet)
+    {
+      uplink.beginTrial(until: now + Uplink.period(links))
+      return tree.graft(other)
+    }
     uplink.didWait(now: now)
     guard uplink.unserved.isEmpty else { return }
     for slot in tree.eager - links.surroundings.bridges where slot != kept { prune(slot, now: now) }
@@ -69,10 +90,11 @@ extension Broadcasts {
 
   /// Grafts the neighbours that have not got as far as we had sent a while ago.
   private mutating func graftUnserved(_ links: borrowing Links, now: Instant) {
-    let period = 2 * Uplink.longWait + 4 * links.longestRoundTrip
-    guard let sent = uplink.check(sent: unsent.first - 1, period: period, now: now) else { return }
+    guard let sent = uplink.check(sent: unsent.first - 1, period: Uplink.period(links), now: now) else {
+      return
+    }
     for slot in links.up - tree.eager
-    where streams[0, on: slot].high < sent && isWaitedFor(slot, in: 0, links) {
+    where streams[0, on: slot].high < sent && isWaitedFor(slot, in: 0) {
       uplink.set(slot, isUnserved: true)
       tree.graft(slot)
     }

@@ -188,7 +188,7 @@ public struct DeliveryBuffer: ~Copyable {
     count &+= 1
   }
 
-  /// Appends a message that this node has just broadcast; call only when the buffer is empty.
+  /// Appends a message that this node has just broadcast; call only when the buffer is empty or has room for it and its topic.
   package mutating func append(
     own id: MessageID, level: DeliveryLevel, isTagged: Bool, now: Instant, topic: UnsafeRawBufferPointer,
     payload: UnsafeRawBufferPointer
@@ -196,6 +196,15 @@ public struct DeliveryBuffer: ~Copyable {
     append(
       origin: id.origin.value, sequence: id.sequence, level: level, isTagged: isTagged, hops: 0,
       Arrival(sentAt: CoarseTime(now), traits: []), topic: topic, payload: payload)
+  }
+
+  /// The same for a large message, which is not copied; call only when the buffer is empty.
+  package mutating func append(
+    own id: MessageID, isTagged: Bool, now: Instant, topic: UnsafeRawBufferPointer, content: LargeContent
+  ) {
+    append(
+      content, origin: id.origin.value, sequence: id.sequence, isTagged: isTagged, hops: 0,
+      Arrival(sentAt: CoarseTime(now), traits: []), topic: topic)
   }
 
   /// Appends a message with a topic; call only when the buffer `accepts` both together.

@@ -70,6 +70,7 @@ package struct OpenMetrics: Sendable {
       ("localHealth", "How much the agent doubts itself: 0, well, to 8."),
       ("neighbours", "Members that the agent has a link with."), ("tuples", "Tuples that the agent holds."),
       ("slowMembers", "Members that are too slow for the messages of the others."),
+      ("cutOff", "Whether the agent has no neighbour, although the others have not all left in order."),
       ("keptBytes", "Bytes of messages that the agent keeps for absent members."),
       ("keptSeconds", "Seconds of absence that these messages cover."),
       ("seals", "Whether the agent seals what it sends."),

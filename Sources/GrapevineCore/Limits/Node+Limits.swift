@@ -77,9 +77,8 @@ extension Node {
   private mutating func hold(_ slot: Int, _ agenda: Agenda) {
     if agenda.has(.payload) { limits.held.insert(slot) }
     guard agenda.has(.records) else { return }
-    (broadcasts.states[slot].blockingSince, lane.broadcasts.states[slot].blockingSince) = (
-      Instant(), Instant()
-    )
+    broadcasts.waits.restartStall(slot)
+    lane.broadcasts.waits.restartStall(slot)
   }
 
   func hasRoom(_ slot: Int, ahead slack: Nanoseconds, now: Instant) -> Bool {

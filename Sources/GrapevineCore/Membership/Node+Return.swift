@@ -13,9 +13,11 @@ extension Node {
     join(contacts, areFollowed: areFollowed, remembered: remembered, now: now, into: &effects)
   }
 
-  /// The time after which this node serves its store without its named contacts; nil when it does not.
+  /// The time after which this node begins without its named contacts; nil when it does not.
+  ///
+  /// A new store would make the node a second source of the cluster's tuples, without any of them.
   var waitBeforeServingAlone: Nanoseconds? {
-    tuples.readiness.isNew || links.contacts.areRemembered
+    tuples.readiness.isNew && configuration.hasStore || links.contacts.areRemembered
       ? nil : configuration.servesAloneAfter?.asNanoseconds
   }
 
@@ -23,7 +25,7 @@ extension Node {
   mutating func endWaitForContacts(now: Instant, into effects: inout Effects) {
     let (wait, mayFound): (Nanoseconds?, Bool) = (waitBeforeServingAlone, !links.contacts.areRefusing)
     if wait != nil, mayFound, links.up.isEmpty {
-      effects.add(Notice(.servesAlone))
+      beginAlone(Notice(tuples.readiness.isNew ? .beginsAlone : .servesAlone), into: &effects)
       foundWithoutOthers(now: now, into: &effects)
     } else if now < roll.giveUpAt {
       phaseDeadline = min(roll.giveUpAt, wait.map { now + $0 } ?? .never)
@@ -86,6 +88,12 @@ extension Membership {
 }
 
 extension Notice.Kind {
+  /// Contacts have not answered, so this node begins without them.
+  package static let beginsAlone: Notice.Kind = Notice.Kind("beginsAlone") { _ in
+    "contacts have not answered in the time of --serve-alone-after, so this member begins without them. It joins them as soon "
+      + "as one answers"
+  }
+
   /// No contact has answered, so this node serves the tuples of its store.
   package static let servesAlone: Notice.Kind = Notice.Kind("servesAlone") { _ in
     "no contact has answered, so this member serves the tuples of its store alone. They may be out of date: it joins the others "

@@ -3,6 +3,9 @@
 // One lost datagram holds back up to a window of later messages. So the buffer grows beyond the limits that the program has
 // not set, and shrinks after the flood. Causal messages have no such bound: their sender continues while the message of another
 // one is repaired. A buffer that cannot grow any more defers them, and their sender waits.
+//
+// A member that catches up receives new messages while it fetches old ones. Where members keep messages beyond their logs, it defers
+// the new ones for as long as the old ones are on offer, and gives up no order.
 
 /// The capacity of a hold-back buffer.
 struct HoldSize: Equatable {
@@ -32,6 +35,8 @@ struct HoldLimits {
   private let isByteLimitSet: Bool
   /// How long a full buffer defers messages. Chosen here: a fifth of `stallLimit`, so that neighbours still keep them.
   private let deferral: Nanoseconds
+  /// Whether messages are deferred until the missing ones have arrived: neighbours keep them, and the program has set no limit.
+  let defersForRepairs: Bool
   /// The memory that growth may use at present.
   var room: Int = .max
   /// When to check whether a smaller buffer suffices; `never` while it has not grown.
@@ -52,6 +57,7 @@ struct HoldLimits {
     most = HoldSize(messages: max(least.messages, messages), bytes: max(least.bytes, bytes))
     leastLong = configuration.partialBytes
     mostLong = leastLong > 0 ? max(leastLong, bytes) : 0
+    defersForRepairs = configuration.keptBytes != nil && !isMessageLimitSet && !isByteLimitSet
     deferral = configuration.stallLimit.asNanoseconds / 5
   }
 
@@ -66,6 +72,18 @@ struct HoldLimits {
   /// Whether there is room for so many bytes of long messages beside a buffer.
   func allows(longBytes: Int, beside size: HoldSize) -> Bool {
     longBytes <= leastLong || longBytes <= mostLong && growth(size, longBytes: longBytes) <= room
+  }
+
+  /// Whether some content fits into sixteenths of what a buffer can grow to.
+  ///
+  /// - Parameter longBytes: Those of long messages; nil when they do not change.
+  func fits(_ content: HoldSize, longBytes: Int?, sixteenths: Int, _ size: HoldSize) -> Bool {
+    let scaled = HoldSize(
+      messages: content.messages * 16 / sixteenths, bytes: content.bytes * 16 / sixteenths)
+    guard scaled.messages <= most.messages, scaled.bytes <= most.bytes else { return false }
+    let larger: HoldSize = size.doubled(toFit: scaled, upTo: most)
+    return (larger == size || growth(larger, longBytes: 0) <= room)
+      && longBytes.map { allows(longBytes: $0 * 16 / sixteenths, beside: size) } != false
   }
 
   /// Returns a larger size that holds the content; nil when the limits or the memory allow none.

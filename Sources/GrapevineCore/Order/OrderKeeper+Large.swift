@@ -88,6 +88,13 @@ extension OrderKeeper {
     guard let settled, let content = settled.content else {
       // The content is lost, or the message was released without it. In that case it is delivered late.
       counters.orderGaps &+= 1
+      if settled == nil {
+        effects.missingContents?.append(
+          MissingContent(
+            id: MessageID(origin: MemberID(name.origin), sequence: name.sequence),
+            topic: Array(message.topic),
+            sentAt: waiting.arrival.sentAt, isLost: false))
+      }
       return report(name, before: name, into: &effects)
     }
     effects.deliveries.append(

@@ -37,6 +37,12 @@ extension OrderKeeper {
       let isLong = isWanted && payload.count > payloadLimit
       let bytes =
         isWanted && !isLong ? payload : UnsafeRawBufferPointer(rebasing: payload[..<message.headLength])
+      // A large message that waits only for its own content may use all room.
+      if limits.defersForRepairs, awaited != Self.content(of: source.name),
+        leavesNoRoom(source.name, length: bytes.count, longBytes: isLong ? message.body.count : nil, streams)
+      {
+        return false
+      }
       if held.hasRoom(for: bytes.count), !isLong || holdBody(of: message, source.name) {
         var new = HeldMessage(source)
         (new.scan, new.isGhost, new.isLarge) = (scan, !isWanted, awaitsContent || isLong)
@@ -63,6 +69,23 @@ extension OrderKeeper {
       return true
     }
     return deliver(message, source, isWanted, streams, counters: &counters, into: &effects)
+  }
+
+  /// Whether a message would take room from earlier ones that are on their way.
+  ///
+  /// Chosen here: messages behind a missing one of their sender get half of the buffer, and the others all but a sixteenth.
+  @inline(never)
+  private mutating func leavesNoRoom(
+    _ name: MessageName, length: Int, longBytes: Int?, _ streams: borrowing StreamTable
+  ) -> Bool {
+    let content = HoldSize(messages: held.count + 1, bytes: held.bytesHeld + length)
+    let sixteenths: Int = name.sequence > streams.floor(of: name.origin) &+ 1 ? 8 : 15
+    guard
+      !limits.fits(
+        content, longBytes: longBytes.map { $0 + contents.longBytes }, sixteenths: sixteenths, held.size),
+      let oldest = held.oldest
+    else { return false }
+    return held.ready != nil || isComing((held[oldest].awaitedOrigin, held[oldest].awaitedSequence), streams)
   }
 
   /// Whether a message is for the application.

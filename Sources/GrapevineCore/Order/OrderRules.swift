@@ -18,7 +18,7 @@ public struct OrderRules: Sendable, Equatable {
   /// Once a program has set it, one more message has the oldest held message of the origin with the most delivered, with an
   /// `Event.orderGap`. So every origin is guaranteed an equal share. Otherwise the buffer first grows to eight times
   /// `Configuration.sequenceWindow`, as far as `Configuration.memoryBudget` allows, and then makes senders wait for a fifth of
-  /// `Configuration.stallLimit`.
+  /// `Configuration.stallLimit`; with `Configuration.keptBytes`, for as long as a neighbour offers the missing messages.
   ///
   /// Default: 1,024, chosen here: a second's messages of an origin that sends 1,000 a second, which is time for several
   /// repairs.
@@ -38,8 +38,8 @@ public struct OrderRules: Sendable, Equatable {
   /// The timeout for a message that is held back for its dependencies.
   ///
   /// It matters for dependencies on the other side of a partition; those that repair abandons are never
-  /// waited for. Dependencies that no neighbour is known to have are waited for until five seconds after
-  /// joining at most, if they were missing before that. Default: 30 s, chosen here: six times
+  /// waited for. Dependencies from before this node joined that no neighbour is known to have are waited for until five
+  /// seconds after joining at most. Default: 30 s, chosen here: six times
   /// `Configuration.gapPatience`.
   public var patience = Duration.seconds(30)
 

@@ -105,7 +105,9 @@ extension Node {
   /// The links and the tree, for large messages. Without Plumtree all links belong to the tree.
   var routes: Routes {
     @inline(__always) get {
-      Routes(links, eager: broadcasts.strategy == .plumtree ? broadcasts.tree.eager : .all)
+      Routes(
+        links, eager: broadcasts.strategy == .plumtree ? broadcasts.tree.eager : .all,
+        leftBehind: broadcasts.waits.leftBehind)
     }
   }
 

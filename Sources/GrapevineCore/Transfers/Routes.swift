@@ -7,10 +7,13 @@ struct Routes {
   let eager: SlotSet
   /// Far links on which messages are only announced.
   let quiet: SlotSet
+  /// The neighbours that senders have left behind. No message is kept for them.
+  let leftBehind: SlotSet
   private let table: UnsafeMutablePointer<Link>
 
   @inline(__always)
-  init(_ links: borrowing Links, eager: SlotSet) {
+  init(_ links: borrowing Links, eager: SlotSet, leftBehind: SlotSet) {
+    self.leftBehind = leftBehind
     (up, self.eager, quiet) = (links.up, eager & links.up, links.surroundings.quiet)
     table = links.links.pointer(to: 0)
   }

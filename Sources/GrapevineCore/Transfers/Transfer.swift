@@ -209,6 +209,9 @@ final class Transfer {
   /// The neighbours that it is kept for, and that still lack it.
   var fetchers: SlotSet { audience - satisfied - gone }
 
+  /// Keeps it for some neighbours, unless they are left behind.
+  func keep(for slots: SlotSet, _ routes: Routes) { audience = (audience | slots) - routes.leftBehind }
+
   /// Whether its announcement had waited in a log, perhaps for longer than anybody has kept the content.
   var isLate: Bool { announcement.map { $0.arrival.sentAt.units(until: startedAt) > 0 } ?? false }
 

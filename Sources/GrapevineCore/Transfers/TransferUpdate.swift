@@ -30,7 +30,7 @@ public enum TransferUpdate: Equatable, Sendable {
   /// about one in a hundred.
   case progress(TransferID, held: Int, total: Int)
   /// It is here as a whole, and delivered as soon as the application has room. For a message of this node: every
-  /// present neighbour has all of it.
+  /// present neighbour has all of it, but those that `Configuration.slowMemberLimit` has left behind.
   case completed(TransferID, bytes: Int)
   /// It was cancelled, by its sender or here.
   case cancelled(TransferID)

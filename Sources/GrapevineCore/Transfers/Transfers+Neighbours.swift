@@ -64,7 +64,8 @@ extension Transfers {
   func isHandedOver(_ routes: Routes, heirs: SlotSet = .all) -> Bool {
     !places.contains { transfer in
       guard let transfer, transfer.phase == .complete else { return false }
-      guard !transfer.isOwn else { return !(routes.up - transfer.satisfied - transfer.gone).isEmpty }
+      let awaited: SlotSet = transfer.wasConfirmed ? routes.up - routes.leftBehind : routes.up
+      guard !transfer.isOwn else { return !(awaited - transfer.satisfied - transfer.gone).isEmpty }
       guard transfer.head.origin != identity else { return !transfer.fetchers.isEmpty }
       return !(transfer.fetchers & heirs).isEmpty && (transfer.satisfied & heirs).isEmpty
     }
@@ -133,7 +134,7 @@ extension Transfers {
 
   private mutating func offer(_ place: Int, to slot: Int, _ routes: Routes, now: Instant) -> Announcement? {
     guard let transfer = places[place] else { return nil }
-    transfer.audience.insert(slot)
+    transfer.keep(for: SlotSet(slot), routes)
     transfer.wanting.insert(slot)
     markReady(place, on: SlotSet(slot), routes)
     schedule(transfer, at: now + Self.askInterval)
@@ -150,7 +151,9 @@ extension Transfers {
       remove(place)
       return nil
     }
-    (transfer.phase, transfer.floor, transfer.endsAt) = (.complete, transfer.count, now + linger)
+    (transfer.phase, transfer.floor, transfer.endsAt) = (
+      .complete, transfer.count, now + keepingTime(transfer)
+    )
     return place
   }
 

@@ -114,7 +114,7 @@ extension Transfers {
     transfer.phase = .receiving
     transfer.lastNew = now
     transfer.tree |= routes.eager
-    transfer.audience |= routes.up
+    transfer.keep(for: routes.up, routes)
     // Neighbours off the tree hear that it can be had here too.
     oweHave(transfer, routes.up - routes.eager, routes)
     schedule(transfer, at: now + stallTime(transfer, routes))
@@ -262,7 +262,7 @@ extension Transfers {
         transfer.links[slot].blocks = UInt32(truncatingIfNeeded: transfer.store?.finishedCount ?? 0)
       }
       transfer.wanting.insert(slot)
-      transfer.audience.insert(slot)
+      transfer.keep(for: bit, routes)
       if transfer.phase == .complete { schedule(transfer, at: now + Self.askInterval) }
       transfer.stopped.remove(slot)
       transfer.satisfied.remove(slot)

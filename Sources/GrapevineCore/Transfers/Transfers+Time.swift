@@ -75,6 +75,13 @@ extension Transfers {
         schedule(transfer, at: now + 100_000_000)
       } else if now < transfer.endsAt {
         schedule(transfer, at: isWaitedFor ? min(transfer.endsAt, now + Self.askInterval) : transfer.endsAt)
+      } else if keepsUnconfirmed, transfer.isOwn, !transfer.wasConfirmed, routes.up.isEmpty {
+        // As with a message that began without neighbours: it is only kept, and makes room for later messages.
+        if isWaitedFor, let id = transfer.id {
+          effects.transfers.append(.completed(id, bytes: Int(transfer.head.length)))
+        }
+        didHandOver(transfer, now: now)
+        schedule(transfer, at: transfer.endsAt)
       } else if !isFetched {
         // A message that was not handed over in all this time has failed.
         if isWaitedFor, let id = transfer.id {
@@ -224,7 +231,8 @@ extension Transfers {
     transfer.announcement = announcement
     transfer.phase = .complete
     transfer.floor = transfer.count
-    (transfer.tree, transfer.audience) = (routes.eager, routes.up)
+    transfer.tree = routes.eager
+    transfer.keep(for: routes.up, routes)
     keep(transfer, now: now)
     counters.transfersSent &+= 1
     markReady(place, on: transfer.targets(eager: routes.eager), routes)
@@ -366,6 +374,10 @@ extension Transfers {
     effects.transfers.append(.failed(TransferID(origin: origin, sequence: sequence), failure))
     counters.messagesLost &+= 1
     effects.events.append(.gap(origin: origin, first: sequence, last: sequence, missing: 1))
+    effects.missingContents?.append(
+      MissingContent(
+        id: MessageID(origin: origin, sequence: sequence), topic: announcement.topic,
+        sentAt: announcement.arrival.sentAt, isLost: true))
   }
 
   /// Ends a transfer, and remembers it for a while.
@@ -430,7 +442,7 @@ extension Transfers {
       return
     }
     var least = UInt32(truncatingIfNeeded: transfer.count)
-    let rest = routes.up - transfer.satisfied - transfer.gone
+    let rest = routes.up - routes.leftBehind - transfer.satisfied - transfer.gone
     guard !rest.isEmpty else {
       guard !routes.up.isEmpty else { return }
       didHandOver(transfer, now: now)

@@ -4,6 +4,10 @@
 struct ContactRoll {
   /// When joining fails.
   var giveUpAt: Instant = .never
+  /// When a node that has met only new members stops waiting for the silent contacts.
+  var aloneAt: Instant = .never
+  /// Whether the node has begun without contacts that had not answered.
+  fileprivate var hasBegunAlone: Bool = false
   /// The addresses of each contact that has a name.
   fileprivate var names: [[Endpoint]] = []
   /// Whether a contact was silent at the last check.
@@ -61,11 +65,29 @@ extension Node {
       (notice.endpoint, notice.count) = (silent.first, max(1, silent.count))
       effects.add(notice)
     }
+    if waits, roll.isIncomplete, now >= roll.aloneAt, !links.contacts.areRefusing {
+      return beginAlone(Notice(.beginsAlone), into: &effects)
+    }
     // The last one to answer may have the tuples, and gets its time too.
     guard waits, roll.isIncomplete || wasIncomplete else { return }
     tuples.readiness.decideAt = now + TupleReadiness.patience / (roll.isIncomplete ? 5 : 1)
     guard !silent.isEmpty, links.pendingCount < Configuration.handshakeSlots / 2 else { return }
     overlay.algorithm.meet(silent[links.generator.below(silent.count)], &links, now: now)
+  }
+
+  /// Reports that this node no longer waits for its contacts.
+  mutating func beginAlone(_ notice: Notice, into effects: inout Effects) {
+    roll.hasBegunAlone = true
+    effects.add(notice)
+  }
+
+  /// Whether this node has begun without a contact that is still no member.
+  var hasSilentContacts: Bool {
+    guard roll.hasBegunAlone else { return false }
+    let silent: [Endpoint] = links.contacts.named.filter {
+      !membership.hasMember(at: $0) && !isMember(at: $0)
+    }
+    return !roll.awaited(of: silent).isEmpty || roll.hasUnknown && !broadcasts.hasHadNeighbours
   }
 
   private func isMember(at contact: Endpoint) -> Bool {

@@ -4,8 +4,8 @@
 enum RedisCommand: String {
   case publish, spublish
   case subscribe, psubscribe, ssubscribe, unsubscribe, punsubscribe, sunsubscribe
-  case ping, echo, hello, auth, select, info, quit, reset
-  case multi, exec, discard
+  case ping, echo, hello, auth, select, info, role, quit, reset
+  case multi, exec, discard, unwatch
   case channels = "pubsub|channels"
   case shardChannels = "pubsub|shardchannels"
   case subscriberCounts = "pubsub|numsub"
@@ -33,7 +33,7 @@ enum RedisCommand: String {
     case .subscribe, .psubscribe, .ssubscribe, .auth, .subscriberCounts, .shardSubscriberCounts: 2...Int.max
     case .unsubscribe, .punsubscribe, .sunsubscribe, .ping, .hello, .info, .quit: 1...Int.max
     case .echo, .select, .patternCount, .getName, .clientID: 2...2
-    case .reset, .multi, .exec, .discard: 1...1
+    case .role, .reset, .multi, .exec, .discard, .unwatch: 1...1
     case .channels, .shardChannels: 2...3
     case .setInfo: 4...4
     }
@@ -47,6 +47,11 @@ enum RedisCommand: String {
     case .ssubscribe, .sunsubscribe: .shard
     default: nil
     }
+  }
+
+  /// Whether it runs while an earlier count of its client waits for other agents. It changes neither the protocol nor subscriptions.
+  var passesCounts: Bool {
+    [.publish, .spublish, .subscriberCounts, .shardSubscriberCounts, .ping].contains(self)
   }
 
   /// Whether it needs no password.

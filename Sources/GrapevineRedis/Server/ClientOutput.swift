@@ -64,13 +64,14 @@ final class ClientOutput {
     other.count = 0
   }
 
-  /// Sends bytes until `write` accepts fewer than it is offered. Returns false when that returns nil.
-  func send(_ write: (UnsafeRawBufferPointer) -> Int?) -> Bool {
-    while count > 0 {
+  /// Sends bytes up to a limit, until `write` accepts fewer than it is offered. Returns false when that returns nil.
+  func send(atMost limit: Int, _ write: (UnsafeRawBufferPointer) -> Int?) -> Bool {
+    let rest: Int = max(0, count - limit)
+    while count > rest {
       let block: OutputBlock? = blocks.popFirst()
       let size: Int = block?.bytes.count ?? tail.count
       let accepted: Int? = (block?.bytes ?? tail).withUnsafeBytes {
-        write(UnsafeRawBufferPointer(rebasing: $0[sent...]))
+        write(UnsafeRawBufferPointer(rebasing: $0[sent..<min(size, sent + count - rest)]))
       }
       guard let accepted else { return false }
       (sent, count) = (sent + accepted, count - accepted)

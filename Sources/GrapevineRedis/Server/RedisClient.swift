@@ -13,7 +13,7 @@ final class RedisClient {
     case awaitingRoom
     /// The node, which has not accepted its message or an earlier one.
     case publishing
-    /// The counts of other agents.
+    /// The replies to its counts, which the request must not pass.
     case counting
     /// It receives its last replies.
     case closing
@@ -44,11 +44,12 @@ final class RedisClient {
   @exclusivity(unchecked) var isVersion3: Bool = false
   /// The commands that it may still send without the password; nil when it needs none.
   @exclusivity(unchecked) var loginCommands: Int?
-  /// The channels that other agents are counting.
-  var counted: (kind: SubscriptionKind, names: [[UInt8]]) = (.channel, [])
+  @exclusivity(unchecked) var counts: PendingCounts = PendingCounts()
 
   /// For `RedisClients`: the memory of its requests when that was last counted, and what the host watches.
   var inputCharge: Int = 0
+  /// For `RedisClients`: the most that the system's buffers of its connection can hold at present.
+  @exclusivity(unchecked) var socketCharge: Int = 0
   @exclusivity(unchecked) var watched: (reading: Bool, writing: Bool) = (true, false)
   @exclusivity(unchecked) var isTouched: Bool = false
 
@@ -64,10 +65,10 @@ final class RedisClient {
   /// The queue for its messages.
   var messages: ClientOutput { transaction?.messages ?? output }
 
-  var unread: Int { output.count + (transaction?.messages?.count ?? 0) }
+  var unread: Int { output.count + counts.heldBytes + (transaction?.messages?.count ?? 0) }
 
   /// The memory of its requests.
-  var footprint: Int { input.footprint + (transaction?.commands.footprint ?? 0) + 320 * counted.names.count }
+  var footprint: Int { input.footprint + (transaction?.commands.footprint ?? 0) + counts.footprint }
 
   /// What logs call it.
   var label: String { "Redis client \(id) (\(peer)\(name.isEmpty ? "" : ", named \(name)"))" }

@@ -20,6 +20,8 @@ final class RedisClients {
   /// The memory of requests, and of subscriptions.
   @exclusivity(unchecked) private(set) var inputBytes: Int = 0
   @exclusivity(unchecked) var subscriptionBytes: Int = 0
+  /// The most that the system's buffers of all connections can hold; `measureSockets` finds what they do hold.
+  @exclusivity(unchecked) private var socketBytes: Int = 0
   private(set) var closedSlow: Int = 0
 
   /// The least time between two scans of the deadlines. Chosen here.
@@ -30,7 +32,9 @@ final class RedisClients {
   var count: Int { all.count }
   var values: [RedisClient] { Array(all.values) }
   var tableBytes: Int { subscriptionBytes + all.count * RedisRules.clientBytes }
-  var memory: Int { tableBytes + inputBytes + meter.bytes }
+  var memory: Int { tableBytes + inputBytes + meter.bytes + socketBytes }
+  /// The connections so far.
+  var total: Int { lastID }
 
   subscript(id: Int) -> RedisClient? { all[id] }
 
@@ -80,17 +84,21 @@ final class RedisClients {
   }
 
   /// Closes a connection at once. `takeClosed` returns the client, so a loop over subscribers may call this.
-  func close(_ client: RedisClient) {
+  ///
+  /// - Parameter discards: Whether the system drops the bytes that it has accepted. It always does when output is cut short.
+  func close(_ client: RedisClient, discards: Bool = false) {
     guard all.removeValue(forKey: client.id) != nil else { return }
-    (client.phase, client.input, client.transaction, client.counted.names) = (
-      .closed, RequestParser(), nil, []
+    (client.phase, client.input, client.transaction, client.counts) = (
+      .closed, RequestParser(), nil, PendingCounts()
     )
+    let discards: Bool = discards || client.output.count > 0
     client.output.removeAll()
+    setSocketCharge(0, of: client)
     charge(client)
     deadlines[client.id] = nil
     strangers.remove(client.id)
     closed.append(client)
-    host.close(client.id)
+    host.close(client.id, discards: discards)
   }
 
   func takeClosed() -> RedisClient? { closed.popLast() }
@@ -127,31 +135,49 @@ extension RedisClients {
       for client in exchange(&touched, with: []) {
         client.isTouched = false
         if client.watched.writing { watch(client) } else { send(client) }
+        if memory > rules.memory { makeRoom(for: 0) }
       }
     }
   }
 
-  /// Sends as much of a client's output as its connection accepts.
+  /// Sends as much of a client's output as its connection accepts, up to its share of the memory.
+  ///
+  /// The rest waits until the connection has room again. A long message for many subscribers thus stays one copy.
   func send(_ client: RedisClient) {
     guard client.phase != .closed else { return }
-    let isIntact: Bool = client.output.send { host.write($0, to: client.id) }
-    if !isIntact || client.phase == .closing && client.output.count == 0 { close(client) }
+    let (before, share): (Int, Int) = (
+      client.output.count, max(Self.leastWrite, rules.memory / 4 / all.count)
+    )
+    let isIntact: Bool = client.output.send(atMost: share) { host.write($0, to: client.id) }
+    let sent: Int = before - client.output.count
+    if sent > 0 { setSocketCharge(client.socketCharge + Self.charge(forBuffered: sent), of: client) }
+    if !isIntact || client.phase == .closing && client.output.count == 0 && client.counts.isEmpty {
+      close(client)
+    }
     watch(client)
   }
 
   private func watch(_ client: RedisClient) {
     let wanted: (reading: Bool, writing: Bool) = (client.phase == .ready, client.output.count > 0)
     guard client.phase != .closed, wanted != client.watched else { return }
+    // Its requests now collect in the system's buffer.
+    if !wanted.reading {
+      setSocketCharge(max(client.socketCharge, Int(RedisRules.receiveBufferBytes)), of: client)
+    }
     client.watched = wanted
     host.watch(client.id, reading: wanted.reading, writing: wanted.writing)
   }
 
-  /// Sends all output, and then closes the clients with the most unread until some bytes fit.
+  /// Sends the output that empty connections accept, and then closes the clients that hold the most until some bytes fit.
   private func makeRoom(for bytes: Int) {
     guard memory + bytes > rules.memory else { return }
-    let waiting: [RedisClient] = all.values.filter { $0.unread > 0 }
-    waiting.forEach(send)
-    for client in waiting.sorted(by: { $0.unread > $1.unread }) where client.unread > 0 {
+    measureSockets()
+    for client in values where client.unread > 0 && client.socketCharge == 0 {
+      send(client)
+      measureSocket(of: client)
+    }
+    let holding: [(client: RedisClient, bytes: Int)] = all.values.map { ($0, $0.unread + $0.socketCharge) }
+    for (client, _) in holding.filter({ $0.bytes > 0 }).sorted(by: { $0.bytes > $1.bytes }) {
       // An eighth more, so that the next message does not scan all clients again.
       guard memory + bytes > rules.memory - rules.memory / 8 else { return }
       closeSlow(client, "further output would exceed the \(rules.memory) bytes of all clients (--memory)")
@@ -159,8 +185,33 @@ extension RedisClients {
   }
 
   private func closeSlow(_ client: RedisClient, _ limit: String) {
-    host.report("\(client.label) was closed: it has left \(client.unread) bytes unread, and \(limit)")
+    host.report(
+      "\(client.label) was closed: it has left \(client.unread + client.socketCharge) bytes unread, and \(limit)"
+    )
     closedSlow += 1
-    close(client)
+    close(client, discards: true)
+  }
+}
+
+// The system's buffers. Asking for their contents costs a system call, so writes are added up until the memory seems full.
+extension RedisClients {
+  /// The least share of a client. Chosen here: most messages then need one write.
+  private static var leastWrite: Int { 8 << 10 }
+
+  /// Returns the memory of buffered bytes. Chosen here: the system allocates whole pages, and a header for each write.
+  private static func charge(forBuffered bytes: Int) -> Int { bytes == 0 ? 0 : bytes + bytes / 4 + 1_024 }
+
+  /// Replaces the sums of writes by what the connections hold.
+  func measureSockets() {
+    for client in all.values where client.socketCharge > 0 { measureSocket(of: client) }
+  }
+
+  private func measureSocket(of client: RedisClient) {
+    guard client.phase != .closed else { return }
+    setSocketCharge(Self.charge(forBuffered: host.bufferedBytes(of: client.id)), of: client)
+  }
+
+  private func setSocketCharge(_ charge: Int, of client: RedisClient) {
+    (socketBytes, client.socketCharge) = (socketBytes + charge - client.socketCharge, charge)
   }
 }

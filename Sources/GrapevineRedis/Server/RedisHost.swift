@@ -6,13 +6,16 @@ protocol RedisHost: AnyObject {
   func write(_ bytes: UnsafeRawBufferPointer, to client: Int) -> Int?
   /// Sets whether the server wants a client's bytes, and whether it waits for room to write.
   func watch(_ client: Int, reading: Bool, writing: Bool)
-  func close(_ client: Int)
+  /// Returns the bytes in the system's buffers of a connection.
+  func bufferedBytes(of client: Int) -> Int
+  /// - Parameter discards: Whether the system's buffers are dropped at once.
+  func close(_ client: Int, discards: Bool)
   /// Broadcasts a message if the node accepts it at once.
   func tryPublishing(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer) -> Bool
   /// Broadcasts a message when the node accepts it, and then calls `didPublish`.
   func publish(_ payload: [UInt8], topic: [UInt8])
   /// Asks the other agents for their subscribers, and then calls `didCount`.
-  func countSubscribers(of topics: [[UInt8]], for client: Int)
+  func countSubscribers(of topics: [[UInt8]], ticket: Int)
   /// Logs a problem. The text may contain a client's bytes.
   func report(_ text: String)
 }

@@ -9,7 +9,17 @@ package struct RedisRules: Sendable {
   /// The longest message, and the longest word of any command.
   package let message: Int
   let password: [UInt8]?
+  /// The members that the agent must see, and the time for which it may see fewer and still serve; nil to serve alone.
+  package var leastMembers: (count: Int, timeout: Nanoseconds)?
 
+  static let defaultMemory: Int = 1 << 30
+  /// The unsent bytes from which a TCP socket refuses more, so that they wait where they are counted. Chosen here: a stalled
+  /// client then holds little, and a reading one leaves nothing unsent.
+  static let unsentBytes: Int32 = 16 << 10
+  /// The sending buffer of a Unix socket. Chosen here: closing does not free it before the client closes too.
+  static let unixBufferBytes: Int32 = 64 << 10
+  /// The receiving buffer of a TCP socket under a limit of memory. Chosen here: four reads.
+  static let receiveBufferBytes: Int32 = 256 << 10
   /// The longest password. Chosen here: it fits a request that needs no room.
   package static let passwordLimit: Int = 512
   /// The most clients. Source: `maxclients` of Redis.
@@ -31,7 +41,7 @@ package struct RedisRules: Sendable {
 
   /// - Parameter message: The longest message that the node accepts.
   package init(memory: Int? = nil, message: Int, password: String? = nil) {
-    self.memory = memory ?? 1 << 30
+    self.memory = memory ?? Self.defaultMemory
     self.message = min(message, self.memory / 10)
     self.password = password.map { Array($0.utf8) }
   }
@@ -68,7 +78,11 @@ package struct RedisCounters: Sendable {
   package var closedForLoss: Int = 0
   package var closedSlow: Int = 0
   package var closedInvalid: Int = 0
+  package var closedCutOff: Int = 0
   package var countsIncomplete: Int = 0
+  package var countsRemembered: Int = 0
+  /// Broadcasts in a reserved topic that are no message of a channel.
+  package var messagesInvalid: Int = 0
 
   package init() {}
 
@@ -79,7 +93,9 @@ package struct RedisCounters: Sendable {
       "published": published, "delivered": delivered, "commandsRefused": commandsRefused,
       "connectionsRefused": connectionsRefused, "loginsFailed": loginsFailed, "losses": losses,
       "closedForLoss": closedForLoss, "closedSlow": closedSlow, "closedInvalid": closedInvalid,
-      "countsIncomplete": countsIncomplete,
+      "closedCutOff": closedCutOff, "countsIncomplete": countsIncomplete,
+      "countsRemembered": countsRemembered,
+      "messagesInvalid": messagesInvalid,
     ]
   }
 }

@@ -4,20 +4,29 @@ import GrapevineCore
 
 extension RedisServer {
   /// The version of Redis that clients are to expect.
-  private static let version: String = "7.0.0"
+  static let version: String = "7.0.0"
 
   /// Runs the request that a parser has found, and returns false when it is to run again later.
   func execute(_ parser: RequestParser, of client: RedisClient) -> Bool {
     parser.withRequest { request in
       let name: String = RedisCommand.name(of: request)
+      guard
+        client.counts.isEmpty || !client.counts.isFull && RedisCommand(rawValue: name)?.passesCounts == true
+      else {
+        client.phase = .counting
+        return false
+      }
       guard let command = admit(name, request, of: client) else { return true }
       guard client.transaction == nil || client.isExecuting || command.endsQueueing else {
         enqueue(command, request, of: client)
         return true
       }
       if command == .publish || command == .spublish {
-        return publish(request, command == .publish ? .channel : .shard, of: client)
+        let isDone: Bool = publish(request, command == .publish ? .channel : .shard, of: client)
+        if isDone { commandCount += 1 }
+        return isDone
       }
+      commandCount += 1
       run(command, request, of: client)
       return true
     }
@@ -40,7 +49,11 @@ extension RedisServer {
     client.loginCommands? -= 1
     guard let error = fault(of: command, name, request, of: client) else { return command }
     if command == .exec { client.transaction = nil }
-    refuse(client, command == .exec ? "EXECABORT Transaction discarded because of: \(error)" : error)
+    refuse(
+      client,
+      command == .exec
+        ? "EXECABORT Transaction discarded because of: \(error.hasPrefix("ERR ") ? error.dropFirst(4) : error[...])"
+        : error)
     return nil
   }
 
@@ -50,11 +63,13 @@ extension RedisServer {
     guard command?.words.contains(request.count) ?? (name != "client" && name != "pubsub") else {
       return "ERR wrong number of arguments for '\(name)' command"
     }
+    if command == nil, let error = RedisCommand.fault(ofUnknown: name) { return error }
     guard client.loginCommands == nil || command?.isOpen == true else {
       return "NOAUTH Authentication required."
     }
     guard let command else {
-      return "NOPERM this is Grapevine: it only publishes and subscribes, and has no '\(name)'"
+      return
+        "NOPERM this user has no permissions to run the '\(name)' command: Grapevine only publishes and subscribes"
     }
     guard
       client.isVersion3 || client.subscriptions.count == 0 || command.isForSubscribers || client.isExecuting
@@ -63,7 +78,7 @@ extension RedisServer {
         "ERR Can't execute '\(name)': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
         + "this context"
     }
-    return nil
+    return reach.isDown && [.publish, .spublish, .ping].contains(command) ? "CLUSTERDOWN \(downCause)" : nil
   }
 
   private func run(_ command: RedisCommand, _ request: Request, of client: RedisClient) {
@@ -91,7 +106,8 @@ extension RedisServer {
     case .setName: if setName(request[2], of: client) { confirm(client) }
     case .getName: answer(client) { client.name.isEmpty ? $0.null() : $0.bulk(client.name) }
     case .clientID: answer(client) { $0.integer(client.id) }
-    case .setInfo: confirm(client)
+    case .setInfo, .unwatch: confirm(client)
+    case .role: answerRole(to: client)
     }
   }
 
@@ -119,26 +135,6 @@ extension RedisServer {
     if (0..<16).contains(index) { confirm(client) } else { refuse(client, "ERR DB index is out of range") }
   }
 
-  private func info(_ request: Request) -> String {
-    let sections: KeyValuePairs<String, [String]> = [
-      "Server": [
-        "redis_version:\(Self.version)", "server_name:grapevine", "redis_mode:standalone", "arch_bits:64",
-      ],
-      "Clients": ["connected_clients:\(clients.count)", "maxclients:\(RedisRules.clients)"],
-      "Memory": ["used_memory:\(clients.memory)", "maxmemory:\(rules.memory)"],
-      "Persistence": ["loading:0"],
-      "Stats": [
-        "pubsub_channels:\(table.all(.channel).count)", "pubsub_patterns:\(table.all(.pattern).count)",
-      ],
-      "Replication": ["role:master"],
-      "Cluster": ["cluster_enabled:0"],
-    ]
-    let wanted: Set<String> = Set((1..<request.count).map(request.keyword))
-    let isAll: Bool = wanted.isEmpty || !wanted.isDisjoint(with: ["all", "default", "everything"])
-    return sections.filter { isAll || wanted.contains($0.key.lowercased()) }
-      .map { (["# \($0.key)"] + $0.value + [""]).joined(separator: "\r\n") }.joined(separator: "\r\n")
-  }
-
   private func reset(_ client: RedisClient) {
     table.removeAll(of: client)
     (client.transaction, client.name, client.isVersion3) = (nil, "", false)
@@ -163,7 +159,10 @@ extension RedisServer {
   private func authenticate(_ request: Request, of client: RedisClient) {
     guard request.count <= 3 else { return refuse(client, "ERR syntax error") }
     guard request.count == 3 || rules.password != nil else {
-      return refuse(client, "ERR AUTH <password> called without any password configured (--redis-password)")
+      return refuse(
+        client,
+        "ERR AUTH <password> called without any password configured for the default user. Remove it, or start the agent "
+          + "with --redis-password")
     }
     if logIn(client, user: request.count == 3 ? request[1] : nil, request[request.count - 1]) {
       confirm(client)
@@ -251,7 +250,7 @@ extension RedisServer {
       return refuse(client, "ERR Command not allowed inside a transaction")
     }
     if command == .publish || command == .spublish,
-      let fault = ChannelTopics.fault(of: request[1], command == .publish ? .channel : .shard)
+      let fault = fault(ofPublishing: request, command == .publish ? .channel : .shard)
     {
       return refuse(client, fault)
     }
@@ -267,7 +266,7 @@ extension RedisServer {
     reply.begin(isVersion3: false)
     reply.array(request.count)
     for index in 0..<request.count { reply.bulk(request[index]) }
-    reply.bytes.withUnsafeBytes { client.transaction?.commands.append($0) }
+    client.transaction?.commands.append(reply.bytes)
     client.transaction?.count += 1
     clients.charge(client)
     answer(client) { $0.status("QUEUED") }

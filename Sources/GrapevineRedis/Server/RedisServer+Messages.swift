@@ -21,7 +21,7 @@ extension RedisServer {
   ///
   /// Subscribers here get it once the node has accepted it, so they see the order that other agents see.
   func publish(_ request: Request, _ kind: SubscriptionKind, of client: RedisClient) -> Bool {
-    if let fault = ChannelTopics.fault(of: request[1], kind) {
+    if let fault = fault(ofPublishing: request, kind) {
       refuse(client, fault)
       return true
     }
@@ -30,14 +30,22 @@ extension RedisServer {
       publishing.queue.append(client)
       return false
     }
-    ChannelTopics.withTopic(of: request[1], kind) { topic in
-      if host.tryPublishing(request[2], topic: topic) { return confirm(request[2], topic: topic, to: client) }
-      let (topic, payload): ([UInt8], [UInt8]) = (Array(topic), Array(request[2]))
+    ChannelTopics.withBroadcast(of: request[2], in: request[1], kind) { payload, topic in
+      if host.tryPublishing(payload, topic: topic) {
+        return confirm((request[1], kind, request[2]), to: client)
+      }
+      let (topic, payload): ([UInt8], [UInt8]) = (Array(topic), Array(payload))
       (publishing.message, client.phase) = ((client, topic, payload), .publishing)
       clients.charge(bytes: payload.count)
       host.publish(payload, topic: topic)
     }
     return true
+  }
+
+  /// Returns the error for a message that is too long together with its channel's name.
+  func fault(ofPublishing request: Request, _ kind: SubscriptionKind) -> String? {
+    request[2].count + ChannelTopics.overhead(of: request[1], kind) > rules.message
+      ? Self.tooLong(limit: rules.message) : nil
   }
 
   /// Answers the publisher whose message has waited, and gives the others their turns.
@@ -49,40 +57,45 @@ extension RedisServer {
     if let fault {
       refuse(client, "ERR the message was not sent: \(fault)")
     } else {
-      topic.withUnsafeBytes { topic in payload.withUnsafeBytes { confirm($0, topic: topic, to: client) } }
+      topic.withUnsafeBytes { topic in
+        payload.withUnsafeBytes {
+          if let message = ChannelTopics.unwrap($0, topic: topic) { confirm(message, to: client) }
+        }
+      }
     }
     publishing.queue.append(client)
     while !publishing.isWaiting, let next = publishing.queue.popFirst() { resume(next, from: .publishing) }
   }
 
-  private func confirm(
-    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, to client: RedisClient
-  ) {
+  private func confirm(_ message: ChannelTopics.Unwrapped, to client: RedisClient) {
     counted.published += 1
-    let count: Int = deliver(payload, topic: topic, sentBy: .never)
+    let count: Int = deliver(message, sentBy: .never)
     answer(client) { $0.integer(count) }
   }
 
-  /// Sends a message to those who had subscribed when it was sent, and returns their number.
+  /// Sends a broadcast to those who had subscribed when it was sent.
   ///
-  /// - Parameters:
-  ///   - sentBy: The latest time at which it can have been sent.
-  ///   - isLate: Whether a message that belongs behind it was delivered already. Its subscribers are then closed.
-  @discardableResult
-  func deliver(
-    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, sentBy: Instant, isLate: Bool = false
-  ) -> Int {
-    let (channel, kind): (UnsafeRawBufferPointer, SubscriptionKind) = ChannelTopics.channel(of: topic)
+  /// - Parameter sentBy: The latest time at which it can have been sent.
+  func deliver(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, sentBy: Instant) {
+    guard let message = ChannelTopics.unwrap(payload, topic: topic) else {
+      counted.messagesInvalid += 1
+      return
+    }
+    _ = deliver(message, sentBy: sentBy)
+  }
+
+  /// Returns the number of subscribers.
+  private func deliver(_ message: ChannelTopics.Unwrapped, sentBy: Instant) -> Int {
+    let (channel, kind, payload): (UnsafeRawBufferPointer, SubscriptionKind, UnsafeRawBufferPointer) = message
     work += 1 + table.find(channel, kind, into: &publishing.found)
     guard !publishing.found.isEmpty else { return 0 }
     defer { publishing.found.removeAll(keepingCapacity: true) }
     let isLong: Bool = payload.count >= Self.sharedLength
-    let block: OutputBlock? = isLong && !isLate ? clients.makeBlock(payload) : nil
-    guard !isLate, !isLong || block != nil else {
-      let members: [Subscribers.Member] = publishing.found.flatMap(\.members).filter { $0.since <= sentBy }
-      let cause: String = isLate ? "came out of order" : "has \(payload.count) bytes, too many for --memory"
+    let block: OutputBlock? = isLong ? clients.makeBlock(payload) : nil
+    guard !isLong || block != nil else {
       close(
-        members.map(\.client), because: "a message of '\(String(decoding: channel, as: UTF8.self))' \(cause)")
+        publishing.found, sentBy: sentBy, in: channel,
+        because: "has \(payload.count) bytes, too many for --memory")
       return 0
     }
     var count: Int = 0
@@ -116,7 +129,7 @@ extension RedisServer {
   /// Appends the message in `reply`, and the payload of a long one.
   private func append(_ block: OutputBlock?, to client: RedisClient) {
     let output: ClientOutput = client.messages
-    reply.bytes.withUnsafeBytes(output.append)
+    output.append(reply.bytes)
     if let block {
       output.append(block)
       withUnsafeBytes(of: (13 as UInt8, 10 as UInt8), output.append)
@@ -124,10 +137,17 @@ extension RedisServer {
     clients.didAppend(to: client)
   }
 
-  /// Closes the subscribers that may have missed messages. Nobody knows the channel of a lost one.
+  /// Closes the subscribers that may have missed messages.
   ///
-  /// - Parameter sentBy: The latest time at which those can have been sent.
-  func didLose(sentBy: Instant) {
+  /// - Parameters:
+  ///   - topic: The topic of those; nil when it is not known.
+  ///   - sentBy: The latest time at which those can have been sent.
+  func didLose(topic: UnsafeRawBufferPointer? = nil, sentBy: Instant) {
+    if let topic {
+      let audiences: [Subscribers] = table.possibleAudiences(ofTopic: topic)
+      work += 1 + audiences.count
+      return close(audiences, sentBy: sentBy, in: topic, because: "is lost, or too late for its order")
+    }
     work += clients.count
     let subscribers: [RedisClient] = clients.values.filter {
       $0.subscriptions.count > 0 && $0.subscriptions.since <= sentBy
@@ -137,6 +157,15 @@ extension RedisServer {
       because:
         "this agent has missed messages. It was away or too slow, or they exceed its --message-limit or --memory"
     )
+  }
+
+  /// Closes those of some audiences that had subscribed when a message was sent.
+  private func close(
+    _ audiences: [Subscribers], sentBy: Instant, in channel: UnsafeRawBufferPointer, because cause: String
+  ) {
+    close(
+      audiences.flatMap(\.members).filter { $0.since <= sentBy }.map(\.client),
+      because: "a message of '\(String(decoding: channel.prefix(255), as: UTF8.self))' \(cause)")
   }
 
   private func close(_ subscribers: [RedisClient], because cause: String) {

@@ -3,9 +3,12 @@
 extension RedisServer {
   /// Subscribes to all names of a request, or to none.
   func subscribe(_ request: Request, _ kind: SubscriptionKind, _ client: RedisClient) {
+    guard !reach.isDown else { return closeCutOff(client) }
     var cost: Int = 0
     for index in 1..<request.count {
-      if let fault = ChannelTopics.fault(of: request[index], kind) { return refuse(client, fault) }
+      if kind == .pattern, let fault = ChannelTopics.fault(ofPattern: request[index]) {
+        return refuse(client, fault)
+      }
       cost += table.cost(of: request[index], kind, for: client)
     }
     clients.subscriptionBytes = table.bytes
@@ -50,7 +53,7 @@ extension RedisServer {
   /// Lists the channels that have a subscriber at this agent.
   func listChannels(_ request: Request, _ kind: SubscriptionKind, for client: RedisClient) {
     let pattern: GlobPattern? = request.count == 3 ? GlobPattern(bytes: request[2]) : nil
-    if let fault = pattern.flatMap({ ChannelTopics.fault(of: $0.bytes, .pattern) }) {
+    if let fault = pattern.flatMap({ ChannelTopics.fault(ofPattern: $0.bytes) }) {
       return refuse(client, fault)
     }
     work += table.all(kind).count
@@ -63,51 +66,56 @@ extension RedisServer {
     }
   }
 
-  /// Counts the subscribers of channels at all agents.
+  /// Counts the subscribers of channels at all agents. Outside of a transaction, the client can publish meanwhile.
   func countSubscribers(_ request: Request, _ kind: SubscriptionKind, for client: RedisClient) {
     guard request.count - 2 <= RedisRules.countedChannels else {
       return refuse(client, "ERR a command counts at most \(RedisRules.countedChannels) channels")
     }
     let names: [UnsafeRawBufferPointer] = (2..<request.count).map { request[$0] }
-    if let fault = names.lazy.compactMap({ ChannelTopics.fault(of: $0, kind) }).first {
-      return refuse(client, fault)
-    }
     guard !names.isEmpty else { return answer(client) { $0.array(0) } }
-    (client.phase, client.counted) = (.counting, (kind, names.map { Array($0) }))
-    host.countSubscribers(
-      of: names.map { ChannelTopics.withTopic(of: $0, kind) { Array($0) } }, for: client.id)
+    counting.last += 1
+    counting.clients[counting.last] = client.id
+    client.counts.append(
+      PendingCounts.Count(
+        ticket: counting.last, names: names.map { Array($0) },
+        subscribers: names.map { Self.count(table.audience($0, kind)) }, following: clients.makeOutput()))
+    if client.isExecuting { client.phase = .counting }
+    host.countSubscribers(of: names.map { ChannelTopics.topic(of: $0, kind) }, ticket: counting.last)
   }
 
-  /// Answers a client with the subscribers that other agents have, and those here.
-  ///
-  /// - Parameter isComplete: Whether all agents have answered.
-  func didCount(_ others: [Int], isComplete: Bool, for id: Int) {
-    guard let client = clients[id], client.phase == .counting else { return }
-    if !isComplete {
+  /// Answers a count with the subscribers that other agents have, and those here.
+  func didCount(_ result: CountRounds.Result) {
+    guard let client = counting.clients.removeValue(forKey: result.ticket).flatMap({ clients[$0] }) else {
+      return
+    }
+    if result.isRemembered { counted.countsRemembered += 1 }
+    if result.isIncomplete {
       counted.countsIncomplete += 1
       host.report("\(client.label) may get too few subscribers counted: not all agents have answered in time")
     }
-    let (kind, names): (SubscriptionKind, [[UInt8]]) = (
-      client.counted.kind, exchange(&client.counted.names, with: [])
-    )
-    let own: [Int] = names.map { $0.withUnsafeBytes { subscriberCount($0, kind) } }
-    answer(client) { reply in
-      reply.array(2 * names.count)
-      for (name, (here, there)) in zip(names, zip(own, others)) {
+    client.counts.answer(result.ticket, with: result.subscribers)
+    while let count = client.counts.popAnswered() {
+      reply.begin(isVersion3: client.isVersion3)
+      reply.array(2 * count.names.count)
+      for (name, subscribers) in zip(count.names, count.subscribers) {
         reply.bulk(name)
-        reply.integer(here + there)
+        reply.integer(subscribers)
       }
+      client.output.append(reply.bytes)
+      client.output.take(from: count.following)
     }
-    resume(client, from: .counting)
+    reply.release()
+    clients.charge(client)
+    clients.didAppend(to: client)
+    if client.counts.isEmpty { resume(client, from: .counting) }
   }
 
   /// Returns the subscribers of a topic at this agent, without those of patterns.
   func subscriberCount(of topic: UnsafeRawBufferPointer) -> Int {
-    let (name, kind): (UnsafeRawBufferPointer, SubscriptionKind) = ChannelTopics.channel(of: topic)
-    return subscriberCount(name, kind)
+    table.audiences(ofTopic: topic).reduce(0) { $0 + Self.count($1) }
   }
 
-  private func subscriberCount(_ name: UnsafeRawBufferPointer, _ kind: SubscriptionKind) -> Int {
-    table.audience(name, kind)?.members.count { $0.client.isOpen } ?? 0
+  private static func count(_ audience: Subscribers?) -> Int {
+    audience?.members.count { $0.client.isOpen } ?? 0
   }
 }

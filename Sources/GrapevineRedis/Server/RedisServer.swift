@@ -1,5 +1,6 @@
 // Redis' publish and subscribe, as a state machine: connections, their bytes, messages and the time are its input.
 
+import Grapevine
 import GrapevineCore
 import GrapevineTransport
 
@@ -11,11 +12,16 @@ final class RedisServer {
   let rules: RedisRules
   unowned(unsafe) let host: any RedisHost
   let clients: RedisClients
-  @exclusivity(unchecked) var table: SubscriptionTable = SubscriptionTable()
+  @exclusivity(unchecked) var table: SubscriptionTable
   @exclusivity(unchecked) var publishing: Publishing = Publishing()
   @exclusivity(unchecked) var reply: ReplyWriter = ReplyWriter()
   @exclusivity(unchecked) var counted: RedisCounters = RedisCounters()
-  var now: Instant = Instant()
+  @exclusivity(unchecked) var reach: ClusterReach = ClusterReach()
+  /// The client of each count that other agents have not answered, and the ticket of the last count.
+  var counting: (clients: [Int: Int], last: Int) = ([:], 0)
+  @exclusivity(unchecked) var commandCount: Int = 0
+  let startedAt: Instant
+  var now: Instant
   /// The commands and deliveries so far, and other work in the same unit.
   @exclusivity(unchecked) var work: Int = 0
   private var yielded: FrontQueue<RedisClient> = FrontQueue()
@@ -28,13 +34,18 @@ final class RedisServer {
   /// The most bytes that are read at once. Chosen here: as much as a socket usually has.
   static let readLimit: Int = 64 << 10
 
-  init(_ rules: RedisRules, host: any RedisHost) {
+  /// - Parameter filter: Gets the topics that have a subscriber.
+  init(
+    _ rules: RedisRules, host: any RedisHost, filter: TopicFilter = TopicFilter(), now: Instant = Instant()
+  ) {
+    (table, startedAt, self.now) = (SubscriptionTable(filter), now, now)
     (self.rules, self.host, clients) = (rules, host, RedisClients(rules, host: host))
   }
 
   deinit { for client in clients.values { table.removeAll(of: client) } }
 
   var counters: RedisCounters {
+    clients.measureSockets()
     var counters: RedisCounters = counted
     (counters.connections, counters.subscriptions) = (clients.count, table.count)
     (counters.memoryBytes, counters.closedSlow) = (clients.memory, clients.closedSlow)
@@ -42,7 +53,9 @@ final class RedisServer {
   }
 
   /// When `advance` is due at the latest.
-  var nextDeadline: Instant { yielded.count > 0 || hasNewRoom ? Instant() : clients.nextDeadline }
+  var nextDeadline: Instant {
+    yielded.count > 0 || hasNewRoom ? Instant() : min(clients.nextDeadline, reach.deadline)
+  }
 
   /// Adds a client, and returns its number; nil when there is no room.
   ///
@@ -101,6 +114,7 @@ final class RedisServer {
     for _ in 0..<min(yielded.count, 16) { yielded.popFirst().map { resume($0, from: .yielded) } }
     if hasNewRoom { exchange(&awaitingRoom, with: []).forEach(retry) }
     clients.takeOverdue(now: now).forEach(expire)
+    checkReach()
     clients.flush()
     while let client = clients.takeClosed() { table.removeAll(of: client) }
     clients.subscriptionBytes = table.bytes
@@ -128,6 +142,7 @@ final class RedisServer {
   func drop(_ client: RedisClient, _ reason: String) {
     counted.closedInvalid += 1
     host.report("\(client.label) was closed: \(reason)")
+    guard client.counts.isEmpty else { return finish(client) }
     clients.send(client)
     clients.close(client)
   }
@@ -138,9 +153,13 @@ final class RedisServer {
     reply.begin(isVersion3: client.isVersion3)
     body(&reply)
     work += 1 + reply.bytes.count / 256
-    reply.bytes.withUnsafeBytes(client.output.append)
+    (client.counts.following ?? client.output).append(reply.bytes)
     reply.release()
     clients.didAppend(to: client)
+  }
+
+  static func tooLong(limit: Int) -> String {
+    "ERR a message or command has at most \(limit) bytes here (--message-limit, --memory)"
   }
 
   /// Answers with an error. A transaction with a refused command does not run.
@@ -192,7 +211,7 @@ extension RedisServer {
       clients.setDeadline(now + RedisRules.roomTime, of: client)
       awaitRoom(client)
     case .tooLong(let limit):
-      refuse(client, "ERR a message or command has at most \(limit) bytes here (--message-limit, --memory)")
+      refuse(client, Self.tooLong(limit: limit))
       if client.loginCommands != nil { drop(client, "it sent a long command without the password") }
     case .invalid(let reason):
       refuse(client, "ERR Protocol error: \(reason)")

@@ -1,5 +1,6 @@
 // Who has subscribed to what.
 
+import Grapevine
 import GrapevineCore
 
 /// The three name spaces of subscriptions.
@@ -65,6 +66,10 @@ struct ClientSubscriptions {
 struct SubscriptionTable {
   private var audiences: [[ByteKey: Subscribers]] = [[:], [:], [:]]
   private var patterns: PatternIndex = PatternIndex()
+  /// The channels with wrapped names, by their topics.
+  private var wrapped: [[UInt8]: Set<Subscribers>] = [:]
+  /// Has the topic of each channel, from before its subscription is confirmed.
+  private let filter: TopicFilter
   private var key: ByteKey = ByteKey()
   /// The result of the last look-up.
   private var recent: Subscribers?
@@ -78,6 +83,8 @@ struct SubscriptionTable {
   private static func audienceBytes(_ kind: SubscriptionKind, length: Int) -> Int {
     (192 + length) * (kind == .pattern ? 2 : 1)
   }
+
+  init(_ filter: TopicFilter) { self.filter = filter }
 
   /// Returns the memory that a subscription would add.
   mutating func cost(of name: UnsafeRawBufferPointer, _ kind: SubscriptionKind, for client: RedisClient)
@@ -114,6 +121,36 @@ struct SubscriptionTable {
     return kind == .channel && !patterns.isEmpty ? patterns.find(channel, into: &found) : 0
   }
 
+  /// Returns the subscribers of a topic's channel, without those of patterns.
+  mutating func audiences(ofTopic topic: UnsafeRawBufferPointer) -> [Subscribers] {
+    guard !ChannelTopics.isWrapped(topic: topic) else { return Array(wrapped[Array(topic)] ?? []) }
+    let (name, kind): (UnsafeRawBufferPointer, SubscriptionKind) = ChannelTopics.channel(of: topic)
+    return audience(name, kind).map { [$0] } ?? []
+  }
+
+  /// Returns all audiences that may want a message of a topic. A wrapped name may match any pattern.
+  mutating func possibleAudiences(ofTopic topic: UnsafeRawBufferPointer) -> [Subscribers] {
+    guard !ChannelTopics.isWrapped(topic: topic) else { return audiences(ofTopic: topic) + all(.pattern) }
+    let (name, kind): (UnsafeRawBufferPointer, SubscriptionKind) = ChannelTopics.channel(of: topic)
+    var found: [Subscribers] = []
+    _ = find(name, kind, into: &found)
+    return found
+  }
+
+  /// Adds a new audience to the indexes, or removes an empty one.
+  private mutating func index(_ audience: Subscribers, isAdded: Bool) {
+    guard audience.kind != .pattern else {
+      if isAdded { patterns.insert(audience) } else { patterns.remove(audience) }
+      return filter.count(nil, isAdded ? 1 : -1)
+    }
+    let topic: [UInt8] = audience.name.withUnsafeBytes { ChannelTopics.topic(of: $0, audience.kind) }
+    topic.withUnsafeBytes { filter.count($0, isAdded ? 1 : -1) }
+    guard topic.withUnsafeBytes({ ChannelTopics.isWrapped(topic: $0) }) else { return }
+    if isAdded { wrapped[topic, default: []].insert(audience) } else { wrapped[topic]?.remove(audience) }
+    if wrapped[topic]?.isEmpty == true { wrapped[topic] = nil }
+    wrapped.shrink()
+  }
+
   mutating func add(
     _ client: RedisClient, to name: UnsafeRawBufferPointer, _ kind: SubscriptionKind, now: Instant
   ) {
@@ -130,7 +167,7 @@ struct SubscriptionTable {
     let name: ByteKey = ByteKey(bytes: Array(channel))
     let audience: Subscribers = Subscribers(kind, name.bytes)
     audiences[kind.rawValue][name] = audience
-    if kind == .pattern { patterns.insert(audience) }
+    index(audience, isAdded: true)
     bytes += Self.audienceBytes(kind, length: name.bytes.count)
     return audience
   }
@@ -144,7 +181,7 @@ struct SubscriptionTable {
     recent = nil
     audiences[kind.rawValue][ByteKey(bytes: audience.name)] = nil
     audiences[kind.rawValue].shrink()
-    if kind == .pattern { patterns.remove(audience) }
+    self.index(audience, isAdded: false)
     bytes -= Self.audienceBytes(kind, length: audience.name.count)
   }
 

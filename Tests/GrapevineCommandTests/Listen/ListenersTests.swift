@@ -16,7 +16,7 @@ struct ListenersTests {
     return await Listeners(try await GossipNode(configuration), Handlers(data: nil) { _ in })
   }
 
-  private func line(_ gap: HeardGap, knowsGaps: Bool) throws -> JSONValue {
+  private func line(_ gap: MessageLoss, knowsGaps: Bool) throws -> JSONValue {
     var writer = JSONWriter()
     gap.write(nil, position: nil, knowsGaps: knowsGaps, to: &writer)
     return try JSONReader.read(writer.bytes.dropLast())
@@ -27,7 +27,7 @@ struct ListenersTests {
     let listener = try await listeners.begin(ListenWords(["topic=news"])).listener
     await listeners.node.addNotices([Notice(.wentBack), Notice(.sendersForgotten)])
     let gap = try #require(await listeners.board.next(for: listener)?.entries.first?.gap)
-    #expect(gap == HeardGap(reason: .sendersForgotten))
+    #expect(gap == MessageLoss(reason: .sendersForgotten))
     #expect(try line(gap, knowsGaps: true)["event"]?.text == "gap")
     let released = try line(gap, knowsGaps: false)
     #expect(
@@ -37,9 +37,9 @@ struct ListenersTests {
   @Test func `a large message that its sender cancels is a gap`() async throws {
     let listeners = try await listeners()
     let listener = try await listeners.begin(ListenWords([])).listener
-    listeners.node.client.transfers.send(.cancelled(TransferID(origin: MemberID(7), sequence: 3)))
+    await listeners.node.cancel(TransferID(origin: MemberID(7), sequence: 3))
     let gap = await listeners.board.next(for: listener)?.entries.first?.gap
-    #expect(gap == HeardGap(reason: .cancelled, missing: 1, sender: MemberID(7), numbers: 3...3))
+    #expect(gap == MessageLoss(reason: .cancelled, count: 1, sender: MemberID(7), sequences: 3...3))
   }
 
   @Test func `topics that are equal as strings and differ in their bytes are both subscribed`() async throws {
@@ -69,6 +69,11 @@ extension GossipNode {
   /// Reports notices as if the core had made them.
   fileprivate func addNotices(_ notices: [Notice]) {
     for notice in notices { client.driver.effects.add(notice) }
+    client.report()
+  }
+
+  fileprivate func cancel(_ id: TransferID) {
+    client.driver.effects.transfers.append(.cancelled(id))
     client.report()
   }
 

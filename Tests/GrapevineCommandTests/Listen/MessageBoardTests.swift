@@ -3,6 +3,7 @@
 import GrapevineCore
 import Testing
 
+@testable import Grapevine
 @testable import GrapevineCommand
 
 @Suite("The board of the latest messages", .timeLimit(.minutes(5)))
@@ -12,7 +13,10 @@ struct MessageBoardTests {
   }
 
   private func heard(_ number: Int, topic: String? = nil) -> HeardMessage {
-    HeardMessage(own: Array("\(number)".utf8), topic: topic, by: MemberID(1))
+    var message = HeardMessage(
+      DirectMessage(sender: StableID(1), run: MemberID(1), payload: Array("\(number)".utf8), isTagged: false))
+    message.topic = topic
+    return message
   }
 
   private func texts(_ news: MessageBoard.News?) -> [String] {
@@ -91,7 +95,7 @@ struct MessageBoardTests {
     while let news = await board.next(for: listener) {
       if news.missed > 0 { all.append("missed \(news.missed)") }
       for entry in news.entries {
-        let gap = entry.gap.map { "\($0.reason) \($0.missing.map(String.init) ?? "?")" }
+        let gap = entry.gap.map { "\($0.reason) \($0.count.map(String.init) ?? "?")" }
         all += gap.map { [$0] } ?? texts(MessageBoard.News(entries: [entry]))
       }
     }
@@ -113,7 +117,7 @@ struct MessageBoardTests {
     let (news, people) = (board.begin(["news"]).listener, board.begin(isBrief: true).listener)
     board.post(message(1, topic: "news"))
     board.post(count: 5_000) { heard($0) }
-    board.post(.gap(HeardGap(reason: .lost, missing: 7)))
+    board.post(.gap(MessageLoss(reason: .lost, count: 7)))
     board.post(message(2, topic: "news"))
     #expect(await rest(of: board, for: news) == ["1", "lost 7", "2"])
     #expect(await rest(of: board, for: people).contains("lost 7"))
@@ -123,8 +127,8 @@ struct MessageBoardTests {
   func `gaps outlast the overflow of a slow listener`(second: UInt64?, merged: String) async {
     let board = MessageBoard(byteLimit: 600)
     let slow = board.begin().listener
-    board.post(.gap(HeardGap(reason: .lost, missing: 3)))
-    board.post(.gap(HeardGap(reason: .lost, missing: second)))
+    board.post(.gap(MessageLoss(reason: .lost, count: 3)))
+    board.post(.gap(MessageLoss(reason: .lost, count: second)))
     for number in 0..<10 { board.post(message(number)) }
     #expect(await rest(of: board, for: slow) == ["missed 9", merged, "9"])
   }
@@ -149,7 +153,7 @@ struct MessageBoardTests {
   ) async {
     let board = MessageBoard()
     board.post(count: 2) { heard($0 + 1, topic: $0 == 0 ? "news" : nil) }
-    board.post(.gap(HeardGap(reason: .lost, missing: 5)))
+    board.post(.gap(MessageLoss(reason: .lost, count: 5)))
     board.post(message(3, topic: "news"))
     let late = board.begin(["news"], from: start)
     board.post(message(4, topic: "news"))
@@ -168,7 +172,7 @@ struct MessageBoardTests {
     }
     #expect(made <= RunRecord.byteLimit / 512)
     let starts = [0, 99_990, 100_000].map { board.begin(from: ListenStart(position: $0)).listener }
-    board.post(.gap(HeardGap(reason: .lost, missing: 5)))
+    board.post(.gap(MessageLoss(reason: .lost, count: 5)))
     let afterGap = board.begin(from: ListenStart(position: 100_000)).listener
     #expect(await rest(of: board, for: starts[0]) == ["earlier 100000", "lost 5"])
     #expect(await rest(of: board, for: starts[1]) == ["earlier 10", "lost 5"])

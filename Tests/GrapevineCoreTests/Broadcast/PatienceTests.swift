@@ -35,18 +35,23 @@ struct PatienceTests {
     #expect((sent < 64) == makesProgress)
   }
 
-  @Test func `a sender waits for a neighbour whose request it has not answered`() throws {
+  @Test(arguments: [(true, 10, true), (true, 30, false), (false, 10, false)] as [(Bool, UInt64, Bool)])
+  func `a sender waits longer for a neighbour whose request it has not answered`(
+    isQueued: Bool, seconds: UInt64, waits: Bool
+  ) throws {
     let world = World()
     let sender = try world.cluster(2)[0]
     let slot = try #require(sender.node.links.up.first)
-    sender.node.broadcasts.states[slot].blockingSince = world.now
-    let later = world.now + 10_000_000_000
+    _ = sender.node.waitFor(slot, now: world.now)
     sender.node.broadcasts.queueRepair(Repair(stream: 0, next: 1, last: 1), on: slot)
-    let whileQueued = sender.node.broadcasts.isWorthWaitingFor(slot, hops: 0, sender.node.links, now: later)
-    let inTheEnd = sender.node.broadcasts.isWorthWaitingFor(
-      slot, hops: 0, sender.node.links, now: later + 20_000_000_000)
-    sender.node.broadcasts.didRepair(on: slot)
-    let afterwards = sender.node.broadcasts.isWorthWaitingFor(slot, hops: 0, sender.node.links, now: later)
-    #expect(whileQueued && !inTheEnd && !afterwards)
+    if !isQueued { sender.node.broadcasts.didRepair(on: slot) }
+    let stillWaits = sender.node.waitFor(slot, now: world.now + seconds * World.second)
+    #expect(stillWaits == waits)
+  }
+}
+
+extension Node {
+  fileprivate mutating func waitFor(_ slot: Int, now: Instant) -> Bool {
+    broadcasts.waitFor(slot, hops: 0, links, now: now)
   }
 }

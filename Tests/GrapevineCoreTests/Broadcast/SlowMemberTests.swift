@@ -102,9 +102,7 @@ struct SlowMemberTests {
     #expect(
       slow.counters.deliveries + slow.counters.messagesLost == members[0].node.broadcasts.streams[0].floor)
     #expect(members[0].node.slowMembers(now: world.now).isEmpty)
-    #expect(
-      members[count - 2].node.links.up.allSatisfy { !members[count - 2].node.broadcasts.states[$0].isLagging }
-    )
+    #expect(members[count - 2].node.broadcasts.waits.awaited == members[count - 2].node.links.up)
   }
 
   @Test(arguments: [2, 4])

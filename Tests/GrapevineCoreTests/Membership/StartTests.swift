@@ -198,10 +198,27 @@ extension StartTests {
     #expect(world.run(60_000) { first.node.tupleCount == 2 && last.node.memberCounts.alive == 2 })
   }
 
-  @Test func `a member without a store never serves alone`() throws {
-    let member = try start(3, change: servesAlone)
-    world.run(300_000)
-    #expect(member.node.lifecycle == .joining)
+  @Test(arguments: [1, 2])
+  func `members with new stores never serve alone`(count: Int) throws {
+    let members = try (1...count).map {
+      try start($0) {
+        servesAlone(&$0)
+        $0.hasStore = true
+      }
+    }
+    #expect(!world.run(300_000) { members.contains { $0.node.isReady } })
+  }
+
+  @Test(arguments: [1, 2])
+  func `members without stores begin after their wait, say so, and join one that comes later`(count: Int)
+    throws
+  {
+    let members = try (1...count).map { try start($0, change: servesAlone) }
+    #expect(!world.run(29_000) { members.contains { $0.node.isReady } })
+    #expect(world.run(3_000) { members.allSatisfy { $0.node.isReady } })
+    #expect(members.contains { kinds($0).contains(.beginsAlone) })
+    let late = try start(3, contacts: [])
+    #expect(world.run(120_000) { late.node.memberCounts.alive == count + 1 })
   }
 
   @Test(arguments: [15, .max] as [Int64])

@@ -39,6 +39,17 @@ extension World {
     throw BroadcastError.wouldBlock
   }
 
+  /// Lets a member receive long datagrams only at a rate, with a burst of a tenth of a second.
+  func throttle(_ member: Member, bytesPerSecond rate: UInt64) {
+    var next = now
+    isLost = { [unowned self] packet in
+      guard packet.destination == member.endpoint, packet.bytes.count > 300 else { return false }
+      guard next < now + 100 * Self.millisecond else { return true }
+      next = max(next, now) + UInt64(packet.bytes.count) * Self.second / rate
+      return false
+    }
+  }
+
   /// Lets a member receive only so many datagrams in each 10 ms.
   func throttle(_ member: Member, datagrams: Int) {
     var (period, count): (UInt64, Int) = (0, 0)

@@ -49,6 +49,8 @@ struct Claim: Sendable, Equatable {
   var isPrefix: Bool = false
   /// Whether it also covers this node's own messages.
   var includesOwn: Bool = false
+  /// Whether its reader also receives losses.
+  var includesLosses: Bool = false
   /// Whether its unread messages end with it.
   var isScoped: Bool = false
 

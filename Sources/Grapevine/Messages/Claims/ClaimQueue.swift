@@ -37,6 +37,7 @@ final class ClaimQueue: Sendable {
   /// The lock guards it, and it keeps nothing of the buffers that it copies from.
   private struct State: ~Copyable, WaitedFor, @unchecked Sendable {
     var messages: PackedMessages
+    var losses: QueuedLosses = QueuedLosses()
     /// They receive whether to look again.
     var waiters: Waiters<Bool> = Waiters()
     var isRead: Bool = false
@@ -44,6 +45,7 @@ final class ClaimQueue: Sendable {
     /// Its share of the totals.
     var counted: (isBusy: Bool, isFull: Bool) = (false, false)
 
+    var isEmpty: Bool { messages.count == 0 && losses.isEmpty }
     var isFull: Bool { messages.count >= ClaimQueue.limit || messages.weight >= ClaimQueue.byteLimit }
   }
 
@@ -105,6 +107,9 @@ final class ClaimQueue: Sendable {
         for index in indices {
           if state.isFull {
             missed?.note(buffer.record(index))
+            guard claim.includesLosses else { continue }
+            state.losses.append(
+              GossipNode.MessageLoss(reason: .unread, count: 1), behind: state.messages.count)
           } else {
             state.messages.append(index..<index + 1, of: buffer)
           }
@@ -116,32 +121,64 @@ final class ClaimQueue: Sendable {
     waiter?.resume(returning: true)
   }
 
+  /// Appends a loss, unless it is known to be in another topic.
+  func append(_ loss: GossipNode.MessageLoss) {
+    guard claim.topic == nil || loss.topic == nil || loss.topic == claim.topic else { return }
+    state.withLock { state -> UnsafeContinuation<Bool, Never>? in
+      guard !state.isFinished else { return nil }
+      state.losses.append(loss, behind: state.messages.count)
+      return state.waiters.takeFirst()
+    }?.resume(returning: true)
+  }
+
+  /// The gap events that the reader has not handled.
+  var unhandledGaps: [Event] { state.withLock { $0.losses.unhandledGaps } }
+
   /// Removes and returns the oldest message without waiting. A cancelled task receives nil.
-  func take() -> ClaimedMessage? {
+  func take() -> ClaimedMessage? { take { $0.messages.popFirst() } }
+
+  @inline(__always)
+  private func take<Element: Sendable>(_ pop: (inout State) -> Element?) -> Element? {
     guard !Task.isCancelled else { return nil }
     var (hasRoom, waiter): (Bool, UnsafeContinuation<Bool, Never>?) = (false, nil)
-    let message: ClaimedMessage? = state.withLock { state in
-      let message: ClaimedMessage? = state.messages.popFirst()
+    let element: Element? = state.withLock { state in
+      let element: Element? = pop(&state)
       hasRoom = recount(&state)
       // Several loops may share the queue.
-      if !state.waiters.isEmpty, state.messages.count > 0 { waiter = state.waiters.takeFirst() }
-      return message
+      if !state.waiters.isEmpty, !state.isEmpty { waiter = state.waiters.takeFirst() }
+      return element
     }
     waiter?.resume(returning: true)
     if hasRoom { totals.wakeNode() }
-    return message
+    return element
   }
 
   /// Waits for the oldest message, and removes it. Returns nil at the end. A cancelled task receives nil and removes nothing.
   nonisolated(nonsending) func next() async -> ClaimedMessage? {
-    while await state.wait(
-      cancelled: false, unless: { $0.messages.count > 0 ? true : $0.isFinished ? false : nil })
-    {
-      if let message = take() { return message }
+    while await waitForElement() { if let message = take() { return message } }
+    return nil
+  }
+
+  /// The same for the oldest message or loss.
+  nonisolated(nonsending) func nextDelivery() async -> GossipNode.Delivery? {
+    repeat {
+      let delivery: GossipNode.Delivery? = take { state in
+        if let loss = state.losses.popFirst(hasMessages: state.messages.count > 0) { return .loss(loss) }
+        return state.messages.popFirst().map { .message(TopicMessages.Element($0)) }
+      }
+      if let delivery { return delivery }
+    } while await waitForElement()
+    return nil
+  }
+
+  /// Returns whether the queue may have an element; false at its end, and when the task is cancelled.
+  private nonisolated(nonsending) func waitForElement() async -> Bool {
+    if await state.wait(cancelled: false, unless: { !$0.isEmpty ? true : $0.isFinished ? false : nil }) {
+      return true
     }
     // This task may have been cancelled after it was woken.
-    state.withLock { $0.messages.count > 0 ? $0.waiters.takeFirst() : nil }?.resume(returning: true)
-    return nil
+    state.withLock { $0.isEmpty ? nil : $0.waiters.takeFirst() }?.resume(returning: true)
+    return false
   }
 
   /// Removes all messages, and returns the ids of the reliable ones.

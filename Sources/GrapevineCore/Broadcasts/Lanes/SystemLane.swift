@@ -77,10 +77,7 @@ extension SystemLane {
     wake()
     let common: Extensions = all.extensions.contains(.lanes) ? all[slot].extensions : []
     sharing.linkUp(slot, common, isFirst: isFirst, now: now)
-    guard common.contains(.lanes) else {
-      broadcasts.states[slot].isLagging = true
-      return
-    }
+    guard common.contains(.lanes) else { return }
     links.insert(slot)
     broadcasts.linkUp(slot, all, now: now)
   }

@@ -1,79 +1,111 @@
-// Whom the log keeps messages for.
+// Whom the log keeps messages for, and what a neighbour lacks of them.
 //
-// It keeps them for every neighbour, but for three kinds: one that makes no progress, one that has been slow for longer than
-// the configuration allows, and one that lacks a message that has left the logs of all its neighbours. A neighbour that
-// catches up after an absence is served from the archive meanwhile.
+// It keeps them for the neighbours that `NeighbourWaits` names, unless one lacks a message that has left the logs of all its
+// neighbours. A neighbour that catches up after an absence is served from the archive meanwhile.
 
 extension Broadcasts {
   /// Whether messages of a stream are kept until a neighbour has them.
   ///
-  /// A sender passes one that is behind its log only while another one takes its messages. They would reach nobody otherwise.
+  /// If every neighbour is behind the log, our own messages still wait. Eviction would lose them everywhere.
   @inline(__always)
-  func isWaitedFor(_ slot: Int, in place: Int, _ links: borrowing Links) -> Bool {
-    keepsUp(slot, in: place)
-      || place == 0 && !states[slot].isLagging && !links.up.contains { keepsUp($0, in: 0) }
+  func isWaitedFor(_ slot: Int, in place: Int) -> Bool {
+    waits.awaited.contains(slot)
+      && (!streams[place, on: slot].isBehindLog
+        || place == 0 && waits.awaited.allSatisfy { streams[0, on: $0].isBehindLog })
   }
 
-  @inline(__always)
-  private func keepsUp(_ slot: Int, in place: Int) -> Bool {
-    !states[slot].isLagging && !streams[place, on: slot].isBehindLog
-  }
-
-  /// Decides anew whether a neighbour is waited for, after its digest of a stream.
+  /// Updates the wait for a neighbour after its digest of a stream.
   ///
-  /// One that lacks messages that have left this log may get them from another. It then needs the later ones from here.
+  /// A neighbour that lacks messages that have left this log may get them from another. It then needs the later ones from here.
   ///
   /// - Parameter hasRisen: Whether the digest shows progress.
   @inline(__always)
   mutating func reconsiderWaiting(
     for slot: Int, in place: Int, after entry: DigestEntry, hasRisen: Bool, _ links: borrowing Links
   ) {
-    let didKeepUp: Bool = keepsUp(slot, in: place)
-    if hasRisen, !slowness.leftBehind.contains(slot) { states[slot].isLagging = false }
+    let didKeepUp: Bool = waits.awaited.contains(slot) && !streams[place, on: slot].isBehindLog
+    if hasRisen { waits.didConfirm(slot) }
     // A released member does not say it.
     let isUnsupplied: Bool = links[slot].level >= .trains ? entry.isUnsupplied : !hasRisen
     streams[place, on: slot].isBehindLog =
       isUnsupplied && streams[place, on: slot].floor < streams[place].evictedHigh
-    if !didKeepUp, keepsUp(slot, in: place) { forgetHeld() }
+    if !didKeepUp, waits.awaited.contains(slot), !streams[place, on: slot].isBehindLog { forgetHeld() }
   }
 
   /// Lets the log move on ahead of a neighbour that catches up, by half of its progress.
   ///
   /// Senders thus need not wait until it has fetched all that it missed, and its backlog shrinks however fast they are.
-  mutating func passBeyond(_ slot: Int, whoseFloorOf place: Int, risesTo floor: UInt64) {
+  func passBeyond(_ slot: Int, whoseFloorOf place: Int, risesTo floor: UInt64) {
     let before: UInt64 = streams[place, on: slot].floor
     let index: UInt64? = log.find(stream: place, sequence: before &+ 1)
-    guard index.map({ $0 < states[slot].passedUntil }) ?? (before < streams[place].evictedHigh) else {
-      return
-    }
-    let step: UInt64 = floor / 2 - before / 2
-    states[slot].passedUntil = min(log.head, states[slot].passedUntil &+ step)
-    if place == 0 { states[slot].ownBase = min(streams[0].floor, states[slot].ownBase &+ step) }
+    guard index.map({ waits.isPassed($0, on: slot) }) ?? (before < streams[place].evictedHigh) else { return }
+    waits.pass(
+      floor / 2 - before / 2, on: slot, logHead: log.head, ownFloor: place == 0 ? streams[0].floor : nil)
   }
 
   /// Whether an entry may leave for the archive although a neighbour lacks it.
   @inline(__always)
   func isPassed(_ index: UInt64, on slot: Int) -> Bool {
-    index < states[slot].passedUntil && kept.canTakeOver(log)
+    waits.isPassed(index, on: slot) && kept.canTakeOver(log)
   }
 
-  /// Whether a neighbour that holds others back may still do so; it is not waited for after the limit.
+  /// Records that a neighbour holds up a message, and returns whether the message still waits for it.
   ///
   /// Members that forward a message wait an eighth less for each hop that it travelled, and half as long at least. The
   /// member before them, which waits meanwhile, then sees them continue in time. Nobody waits for the origin, so it
   /// adds the time of some repairs on a long path.
-  func isWorthWaitingFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
-    if states[slot].blockingSince == Instant() { states[slot].blockingSince = now }
-    if hops > 0 { states[slot].hasHeldUp = true }
-    let longest = links.configuration.stallLimit.asNanoseconds
-    let limit =
+  mutating func waitFor(_ slot: Int, hops: UInt8, _ links: borrowing Links, now: Instant) -> Bool {
+    let longest: Nanoseconds = links.configuration.stallLimit.asNanoseconds
+    let limit: Nanoseconds =
       hops == 0
       ? longest + 6 * links[slot].path.roundTrip.least : longest - longest / 8 * UInt64(min(hops, 4))
-    // This node may hold it back, or it says that another does, for which it has a limit of its own. Chosen here: four times as
-    // long, but not for ever, since members may wait for each other in a ring.
-    let isHeldBack: Bool = !repairs.isEmpty(slot) || slowness.waiting.contains(slot)
-    guard now >= states[slot].blockingSince + (isHeldBack ? 4 * limit : limit) else { return true }
-    states[slot].isLagging = true
-    return false
+    return waits.holdsUp(
+      slot, isOwn: hops == 0, stallLimit: limit, isHeldBack: !repairs.isEmpty(slot), now: now)
+  }
+}
+
+// What a neighbour lacks.
+extension Broadcasts {
+  /// Returns the messages that a neighbour has not confirmed; nil for none.
+  func arrears(of slot: Int, _ links: borrowing Links, now: Instant) -> Arrears? {
+    var (worst, most, all): (Int?, UInt64, UInt64) = (nil, 0, 0)
+    for place in 0..<streams.placesUsed where streams[place].logged > 0 {
+      let floor: UInt64 = streams[place].floor
+      guard lacks(floor, of: place, on: slot, links, now: now) else { continue }
+      let count: UInt64 = floor - streams[place, on: slot].floor
+      if count > most { (worst, most) = (place, count) }
+      all &+= min(count, UInt64(log.messageCount))
+    }
+    guard let place = worst else { return nil }
+    var arrears = Arrears(
+      newest: (streams[place].origin, streams[place].floor), isLarge: volume.isHalfOfRoom(all, log))
+    if let oldest = age(of: streams[place, on: slot].floor &+ 1, place, now: now),
+      let latest = age(of: streams[place].floor, place, now: now), oldest > latest
+    {
+      arrears.span = oldest - latest
+    }
+    return arrears
+  }
+
+  private func age(of sequence: UInt64, _ place: Int, now: Instant) -> Nanoseconds? {
+    log.find(stream: place, sequence: sequence).map { log[$0].sentAt.age(at: now) }
+  }
+
+  /// Whether a neighbour has not confirmed a message.
+  func lacks(_ name: MessageName, on slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    streams.place(of: name.origin, .reliable).map { lacks(name.sequence, of: $0, on: slot, links, now: now) }
+      ?? false
+  }
+
+  /// Idle streams do not count, since a member may refuse a stream for good. Nor does a stream in which it awaits a gap.
+  private func lacks(_ sequence: UInt64, of place: Int, on slot: Int, _ links: borrowing Links, now: Instant)
+    -> Bool
+  {
+    guard streams[place].level == .reliable, streams[place, on: slot].floor < sequence,
+      links[slot].peer != streams[place].origin,
+      !streams[place, on: slot].isBehindLog || waits.leftBehind.contains(slot)
+    else { return false }
+    return now.since(streams[place].lastActive) < SlowMembers.lifetime
+      || age(of: streams[place].floor, place, now: now) ?? .max < SlowMembers.lifetime
   }
 }

@@ -64,14 +64,47 @@ extension Node {
     return membership.table.place(ofRun: run.value).map { !membership.table[$0].isLiving } ?? true
   }
 
-  /// Checks the neighbours, and reports the slow ones.
+  /// Measures the waits for the neighbours, and reports the slow ones.
   @inline(never)
   mutating func checkSlowNeighbours(now: Instant, into effects: inout Effects) {
     broadcasts.leaveLateParents(links, now: now)
-    broadcasts.checkLags(links, now: now)
-    for slot in broadcasts.slowness.slow {
+    broadcasts.spareUplink(links, now: now)
+    var isQueueing: Bool = false
+    for slot in links.up {
+      measureWait(for: slot, now: now)
+      guard !isQueueing, !Uplink.isSilent(links[slot], now: now) else { continue }
+      isQueueing = broadcasts.hasPush(slot, links) || transfers.hasFragments(slot)
+    }
+    let (awaited, leftBehind): (SlotSet, SlotSet) = (broadcasts.waits.awaited, broadcasts.waits.leftBehind)
+    let isBehind: Bool = broadcasts.lacksBacklog
+    let slow: SlotSet = broadcasts.waits.judge(isBehind: isBehind, isQueueing: isQueueing, links, now: now)
+    if !(broadcasts.waits.awaited - awaited).isEmpty { broadcasts.forgetHeld() }
+    if !(broadcasts.waits.leftBehind - leftBehind).isEmpty { transfers.leaveBehind(routes, now: now) }
+    report(slow, now: now, into: &effects)
+  }
+
+  private mutating func measureWait(for slot: Int, now: Instant) {
+    let isConfirmed: Bool =
+      broadcasts.waits.mark(of: slot).map {
+        !broadcasts.lacks($0, on: slot, links, now: now) && !transfers.lacks($0, on: slot, routes)
+      } ?? true
+    let arrears: Arrears? =
+      transfers.arrears(of: slot, routes) ?? broadcasts.arrears(of: slot, links, now: now)
+    broadcasts.waits.measure(slot, isConfirmed: isConfirmed, arrears, links, now: now)
+    // A neighbour that is left behind has to confirm quickly, so it is asked to.
+    guard broadcasts.waits.leftBehind.contains(slot), let mark = broadcasts.waits.mark(of: slot) else {
+      return
+    }
+    if let place = broadcasts.streams.place(of: mark.origin, .reliable) {
+      broadcasts.requestDigest(slot, of: place, now: now)
+    }
+    transfers.ask(slot, about: mark, routes)
+  }
+
+  private mutating func report(_ slow: SlotSet, now: Instant, into effects: inout Effects) {
+    for slot in slow {
       let member = SlowMember(
-        run: MemberID(links[slot].peer), isLeftBehind: broadcasts.slowness.leftBehind.contains(slot))
+        run: MemberID(links[slot].peer), isLeftBehind: broadcasts.waits.leftBehind.contains(slot))
       guard !hasEnded(member.run), slowReports.lacks(member, now: now) else { continue }
       record(member, age: 0, now: now, into: &effects)
       withUnsafeTemporaryAllocation(byteCount: SystemMessage.header + 9, alignment: 8) { bytes in
@@ -116,7 +149,7 @@ extension Notice.Kind {
 
   /// `member` has been slow for `Configuration.slowMemberLimit`, and senders no longer wait for it.
   public static let memberLeftBehind: Notice.Kind = Notice.Kind("memberLeftBehind") { notice in
-    "\(notice.label) is too slow for the messages of the others, and is left behind: it will have gaps. Speed up its reader "
-      + "or its link"
+    "\(notice.label) is too slow for the messages of the others, and is left behind: it has gaps unless it catches up "
+      + "from the kept messages. Speed up its reader or its link"
   }
 }

@@ -75,7 +75,7 @@ extension HyParView {
     greetGateways(&links, now: now)
     if viewed(links).count > capacity, let victim = leastWanted(links) {
       // A gateway that is none any more.
-      links.parting.insert(victim)
+      links.displace(victim)
     } else if !surplus(links).isEmpty, let next = takeNear(&links) {
       let isNeeded = links.surroundings.near.count < Self.nearInsisted
       links.greet(next.endpoint, peer: next.id, need: isNeeded ? .high : .low, now: now)

@@ -147,7 +147,7 @@ struct HyParView: OverlayAlgorithm {
         links.refuse(connect, reason, to: source, counters: &counters, into: &effects)
         return
       }
-      links.displace(victim, now: now, counters: &counters, into: &effects)
+      links.displace(victim)
     }
     let slot = links.establish(connect, from: source, now: now, counters: &counters, into: &effects)
     guard let slot, connect.need == .join, !links.didReplace, !ablations.contains(.walks) else { return }
@@ -205,7 +205,7 @@ struct HyParView: OverlayAlgorithm {
     guard viewed(links).count > capacity, let victim = leastWanted(links, except: SlotSet(slot))
     else { return }
     if links[slot].handshake.isAdopted { nextAdoption = now + Self.adoptionPause }
-    links.displace(victim, now: now, counters: &counters, into: &effects)
+    links.displace(victim)
   }
 
   mutating func linkLost(_ links: inout Links, now: Instant) {

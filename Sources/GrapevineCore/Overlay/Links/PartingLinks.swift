@@ -7,8 +7,6 @@
 /// The links that stand beside the view until they are drained and have a detour.
 struct PartingLinks {
   private(set) var slots: SlotSet = []
-  /// The links with a backlog, as the node has found them before the overlay's present decision.
-  fileprivate var backlogged: SlotSet = []
   var detours: DetourSearch = DetourSearch()
   /// When to look at their backlogs; `never` without any.
   private(set) var checkAt: Instant = .never
@@ -19,7 +17,7 @@ struct PartingLinks {
   private static var pause: Nanoseconds { 250_000_000 }
 
   /// Adds a link. Without a backlog, it is closed in the same step.
-  mutating func insert(_ slot: Int) {
+  fileprivate mutating func insert(_ slot: Int) {
     slots.insert(slot)
     checkAt = Instant()
   }
@@ -54,26 +52,16 @@ struct PartingLinks {
 }
 
 extension Links {
-  /// Gives up a link for a new one: at once, unless `Node.findBacklogs` has found a backlog on it, or it may be the only path.
-  mutating func displace(_ slot: Int, now: Instant, counters: inout Counters, into effects: inout Effects) {
-    let needsDetour: Bool = maySplit && self[slot].level >= .archives
-    guard needsDetour && parting.slots.count < PartingLinks.limit || parting.backlogged.contains(slot) else {
-      return close(slot, now: now, counters: &counters, into: &effects)
-    }
+  /// Gives up a link. It is closed in the same step, unless it has a backlog or may be the only path.
+  mutating func displace(_ slot: Int) {
+    let needsDetour: Bool =
+      maySplit && self[slot].level >= .archives && parting.slots.count < PartingLinks.limit
     parting.insert(slot)
     if needsDetour { parting.detours.begin(slot) }
   }
 }
 
 extension Node {
-  /// Finds the links with a backlog, if the overlay may be about to displace one.
-  mutating func findBacklogs(now: Instant) {
-    guard links.neighbourCount >= configuration.viewCapacity, case .hyParView = configuration.overlay else {
-      return
-    }
-    links.parting.backlogged = broadcasts.backlogged(among: links.up, links, now: now)
-  }
-
   /// Closes the parting links that are drained and have a detour. Beyond their limit, the one with the least backlog is closed too.
   @inline(never)
   mutating func closeDrainedLinks(now: Instant, into effects: inout Effects) {

@@ -1,0 +1,172 @@
+// The queue from a node's deliveries to a server on another thread.
+
+import GrapevineCore
+import GrapevineTransport
+import Synchronization
+
+/// The new messages of the server's topics, each once and in order, and the losses among them. While the queue is full, the node
+/// waits as for any reader.
+///
+/// It leaves out history and possible repetitions. A message that later ones have overtaken counts as lost.
+package final class TopicTap: @unchecked Sendable {
+  /// What the reader receives; the bytes are valid during the call. `sentBy` is the latest time at which the messages can have
+  /// been sent.
+  package enum Item {
+    case message(payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, sentBy: Instant)
+    /// The topic is nil when it is not known.
+    case loss(topic: UnsafeRawBufferPointer?, sentBy: Instant)
+  }
+
+  /// An item without its bytes.
+  private struct Entry {
+    enum Kind { case copied, large, loss }
+
+    var kind: Kind
+    var sentBy: Instant
+    var topicLength: Int
+    var length: Int = 0
+  }
+
+  private struct Items {
+    var entries: [Entry] = []
+    /// The topic of each, and the payload of each that is not large.
+    var bytes: [UInt8] = []
+    var larges: FrontQueue<Payload> = FrontQueue()
+    var isFull: Bool = false
+  }
+
+  /// The most that is queued, besides one batch or large message. Chosen here: some milliseconds of a flood.
+  private static let limit: (entries: Int, bytes: Int) = (8_192, 512 << 10)
+
+  private let queued: Mutex<Items> = Mutex(Items())
+  private let totals: ClaimTotals
+  private let filter: TopicFilter
+  private let wake: @Sendable () -> Void
+  /// The reader's items, and its position in them.
+  @exclusivity(unchecked) private var taken: Items = Items()
+  @exclusivity(unchecked) private var position: (entry: Int, byte: Int) = (0, 0)
+
+  init(totals: ClaimTotals, filter: TopicFilter, wake: @escaping @Sendable () -> Void) {
+    (self.totals, self.filter, self.wake) = (totals, filter, wake)
+  }
+
+  /// Passes items to `body` while a condition holds, and returns whether more may be left.
+  package func read(while condition: () -> Bool, _ body: (Item) -> Void) -> Bool {
+    if position.entry == taken.entries.count { refill() }
+    let first: Int = position.entry
+    while position.entry < taken.entries.count, condition() { readNext(body) }
+    totals.countTapped(first - position.entry)
+    return position.entry < taken.entries.count || queued.withLock { !$0.entries.isEmpty }
+  }
+
+  private func refill() {
+    taken.entries.removeAll(keepingCapacity: true)
+    taken.bytes.removeAll(keepingCapacity: true)
+    position = (0, 0)
+    queued.withLock { swap(&$0, &taken) }
+    guard exchange(&taken.isFull, with: false) else { return }
+    totals.countFull(-1)
+    totals.wakeNode()
+  }
+
+  private func readNext(_ body: (Item) -> Void) {
+    let entry: Entry = taken.entries[position.entry]
+    let start: Int = position.byte + entry.topicLength
+    position = (position.entry + 1, start + entry.length)
+    let large: Payload? = entry.kind == .large ? taken.larges.popFirst() : nil
+    taken.bytes.withUnsafeBytes { bytes in
+      let topic: UnsafeRawBufferPointer = UnsafeRawBufferPointer(
+        rebasing: bytes[start - entry.topicLength..<start])
+      guard entry.kind != .loss else {
+        return body(.loss(topic: topic.isEmpty ? nil : topic, sentBy: entry.sentBy))
+      }
+      func pass(_ payload: UnsafeRawBufferPointer) {
+        body(.message(payload: payload, topic: topic, sentBy: entry.sentBy))
+      }
+      if let large {
+        large.withUnsafeBytes(pass)
+      } else {
+        pass(UnsafeRawBufferPointer(rebasing: bytes[start..<position.byte]))
+      }
+    }
+  }
+
+  private func change(_ body: (inout Items) -> Void) {
+    let isFirst: Bool = queued.withLock { items in
+      let (count, wasFull): (Int, Bool) = (items.entries.count, items.isFull)
+      body(&items)
+      items.isFull =
+        items.isFull || items.entries.count >= Self.limit.entries || items.bytes.count >= Self.limit.bytes
+      totals.countTapped(items.entries.count - count)
+      if items.isFull, !wasFull { totals.countFull(1) }
+      return count == 0 && !items.entries.isEmpty
+    }
+    if isFirst { wake() }
+  }
+}
+
+// The node's thread.
+extension TopicTap: DeliveryObserver {
+  package func take(_ messages: DeliveredMessages) {
+    guard messages.source != .served else { return }
+    let (batch, now): (DeliveryBatch, Instant) = (messages.batch, MonotonicClock.now())
+    let records: UnsafePointer<DeliveryBuffer.Record> = batch.buffer.contents.records
+    let skipped: DeliveryTraits = [.history, .repeated]
+    change { items in
+      let hasRoom: Bool = messages.mayWait || !items.isFull
+      filter.forEachWanted(in: batch.buffer) { index in
+        let record: DeliveryBuffer.Record = records[index]
+        guard record.traits.isDisjoint(with: skipped) else { return }
+        guard hasRoom else { return Self.addLoss(sentBy: now, to: &items) }
+        let isLate: Bool = record.level == .reliable && messages.passed.isLate(record.id)
+        let kind: Entry.Kind = isLate ? .loss : record.isLarge ? .large : .copied
+        items.entries.append(
+          Entry(
+            kind: kind, sentBy: messages.source == .own ? now : record.sentAt.latest(at: now),
+            topicLength: Int(record.topicLength), length: kind == .copied ? Int(record.length) : 0))
+        items.bytes.append(contentsOf: batch.buffer.topic(index))
+        if kind == .copied { items.bytes.append(contentsOf: batch.buffer.payload(index)) }
+        guard kind == .large else { return }
+        items.larges.append(messages[index].payload)
+        items.isFull = true
+      }
+    }
+  }
+
+  /// A message without a topic is not for the server, and neither is one that its sender has withdrawn.
+  package func take(_ loss: GossipNode.MessageLoss) {
+    guard loss.reason != .cancelled, loss.topic?.isEmpty != true else { return }
+    change { items in
+      guard let topic = loss.topic else { return Self.addLoss(sentBy: loss.sentBy, to: &items) }
+      items.entries.append(Entry(kind: .loss, sentBy: loss.sentBy, topicLength: topic.count))
+      items.bytes += topic
+    }
+  }
+
+  /// Adds a loss in any topic. Those in a row become one.
+  private static func addLoss(sentBy: Instant, to items: inout Items) {
+    guard let last = items.entries.last, last.topicLength == 0 else {
+      return items.entries.append(Entry(kind: .loss, sentBy: sentBy, topicLength: 0))
+    }
+    items.entries[items.entries.count - 1].sentBy = max(last.sentBy, sentBy)
+  }
+}
+
+extension GossipNode {
+  /// Subscribes to every topic, and returns the queue of the messages that pass a filter. A node has one at most.
+  ///
+  /// - Parameter wake: Called when the queue is no longer empty; it must not block.
+  package func tapTopics(_ filter: TopicFilter, wake: @escaping @Sendable () -> Void) throws(TopicError)
+    -> TopicTap
+  {
+    for first in UInt8.min...UInt8.max {
+      try [first].withRawBytes { prefix throws(TopicError) in
+        try client.driver.node.retainTopic(prefix, isPrefix: true)
+      }
+    }
+    let tap: TopicTap = TopicTap(totals: client.inbox.totals, filter: filter, wake: wake)
+    client.feed.add(tap)
+    client.hasTap = true
+    return tap
+  }
+}

@@ -1,0 +1,138 @@
+// A sick member among members that leave slow ones behind, as agents with `--redis` do.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct LeftBehindTests {
+  enum Fault: CaseIterable { case slow, stuttering, paused }
+
+  private let world = World()
+
+  /// Four members with logs of 128 KiB, and room for three large messages.
+  private func cluster(latency: Nanoseconds = 100_000, count: Int = 4) throws -> [Member] {
+    world.latency = latency
+    var configuration = World.tuples
+    (configuration.logBytes, configuration.sequenceWindow) = (1 << 17, 1_024)
+    (configuration.slowMemberLimit, configuration.keptBytes) = (.seconds(1), 16 << 20)
+    configuration.transfers?.limit = 64 << 10
+    configuration.transfers?.memory = 256 << 10
+    let members = try world.cluster(count, configuration: configuration)
+    world.run(6_000 + latency / 100_000)
+    return members
+  }
+
+  /// Offers messages of some lengths at about 100 KB/s, and returns when each wait of the sender began and ended, in milliseconds.
+  private func send(
+    _ lengths: [Int], from sender: Member, milliseconds: Int, each step: (Int) -> Void = { _ in }
+  ) -> [Range<Int>] {
+    var (waits, due, count): ([Range<Int>], Int, Int) = ([], 0, 0)
+    for time in stride(from: 0, to: milliseconds, by: 10) {
+      step(time)
+      if time >= due {
+        let (length, now) = (lengths[count % lengths.count], world.now)
+        let sequence = [UInt8](repeating: 1, count: length).withUnsafeBytes {
+          try? sender.node.broadcast(
+            anyLength: $0, topic: .init(start: nil, count: 0), order: .unordered, level: .reliable,
+            isTagged: false,
+            now: now, into: &sender.effects)
+        }
+        world.settle(sender)
+        if sequence != nil {
+          (due, count) = (time + length / 100, count + 1)
+        } else {
+          waits.append((waits.last?.upperBound == time ? waits.removeLast().lowerBound : time)..<time + 10)
+        }
+      }
+      world.run(10)
+      world.sent.removeAll()
+    }
+    return waits
+  }
+
+  private func isNamed(_ member: Member, at other: Member) -> Bool {
+    other.notices.contains { $0.kind == .memberLeftBehind && $0.member == member.id }
+  }
+
+  @Test(arguments: Fault.allCases, [[100, 1_000, 5_000], [60_000]])
+  func `a sender waits for a sick member only at first, and that member catches up`(
+    fault: Fault, lengths: [Int]
+  ) throws {
+    let members = try cluster()
+    let (sender, sick) = (members[0], members[3])
+    if fault == .slow { world.throttle(sick, bytesPerSecond: 20_000) }
+    let waits = send(lengths, from: sender, milliseconds: 15_000) {
+      sick.isRunning = fault == .slow || fault == .stuttering && $0 % 1_500 == 1_490
+    }
+    #expect(
+      waits.allSatisfy { $0.count < 3_000 && $0.upperBound - max(5_000, $0.lowerBound) < 500 }, "\(waits)")
+    #expect(members.allSatisfy { one in members.dropLast().allSatisfy { !isNamed($0, at: one) } })
+    (sick.isRunning, world.isLost) = (true, { _ in false })
+    #expect(world.run(60_000) { sick.deliveries.count == members[1].deliveries.count })
+    #expect(members.allSatisfy { $0.gaps.isEmpty } && sick.deliveries.count > 20)
+    world.run(20_000)
+    #expect(sender.node.broadcasts.waits.awaited == sender.node.links.up)
+  }
+
+  @Test func `a sender whose only link of the tree leads to a slow member finds another`() throws {
+    let members = try cluster()
+    let (hub, sender) = (members[0], members[1])
+    for _ in 0..<3 {
+      try world.broadcast("shapes the tree", from: hub)
+      world.run(1_000)
+    }
+    let eager = sender.node.broadcasts.tree.eager.map { sender.node.links[$0].peer }
+    try #require(eager == [hub.id.value])
+    world.throttle(hub, bytesPerSecond: 20_000)
+    let waits = send([1_000], from: sender, milliseconds: 15_000)
+    #expect(
+      waits.allSatisfy { $0.count < 3_000 && $0.upperBound - max(5_000, $0.lowerBound) < 500 }, "\(waits)")
+    #expect(members[2].deliveries.count > 1_000)
+  }
+
+  @Test func `members whose logs a slow one fills are not taken for its equals`() throws {
+    let members = try cluster(count: 5)
+    let sick = members[4]
+    sick.takesDeliveries = false
+    sick.effects.deliveries = DeliveryBuffer(messages: 2)
+    for step in 0..<300 {
+      for member in members.dropLast() { world.fill(member, length: 1_000, limit: 2) }
+      world.run(10)
+      guard step.isMultiple(of: 20) else { continue }
+      world.takeDeliveries(sick)
+      sick.node.resumeDelivery(now: world.now)
+    }
+    #expect(members.dropLast().allSatisfy { $0.node.broadcasts.waits.leftBehind.count == 1 })
+    #expect(members.map { isNamed($0, at: members[0]) } == members.map { $0 === sick })
+  }
+
+  @Test(arguments: [2, 4])
+  func `a slow reader is left behind also where it is the only neighbour, or far away`(count: Int) throws {
+    let members = try cluster(latency: count == 2 ? 100_000 : 300_000_000, count: count)
+    let sick = members[count - 1]
+    sick.takesDeliveries = false
+    sick.effects.deliveries = DeliveryBuffer(messages: 2)
+    _ = send([1_000], from: members[0], milliseconds: 20_000) {
+      guard $0 % 500 == 0 else { return }
+      world.takeDeliveries(sick)
+      sick.node.resumeDelivery(now: world.now)
+    }
+    #expect(members.map { isNamed($0, at: members[0]) } == members.map { $0 === sick })
+  }
+
+  @Test func `members that are equally busy leave nobody behind`() throws {
+    let members = try cluster(count: 5)
+    for member in members.dropFirst() {
+      member.takesDeliveries = false
+      member.effects.deliveries = DeliveryBuffer(messages: 3)
+    }
+    let waits = send([1_000], from: members[0], milliseconds: 30_000) { time in
+      for (index, member) in members.enumerated() where index > 0 && time % 100 == 20 * index {
+        world.takeDeliveries(member)
+        member.node.resumeDelivery(now: world.now)
+      }
+    }
+    #expect(waits.reduce(0) { $0 + $1.count } > 10_000)
+    #expect(members.allSatisfy { !$0.notices.contains { $0.kind == .memberLeftBehind } && $0.gaps.isEmpty })
+  }
+}
