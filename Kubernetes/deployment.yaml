@@ -52,7 +52,8 @@ spec:
             - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
           ports:
             - { name: gossip, protocol: UDP, containerPort: 7946 }
-          resources: { limits: { memory: 128Mi } }
+          # Without a request, a busy container beside it starves the agent, and an autoscaler cannot measure the pod.
+          resources: { requests: { cpu: 100m }, limits: { memory: 128Mi } }
           readinessProbe:
             exec: { command: [/usr/bin/grapevine, health] }
             periodSeconds: 2

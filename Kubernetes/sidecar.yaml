@@ -7,8 +7,9 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
+  # Only pods with an agent: those from before the sidecar have the application's label too.
   selector:
-    app: web
+    gossip: web
   ports:
     - { name: gossip, protocol: UDP, port: 7946 }
 ---
@@ -25,6 +26,7 @@ spec:
     metadata:
       labels:
         app: web
+        gossip: web
     spec:
       # The agent stops after your container, and may need 60 s to hand its messages over.
       terminationGracePeriodSeconds: 90
@@ -56,6 +58,8 @@ spec:
             - --join=web-gossip:7946
             - --join-timeout=forever
             - --wait-for-contacts
+            # The service still lists the pods of a dead node.
+            - --serve-alone-after=15s
             - --keys=/run/secrets/grapevine/keys
             - --control=/run/grapevine/control
             - --redis=127.0.0.1:6379
@@ -67,7 +71,8 @@ spec:
             - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
           ports:
             - { name: gossip, protocol: UDP, containerPort: 7946 }
-          resources: { limits: { memory: 128Mi } }
+          # Without a request, a busy container beside it starves the agent, and an autoscaler cannot measure the pod.
+          resources: { requests: { cpu: 100m }, limits: { memory: 128Mi } }
           startupProbe:
             exec: { command: [/usr/bin/grapevine, health] }
             periodSeconds: 1

@@ -81,7 +81,9 @@ struct BadDayTests {
   }
 
   @Test(arguments: [
-    (["--serve-alone-after", "30s"], "without --data"), (["--join", "[::1]:7946"], "--bind [::]:PORT"),
+    (["--redis-min-members", "2"], "without --redis"),
+    (["--redis", "--redis-cut-off-after", "5s"], "without --redis-min-members"),
+    (["--join", "[::1]:7946"], "--bind [::]:PORT"),
   ])
   func `the check refuses options that cannot work`(options: [String], advice: String) throws {
     let check = try RunningProgram(["agent", "--control", "none", "--check"] + options).finish()
