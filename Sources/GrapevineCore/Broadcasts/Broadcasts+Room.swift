@@ -156,7 +156,7 @@ extension Broadcasts {
   }
 
   private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
-    links.up.allSatisfy { !isWaitedFor($0, in: Int(log[index].stream)) || !isPending(index, on: $0) }
+    (links.up & waits.awaited).allSatisfy { !isPending(index, on: $0) }
   }
 
   /// Whether an entry is behind a message that has long been missing here. When its sender has crashed, no neighbour's floor passes it

@@ -97,7 +97,7 @@ extension Broadcasts {
   /// Returns the least floor of a stream among this node and the neighbours that its log can supply.
   private func slowestFloor(of place: Int, _ links: borrowing Links) -> UInt64 {
     var slowest = streams[place].floor
-    for slot in links.up where isWaitedFor(slot, in: place) && links[slot].peer != streams[place].origin {
+    for slot in waits.awaited where links[slot].peer != streams[place].origin {
       let floor = streams[place, on: slot].floor
       if floor >= streams[place].evictedHigh { slowest = min(slowest, floor) }
     }

@@ -9,11 +9,13 @@ struct Routes {
   let quiet: SlotSet
   /// The neighbours that senders have left behind. No message is kept for them.
   let leftBehind: SlotSet
+  /// Whether this node's messages stay in the table while it has no neighbour, so that a leave can wait for them.
+  let keepsUnconfirmed: Bool
   private let table: UnsafeMutablePointer<Link>
 
   @inline(__always)
   init(_ links: borrowing Links, eager: SlotSet, leftBehind: SlotSet) {
-    self.leftBehind = leftBehind
+    (self.leftBehind, keepsUnconfirmed) = (leftBehind, links.configuration.insistsOnHandover)
     (up, self.eager, quiet) = (links.up, eager & links.up, links.surroundings.quiet)
     table = links.links.pointer(to: 0)
   }

@@ -175,6 +175,8 @@ final class Transfer {
   /// Times it arrived damaged.
   var damage = 0
   var startedAt = Instant()
+  /// When it got its memory.
+  var receivingSince: Instant = Instant()
   var lastNew = Instant()
   /// When a fragment last arrived of a transfer that it may be queued behind.
   var queuedAt: Instant = Instant()

@@ -112,7 +112,7 @@ extension Transfers {
   /// Starts to receive the fragments of a transfer that has memory.
   mutating func begin(_ transfer: Transfer, _ routes: Routes, now: Instant) {
     transfer.phase = .receiving
-    transfer.lastNew = now
+    (transfer.receivingSince, transfer.lastNew) = (now, now)
     transfer.tree |= routes.eager
     transfer.keep(for: routes.up, routes)
     // Neighbours off the tree hear that it can be had here too.

@@ -75,7 +75,7 @@ extension Transfers {
         schedule(transfer, at: now + 100_000_000)
       } else if now < transfer.endsAt {
         schedule(transfer, at: isWaitedFor ? min(transfer.endsAt, now + Self.askInterval) : transfer.endsAt)
-      } else if keepsUnconfirmed, transfer.isOwn, !transfer.wasConfirmed, routes.up.isEmpty {
+      } else if routes.keepsUnconfirmed, transfer.isOwn, !transfer.wasConfirmed, routes.up.isEmpty {
         // As with a message that began without neighbours: it is only kept, and makes room for later messages.
         if isWaitedFor, let id = transfer.id {
           effects.transfers.append(.completed(id, bytes: Int(transfer.head.length)))

@@ -16,6 +16,17 @@ extension Transfers {
     return Arrears(newest: (id.origin.value, id.sequence), isLarge: true)
   }
 
+  /// Whether this node has itself been receiving a message of a third member for some time, and still is. Chosen here: a silence five times
+  /// as long ends that.
+  func isReceiving(for time: Nanoseconds, besides peer: UInt64, now: Instant) -> Bool {
+    occupied.contains { place in
+      guard let transfer = places[place], transfer.phase == .receiving, transfer.head.origin != peer else {
+        return false
+      }
+      return transfer.lastNew.since(transfer.receivingSince) >= time && now.since(transfer.lastNew) < 5 * time
+    }
+  }
+
   /// Whether a neighbour lacks the content of a message.
   func lacks(_ name: MessageName, on slot: Int, _ routes: Routes) -> Bool {
     transfer(name).map { Self.lacks($0, on: slot, routes) } ?? false

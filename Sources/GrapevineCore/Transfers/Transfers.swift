@@ -59,8 +59,6 @@ struct Transfers: ~Copyable {
   private let inPlace = InPlace()
   let identity: UInt64
   let deliversHistory: Bool
-  /// Whether this node's messages stay in the table while it has no neighbour, so that a leave can wait for them.
-  let keepsUnconfirmed: Bool
   /// The longest message; 0 when transfers are off.
   let limit: Int
   let memory: Int
@@ -105,7 +103,6 @@ struct Transfers: ~Copyable {
     self.identity = identity.value
     let rules = configuration.transfers ?? TransferRules()
     deliversHistory = configuration.deliversHistory
-    keepsUnconfirmed = configuration.insistsOnHandover
     limit = configuration.transfers?.limit ?? 0
     memory = rules.memory
     linger = rules.linger.asNanoseconds
@@ -369,7 +366,7 @@ extension Transfers {
     for case let transfer? in places {
       transfer.forget(slot)
       // No other member may have it, and the link may replace one that it was kept for.
-      let isOpen: Bool = !transfer.isHandedOver || keepsUnconfirmed && !transfer.wasConfirmed
+      let isOpen: Bool = !transfer.isHandedOver || routes.keepsUnconfirmed && !transfer.wasConfirmed
       if transfer.isOwn, transfer.phase == .complete, isOpen {
         transfer.keep(for: SlotSet(slot), routes)
       }

@@ -9,6 +9,8 @@ struct GlobPattern {
 
   /// Every other part matches one byte, so only the latest star is ever tried again.
   func matches(_ channel: UnsafeRawBufferPointer) -> Bool {
+    // Source: `stringmatchlen` of Redis 7.0, in which a star does not match an empty name.
+    guard !channel.isEmpty else { return bytes.isEmpty }
     var (index, position): (Int, Int) = (0, 0)
     var retry: (index: Int, position: Int)?
     while position < channel.count {

@@ -70,8 +70,10 @@ struct ConfirmationRounds: BitwiseCopyable {
   }
 
   /// Counts the last step of an overdue round against the neighbour, up to a sum.
-  mutating func blame(atMost most: Nanoseconds) {
-    overdue = min(most, overdue + min(step, wait - allowance))
+  ///
+  /// - Parameter longest: The most that a step counts. A longer one may be a pause of this node.
+  mutating func blame(for longest: Nanoseconds, atMost most: Nanoseconds) {
+    overdue = min(most, overdue + min(step, longest, wait - allowance))
   }
 
   /// Counts a time in the neighbour's favour; by default the last step.

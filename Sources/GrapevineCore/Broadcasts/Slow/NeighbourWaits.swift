@@ -4,7 +4,7 @@
 //
 // Senders wait for every neighbour but two kinds: a stalled one has made no progress for `Configuration.stallLimit`, and one that is
 // left behind has been overdue for `Configuration.slowMemberLimit`. A neighbour is not blamed while it says WAITING, while most
-// others are as late, or while this node is the bottleneck.
+// others are as late, while this node is slow with large messages itself, or while this node is the bottleneck.
 
 extension MessageKind {
   /// Only for members with `Extensions.lanes` in their handshake.
@@ -24,6 +24,8 @@ struct NeighbourWaits: ~Copyable {
     var blockingSince: Instant = Instant()
     /// When its last WAITING expires.
     var waitsUntil: Instant = Instant()
+    /// Until when this node counts as equally busy.
+    var excusedUntil: Instant = Instant()
     /// Our own messages up to this number, and the log's entries below this index, do not wait for it.
     var ownBase: UInt64 = 0
     var passedUntil: UInt64 = 0
@@ -53,7 +55,7 @@ struct NeighbourWaits: ~Copyable {
   private var former: [Former] = []
 
   /// The time between two checks. Chosen here: a late neighbour is found one check before an overdue one.
-  private static var period: Nanoseconds { 200_000_000 }
+  static var period: Nanoseconds { 200_000_000 }
   /// The overdue time from which a neighbour is named. Chosen here: longer than a stall that a lost link or a burst of losses causes.
   private static var slowTime: Nanoseconds { 3_000_000_000 }
   /// The time for which WAITING counts. Source: Docs/wire.md. Members of `ProtocolLevel.archives` repeat it at every check.
@@ -175,7 +177,7 @@ extension NeighbourWaits {
   @inline(__always)
   func isDue(now: Instant) -> Bool { now >= checkedAt + Self.period }
 
-  /// When the next check cannot wait for a digest; `never` while nobody has large arrears, is left behind or holds up a sender.
+  /// When the next check cannot wait for a digest; `never` while nobody is late, has large arrears, is left behind or holds up a sender.
   var deadline: Instant {
     @inline(__always) get { isWatching || !blocking.isEmpty ? checkedAt + Self.period : .never }
   }
@@ -189,7 +191,7 @@ extension NeighbourWaits {
   ) {
     var arrears: Arrears? = arrears
     if (blocking | leftBehind).contains(slot) { arrears?.isLarge = true }
-    if isConfirmed { blockingOthers.remove(slot) }
+    if isConfirmed, !isStuck(slot, now: now) { blockingOthers.remove(slot) }
     let bound: Nanoseconds = now.since(links[slot].upSince) < Self.youth ? records[slot].roundTrip : .max
     let path: RoundTrip = links[slot].path.roundTrip
     let roundTrip: Nanoseconds = min(bound, path.least)
@@ -198,6 +200,11 @@ extension NeighbourWaits {
     records[slot].rounds.advance(
       by: min(now.since(checkedAt), DigestPace.longest), isConfirmed: isConfirmed, arrears,
       roundTrip: roundTrip)
+  }
+
+  /// Records that this node needs long for large messages itself. Chosen here: that counts for two seconds, which bridges its waits for memory.
+  func excuse(_ slot: Int, now: Instant) {
+    if !leftBehind.contains(slot) { records[slot].excusedUntil = now + 10 * Self.period }
   }
 
   /// Blames the overdue neighbours, leaves them behind at the limit, and waits for them again once they have recovered.
@@ -209,15 +216,20 @@ extension NeighbourWaits {
   mutating func judge(isBehind: Bool, isQueueing: Bool, _ links: borrowing Links, now: Instant) -> SlotSet {
     let waiting: SlotSet = linked.reduce([]) { isWaiting($1, links, now: now) ? $0 | SlotSet($1) : $0 }
     let isBusy: Bool = isBehind && blockingOthers.isEmpty
+    let wasPaused: Bool = isWatching && now.since(checkedAt) > 3 * Self.period
     let isBottleneck: Bool =
-      isBusy || isQueueing && waiting.isEmpty && linked.allSatisfy { records[$0].rounds.lateness > 0 }
+      isBusy || wasPaused
+      || isQueueing && waiting.isEmpty && linked.allSatisfy { records[$0].rounds.lateness > 0 }
     var (slow, delaying): (SlotSet, SlotSet) = ([], [])
     for slot in linked {
       let rounds: ConfirmationRounds = records[slot].rounds
       // Our own messages leave room for those of others.
       let isForwarded: Bool = rounds.mark?.origin != links.identity || blockingOthers.contains(slot)
-      if rounds.isLate, rounds.isPressing, isForwarded { delaying.insert(slot) }
-      if !rounds.isOverdue || isAmongEquals(slot, besides: waiting) {
+      let isLate: Bool = rounds.isLate && rounds.isPressing
+      if isLate && isForwarded || isStuck(slot, now: now) && blockingOthers.contains(slot) {
+        delaying.insert(slot)
+      }
+      if !rounds.isOverdue || now < records[slot].excusedUntil || isAmongEquals(slot, besides: waiting) {
         records[slot].rounds.credit()
         if records[slot].rounds.overdue == 0 { leftBehind.remove(slot) }
       } else if !isBottleneck, !waiting.contains(slot), blame(slot) {
@@ -229,13 +241,20 @@ extension NeighbourWaits {
       if !(delaying & awaited - SlotSet(slot)).isEmpty { waitingDue.insert(slot) }
     }
     (checkedAt, blocking) = (now, [])
-    isWatching = !leftBehind.isEmpty || linked.contains { records[$0].rounds.isPressing }
+    isWatching =
+      !leftBehind.isEmpty || linked.contains { records[$0].rounds.isPressing || records[$0].rounds.isLate }
     return slow
+  }
+
+  /// Whether a neighbour holds up a sender without any progress. It may have no round: idle streams begin none.
+  private func isStuck(_ slot: Int, now: Instant) -> Bool {
+    let since: Instant = records[slot].blockingSince
+    return blocking.contains(slot) && since != Instant() && now >= since + 2 * Self.period
   }
 
   /// Counts a wait against a neighbour, and returns whether the neighbour is slow.
   private mutating func blame(_ slot: Int) -> Bool {
-    records[slot].rounds.blame(atMost: max(limit ?? 0, Self.slowTime))
+    records[slot].rounds.blame(for: 2 * Self.period, atMost: max(limit ?? 0, Self.slowTime))
     guard leftBehind.contains(slot) || records[slot].rounds.overdue >= limit ?? .max else {
       return records[slot].rounds.overdue >= Self.slowTime
     }

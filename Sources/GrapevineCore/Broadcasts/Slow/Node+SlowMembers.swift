@@ -91,6 +91,10 @@ extension Node {
     let arrears: Arrears? =
       transfers.arrears(of: slot, routes) ?? broadcasts.arrears(of: slot, links, now: now)
     broadcasts.waits.measure(slot, isConfirmed: isConfirmed, arrears, links, now: now)
+    let time: Nanoseconds = NeighbourWaits.period + 4 * links[slot].path.roundTrip.least
+    if transfers.isReceiving(for: time, besides: links[slot].peer, now: now) {
+      broadcasts.waits.excuse(slot, now: now)
+    }
     // A neighbour that is left behind has to confirm quickly, so it is asked to.
     guard broadcasts.waits.leftBehind.contains(slot), let mark = broadcasts.waits.mark(of: slot) else {
       return
