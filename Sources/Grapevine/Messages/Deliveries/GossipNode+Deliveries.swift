@@ -6,6 +6,7 @@ extension GossipNode {
   /// Returns every message that the node delivers from now on, and every loss, in one order. Call it before the node joins.
   ///
   /// ```swift
+  /// var cache: [String: String] = [:]
   /// for await delivery in node.deliveries() {
   ///   switch delivery {
   ///   case .message(let message): cache[message.text] = nil
