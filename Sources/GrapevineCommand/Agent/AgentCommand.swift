@@ -298,8 +298,8 @@ enum AgentCommand {
       --on EVENT=COMMAND runs a shell command for each message, message:TOPIC (which it subscribes to, and does not print), tuple:PREFIX
       (a change of a tuple), question, and for each member that joined, failed, left, updated, merged, suspected or
       recovered. It gets the message, the tuple's value, the question or the member in JSON on its standard input. What it
-      prints and how it ended goes to the log. While it runs, up to 1,024 events are queued; then earlier changes of
-      the same tuple are dropped, and then the oldest events. An
+      prints and how it ended goes to the log. While it runs, up to 16 MiB of messages or 1,024 other events are queued;
+      then earlier changes of the same tuple are dropped, and then the oldest events. An
       event is handled when its command has exited. With --data, the others are handled after the next start.
 
       \(EventVariables.help(EventVariables.ofMessages + EventVariables.ofOthers))

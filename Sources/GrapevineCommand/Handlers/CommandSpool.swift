@@ -143,7 +143,6 @@ extension CommandSpool {
       }
       (command.event.number, command.event.starts) = (number, starts)
       command.event.variables.isRepeated = true
-      command.event.isLate = command.event.variables.event == "message"
       found.append((number, command))
     }
     if damaged > 0 {

@@ -17,8 +17,6 @@ struct HandlerEvent: Sendable {
   var number: UInt64?
   /// How often its command was started.
   var starts = 0
-  /// Whether it is a message of a backlog, as after a restart, a pause or a cut.
-  var isLate: Bool = false
 
   /// Adds the name and address of the sender.
   mutating func take(_ label: MemberLabel) {

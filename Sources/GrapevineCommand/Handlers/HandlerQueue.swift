@@ -6,13 +6,13 @@ import GrapevineTransport
 struct HandlerQueue: ~Copyable {
   /// Its limits in events and bytes; a single event may be larger. Chosen here.
   private static let limit: (events: Int, bytes: Int) = (1_024, 16 << 20)
-  /// The bytes that a late message counts with besides its payload. Chosen here: about its place in the queue, with its variables.
-  private static let lateBytes: Int = 512
+  /// The bytes that a message counts with besides its payload. Chosen here: about its place in the queue, with its variables.
+  private static let messageBytes: Int = 512
 
   private var events: FrontQueue<HandlerEvent> = FrontQueue()
   private var bytes: Int = 0
-  /// The messages of a backlog. They arrive all at once, so only their bytes are limited.
-  private var late: Int = 0
+  /// The number of messages. Only their bytes are limited, since the backlog of an absence arrives all at once.
+  private var messages: Int = 0
   /// The number of changes of each tuple.
   private var changes: [[UInt8]: Int] = [:]
   private var wasFull: Bool = false
@@ -20,7 +20,7 @@ struct HandlerQueue: ~Copyable {
   var count: Int { events.count }
 
   private var isOverfull: Bool {
-    events.count - late > Self.limit.events || bytes + late * Self.lateBytes > Self.limit.bytes
+    events.count - messages > Self.limit.events || bytes + messages * Self.messageBytes > Self.limit.bytes
   }
 
   /// Queues an event, and returns those that it displaces: earlier changes of the same tuples, and then the oldest.
@@ -46,20 +46,22 @@ struct HandlerQueue: ~Copyable {
   private mutating func push(_ event: HandlerEvent) {
     events.append(event)
     bytes += event.input.count
-    if event.isLate { late += 1 }
+    if event.isMessage { messages += 1 }
     if let key = event.key { changes[key, default: 0] += 1 }
   }
 
   private mutating func pop() -> HandlerEvent? {
     guard let event = events.popFirst() else { return nil }
     bytes -= event.input.count
-    if event.isLate { late -= 1 }
+    if event.isMessage { messages -= 1 }
     if let key = event.key, let count = changes[key] { changes[key] = count > 1 ? count - 1 : nil }
     return event
   }
 }
 
 extension HandlerEvent {
+  fileprivate var isMessage: Bool { variables.event == "message" }
+
   /// The key of a tuple's change, as bytes: strings with different ones can be equal.
   fileprivate var key: [UInt8]? { variables.key.map { Array($0.utf8) } }
 }

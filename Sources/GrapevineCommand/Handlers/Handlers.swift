@@ -22,9 +22,6 @@ final class Handlers: Sendable {
   /// s after which `docker stop` kills (https://docs.docker.com/reference/cli/docker/container/stop/).
   static let stopLimit = Duration.seconds(5)
 
-  /// The milliseconds after which a message belongs to a backlog. Chosen here: longer than a repair takes.
-  private static let lateAge: UInt64 = 1_000
-
   /// The data directory; nil without one.
   private let data: String?
   /// Reports faults of the data directory.
@@ -86,10 +83,7 @@ final class Handlers: Sendable {
       (variables.sender, variables.topic) = (message.sender.description, message.topic)
       (variables.isDirect, variables.time) = (message.isDirect, message.sentAt)
       (variables.isRepeated, variables.isHistory) = (message.mayBeRepeated, message.isHistory)
-      var event: HandlerEvent = HandlerEvent(
-        variables: variables, input: message.content, sender: message.sender)
-      event.isLate = message.isOld || message.sentAt + Self.lateAge < WallClock.milliseconds()
-      handler.take(event)
+      handler.take(HandlerEvent(variables: variables, input: message.content, sender: message.sender))
     }
   }
 

@@ -32,10 +32,9 @@ struct HandlerQueueTests {
     #expect(later == ["hot=1", "hot=2"])
   }
 
-  @Test func `late messages are limited by their bytes alone`() {
+  @Test func `messages are limited by their bytes alone`() {
     var queue = HandlerQueue()
-    var event = HandlerEvent(variables: EventVariables(event: "message"), input: .copied([]))
-    event.isLate = true
+    let event = HandlerEvent(variables: EventVariables(event: "message"), input: .copied([]))
     var dropped = 0
     for _ in 0..<33_000 { dropped += queue.append(event).count }
     let count = queue.count

@@ -74,11 +74,12 @@ struct KeepTests {
     // The sender holds the backlog once it has given up the link.
     try #require(founder.wait { $0.contains { $0["event"]?.text == "neighbourDown" } })
     founder.say(String(repeating: "a line\n", count: 1_500))
-    Thread.sleep(forTimeInterval: 1.5)
     agent.signal(SIGCONT)
     try #require(agent.wait { $0.count { $0["payload"] != nil } == 1_500 })
     for program in [agent, founder] { stop(program) }
-    #expect(agent.printed.filter { $0["missed"] != nil }.map { $0["reason"]?.text } == ["stopped"])
+    try #require(agent.wait { $0.contains { $0["reason"]?.text == "stopped" } })
+    let reports = agent.printed.filter { $0["event"]?.text == "handler" && $0["missed"] != nil }
+    #expect(reports.map { $0["reason"]?.text } == ["stopped"])
   }
 
   @Test(arguments: [false, true])
