@@ -154,11 +154,7 @@ final class Transfer {
   /// Neighbours that have all of it, and those that have dropped it.
   var satisfied: SlotSet = []
   var gone: SlotSet = []
-  /// Links with pending control messages.
-  var owesStop: SlotSet = []
-  var owesHave: SlotSet = []
-  var asksHave: SlotSet = []
-  var owesWant: SlotSet = []
+  var control: TransferControl = TransferControl()
 
   /// The slot that most of it is received on.
   var parent: Int?
@@ -248,9 +244,6 @@ final class Transfer {
   @inline(__always)
   func targets(eager: SlotSet) -> SlotSet { (tree & eager | wanting) - stopped - satisfied - gone }
 
-  /// Links with a pending control message of any kind.
-  var controlDue: SlotSet { owesStop | owesHave | asksHave | owesWant }
-
   /// Moves the floor past all fragments that are here.
   func raiseFloor() {
     guard let store else { return }
@@ -260,9 +253,9 @@ final class Transfer {
   /// Forgets all messages of a slot's link.
   func forget(_ slot: Int) {
     for path in [
-      \Transfer.tree, \.wanting, \.stopped, \.satisfied, \.gone, \.owesStop, \.owesHave,
-      \.asksHave, \.owesWant, \.search.tried, \.audience, \.answered,
+      \Transfer.tree, \.wanting, \.stopped, \.satisfied, \.gone, \.search.tried, \.audience, \.answered,
     ] { self[keyPath: path].remove(slot) }
+    control.linkDown(slot)
     if parent == slot { parent = nil }
     links[slot] = TransferLink()
   }

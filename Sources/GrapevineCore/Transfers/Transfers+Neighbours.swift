@@ -20,7 +20,7 @@ extension Transfers {
 
   /// Asks neighbours how much of a message they have.
   func ask(_ slots: SlotSet, about transfer: Transfer, _ routes: Routes) {
-    transfer.asksHave |= slots & routes.up
+    transfer.control.queueQuestion(on: slots & routes.up)
     markControl(transfer, on: slots, routes)
   }
 

@@ -33,16 +33,14 @@ extension Transfers {
     if refusing.contains(slot) { writeReplies(slot, to: &writer) }
     for place in peers[slot].controlDue {
       guard let transfer = places[place] else { continue }
-      if transfer.owesStop.contains(slot) {
+      if transfer.control.stops.contains(slot) {
         guard writer.remaining >= 1 + TransferHead.byteCount else { break }
-        transfer.owesStop.remove(slot)
+        transfer.control.didSendStop(on: slot)
         transfer.head.write(MessageKind.stop, to: &writer)
       }
-      if (transfer.owesHave | transfer.asksHave).contains(slot) {
+      if transfer.control.hasHave(slot) {
         guard writer.remaining >= TransferHave.byteCount else { break }
-        let asks = transfer.asksHave.contains(slot)
-        transfer.owesHave.remove(slot)
-        transfer.asksHave.remove(slot)
+        let asks: Bool = transfer.control.takeHave(for: slot)
         transfer.head.write(MessageKind.have, to: &writer)
         // A message without an announcement cannot be delivered. It counts as incomplete, and when it was ended, as
         // not dropped.
@@ -55,9 +53,9 @@ extension Transfers {
             | (transfer.phase == .ended && !transfer.wasUnannounced ? TransferHave.isGone : 0)
             | (isPushed ? TransferHave.isPushed : 0))
       }
-      if transfer.owesWant.contains(slot) {
+      if transfer.control.wants.contains(slot) {
         guard writer.remaining >= 1 + TransferHead.byteCount + 1 + 10 else { break }
-        transfer.owesWant.remove(slot)
+        transfer.control.didSendWant(on: slot)
         writeWant(transfer, to: &writer)
         counters.transferRequests &+= 1
       }

@@ -75,20 +75,18 @@ extension Transfers {
         schedule(transfer, at: now + 100_000_000)
       } else if now < transfer.endsAt {
         schedule(transfer, at: isWaitedFor ? min(transfer.endsAt, now + Self.askInterval) : transfer.endsAt)
-      } else if routes.keepsUnconfirmed, transfer.isOwn, !transfer.wasConfirmed, routes.up.isEmpty {
-        // As with a message that began without neighbours: it is only kept, and makes room for later messages.
-        if isWaitedFor, let id = transfer.id {
-          effects.transfers.append(.completed(id, bytes: Int(transfer.head.length)))
-        }
-        didHandOver(transfer, now: now)
-        schedule(transfer, at: transfer.endsAt)
       } else if !isFetched {
         // A message that was not handed over in all this time has failed.
         if isWaitedFor, let id = transfer.id {
           counters.transfersFailed &+= 1
           effects.transfers.append(.failed(id, .unavailable))
         }
-        remove(place)
+        guard routes.keepsUnconfirmed, transfer.isOwn, !transfer.wasConfirmed, routes.up.isEmpty else {
+          return remove(place)
+        }
+        // The cut may end. Until then the message is only kept, and makes room for later messages.
+        didHandOver(transfer, now: now)
+        schedule(transfer, at: transfer.endsAt)
       }
     }
   }
@@ -113,7 +111,7 @@ extension Transfers {
       }
       seek(transfer, routes, now: now)
       // A WANT is a question too, but members of 0.3.0 and before answer none about a message that they have dropped.
-      let asked = transfer.search.turns.count > 1 ? [] : transfer.owesWant
+      let asked = transfer.search.turns.count > 1 ? [] : transfer.control.wants
       if transfer.isAwaited {
         ask(routes.up - transfer.gone - transfer.satisfied - asked, about: transfer, routes)
       }
@@ -172,7 +170,7 @@ extension Transfers {
   private mutating func ask(_ transfer: Transfer, _ slot: Int, end: Int, _ routes: Routes, now: Instant) {
     transfer.wantEnd = end
     transfer.askAt = now + questionTime(transfer, routes)
-    transfer.owesWant.insert(slot)
+    transfer.control.queueWant(on: slot)
     markControl(transfer, on: SlotSet(slot), routes)
   }
 
@@ -396,7 +394,8 @@ extension Transfers {
     transfer.isUndelivered = false
     transfer.isHeldBack = false
     transfer.endsAt = now + linger
-    (transfer.parent, transfer.asksHave) = (nil, [])
+    transfer.parent = nil
+    transfer.control.cancelQuestions()
     // Neighbours that send it can stop, and those that hoped to get it from here learn that they will not.
     if !transfer.isOwn {
       oweHave(transfer, routes.up, routes)

@@ -418,7 +418,7 @@ extension Transfers {
   }
 
   func oweHave(_ transfer: Transfer, _ slots: SlotSet, _ routes: Routes) {
-    transfer.owesHave |= slots & routes.up
+    transfer.control.queueHave(on: slots & routes.up)
     markControl(transfer, on: slots, routes)
   }
 
@@ -428,7 +428,7 @@ extension Transfers {
     guard transfer.links[slot].stoppedAt == Instant() || now >= transfer.links[slot].stoppedAt + settles
     else { return }
     transfer.links[slot].stoppedAt = max(now, Instant(nanoseconds: 1))
-    transfer.owesStop.insert(slot)
+    transfer.control.queueStop(on: slot)
     markControl(transfer, on: SlotSet(slot), routes)
   }
 
