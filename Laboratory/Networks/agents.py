@@ -19,6 +19,19 @@ FRAGMENT_BYTES = 1136
 Record = dict[str, Any]
 
 
+def request(path: str, line: str, body: bytes = b"") -> Record:
+    """Sends a request to the control socket, and returns the last line of the answer."""
+    with socket.socket(socket.AF_UNIX) as control:
+        control.settimeout(30)
+        control.connect(path)
+        control.sendall(line.encode() + b"\n" + body)
+        lines = control.makefile("rb").readlines()
+    answer: Record = json.loads(lines[-1]) if lines else {"error": "no answer"}
+    if "error" in answer:
+        raise Failure(f"the request `{line}` failed: {answer['error']}")
+    return answer
+
+
 class Agent:
     """A running agent. It prints to a file, so no reader slows it."""
 
@@ -37,18 +50,9 @@ class Agent:
             raise Failure(f"`{program} agent` did not start: {printed or 'it printed nothing'}")
 
     def request(self, line: str, body: bytes = b"") -> Record:
-        """Sends a request to the control socket, and returns the last line of the answer."""
         if self._process.poll() is not None:
             raise Failure(f"an agent exited with {self._process.returncode}")
-        with socket.socket(socket.AF_UNIX) as control:
-            control.settimeout(30)
-            control.connect(self._control)
-            control.sendall(line.encode() + b"\n" + body)
-            lines = control.makefile("rb").readlines()
-        answer: Record = json.loads(lines[-1]) if lines else {"error": "no answer"}
-        if "error" in answer:
-            raise Failure(f"the request `{line}` failed: {answer['error']}")
-        return answer
+        return request(self._control, line, body)
 
     def events(self, kind: str) -> list[Record]:
         prefix = f'{{"event":"{kind}"'.encode()

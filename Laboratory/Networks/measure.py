@@ -87,15 +87,19 @@ def conclude(results: list[Result]) -> int:
     return 2 if any(result.verdict is Verdict.MISSED for result in results) else 0
 
 
+def exit_on_signals() -> None:
+    # Exiting by an exception runs the cleanup. A signal that is ignored, as under nohup, stays ignored.
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, lambda received, _: sys.exit(128 + received))
+
+
 def main() -> int:
     options, rows = parse_arguments()
     if options.list:
         print("\n".join(f"{row.id:<24}{row.title}" for row in rows))
         return 0
-    # Exiting by an exception runs the cleanup. A signal that is ignored, as under nohup, stays ignored.
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        if signal.getsignal(number) != signal.SIG_IGN:
-            signal.signal(number, lambda received, _: sys.exit(128 + received))
+    exit_on_signals()
     try:
         results = measure(options.program, rows)
     except (Failure, OSError) as failure:

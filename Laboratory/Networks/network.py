@@ -9,8 +9,8 @@ Each direction of a link is a tun device of the router. The kernel's tbf sets it
 adds delay and loss. Senders notice the queue only by delay and loss, because it is in the router. Rates and
 counts are of IP packets.
 
-The router is the namespace of the calling process. Create a network only in a process of `workers`, which
-isolates it and removes it afterwards.
+The router is the namespace of the calling process. Create a network only after `workers.isolate`, so that
+it ends with its processes.
 """
 
 import contextlib
@@ -142,6 +142,7 @@ class Site:
 
     def __init__(self, number: int, up: Direction, down: Direction) -> None:
         self.number = number
+        self.subnet = f"10.77.{number}.0/24"
         self.hosts: list[Host] = []
         self.up = Device(f"up{number}", up) if up != Direction() else None
         self.down = Device(f"down{number}", down) if down != Direction() else None
@@ -166,7 +167,7 @@ class Site:
             yield f"route add default dev {self.up.name} table {table}"
         if self.down:
             yield f"rule add pref 10 iif {self.down.name} lookup main"
-            yield f"route add 10.77.{self.number}.0/24 dev {self.down.name} table {DOWN_TABLE}"
+            yield f"route add {self.subnet} dev {self.down.name} table {DOWN_TABLE}"
         for host in self.hosts:
             yield f"link add {host.name} type veth peer name wire netns {host.name}"
             yield f"link set {host.name} up"
@@ -194,18 +195,8 @@ class Network:
         return self.add_site(up, down).add_host()
 
     def start(self) -> None:
-        hosts = [host for site in self._sites for host in site.hosts]
         devices = [device for site in self._sites for device in site.devices]
-        run("ip", "-batch", "-", lines=[f"netns add {host.name}" for host in hosts])
-        # Devices copy the defaults when they are created.
-        _apply(ROUTER_SETTINGS)
-        for host in hosts:
-            with host.entered():
-                _apply(HOST_SETTINGS)
-        commands = [command for site in self._sites for command in site.router_commands()]
-        run("ip", "-batch", "-", lines=[*commands, f"rule add pref 30 lookup {DOWN_TABLE}"])
-        for host in hosts:
-            host.configure()
+        connect(self._sites)
         run("tc", "-batch", "-", lines=[device.queue_command() for device in devices])
         self._relay = _start_relay(self._relay_program, devices)
         background(self._record_wake_delays)
@@ -221,6 +212,21 @@ class Network:
             due = now() + 0.05
             time.sleep(0.05)
             self._wake_delays.append(now() - due)
+
+
+def connect(sites: list[Site]) -> None:
+    """Creates the hosts, devices and routes. Sites without devices need nothing else."""
+    hosts = [host for site in sites for host in site.hosts]
+    run("ip", "-batch", "-", lines=[f"netns add {host.name}" for host in hosts])
+    # Devices copy the defaults when they are created.
+    _apply(ROUTER_SETTINGS)
+    for host in hosts:
+        with host.entered():
+            _apply(HOST_SETTINGS)
+    commands = [command for site in sites for command in site.router_commands()]
+    run("ip", "-batch", "-", lines=[*commands, f"rule add pref 30 lookup {DOWN_TABLE}"])
+    for host in hosts:
+        host.configure()
 
 
 def _apply(settings: dict[str, int]) -> None:

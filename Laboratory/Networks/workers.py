@@ -136,7 +136,7 @@ def _measure(situation: Situation, launcher: Launcher, relay: Path) -> Outcome:
     signal.signal(signal.SIGALRM, _time_out)
     signal.alarm(int(situation.duration) + SETUP_TIMEOUT)
     try:
-        _isolate(launcher.folder)
+        isolate(launcher.folder)
         network = Network(relay)
         figures = situation.measure(network, launcher)
         return Measurement(figures, network.stop())
@@ -150,7 +150,7 @@ def _time_out(*_: object) -> None:
     raise Failure("the measurement timed out")
 
 
-def _isolate(folder: Path) -> None:
+def isolate(folder: Path) -> None:
     """Enters new namespaces, with empty file systems for the hosts' names and the agents' files."""
     try:
         call("unshare", CLONE_NEWNET | CLONE_NEWNS)
