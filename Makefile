@@ -17,6 +17,7 @@ TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libpq5 librea
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
 BENCH_ARGUMENTS ?=
 NETWORK_ARGUMENTS ?=
+FLEET_ARGUMENTS ?=
 TEST_SECONDS ?= 1200
 # Options of `swift build` for `test`.
 TEST_OPTIONS ?=
@@ -160,6 +161,13 @@ networks: linux agent-packages  ## Measure on slow, far and lossy links, beside 
 	Scripts/need iproute2 python3 gcc
 	$(RELEASE) --product grapevine
 	Laboratory/Networks/measure.py $(RELEASE_BIN)/grapevine $(NETWORK_ARGUMENTS)
+
+.PHONY: fleet
+fleet: linux agent-packages  ## Start, deploy, partition and kill 100 real agents (Linux, as root; FLEET_ARGUMENTS="...")
+	Scripts/need iproute2 python3
+	$(if $(BUILT),,$(RELEASE) --product grapevine)
+	$(if $(BUILT),,$(RELEASE) --product grapevine-simulate)
+	PYTHONPATH=Laboratory/Networks python3 -B Laboratory/Fleet/operate.py $(RELEASE_BIN) $(FLEET_ARGUMENTS)
 
 # The brokers that `bench` measures fan-out beside. Their packages would start servers, so they are only unpacked.
 brokers:
