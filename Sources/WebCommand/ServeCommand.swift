@@ -18,8 +18,6 @@ enum ServeCommand {
     do throws(ControlFailure) {
       let token: String? = if let file { try PageToken.read(file) } else { nil }
       let place = try listen(at: address, isOfAgent: arguments.has("--exit-at-end"))
-      // The agent has priority when both compete for a processor.
-      _ = nice(priority)
       let program = try WebProgram(
         agent: try AgentSearch().path(of: arguments.text("--agent")), place,
         AccessRules(token: token, names: place.names, port: place.port),
@@ -47,9 +45,6 @@ enum ServeCommand {
       return true
     }
   }
-
-  /// Chosen here: a tenth of the share of a process of usual priority (sched(7), the nice value).
-  private static let priority: Int32 = 10
 
   private static func tell(_ place: ListeningPlace, hasToken: Bool, _ isJSON: Bool) {
     guard isJSON else {

@@ -37,6 +37,16 @@ struct WebLoadTests {
     web.end()
   }
 
+  @Test("the server keeps the priority that it is started with, so a busy machine does not starve it")
+  func priority() throws {
+    let web = try WebAgent()
+    let server = try #require(web.agent.printed.last { $0["event"]?.text == "page" }?["process"]?.count)
+    // 0 is PRIO_PROCESS, whose type differs between C libraries.
+    let (own, served) = (getpriority(0, 0), getpriority(0, id_t(server)))
+    #expect(served == own)
+    web.end()
+  }
+
   @Test("messages that arrive faster than people read are counted, and not shown")
   func manyMessages() throws {
     let web = try WebAgent()
