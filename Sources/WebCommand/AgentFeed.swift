@@ -66,6 +66,8 @@ final class AgentFeed {
   private var reported = ReportedFailures()
   /// Whether `reported` is from before the latest connection to the agent.
   private var isReportOld = true
+  /// The lines of the latest response to `links`.
+  private var linkLines: [ArraySlice<UInt8>] = []
   private var metrics: [OpenMetrics.Format: PreparedAnswer] = [:]
 
   init(path: String, hub: EventHub, isPlayground: Bool) {
@@ -310,6 +312,10 @@ extension AgentFeed {
 
   /// Merges the links of all members into one object, and sends it if it has changed.
   private func takeLinks(_ line: ArraySlice<UInt8>, members: [ArraySlice<UInt8>]) {
+    // The agent repeats its response until it asks the cluster again. Parsing takes tens of milliseconds for 200 members.
+    let lines: [ArraySlice<UInt8>] = members + [line]
+    guard isReportOld || lines != linkLines else { return }
+    linkLines = lines
     let end = (try? JSONReader.read(line)) ?? .null
     let (start, middle) = (Array(#","links":"#.utf8), Array(#","failures":"#.utf8))
     var (links, failures): ([UInt8], [UInt8]) = ([], [])
