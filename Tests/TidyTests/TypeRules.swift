@@ -4,7 +4,7 @@ let storedFieldsMax = 25
 
 /// Types that have more fields, and how many. A number here may only fall.
 private let largerTypes = [
-  "Transfer": 38, "Links": 36, "TupleMap": 36, "Broadcasts": 36, "HyParView": 31, "Node": 29, "Transfers": 27,
+  "Transfer": 36, "Links": 36, "TupleMap": 36, "Broadcasts": 36, "HyParView": 31, "Node": 29, "Transfers": 27,
   "DirectMessages": 27,
 ]
 

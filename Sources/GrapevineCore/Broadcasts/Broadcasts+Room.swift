@@ -61,9 +61,10 @@ extension Broadcasts {
     /// Eighths of the log that stay free for others.
     var reserve: UInt64
 
-    /// The part for our own messages, and for the next one of others.
+    /// The part for our own messages, for the next one of others, and for those behind a missing one.
     static var own: LogPart { LogPart(halves: 1, reserve: 2) }
     static var others: LogPart { LogPart(halves: 4, reserve: 1) }
+    static var behindHole: LogPart { LogPart(halves: 2, reserve: 2) }
   }
 
   /// The part of the log that is for a message.
@@ -76,7 +77,7 @@ extension Broadcasts {
   private func part(_ sequence: UInt64, of place: Int, isUrgent: Bool) -> LogPart {
     // An urgent message need not wait until our own ones use less of the log.
     if place < 2 { return isUrgent ? .others : .own }
-    if sequence != streams[place].floor &+ 1 { return LogPart(halves: 2, reserve: 2) }
+    if sequence != streams[place].floor &+ 1 { return .behindHole }
     // Whether all that the log has of the stream are later ones.
     let isAwaited = streams[place].needed <= streams[place].ahead
     return isAwaited ? LogPart(halves: .max, reserve: 0) : .others
@@ -98,10 +99,18 @@ extension Broadcasts {
       && UInt64(streams[place].neededBytes) &* 2 <= part.halves &* free.bytes
   }
 
+  /// Whether the log accepts messages behind a stream's first missing one.
+  func hasRoomBehindHole(in place: Int) -> Bool { hasShare(of: place, .behindHole) }
+
+  /// Releases the oldest messages that every neighbour has.
+  mutating func releaseConfirmed(_ links: borrowing Links) {
+    while log.needed < log.head, releaseNext(links, now: nil) {}
+  }
+
   /// Frees room in the log, and returns how many missing messages of a stream fit, at least one. More would be sent in vain.
   mutating func roomForMissing(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64 {
     let (messages, bytes) = (UInt64(log.messageCount), UInt64(log.byteCount))
-    while log.needed < log.head, releaseNext(links, now: nil) {}
+    releaseConfirmed(links)
     if log.free.messages * 4 < messages || log.free.bytes * 4 < bytes {
       _ = rotate(until: nil, links, now: now)
     }
@@ -244,7 +253,7 @@ extension Broadcasts {
 
   /// Finds out how far all neighbours have the messages of a stream.
   private mutating func findHeld(_ place: Int, _ links: borrowing Links) {
-    (pushedUntil, streams[place].heldThrough) = (log.head, .max)
+    (pushedUntil, streams[place].heldThrough) = (log.head, releasable(of: place))
     let isReliable = streams[place].level == .reliable
     for slot in waits.awaited {
       pushedUntil = min(pushedUntil, states[slot].cursor)
@@ -271,7 +280,7 @@ extension Broadcasts {
     let entry = log[index]
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
-    var isFree = true
+    var isFree: Bool = entry.sequence <= releasable(of: place)
     for slot in links.up {
       guard isWaitedFor(slot, in: place), !isPassed(index, on: slot) else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence

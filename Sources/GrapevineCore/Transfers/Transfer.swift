@@ -154,7 +154,7 @@ final class Transfer {
   /// Neighbours that have all of it, and those that have dropped it.
   var satisfied: SlotSet = []
   var gone: SlotSet = []
-  var control: TransferControl = TransferControl()
+  var control = TransferControl()
 
   /// The slot that most of it is received on.
   var parent: Int?

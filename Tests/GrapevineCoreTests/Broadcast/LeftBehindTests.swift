@@ -22,6 +22,18 @@ struct LeftBehindTests {
     return members
   }
 
+  /// Offers a message, and returns whether the sender had room.
+  private func offer(_ length: Int, from sender: Member) -> Bool {
+    let now = world.now
+    let sequence = [UInt8](repeating: 1, count: length).withUnsafeBytes {
+      try? sender.node.broadcast(
+        anyLength: $0, topic: .init(start: nil, count: 0), order: .unordered, level: .reliable,
+        isTagged: false, now: now, into: &sender.effects)
+    }
+    world.settle(sender)
+    return sequence != nil
+  }
+
   /// Offers messages of some lengths at about 100 KB/s, and returns when each wait of the sender began and ended, in milliseconds.
   private func send(
     _ lengths: [Int], from sender: Member, milliseconds: Int, each step: (Int) -> Void = { _ in }
@@ -30,15 +42,8 @@ struct LeftBehindTests {
     for time in stride(from: 0, to: milliseconds, by: 10) {
       step(time)
       if time >= due {
-        let (length, now) = (lengths[count % lengths.count], world.now)
-        let sequence = [UInt8](repeating: 1, count: length).withUnsafeBytes {
-          try? sender.node.broadcast(
-            anyLength: $0, topic: .init(start: nil, count: 0), order: .unordered, level: .reliable,
-            isTagged: false,
-            now: now, into: &sender.effects)
-        }
-        world.settle(sender)
-        if sequence != nil {
+        let length = lengths[count % lengths.count]
+        if offer(length, from: sender) {
           (due, count) = (time + length / 100, count + 1)
         } else {
           waits.append((waits.last?.upperBound == time ? waits.removeLast().lowerBound : time)..<time + 10)
@@ -134,5 +139,29 @@ struct LeftBehindTests {
     }
     #expect(waits.reduce(0) { $0 + $1.count } > 10_000)
     #expect(members.allSatisfy { !$0.notices.contains { $0.kind == .memberLeftBehind } && $0.gaps.isEmpty })
+  }
+
+  @Test(arguments: [1, 3, 4], [[60_000], [100, 5_000, 60_000]])
+  func `members whose links are equally thin leave nobody behind`(senders: Int, lengths: [Int]) throws {
+    let members = try cluster()
+    let limits = members.enumerated().map { index, member in
+      // Each member has 30 KB/s for each other sender.
+      world.throttle(member, bytesPerSecond: 30_000 * UInt64(max(1, senders - (index < senders ? 1 : 0))))
+      return world.isLost
+    }
+    world.isLost = { packet in limits.contains { $0(packet) } }
+    var counts = [Int](repeating: 0, count: senders)
+    for _ in 0..<600 {
+      for index in counts.indices where offer(lengths[counts[index] % lengths.count], from: members[index]) {
+        counts[index] += 1
+      }
+      world.run(50)
+      world.sent.removeAll()
+    }
+    #expect(counts.allSatisfy { (5..<150).contains($0) }, "\(counts)")
+    #expect(
+      members.map { isNamed($0, at: members[0]) || isNamed($0, at: members[1]) } == members.map { _ in false }
+    )
+    #expect(members.allSatisfy { $0.gaps.isEmpty })
   }
 }

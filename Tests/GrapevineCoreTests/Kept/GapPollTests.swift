@@ -47,6 +47,43 @@ struct GapPollTests {
     #expect(back.payloads == received && back.counters.messagesLost == 4_500 && back.gaps.count == 3)
   }
 
+  @Test(arguments: [true, false])
+  func `a sender whose only link has timed out keeps its flood for the next link, up to the stall limit`(
+    heals: Bool
+  ) throws {
+    let members = try chain([World.small, World.small])
+    world.isolate(members[0])
+    var sent = world.fill(members[0], limit: 200)
+    try #require(world.run(5_000) { members[0].node.neighbourCount == 0 })
+    sent += world.fill(members[0], limit: 200)
+    #expect(sent < 72)
+    guard heals else {
+      world.run(5_300)
+      #expect(world.fill(members[0], limit: 200) == 200)
+      return
+    }
+    world.isLost = { _ in false }
+    sent += world.overrun(from: members[0])
+    world.run(8_000)
+    #expect(members[1].deliveries.count == sent && members[1].gaps.isEmpty)
+  }
+
+  @Test
+  func `a member without room for the messages behind a hole loses none that are sent after its return`()
+    throws
+  {
+    // The last member cannot confirm messages behind the hole, so they fill the log of the third.
+    let members = try chain([World.small, World.small, World.small, World.small])
+    world.cut((2, 3))
+    world.run(12_000)
+    let missed = UInt64(world.overrun(from: members[1]))
+    world.isLost = { _ in false }
+    try #require(world.run(60_000) { members[1].node.neighbourCount == 2 })
+    try world.send(300, of: [900], from: members[1], every: 20)
+    world.run(15_000)
+    #expect(members[2].deliveries.count { $0.sequence > missed } == 300)
+  }
+
   @Test func `a released member gets the messages after the last gap, and waits for no others`() throws {
     var released = World.roomy
     released.ablations = .levels

@@ -19,6 +19,16 @@ extension Broadcasts {
       || streams[place].waits.isOverdue(after: streams[place].floor)
   }
 
+  /// Returns how long a stream's first missing message is waited for.
+  ///
+  /// Without room for the later messages here, the neighbours must keep those, and they do so for half of `stallLimit` at least. Chosen
+  /// here: a third leaves time for the poll.
+  private func timeout(of place: Int, _ supply: Supply, _ links: borrowing Links) -> Nanoseconds {
+    let usual: Nanoseconds = isOverdue(place) ? 0 : links.configuration.gapPatience.asNanoseconds
+    return supply.forgetful.isEmpty || hasRoomBehindHole(in: place)
+      ? usual : min(usual, links.configuration.stallLimit.asNanoseconds / 3)
+  }
+
   /// Returns when the timeout ends for a stream's first missing message, which no neighbour offers.
   ///
   /// Any neighbour that has passed its number is believed, unless the origin contradicts it.
@@ -31,7 +41,7 @@ extension Broadcasts {
     }
     let since: Instant = streams[place].unsuppliedSince
     guard since != Instant() else { return .never }
-    var end: Instant = since + (isOverdue(place) ? 0 : links.configuration.gapPatience.asNanoseconds)
+    var end: Instant = since + timeout(of: place, supply, links)
     // Released members answer no polls, and their digests may be on their way.
     for slot in links.up - supply.forgetful where links[slot].level < .archives {
       end = max(end, max(since, links[slot].upSince) + answerTime(slot, links, now: now))
@@ -127,12 +137,13 @@ extension Broadcasts {
     return lost
   }
 
-  /// Whether neighbours have forgotten a stream's first missing message, and this node waits before it reports that.
+  /// Whether neighbours have forgotten a stream's first missing message, and this node fetches later ones before it reports that.
+  /// Their logs do not wait for it meanwhile.
   ///
   /// After a gap it skips at once, unless a neighbour expects the message, and must be waited for. In a flood, it would otherwise never
   /// reach the oldest message.
   func awaitsGap(in place: Int, _ links: borrowing Links) -> Bool {
-    guard streams[place].isIncomplete,
+    guard streams[place].isIncomplete, hasRoomBehindHole(in: place),
       streams[place].skips == 0
         || links.up.contains(where: {
           streams.polls.received(for: place, on: $0)?.answer.lacked == streams[place].floor

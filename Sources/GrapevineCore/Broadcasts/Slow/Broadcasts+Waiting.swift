@@ -14,6 +14,13 @@ extension Broadcasts {
         || place == 0 && waits.awaited.allSatisfy { streams[0, on: $0].isBehindLog })
   }
 
+  /// Returns the number up to which a stream's messages may leave the log, whatever the neighbours have.
+  ///
+  /// A link that times out under load is usually back at once. A flood would meanwhile evict messages that nobody else has.
+  func releasable(of place: Int) -> UInt64 {
+    place == 0 && waits.awaitsLink && !kept.canTakeOver(log) ? streams.ownConfirmed : .max
+  }
+
   /// Updates the wait for a neighbour after its digest of a stream.
   ///
   /// A neighbour that lacks messages that have left this log may get them from another. It then needs the later ones from here.

@@ -5,6 +5,8 @@
 // Senders wait for every neighbour but two kinds: a stalled one has made no progress for `Configuration.stallLimit`, and one that is
 // left behind has been overdue for `Configuration.slowMemberLimit`. A neighbour is not blamed while it says WAITING, while most
 // others are as late, while this node is slow with large messages itself, or while this node is the bottleneck.
+//
+// A sender whose last link has timed out waits for a new link as for a neighbour without progress.
 
 extension MessageKind {
   /// Only for members with `Extensions.lanes` in their handshake.
@@ -53,6 +55,8 @@ struct NeighbourWaits: ~Copyable {
   private var isWatching: Bool = false
   /// The latest of those. A slow member loses links often.
   private var former: [Former] = []
+  /// When the wait for a new link ends; `never` without that wait.
+  private var aloneUntil: Instant = .never
 
   /// The time between two checks. Chosen here: a late neighbour is found one check before an overdue one.
   static var period: Nanoseconds { 200_000_000 }
@@ -75,12 +79,21 @@ struct NeighbourWaits: ~Copyable {
   /// The neighbours that senders wait for.
   var awaited: SlotSet { @inline(__always) get { linked - stalled - leftBehind } }
 
+  /// Whether own messages that no neighbour has confirmed wait for a new link.
+  var awaitsLink: Bool { aloneUntil != .never }
+
+  /// Begins that wait: the last link has timed out.
+  mutating func awaitLink(for stallLimit: Nanoseconds, now: Instant) {
+    aloneUntil = now + min(stallLimit, limit ?? .max)
+  }
+
   /// Begins to wait for a neighbour, from the next message on.
   ///
   /// A neighbour that was silent for the limit, while another one answered, is left behind until it has been timely again.
   mutating func linkUp(_ slot: Int, ownFloor: UInt64, logHead: UInt64, _ links: borrowing Links, now: Instant)
   {
     records[slot] = Record(peer: links[slot].peer, ownBase: ownFloor, passedUntil: logHead)
+    aloneUntil = .never
     defer { linked.insert(slot) }
     guard let index = former.firstIndex(where: { $0.record.peer == links[slot].peer }) else { return }
     let known: Former = former.remove(at: index)
@@ -179,7 +192,7 @@ extension NeighbourWaits {
 
   /// When the next check cannot wait for a digest; `never` while nobody is late, has large arrears, is left behind or holds up a sender.
   var deadline: Instant {
-    @inline(__always) get { isWatching || !blocking.isEmpty ? checkedAt + Self.period : .never }
+    @inline(__always) get { isWatching || !blocking.isEmpty ? checkedAt + Self.period : aloneUntil }
   }
 
   /// Returns the message that ends a neighbour's present round.
@@ -241,6 +254,7 @@ extension NeighbourWaits {
       if !(delaying & awaited - SlotSet(slot)).isEmpty { waitingDue.insert(slot) }
     }
     (checkedAt, blocking) = (now, [])
+    if now >= aloneUntil { aloneUntil = .never }
     isWatching =
       !leftBehind.isEmpty || linked.contains { records[$0].rounds.isPressing || records[$0].rounds.isLate }
     return slow
