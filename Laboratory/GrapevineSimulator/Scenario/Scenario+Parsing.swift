@@ -48,11 +48,15 @@ private struct ScenarioReading {
     switch words.first {
     case "at": try readEvent(words.dropFirst(), line)
     case "expect":
-      let (directive, values) = try find(words.dropFirst(), line) {
+      let isMedian: Bool = words.dropFirst().first == "median"
+      let (directive, values) = try find(words.dropFirst(isMedian ? 2 : 1), line) {
         if case .expectation = $0 { true } else { false }
       }
       try once("expect \(directive.name)", line)
-      if case .expectation(let make) = directive.meaning { scenario.expectations.append(make(values)) }
+      guard case .expectation(let make) = directive.meaning else { return }
+      var expectation: ScenarioExpectation = make(values)
+      expectation.isMedian = isMedian
+      scenario.expectations.append(expectation)
     default:
       let (directive, values) = try find(words, line, besides: ["at", "expect"]) {
         switch $0 {

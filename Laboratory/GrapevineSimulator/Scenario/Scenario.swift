@@ -153,6 +153,8 @@ struct ScenarioExpectation: Sendable {
   /// At least this share, or at most this number.
   var limit: Double
   var time: Nanoseconds = 0
+  /// Whether it is for the median of several runs.
+  var isMedian: Bool = false
 
   /// The expectations when a scenario has none: the promises of the reliable level.
   static let standard = [

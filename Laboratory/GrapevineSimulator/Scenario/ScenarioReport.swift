@@ -78,6 +78,27 @@ extension Scenario {
   public func run(
     seed: UInt64, progress: (Int) -> Void = { _ in }
   ) throws(ConfigurationError) -> ScenarioReport {
+    var report: ScenarioReport = try runOnce(seed: seed, progress: progress)
+    guard expectations.contains(where: \.isMedian) else { return report }
+    var (reports, seeds): ([ScenarioReport], Generator) = ([report], Generator(seed: seed))
+    while reports.count < Self.medianRuns {
+      reports.append(try runOnce(seed: seeds.next(), progress: progress))
+    }
+    for index in expectations.indices where expectations[index].isMedian {
+      let verdicts: [ScenarioReport.Verdict] = reports.map { $0.verdicts[index] }
+      // The median is within a bound exactly when most values are.
+      report.verdicts[index] = ScenarioReport.Verdict(
+        expected: "median " + verdicts[0].expected,
+        measured: verdicts.map(\.measured).joined(separator: "; "),
+        holds: 2 * verdicts.count(where: \.holds) > verdicts.count)
+    }
+    return report
+  }
+
+  /// The runs of a median. Chosen here: a bound that one seed in 50 misses then fails one in 13,000.
+  private static var medianRuns: Int { 5 }
+
+  private func runOnce(seed: UInt64, progress: (Int) -> Void) throws(ConfigurationError) -> ScenarioReport {
     let simulation = try Simulation(seed: seed, configuration: configuration, model: network)
     simulation.startsBurstsSlowly = hasLoad
     let run = ScenarioRun(self, seed: seed)

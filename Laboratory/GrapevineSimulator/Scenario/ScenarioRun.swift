@@ -54,7 +54,8 @@ final class ScenarioRun {
     simulation.at(Self.instant(scenario.end.asNanoseconds)) { [self] in
       $0.heal()
       $0.crossingObserver = nil
-      if membersWait != nil { watchMembers(in: $0) }
+      // After the faults of this same instant.
+      if membersWait != nil { $0.at($0.now) { [self] in watchMembers(in: $0) } }
     }
   }
 

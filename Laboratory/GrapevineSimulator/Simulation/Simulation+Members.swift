@@ -34,14 +34,18 @@ extension Simulation {
   /// How much the node of a process doubts itself, Lifeguard's local health multiplier: 0, well, to 8.
   public func localHealth(of process: Int) -> Int { processes[process].node?.pointee.localHealth ?? 0 }
 
-  /// Whether every connected node takes exactly the connected nodes to be alive, in their present runs.
+  /// Whether every connected node takes exactly the connected nodes to be alive, in their present runs, and suspects nobody.
   ///
   /// Counts are compared first, and of equal lists only one is read, so that frequent calls cost little.
   public func isMembershipComplete() -> Bool {
     let connected = processes.indices.filter { lifecycle(of: $0) == .connected }
     guard let first = connected.first else { return true }
     let fingerprint = processes[first].node?.pointee.memberFingerprint
-    guard connected.allSatisfy({ memberCounts(of: $0).alive == connected.count }) else { return false }
+    guard
+      connected.allSatisfy({
+        memberCounts(of: $0).alive == connected.count && memberCounts(of: $0).suspect == 0
+      })
+    else { return false }
     let observers = connected.lazy.filter {
       $0 == first || self.processes[$0].node?.pointee.memberFingerprint != fingerprint
     }

@@ -152,6 +152,26 @@ struct ScenarioRunTests {
     #expect(soon.secondsToAgree == nil && soon.verdicts[0].measured == "never" && !soon.holds)
   }
 
+  @Test func `a suspect is not gone until its verdict`() throws {
+    let report = try report(
+      "nodes 8\nat 0s..2s join\nat 5s broadcast 1 from 1\nat 10s crash 1\nat 10s end\nexpect members within 20s"
+    )
+    #expect(try #require(report.secondsToAgree) > 4)
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>)
+  func `a median holds when three of five runs do`(seed: UInt64) throws {
+    func verdict(_ limit: Double) throws -> ScenarioReport.Verdict {
+      let text =
+        "nodes 12\nloss 20%\nat 0s..2s join\nat 9s broadcast 50 from 3 over 2s\nexpect median copies \(limit)"
+      return try report(text, seed: seed).verdicts[0]
+    }
+    let values = try verdict(9).measured.split(separator: "; ").compactMap { Double($0) }.sorted()
+    try #require(values.count == 5 && values[0] < values[4])
+    let thousandths = (values[2] * 1_000).rounded()
+    #expect(try verdict((thousandths + 1) / 1_000).holds && !verdict((thousandths - 1) / 1_000).holds)
+  }
+
   @Test("changes of the network happen at the specified times")
   func change() throws {
     let lossy =
