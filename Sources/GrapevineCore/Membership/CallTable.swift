@@ -12,6 +12,8 @@ struct Call: BitwiseCopyable {
     case rival
     /// The target is a run that answers at the address of a lost member.
     case stranger
+    /// The target may have failed together with many others; see `Membership+Witnesses.swift`.
+    case witness
   }
 
   var reason = Reason.free
@@ -20,12 +22,12 @@ struct Call: BitwiseCopyable {
   var run: UInt64 = 0
   var deadline = Instant()
   /// Relay: the requesting member, and the number of its request. Rival: the address that was probed, and its
-  /// incarnation.
+  /// incarnation. Witness: the incarnation.
   var requester = Endpoint.zero
   var requesterRun: UInt64 = 0
   var requesterNumber: UInt32 = 0
-  /// Relay: whether a NACK was sent to the requester.
-  var hasNacked = false
+  /// Relay: whether a NACK was sent to the requester. Witness: whether neighbours were asked to probe.
+  var hasTimedOut: Bool = false
 
   init() {}
 }
@@ -61,10 +63,12 @@ struct CallTable: ~Copyable {
     return false
   }
 
-  /// Removes and returns the probe with a number that was sent to `run`.
+  /// Removes and returns the probe with a number that was sent to `run`. Any helper may answer the probe of a witness.
   mutating func take(_ number: UInt32, run: UInt64) -> Call? {
     for place in 0..<calls.count
-    where calls[place].number == number && calls[place].run == run && calls[place].reason != .free {
+    where calls[place].number == number && calls[place].reason != .free
+      && (calls[place].run == run || calls[place].reason == .witness)
+    {
       defer { calls[place] = Call() }
       return calls[place]
     }

@@ -8,8 +8,10 @@ struct MemberLeads: ~Copyable {
   var introductions: Introductions = Introductions()
   /// A contact address without a known member, to be greeted.
   var strangeContact: Endpoint?
-  /// The address of a member of another cluster, which is not to be contacted.
+  /// The address of an unlisted member, which is not to be contacted.
   var foreigner: Endpoint?
+  /// Such members, and when each counts as a member of another cluster.
+  var unlisted: [(id: UInt64, endpoint: Endpoint, reportAt: Instant)] = []
   /// The address of another living member with this node's name.
   var conflict: Endpoint?
 }

@@ -19,7 +19,7 @@ extension Membership {
     counters.newsReceived &+= 1
     if kind == MessageKind.signedAlive || kind == MessageKind.signedLeft {
       guard rules.signs else {
-        tellIdentity(.identityNeeded, from: slot, sender: sender, into: &effects)
+        tellIdentity(.identityNeeded, from: slot, sender: sender, now: now, into: &effects)
         throw .unknownKind
       }
       return try onFact(
@@ -30,7 +30,7 @@ extension Membership {
       let alive = try AliveNews(from: &cursor)
       guard !rules.signs else {
         counters.factsRefused &+= 1
-        tellIdentity(.identityMissing, from: slot, sender: sender, into: &effects)
+        tellIdentity(.identityMissing, from: slot, sender: sender, now: now, into: &effects)
         return false
       }
       let isOwnWord = sender.map { $0.run == alive.run && $0.endpoint == alive.endpoint } ?? false
@@ -80,12 +80,14 @@ extension Membership {
     return false
   }
 
-  /// Reports once that some members have an identity, and others have none.
+  /// Reports that some members have an identity, and others have none.
   private mutating func tellIdentity(
-    _ kind: Notice.Kind, from slot: Int?, sender: Sender?, into effects: inout Effects
+    _ kind: Notice.Kind, from slot: Int?, sender: Sender?, now: Instant, into effects: inout Effects
   ) {
     let neighbour = slot.flatMap { table.ways.way(to: table.ways.run($0)) }
-    guard let endpoint = neighbour?.endpoint ?? sender?.endpoint, signing.didSeeMismatch() else { return }
+    guard let endpoint = neighbour?.endpoint ?? sender?.endpoint, signing.didSeeMismatch(now: now) else {
+      return
+    }
     effects.add(Notice(kind, endpoint: endpoint))
   }
 

@@ -5,9 +5,10 @@ extension Membership {
   mutating func expireCalls(now: Instant, counters: inout Counters, into effects: inout Effects) {
     while var call = calls.takeOverdue(now: now) {
       if call.reason == .rival { outbid(call, now: now, counters: &counters) }
-      guard call.reason == .relay, !call.hasNacked else { continue }
+      if call.reason == .witness { witnessDidTimeOut(call, now: now, counters: &counters, into: &effects) }
+      guard call.reason == .relay, !call.hasTimedOut else { continue }
       // The requester waits until its period ends, so a late ACK is still forwarded.
-      call.hasNacked = true
+      call.hasTimedOut = true
       call.deadline = now + period
       _ = calls.add(call)
       counters.nacksSent &+= 1
@@ -24,7 +25,7 @@ extension Membership {
   }
 
   /// The factor by which poor local health stretches this node's timeouts and periods.
-  private var patience: UInt64 {
+  var patience: UInt64 {
     ablations.contains(.localHealth) ? 1 : UInt64(doubt.multiplier + 1)
   }
 
@@ -53,10 +54,8 @@ extension Membership {
     prober.probe.incarnation = entry.incarnation
     prober.probe.number = nextNumber()
     prober.probe.sentAt = now
-    // A period is longer than the round trip (SWIM §3.1). For a member that was never measured, the others are the measure.
-    let roundTrip = entry.roundTrip > 0 ? Nanoseconds(entry.roundTrip) * 1_000 : prober.roundTrips.greatest
-    let answerTime =
-      ablations.contains(.measuredTimeouts) ? 0 : min(roundTrip &+ roundTrip / 4, Self.longestAnswer)
+    // A period is longer than the round trip (SWIM §3.1).
+    let answerTime: Nanoseconds = answerTime(of: place)
     prober.probe.askAt = now + max(timeout &* patience, answerTime)
     prober.periodAt = max(prober.periodAt, now + 2 &* answerTime)
     if prober.takeSilence(of: entry.run), !isPlain {
@@ -69,8 +68,15 @@ extension Membership {
     ping(place, number: prober.probe.number, counters: &counters, into: &effects)
   }
 
+  /// Returns the time for a member's ACK. For a member that was never measured, the others are the measure.
+  func answerTime(of place: Int) -> Nanoseconds {
+    let measured: Nanoseconds = Nanoseconds(table[place].roundTrip) * 1_000
+    let roundTrip: Nanoseconds = measured > 0 ? measured : prober.roundTrips.greatest
+    return ablations.contains(.measuredTimeouts) ? 0 : min(roundTrip &+ roundTrip / 4, Self.longestAnswer)
+  }
+
   /// Whether a member needs no probe, because it has a link that keepalives monitor.
-  private func isNeighbour(_ place: Int, now: Instant) -> Bool {
+  func isNeighbour(_ place: Int, now: Instant) -> Bool {
     table.isHeard(place, within: prober.hasFrequentKeepalives ? .max : period / 2 &* 3, now: now)
   }
 
@@ -123,9 +129,11 @@ extension Membership {
     }
     counters.probesFailed &+= 1
     // Lifeguard: this node may have missed the helpers' replies. Without a helper, nothing speaks against it. Neither does a
-    // member that never answered, and may never have existed.
+    // member that never answered, and may never have existed. A node has asked dead helpers if it hears another helper or
+    // its neighbours, or anybody while several members are suspected.
     let entry = table[prober.probe.place]
-    if entry.hasAnswered { doubt.change(by: prober.probe.nacksExpected - prober.probe.nacks) }
+    let hearsOthers: Bool = prober.probe.nacks > 0 || isWatched || !heardNobody && table.counts.suspect > 1
+    if entry.hasAnswered, !hearsOthers { doubt.change(by: prober.probe.nacksExpected - prober.probe.nacks) }
     // A member that has announced itself since the probe is alive.
     guard entry.id == prober.probe.id, entry.run == prober.probe.run,
       entry.incarnation == prober.probe.incarnation,
@@ -169,7 +177,8 @@ extension Membership {
       counters.droppedUnproven &+= 1
       return
     }
-    if call.reason == .stranger { return judgeStranger(sender) }
+    if call.reason == .witness { doubt.change(by: -1) }
+    if call.reason == .stranger { return judgeStranger(sender, now: now) }
     if call.reason == .rival {
       if sender.id == own.id {
         leads.conflict = call.requester

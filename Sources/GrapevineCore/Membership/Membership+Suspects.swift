@@ -6,7 +6,7 @@ extension Membership {
   private static var askedAgain: Int { 8 }
 
   /// Members that probe somebody else's suspect out of turn, on average. Chosen here: twice those that must agree.
-  private static var witnesses: Double { 6 }
+  static var witnesses: Double { 6 }
 
   /// Raises or confirms a suspicion, because a member did not answer somebody's probe.
   mutating func suspect(

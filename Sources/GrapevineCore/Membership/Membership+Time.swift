@@ -6,7 +6,8 @@
 extension Membership {
   /// The timers, in the order in which they fire within a step.
   private enum Timer: UInt8 {
-    case claim, probe, calls, period, verdicts, suspects, reconnect, hints, sync, syncRetry, address,
+    case claim, probe, calls, period, verdicts, suspects, witnesses, reconnect, hints, sync, syncRetry,
+      address,
       roll, refutation
 
     /// The number of cases; `allCases` would allocate.
@@ -56,6 +57,7 @@ extension Membership {
     case .period: prober.periodAt
     case .verdicts: suspects.due
     case .suspects: suspects.isAnyOurs && !ablations.contains(.selfDoubt) ? suspects.againAt : .never
+    case .witnesses: table.counts.suspect > 1 && !isPlain ? suspects.witnessAt : .never
     case .reconnect: reconnects.at
     case .hints: reconnects.hintDeadline
     case .sync where sync.deadline != .never: .never
@@ -91,6 +93,7 @@ extension Membership {
     case .period: endPeriod(now: now, counters: &counters, into: &effects)
     case .verdicts: expireSuspicions(now: now, counters: &counters, into: &effects)
     case .suspects: probeSuspects(now: now, counters: &counters, into: &effects)
+    case .witnesses: drawWitnesses(now: now, counters: &counters, into: &effects)
     case .reconnect: reconnect(links, now: now, counters: &counters, into: &effects)
     case .hints: followHints(now: now, counters: &counters, into: &effects)
     case .sync: beginSync(links, now: now)

@@ -11,6 +11,7 @@
 // - Timeouts follow from measured round trips.
 // - A node that was paused, or receives nothing from other members, discards the verdicts of that time.
 // - An accuser retries its probe as long as the suspicion lasts.
+// - While several members are suspected, each node probes more than one in a period.
 // - A failure reported without a suspicion before it counts as a suspicion.
 // - Updates are sent on the overlay's links at once, and piggybacked on probes for members that the links did
 //   not reach. Neighbours compare their tables periodically.

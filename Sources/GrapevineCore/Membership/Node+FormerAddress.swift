@@ -39,18 +39,27 @@ extension Node {
     links[slot].peer = record.id
   }
 
-  /// Stops contacting a member of another cluster.
+  /// Stops contacting an unlisted member, and reports it if the list still lacks it after the next comparison.
+  ///
+  /// In a deploy, a member of this cluster often answers before the news of its start has arrived.
   @inline(__always)
-  mutating func avoidForeigner(into effects: inout Effects) {
-    if let endpoint = membership.leads.foreigner { avoid(endpoint, into: &effects) }
+  mutating func avoidForeigner(now: Instant, into effects: inout Effects) {
+    if let endpoint = membership.leads.foreigner.take() { avoid(endpoint) }
+    guard let unlisted = membership.leads.unlisted.first, now >= unlisted.reportAt else { return }
+    membership.leads.unlisted.removeFirst()
+    if membership.table.find(unlisted.id) == nil {
+      reportReuse(of: unlisted.endpoint, now: now, into: &effects)
+    }
   }
 
-  mutating func avoid(_ endpoint: Endpoint, into effects: inout Effects) {
-    membership.leads.foreigner = nil
+  mutating func avoid(_ endpoint: Endpoint) {
     links.lost.remove(endpoint)
     links.passive.remove(endpoint)
     if links.contacts.isRemembered(endpoint) { links.contacts.remove(endpoint) }
-    if strangers.add(endpoint) { effects.add(Notice(.addressReused, endpoint: endpoint)) }
+  }
+
+  mutating func reportReuse(of endpoint: Endpoint, now: Instant, into effects: inout Effects) {
+    if strangers.add(endpoint, now: now) { effects.add(Notice(.addressReused, endpoint: endpoint)) }
   }
 }
 
@@ -73,11 +82,13 @@ extension Membership {
   }
 
   /// Handles the identity of an unknown run. It is accepted if it was a member before, or has no name yet.
-  mutating func judgeStranger(_ sender: Sender) {
+  mutating func judgeStranger(_ sender: Sender, now: Instant) {
     if sender.id == 0 || table.find(sender.id) != nil {
       leads.introductions.add(PeerRecord(id: sender.run, endpoint: sender.endpoint))
     } else {
       leads.foreigner = sender.endpoint
+      guard leads.unlisted.count < CallTable.usualCapacity else { return }
+      leads.unlisted.append((sender.id, sender.endpoint, now + rules.syncInterval.asNanoseconds))
     }
   }
 }

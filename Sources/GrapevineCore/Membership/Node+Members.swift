@@ -106,7 +106,7 @@ extension Node {
       expect(record)
       overlay.algorithm.introduce(record, &links, now: now)
     }
-    avoidForeigner(into: &effects)
+    avoidForeigner(now: now, into: &effects)
     if let (run, place) = membership.signing.conflicts.take() {
       reportConflict(run, at: place, now: now, into: &effects)
     }

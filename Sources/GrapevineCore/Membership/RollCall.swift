@@ -126,7 +126,7 @@ extension Membership {
   }
 
   /// Returns a random neighbour other than a member.
-  private mutating func helper(for place: Int) -> (run: UInt64, endpoint: Endpoint)? {
+  mutating func helper(for place: Int) -> (run: UInt64, endpoint: Endpoint)? {
     let own: SlotSet = table.ways.slot(of: table[place].run).map { SlotSet($0) } ?? []
     return generator.slot(of: table.ways.up - own).map { (table.ways.run($0), table.ways.endpoint($0)) }
   }

@@ -10,6 +10,8 @@ struct SuspectList: ~Copyable {
   var isAnyOurs = false
   /// When this node's own suspects are probed again.
   var againAt: Instant = .never
+  /// When further witnesses are drawn.
+  var witnessAt = Instant()
 
   init(capacity: Int) { places = FixedTable(count: capacity) }
 

@@ -57,17 +57,22 @@ extension StrangerReason {
 /// Addresses of strangers that were reported.
 struct KnownStrangers {
   private var endpoints: [Endpoint] = []
+  private var reports = LeakyBucket()
   private var answers = LeakyBucket()
 
-  /// Addresses remembered; more are not reported. Chosen here.
+  /// The addresses that are remembered, and reported at once; the time between further reports. Chosen here.
   private static var limit: Int { 16 }
+  private static var reportPause: Nanoseconds { 600_000_000_000 }
   /// The time between two answers to strangers, and those at once. Chosen here: ten a second.
   private static var answerPause: Nanoseconds { 100_000_000 }
   private static var answersAtOnce: UInt64 { 10 }
 
-  /// Whether an address is new.
-  mutating func add(_ endpoint: Endpoint) -> Bool {
-    guard endpoints.count < Self.limit, !endpoints.contains(endpoint) else { return false }
+  /// Whether an address is to be reported. It then replaces the oldest one.
+  mutating func add(_ endpoint: Endpoint, now: Instant) -> Bool {
+    guard !endpoints.contains(endpoint),
+      reports.pay(interval: Self.reportPause, burst: UInt64(Self.limit - 1), now: now)
+    else { return false }
+    if endpoints.count == Self.limit { endpoints.removeFirst() }
     endpoints.append(endpoint)
     return true
   }
@@ -90,8 +95,9 @@ extension Node {
       if reason != .name { links.contacts.didRefuse(at: source) }
       if reason == .name, membership.isAnnounced, !links[slot].handshake.isContact {
         links.free(slot)
-        avoid(source, into: &effects)
-      } else if strangers.add(source) {
+        avoid(source)
+        reportReuse(of: source, now: now, into: &effects)
+      } else if strangers.add(source, now: now) {
         effects.add(Notice(reason.notice, endpoint: source))
       }
       return true

@@ -37,6 +37,25 @@ struct FormerAddressTests {
     #expect(first.notices.map(\.kind) == [.addressReused])
   }
 
+  @Test func `a new member that answers there before the news of its start is not reported`() throws {
+    let world = World()
+    let first = try loseOne(in: world)
+    let new = try add("x3", at: 2, id: 3, to: world)
+    try #require(world.run(120_000) { !first.node.membership.leads.unlisted.isEmpty })
+    new.node.meet(first.endpoint, now: world.now)
+    world.run(60_000)
+    #expect(first.node.memberCounts.alive == 2 && !first.notices.contains { $0.kind == .addressReused })
+  }
+
+  @Test func `strangers are still reported after any number of others`() {
+    var strangers = KnownStrangers()
+    let atOnce = (1...100).count { strangers.add(World.endpoint($0), now: Instant()) }
+    let hourly = (101...200).count {
+      strangers.add(World.endpoint($0), now: Instant(nanoseconds: UInt64($0) * 3_600 * World.second))
+    }
+    #expect(atOnce == 16 && hourly == 100)
+  }
+
   /// Ends a member, which starts again and knows the others only from its earlier run.
   private func restart(_ member: Member, id: UInt64, in world: World) throws -> Member {
     let memory = member.node.memberSnapshot

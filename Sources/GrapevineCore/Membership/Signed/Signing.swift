@@ -8,7 +8,7 @@ struct Signing: ~Copyable {
   private(set) var isPending: Bool = false
   /// The members that receive the statement then.
   private var accusers: [Membership.Sender] = []
-  private var hasReportedMismatch: Bool = false
+  private var mismatches = LeakyBucket()
 
   /// The maximum number of accusers that are sent this node's statement as soon as it is signed. Chosen here.
   private static var accuserLimit: Int { 8 }
@@ -30,9 +30,10 @@ struct Signing: ~Copyable {
     return accusers
   }
 
-  /// Records that others have an identity and this node has none, or the reverse. Returns whether that is new.
-  mutating func didSeeMismatch() -> Bool {
-    defer { hasReportedMismatch = true }
-    return !hasReportedMismatch
+  /// Records that others have an identity and this node has none, or the reverse. Returns whether to report that.
+  ///
+  /// Chosen here: once an hour, since every update of such a member shows it.
+  mutating func didSeeMismatch(now: Instant) -> Bool {
+    mismatches.pay(interval: 3_600_000_000_000, burst: 0, now: now)
   }
 }

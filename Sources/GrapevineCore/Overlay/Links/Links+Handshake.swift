@@ -312,7 +312,7 @@ extension Links {
       // It may be exchanged for another version: it is asked again as seldom as others that do not answer.
       links.free(slot)
       passive.remove(source)
-      if otherVersions.add(source) {
+      if otherVersions.add(source, now: now) {
         effects.events.append(.versionMismatch(source))
         effects.add(Notice(.otherVersion, endpoint: source))
       }
