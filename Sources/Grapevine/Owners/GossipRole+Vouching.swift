@@ -15,7 +15,7 @@ extension GossipNode {
   /// The owners are those at the time of the question, however long the answers of the others take. So of members that are asked
   /// at the same instant and the same time of day, only one names itself.
   ///
-  /// - Parameter least: The members of the role that must have heard this node just now, itself among them. The others must
+  /// - Parameter least: The members of the role that must have heard an owner just now, itself among them. The others must
   ///   also have confirmed a key that it has gained by its own offer or by a failure.
   package func owners(of key: String, count: Int, in role: GossipRole, least: Int?) async throws -> [KeyOwner]
   {
@@ -23,18 +23,16 @@ extension GossipNode {
     try checkLapse(of: role, around: askedAt)
     guard let least else { return role.owners(of: key, count: count) }
     let question: OwnerQuestion = OwnerQuestion(
-      key: key, count: count, least: least, client.driver.node, now: askedAt)
+      key: key, count: count, least: least, batchTime: role.ownership.withLock { $0.batchTime },
+      client.driver.node, now: askedAt)
     let placement: KeyPlacement = try await placement(for: question, in: role)
     let owners: [KeyOwner] = placement.owners(of: key, count: count)
-    let own: Int = owners.count { $0.run == identity }
-    client.roles.pendingClaims += own
-    defer { client.roles.pendingClaims -= own }
-    if !isAccepted(by: least, of: placement) {
+    if owners.contains(where: { $0.run == identity }), !isAccepted(by: least, of: placement) {
+      client.roles.pendingClaims += 1
+      defer { client.roles.pendingClaims -= 1 }
       let heardAt: Instant = try await waitUntilHeard(for: question, by: placement)
-      if own > 0 {
-        try await Task.sleep(for: Self.objectionTime)
-        client.roles.accepted = (placement, least, heardAt)
-      }
+      try await Task.sleep(for: Self.objectionTime)
+      client.roles.accepted = (placement, least, heardAt)
     }
     try checkLapse(of: role, around: askedAt)
     return owners
@@ -48,7 +46,9 @@ extension GossipNode {
         try $0.answer(question, client.driver.node, now: now)
       }
       if let answer { return answer }
-      callRoll(of: role.placement)
+      if role.owners(of: question.key, count: question.count).contains(where: { $0.run == identity }) {
+        callRoll(for: question, in: role.placement)
+      }
       let end: Instant = now < question.newsAt ? question.newsAt : question.deadline
       while role.epoch == epoch, MonotonicClock.now() < end { try await pause(until: end) }
     }
@@ -67,22 +67,27 @@ extension GossipNode {
     if role.isPaused || client.roles.hasLapsed(around: instant) { throw .lapsed }
   }
 
-  /// Pings the other members of a placement, and returns them.
+  /// Pings the hosts whose answers a question needs, and returns since when enough of them have heard this node.
   @discardableResult
-  private func callRoll(of placement: KeyPlacement) -> [MemberID] {
-    let others: [MemberID] = placement.members.map(\.run).filter { $0 != identity }
-    client.driver.node.callRoll(of: others, now: MonotonicClock.now())
+  private func callRoll(for question: OwnerQuestion, in placement: KeyPlacement) -> Instant {
+    // The order of the key spreads the pings of different keys over the hosts.
+    let others: [MemberID] = placement.owners(of: question.key, count: .max).map(\.run).filter {
+      $0 != identity
+    }
+    let needed: Int = max(0, question.least - (placement.members.count - others.count))
+    let now: Instant = MonotonicClock.now()
+    let heardAt: Instant = client.driver.node.lastHeard(by: needed, of: others, now: now)
+    let count: Int = isRecent(heardAt) || now < question.answersAt ? needed : others.count
+    client.driver.node.callRoll(of: Array(others.prefix(count)), now: now)
     loop.wake()
-    return others
+    return heardAt
   }
 
   /// Waits for recent answers of enough hosts, and returns when those heard this node.
   private func waitUntilHeard(for question: OwnerQuestion, by placement: KeyPlacement) async throws -> Instant
   {
     while true {
-      let (others, now): ([MemberID], Instant) = (callRoll(of: placement), MonotonicClock.now())
-      let heardAt: Instant = client.driver.node.lastHeard(
-        by: question.least - (placement.members.count - others.count), of: others, now: now)
+      let (heardAt, now): (Instant, Instant) = (callRoll(for: question, in: placement), MonotonicClock.now())
       if isRecent(heardAt) { return heardAt }
       guard now < question.deadline else { throw OwnerDoubt.unreachable }
       try await pause(until: question.deadline)

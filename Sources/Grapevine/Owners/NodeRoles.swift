@@ -24,6 +24,8 @@ final class NodeRoles {
     var written: RoleRecord?
     /// When the last write was made or refused.
     var wroteAt: Instant = Instant()
+    /// When changed records are read at the earliest.
+    var readAt = Instant()
   }
 
   @exclusivity(unchecked) private var entries: [String: Entry] = [:]
@@ -88,7 +90,8 @@ final class NodeRoles {
   func didChange(_ key: UnsafeRawBufferPointer) {
     guard key.starts(with: RoleRecord.root), key.count > RoleRecord.root.count + 17 else { return }
     let name: String = String(decoding: key.dropFirst(RoleRecord.root.count).dropLast(17), as: UTF8.self)
-    if entries[name] != nil { due.insert(name) }
+    guard let readAt = entries[name]?.readAt else { return }
+    deadlines[name] = min(deadlines[name] ?? .never, readAt)
   }
 
   /// Ends all instances, since other members may have taken over their keys.
@@ -124,7 +127,7 @@ final class NodeRoles {
     var deadline: Instant = .never
     let (record, key, ends, notices) = role.ownership.withLock { ownership in
       ownership.step(driver.node, now: now, milliseconds: WallClock.milliseconds())
-      deadline = ownership.deadline
+      (deadline, entry.readAt) = (ownership.deadline, now + ownership.batchTime)
       driver.node.callRoll(of: ownership.calledHosts, now: now)
       return (ownership.record, ownership.key, ownership.takeEnds(), ownership.takeNotices())
     }

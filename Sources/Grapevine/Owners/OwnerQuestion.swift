@@ -14,6 +14,8 @@ package struct OwnerQuestion {
   let askedAt: Instant
   /// When a withdrawal from before the question has arrived.
   let newsAt: Instant
+  /// When the hosts that were asked first should have answered. After that, all hosts are asked.
+  let answersAt: Instant
   /// When the wait for confirmations and answers ends.
   let deadline: Instant
 
@@ -21,12 +23,18 @@ package struct OwnerQuestion {
   static var longestWait: Nanoseconds { 8_000_000_000 }
 
   /// Creates a question that a node reads now.
-  package init(key: String, count: Int, least: Int, _ node: borrowing Node, now: Instant) {
+  ///
+  /// - Parameter batchTime: How long a record may wait at a host before that reads it.
+  package init(
+    key: String, count: Int, least: Int, batchTime: Nanoseconds, _ node: borrowing Node, now: Instant
+  ) {
     (self.key, self.count, self.least, askedAt) = (key, count, least, now)
     // Chosen here: a record crosses up to four links, and a confirmation as many. Retransmissions have 2 s.
-    let travel: Nanoseconds = 2 * min(node.roundTrips.values.max() ?? 0, Self.longestWait)
+    let travel: Nanoseconds = 2 * min(node.roundTrips.values.max() ?? 0, Self.longestWait) + batchTime
     deadline = now + min(2 * travel + 2_000_000_000, Self.longestWait)
     newsAt = now + min(travel, Self.longestWait / 2)
+    // Chosen here: a round trip, and a retry of the roll call.
+    answersAt = now + (min(travel, Self.longestWait) / 2 + 250_000_000)
   }
 }
 

@@ -94,6 +94,13 @@ package struct Ownership {
   /// Whether too few hosts answer, so that a majority may soon take over.
   package var isCutOff: Bool { lease.isLost }
 
+  /// The least time from a step to one for changed records. Every host answers each view that it reads, and each answer goes to all
+  /// hosts, so large roles read in batches. Chosen here: a host then receives about 300 records a second.
+  package var batchTime: Nanoseconds {
+    let time: Nanoseconds = 3_500_000 * Nanoseconds(max(0, records.entries.count - 8))
+    return min(time, rules.handoverTimeout.asNanoseconds / 20, 500_000_000)
+  }
+
   /// When `step` is due without news.
   package var deadline: Instant {
     switch stance {

@@ -18,7 +18,7 @@ enum OwnerCommand {
       Option(
         name: "--least", placeholder: "N", value: .integer(1...16_384, default: 1),
         help:
-          "Fail unless so many members of the role have answered in the last 1.5 s, this one included. Wait a few round trips for news of "
+          "Fail on the owner unless so many members of the role have answered in the last 1.5 s, this one included. Wait a few round trips for news of "
           + "a move, and answer for the moment of the question. Give more than half of the most that run at once",
         defaultText: "the agent answers by its own view"),
       .agent, .agentJSON,

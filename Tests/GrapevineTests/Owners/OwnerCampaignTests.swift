@@ -124,6 +124,7 @@ struct OwnerCampaignTests {
     seed: UInt64
   ) throws {
     let (world, _) = try cluster(seed, least: 3)
+    world.batchTime = seed % 3 * 250 * OwnerWorld.millisecond
     let (hosts, callers) = (world.members, try (0..<3).map { _ in try world.start(isHost: false) })
     world.run(8_000)
     for _ in 0..<3 {
@@ -198,7 +199,7 @@ struct OwnerCampaignTests {
   ) throws {
     let (world, _) = try cluster(seed, least: seed % 4 == 0 ? 3 : 1)
     let store = OwnerStore(seed: seed)
-    world.store = store
+    (world.store, world.batchTime) = (store, seed % 3 * 250 * OwnerWorld.millisecond)
     for fault in Fault.allCases.shuffled(using: &world.generator) {
       try inflict(fault, on: world)
       world.run(world.generator.next() % 6_000)
@@ -238,6 +239,26 @@ struct OwnerCampaignTests {
     world.run(15_000)
     #expect(ahead.instances.isEmpty && world.findings.servedTwiceAt == nil && world.findings.overlapAt == nil)
     #expect(world.members.map(\.instances.count).reduce(0, +) == OwnerWorld.keys.count)
+  }
+
+  @Test func `hosts that read in batches write half as many records when many start, without an overlap`()
+    throws
+  {
+    let writes = try [0, 500].map { (milliseconds: UInt64) in
+      let world = OwnerWorld(seed: 1, latency: OwnerWorld.millisecond)
+      world.batchTime = milliseconds * OwnerWorld.millisecond
+      for _ in 0..<2 { try world.start() }
+      world.run(3_000)
+      world.findings = OwnerWorld.Findings()
+      for _ in 0..<8 {
+        try world.start()
+        world.run(60)
+      }
+      world.run(3_000)
+      #expect(world.isWhole(hosts: 10) && world.isSettled && world.findings.overlapAt == nil)
+      return world.findings.writes
+    }
+    #expect(2 * writes[1] <= writes[0], "\(writes)")
   }
 
   @Test func `one host that hears no offers does not stop the others`() throws {

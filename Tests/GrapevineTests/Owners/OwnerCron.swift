@@ -24,12 +24,16 @@ final class OwnerCron {
   }
 
   /// Starts the line for the next key, and collects answers.
-  func step(_ members: [OwnerWorld.Member], now: Instant) {
+  func step(_ members: [OwnerWorld.Member], batchTime: Nanoseconds, now: Instant) {
     for member in members where member.ownership.isOffering {
       let (time, placement) = (time(of: member, now: now), member.ownership.placement)
       rounds[time, default: Round()].plain += isOwner(member, at: time, in: placement) ? 1 : 0
       waiting.append(
-        (time, member, OwnerQuestion(key: key(at: time), count: count, least: 3, member.node, now: now)))
+        (
+          time, member,
+          OwnerQuestion(
+            key: key(at: time), count: count, least: 3, batchTime: batchTime, member.node, now: now)
+        ))
     }
     waiting.removeAll { time, member, question in
       // Looking at all questions in each step would take most of a test's time.

@@ -26,10 +26,10 @@ struct OwnerCronTests {
     world.run(60_000) { world.isWhole(hosts: world.members.count) }
   }
 
-  @Test(arguments: ownerSeeds) func `a host that joins neither doubles a cron line nor skips it`(seed: UInt64)
-    throws
-  {
+  @Test(arguments: ownerSeeds, [0, 300] as [UInt64])
+  func `a host that joins neither doubles a cron line nor skips it`(seed: UInt64, batchTime: UInt64) throws {
     let world = try cluster(seed)
+    world.batchTime = batchTime * OwnerWorld.millisecond
     let cron = OwnerCron(count: world.generator.chance(0.7) ? 1 : 2)
     world.cron = cron
     for _ in 0..<2 {
@@ -44,7 +44,7 @@ struct OwnerCronTests {
     seed: UInt64, startsFirst: Bool
   ) throws {
     let (world, cron) = (try cluster(seed), OwnerCron())
-    world.cron = cron
+    (world.cron, world.batchTime) = (cron, seed % 2 == 0 ? 300 * OwnerWorld.millisecond : 0)
     for old in world.members {
       if startsFirst { try startHost(in: world) } else { world.leave(old) }
       world.run(world.generator.next() % 2_000)

@@ -26,6 +26,8 @@ final class OwnerWorld {
     var instances: [String: (instance: Instance, term: OwnerTerm, endsAt: Instant)] = [:]
     var written: RoleRecord?
     var isDue = true
+    var hasNews = false
+    var readAt = Instant()
     var hasOffered = false
     var pausedUntil = Instant()
     var side = 0
@@ -54,6 +56,8 @@ final class OwnerWorld {
   private(set) var members: [Member] = []
   var generator: Generator
   var introductionTime = 200 * millisecond
+  /// The least time between two reads of the records, so that a few hosts behave as those of a large role do.
+  var batchTime: Nanoseconds = 0
   /// The share of datagrams that are lost, and the pairs of members that cannot reach each other.
   var loss = 0.0
   var isBlocked: (Member, Member) -> Bool = { _, _ in false }
@@ -80,6 +84,7 @@ final class OwnerWorld {
     var longestGap: Nanoseconds = 0
     var lesserTerms = 0
     var starts = 0
+    var writes = 0
   }
 
   init(seed: UInt64, latency: Nanoseconds, rules: RoleRules = RoleRules()) {
@@ -134,7 +139,8 @@ final class OwnerWorld {
       store?.step(now: now)
       packets.removeAll { $0.at + 20_000 * Self.millisecond < now }
       for key in Self.keys { judge(key) }
-      cron?.step(members.filter { now >= $0.pausedUntil }, now: now + 5 * Self.millisecond)
+      cron?.step(
+        members.filter { now >= $0.pausedUntil }, batchTime: batchTime, now: now + 5 * Self.millisecond)
     }
   }
 
@@ -185,11 +191,13 @@ final class OwnerWorld {
       member.ownership.release(key)
       (member.instances[key], member.isDue) = (nil, true)
     }
-    guard member.isDue || member.effects.changes.count > 0 || now >= member.ownership.deadline else {
-      return checkDeadline(of: member)
-    }
+    if member.effects.changes.count > 0 { member.hasNews = true }
     member.effects.removeChanges()
+    guard member.isDue || member.hasNews && now >= member.readAt || now >= member.ownership.deadline else {
+      return member.hasNews ? () : checkDeadline(of: member)
+    }
     member.ownership.step(member.node, now: now, milliseconds: member.skew + timeOfDay(member))
+    (member.hasNews, member.readAt) = (false, now + max(batchTime, member.ownership.batchTime))
     member.node.callRoll(of: member.ownership.calledHosts, now: now)
     member.notices += member.ownership.takeNotices().map(\.kind)
     for end in member.ownership.takeEnds() { end() }
@@ -230,7 +238,7 @@ final class OwnerWorld {
         try member.node.publish($0, at: key, lifetime: .ephemeral, now: now, into: &member.effects)
       }
     }
-    if version != nil { member.written = record }
+    if version != nil { (member.written, findings.writes) = (record, findings.writes + 1) }
     return version != nil
   }
 
