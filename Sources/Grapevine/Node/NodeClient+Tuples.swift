@@ -9,7 +9,7 @@ extension NodeClient {
 
   /// Runs a write of the driver if there is room for it, and reports its changes.
   func writeTuple<Result: Sendable>(
-    _ write: (NodeDriver) throws(TupleError) -> Result
+    _ acknowledged: TupleAcknowledgement, _ write: (NodeDriver) throws(TupleError) -> Result
   ) throws(TupleError) -> Attempt<WrittenTuples<Result>> {
     driver.wantChanges(tuples.isRead || !roles.isEmpty)
     guard writesSinceStep < Self.writesPerStep else { return .mustWait(since: room.epoch) }
@@ -17,7 +17,8 @@ extension NodeClient {
       let result = try write(driver)
       writesSinceStep += 1
       reportChanges()
-      return .done(WrittenTuples(result: result, ticket: driver.tupleKeeper?.ticket ?? 0))
+      let ticket: UInt64? = acknowledged == .stored ? driver.tupleKeeper?.demandCommit() : nil
+      return .done(WrittenTuples(result: result, ticket: ticket ?? 0))
     } catch .wouldBlock {
       return .mustWait(since: room.epoch)
     }
@@ -25,11 +26,12 @@ extension NodeClient {
 
   /// Writes as many tuples as there is room for; returns `mustWait` when that is none.
   func publish(
-    prefixOf tuples: ArraySlice<(key: TupleKey, value: [UInt8])>, lifetime: TupleLifetime
+    prefixOf tuples: ArraySlice<(key: TupleKey, value: [UInt8])>, lifetime: TupleLifetime,
+    _ acknowledged: TupleAcknowledgement
   ) throws(TupleError) -> Attempt<WrittenTuples<[TupleVersion]>> {
     var all = WrittenTuples<[TupleVersion]>(result: [], ticket: 0)
     for (key, value) in tuples {
-      let attempt = try writeTuple { driver throws(TupleError) in
+      let attempt = try writeTuple(acknowledged) { driver throws(TupleError) in
         try driver.publish(value, at: key, lifetime: lifetime, if: nil)
       }
       guard case .done(let written) = attempt else { break }
@@ -70,6 +72,6 @@ extension NodeClient {
 /// The outcome of accepted writes.
 struct WrittenTuples<Result: Sendable>: Sendable {
   var result: Result
-  /// The ticket to wait for at the store; 0 without one.
+  /// The ticket to wait for at the store; 0 for none.
   var ticket: UInt64
 }

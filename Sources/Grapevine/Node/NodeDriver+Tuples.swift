@@ -18,6 +18,7 @@ extension NodeDriver {
   /// Passes new tuples to the store. Call it after each step, once the changes were handled.
   func keepTuples() {
     tupleKeeper?.note(node.takeRemovedKeys())
+    tupleKeeper?.follow(effects.events, isReady: node.isReady)
     tupleKeeper?.advance(now: MonotonicClock.now(), history: node.tupleHistory)
   }
 

@@ -30,11 +30,11 @@ extension Tuples {
     acknowledged: TupleAcknowledgement = .stored
   ) async throws -> TupleVersion {
     let written = try await node.retry { client in
-      try client.writeTuple { driver throws(TupleError) in
+      try client.writeTuple(acknowledged) { driver throws(TupleError) in
         try driver.publish(value, at: key, lifetime: lifetime, if: condition)
       }
     }
-    try await wait(for: written.ticket, acknowledged)
+    try await wait(for: written.ticket)
     return written.result
   }
 
@@ -94,11 +94,11 @@ extension Tuples {
     var ticket: UInt64 = 0
     while versions.count < tuples.count {
       let rest = tuples[versions.count...]
-      let written = try await node.retry { try $0.publish(prefixOf: rest, lifetime: lifetime) }
+      let written = try await node.retry { try $0.publish(prefixOf: rest, lifetime: lifetime, acknowledged) }
       versions += written.result
       ticket = written.ticket
     }
-    try await wait(for: ticket, acknowledged)
+    try await wait(for: ticket)
     return versions
   }
 
@@ -111,9 +111,11 @@ extension Tuples {
     _ key: TupleKey, if condition: TupleCondition? = nil, acknowledged: TupleAcknowledgement = .stored
   ) async throws -> TupleVersion? {
     let written = try await node.retry { client in
-      try client.writeTuple { driver throws(TupleError) in try driver.removeTuple(key, if: condition) }
+      try client.writeTuple(acknowledged) { driver throws(TupleError) in
+        try driver.removeTuple(key, if: condition)
+      }
     }
-    if written.result != nil { try await wait(for: written.ticket, acknowledged) }
+    if written.result != nil { try await wait(for: written.ticket) }
     return written.result
   }
 
@@ -128,15 +130,13 @@ extension Tuples {
   @discardableResult
   public nonisolated(nonsending) func merge(_ stored: StoredTuple) async throws -> Bool {
     try await node.retry { client in
-      try client.writeTuple { driver throws(TupleError) in try driver.merge(stored) }
+      try client.writeTuple(.taken) { driver throws(TupleError) in try driver.merge(stored) }
     }.result
   }
 
   /// Waits until the store has a write, if the caller wants that.
-  private nonisolated(nonsending) func wait(for ticket: UInt64, _ acknowledged: TupleAcknowledgement)
-    async throws
-  {
-    if acknowledged == .stored, ticket > 0 { try await node.tupleWriter?.written(ticket) }
+  private nonisolated(nonsending) func wait(for ticket: UInt64) async throws {
+    if ticket > 0 { try await node.tupleWriter?.written(ticket) }
   }
 }
 

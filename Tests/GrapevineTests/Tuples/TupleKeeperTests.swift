@@ -22,7 +22,9 @@ struct TupleKeeperTests {
     }
   }
 
+  /// Ends a step in which a writer waits.
   func advance(sharedAt: TupleClock = TupleClock(bits: 0)) {
+    keeper.demandCommit()
     keeper.advance(now: MonotonicClock.now(), history: TupleHistory(sharedAt: sharedAt))
   }
 
@@ -30,12 +32,12 @@ struct TupleKeeperTests {
 
   @Test("a write is acknowledged when it is in the store, with the rest of its batch")
   func acknowledged() async throws {
-    #expect(keeper.ticket == 0)
+    #expect(keeper.demandCommit() == 0)
     note(.published, "a", "1")
     note(.published, "a", "2", clock: 2)
     note(.removed, "b")
     note(.departed, "c", isStored: false)
-    let ticket = keeper.ticket
+    let ticket = keeper.demandCommit()
     advance(sharedAt: TupleClock(bits: 4))
     try await keeper.writer.written(ticket)
     #expect(stored("a") == StoredTuple(tuple("a", "2", clock: 2)))
@@ -43,8 +45,44 @@ struct TupleKeeperTests {
     #expect(storage.now.records.count == 2)
     #expect(storage.now.batches == [2])
     #expect(storage.now.sharedAt == TupleClock(bits: 4))
-    #expect(keeper.ticket == ticket)
+    #expect(keeper.demandCommit() == ticket)
     #expect(keeper.record == TupleStoreStatistics(written: 2, batches: 1))
+  }
+
+  /// Ends a step at a time in milliseconds, and returns whether changes still wait for their commit.
+  private func isDeferred(at time: UInt64) -> Bool {
+    keeper.advance(now: Instant(nanoseconds: time * 1_000_000), history: TupleHistory())
+    return keeper.deadline != .never
+  }
+
+  @Test func `changes that nobody waits for share one commit a second`() async throws {
+    var commits: [UInt64] = []
+    for time in stride(from: 0 as UInt64, to: 3_000, by: 10) {
+      note(.published, "key \(time)")
+      if !isDeferred(at: time) { commits.append(time) }
+    }
+    #expect(commits == [0, 1_000, 2_000] && keeper.deadline == Instant(nanoseconds: 3_000_000_000))
+    #expect(!isDeferred(at: 3_000))
+    #expect(await eventually { storage.now.records.count == 300 })
+    #expect(storage.now.batches.count <= 4)
+  }
+
+  @Test(arguments: ["a writer", "readiness", "a neighbour's end", "a flood"])
+  func `a commit does not wait when somebody relies on it, or the batch is full`(cause: String) async {
+    note(.published, "a")
+    #expect(!isDeferred(at: 1))
+    note(.removed, "a", clock: 2)
+    keeper.follow([], isReady: false)
+    #expect(isDeferred(at: 2))
+    switch cause {
+    case "a writer": keeper.demandCommit()
+    case "readiness": keeper.follow([], isReady: true)
+    case "a flood": for key in 0..<20 { note(.published, "\(key)", String(repeating: "v", count: 60_000)) }
+    default:
+      keeper.follow([.neighbourDown(MemberID(7), Endpoint(ipv4: 1, port: 1), .closedByPeer)], isReady: false)
+    }
+    #expect(!isDeferred(at: 3))
+    #expect(await eventually { stored("a")?.isTombstone == true })
   }
 
   @Test("forgotten and expired tuples are removed from the store")
@@ -54,7 +92,7 @@ struct TupleKeeperTests {
     note(.forgotten, "a")
     note(.expired, "b", isStored: false)
     advance()
-    try await keeper.writer.written(keeper.ticket)
+    try await keeper.writer.written(keeper.demandCommit())
     #expect(storage.now.records.keys.sorted { $0[0] < $1[0] } == [Array("c".utf8)])
   }
 
@@ -68,7 +106,7 @@ struct TupleKeeperTests {
     for number in 1...100 {
       note(.published, "a", "\(number)", clock: UInt64(number))
       note(.published, "key \(number % 10)", clock: UInt64(number))
-      tickets.append(keeper.ticket)
+      tickets.append(keeper.demandCommit())
       advance()
     }
     // The eleven keys, and the batch of the attempt under way.
@@ -85,7 +123,7 @@ struct TupleKeeperTests {
     storage.set { $0.isBroken = true }
     note(.published, "a", "1")
     note(.published, "b", "1")
-    let ticket = keeper.ticket
+    let ticket = keeper.demandCommit()
     advance()
     for _ in 0..<2 {
       // The second asks after the failure, and is not left waiting for the next attempt.
@@ -102,7 +140,7 @@ struct TupleKeeperTests {
     storage.set { $0.isBroken = false }
     note(.published, "a", "2", clock: 2)
     note(.removed, "c")
-    let later = keeper.ticket
+    let later = keeper.demandCommit()
     keeper.advance(now: MonotonicClock.now(), history: TupleHistory())
     #expect(
       await eventually {
@@ -147,7 +185,7 @@ struct TupleKeeperTests {
   func cancelled() async {
     storage.set { $0.isHeld = true }
     note(.published, "a")
-    let (writer, ticket) = (keeper.writer, keeper.ticket)
+    let (writer, ticket) = (keeper.writer, keeper.demandCommit())
     advance()
     let waiting = Task { try await writer.written(ticket) }
     await Task.yield()
@@ -164,7 +202,7 @@ struct TupleKeeperTests {
     advance(sharedAt: TupleClock(milliseconds: 100_000 + TupleKeeper.shareInterval - 1))
     note(.published, "a")
     advance(sharedAt: first)
-    try await keeper.writer.written(keeper.ticket)
+    try await keeper.writer.written(keeper.demandCommit())
     #expect(storage.now.batches == [0, 1])
     let later = TupleClock(milliseconds: 100_000 + TupleKeeper.shareInterval)
     advance(sharedAt: later)
@@ -189,7 +227,7 @@ struct TupleKeeperTests {
   func brokenEnd() async {
     storage.set { $0.isBroken = true }
     note(.published, "a")
-    let ticket = keeper.ticket
+    let ticket = keeper.demandCommit()
     keeper.part(history: TupleHistory(sharedAt: TupleClock(bits: 0)))
     await keeper.writer.finish()
     #expect(storage.now.closed == 1)

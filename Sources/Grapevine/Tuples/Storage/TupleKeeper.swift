@@ -3,6 +3,9 @@
 import GrapevineCore
 
 /// Collects changes for the store, on the node's thread.
+///
+/// Changes that nobody waits for share one commit a second. A batch is written whole, with its history and its removed keys. So a crash
+/// leaves the state of a moment earlier, as if the member had been away since then.
 final class TupleKeeper {
   /// The tuples in the store when the node was created; empty once the node has them.
   private var loaded: LoadedTuples
@@ -19,6 +22,18 @@ final class TupleKeeper {
   /// The latest version in the store that its `sharedAt` does not cover; 0 for none.
   private var uncovered = TupleClock(bits: 0)
   private var isEnded = false
+  /// The earliest time of the next commit, and whether something waits for that.
+  private var commitAt = Instant()
+  private var isDeferred: Bool = false
+  /// The bytes of the records that were noted since the last commit.
+  private var notedBytes: Int = 0
+  private var wasReady: Bool = false
+
+  /// The time between two commits that nobody waits for. Source: `appendfsync everysec`, the default of Redis.
+  static let commitInterval: Nanoseconds = 1_000_000_000
+  /// The records and the bytes from which a batch does not wait. Chosen here: a flood then takes little memory, and its commits cost less
+  /// than its rows.
+  private static let batchLimit: (records: Int, bytes: Int) = (2_048, 1 << 20)
 
   /// Milliseconds by which `sharedAt` must advance before the history is written without any record. Chosen
   /// here: after a crash, an absence counts as that much longer than it was.
@@ -76,6 +91,7 @@ final class TupleKeeper {
       batch.note(.forget, of: Array(key))
     } else if isStored {
       let tuple = tuple()
+      notedBytes += tuple.key.count + tuple.value.count
       uncovered = max(uncovered, tuple.version.clock)
       batch.note(.keep(StoredTuple(tuple, isTombstone: isTombstone)), of: tuple.key)
     }
@@ -87,14 +103,27 @@ final class TupleKeeper {
   /// Records a tuple that the node is about to drop.
   func setAside(_ tuple: Tuple) { if !isEnded, writer.keepsRemains { batch.setAside(tuple) } }
 
-  /// The ticket to wait for until all changes so far are on the disk; 0 before the first one.
-  var ticket: UInt64 { batch.isEmpty ? number - 1 : number }
+  /// Commits all changes so far in this step, and returns the ticket to wait for; 0 before the first change.
+  @discardableResult
+  func demandCommit() -> UInt64 {
+    commitAt = Instant()
+    return batch.isEmpty ? number - 1 : number
+  }
 
-  /// Submits the collected changes. Call it after each step.
+  /// Commits at once when others begin to rely on this member: it has become ready, or a neighbour has handed over and is gone.
+  func follow(_ events: [Event], isReady: Bool) {
+    if exchange(&wasReady, with: isReady) != isReady { demandCommit() }
+    for case .neighbourDown in events { demandCommit() }
+  }
+
+  /// Submits the collected changes if they are due. Call it after each step.
   func advance(now: Instant, history present: TupleHistory) {
     if writer.deadline <= now { writer.retry() }
-    let mustShare = mustShare(present)
-    guard !batch.isEmpty || mustShare else { return }
+    let mustShare: Bool = mustShare(present)
+    isDeferred = !isEnded && (!batch.isEmpty || mustShare)
+    let isFull: Bool = batch.count >= Self.batchLimit.records || notedBytes >= Self.batchLimit.bytes
+    guard isDeferred, now >= commitAt || isFull else { return }
+    commitAt = now + Self.commitInterval
     hand(over: present, mustShare: mustShare)
   }
 
@@ -111,7 +140,7 @@ final class TupleKeeper {
   func checkStore() { writer.submit(TupleBatch(), number: number - 1, history: history, mustShare: true) }
 
   /// When `advance` must be called at the latest.
-  var deadline: Instant { writer.deadline }
+  var deadline: Instant { min(writer.deadline, isDeferred ? commitAt : .never) }
 
   /// Submits the last changes; later ones are ignored.
   func part(history present: TupleHistory) {
@@ -130,7 +159,7 @@ final class TupleKeeper {
   private func hand(over present: TupleHistory, mustShare: Bool) {
     guard !isEnded else { return }
     // Earlier than before once a clock that was ahead has been corrected.
-    history = present
+    (history, isDeferred, notedBytes) = (present, false, 0)
     guard !batch.isEmpty || mustShare else { return }
     let full = batch
     batch = TupleBatch()
