@@ -61,8 +61,8 @@ final class Handlers: Sendable {
     let watches = await Self.watch(new, of: node)
     let (old, isStopped) = state.withLock { state in
       defer {
-        (state.handlers, state.watches, state.limits) = (new, watches, limits)
         state.replaced = (state.replaced + state.handlers).filter { $0.openCount > 0 }
+        (state.handlers, state.watches, state.limits) = (new, watches, limits)
       }
       return (state, state.isStopped)
     }
