@@ -118,11 +118,14 @@ groups:
           description: "The change from plain to sealed is not finished, or the agent has started with an earlier step."
           action: "Run 'grapevine keys list --all', and move each member on with 'grapevine keys policy STEP', up to require-sealed."
 
-      - alert: GrapevineKeyWornOut
-        expr: increase(grapevine_sealing_refused_senders_total[15m]) > 0
+      - alert: GrapevineNearlyFull
+        expr: |
+          grapevine_fill_percent >= 75
+            or label_replace(grapevine_redis_fill_percent, "table", "redisClients", "", "") >= 75
+        for: 5m
         labels:
-          severity: critical
+          severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} refuses members that start."
-          description: "It remembers too many runs under one key, for example of a member that restarts every few seconds."
-          action: "Change the key with 'grapevine keys install', 'use' and 'retire'."
+          summary: "{{ $labels.instance }} of {{ $labels.job }} uses {{ $value }} % of the limit '{{ $labels.table }}'."
+          description: "All entries are in use, so the member cannot make room. At 100 % it refuses new ones."
+          action: "Find 'new entries are refused' in the member's log: the line names the setting to raise."

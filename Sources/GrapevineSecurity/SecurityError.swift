@@ -22,7 +22,7 @@ public struct SecurityError: Error, Equatable, Sendable, CustomStringConvertible
     case noSealingKey
     /// The buffer is too short for the frame, or overlaps the payload.
     case buffer
-    /// The run has reached its limit of sealed frames.
+    /// Unused: a run seals any number of frames.
     case exhausted
     /// A fact is too long to be signed.
     case factTooLong

@@ -3,6 +3,8 @@
 // A node only needs to know how many bytes a layer adds, so that the wire's limit holds. So a layer that
 // needs a C library, such as `ClusterKeys` of GrapevineSecurity, can be passed to a node that links none.
 
+import GrapevineCore
+
 /// A transformation of every datagram that is sent, which is undone when it is received: sealing, for
 /// example.
 public protocol DatagramLayer: Sendable {
@@ -19,6 +21,15 @@ public protocol DatagramLayer: Sendable {
 /// A layer that seals, as far as its present step asks for that.
 package protocol SealingLayer: DatagramLayer {
   var step: (seals: Bool, acceptsPlain: Bool) { get }
+}
+
+/// A transport that remembers senders to refuse replays, and needs its node to make room for more.
+package protocol ReplayGuard: DatagramTransport {
+  /// Connects it to its node. It calls `isLiving` only within `receive`.
+  func attach(_ exchange: FreshExchange, isLiving: @escaping (MemberID) -> Bool)
+
+  /// Begins the exchange with a new member if that needs one, so that its first probe or message is not dropped.
+  func expect(_ run: MemberID, at endpoint: Endpoint)
 }
 
 /// Counters of a layer that seals datagrams.
@@ -51,6 +62,10 @@ public struct LayerCounters: Equatable, Sendable {
   public var refusedOwn: UInt64 = 0
   /// Datagrams dropped: no room to remember their sender.
   public var refusedSenders: UInt64 = 0
+  /// Datagrams dropped: their sender may be a forgotten run, and has not answered a fresh question yet.
+  public var refusedUnproven: UInt64 = 0
+  /// Runs of other members that were forgotten to make room.
+  public var runsForgotten: UInt64 = 0
 
   /// Creates counters that are all 0.
   public init() {}
@@ -58,6 +73,6 @@ public struct LayerCounters: Equatable, Sendable {
   /// All dropped datagrams.
   public var refused: UInt64 {
     refusedTruncated &+ refusedMalformed &+ refusedPlain &+ refusedSealed &+ refusedUnknownKey
-      &+ refusedForged &+ refusedReplayed &+ refusedTooOld &+ refusedOwn &+ refusedSenders
+      &+ refusedForged &+ refusedReplayed &+ refusedTooOld &+ refusedOwn &+ refusedSenders &+ refusedUnproven
   }
 }

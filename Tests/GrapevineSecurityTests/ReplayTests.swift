@@ -44,8 +44,8 @@ struct ReplayTests {
       let back = UInt32(truncatingIfNeeded: generator.next() % 1_100)
       let counter = generator.next() % 3 == 0 ? newest &+ jump : newest - min(newest, back)
       guard let place = windows.place(of: sender) else {
-        let isEntered = windows.enter(sender, counter: counter, keySlot: 0)
-        #expect(isEntered)
+        let entered = windows.enter(sender, counter: counter, keySlot: 0)
+        #expect(entered != nil)
         newest = counter
         seen.insert(counter)
         continue
@@ -74,7 +74,7 @@ struct ReplayTests {
     #expect(bob.refusal(frames[1]) == .replayed)
   }
 
-  @Test("a full table refuses further runs and forgets none; a retired key makes room")
+  @Test("a full table without a node refuses further runs and forgets none; a retired key makes room")
   func full() throws {
     let bob = try Member(keys: keyring(0, 100), senders: 3, sender: 99)
     let old = try (1...3).map { try Member(keys: keyring(0), sender: UInt64($0)) }
@@ -107,9 +107,9 @@ struct ReplayTests {
     for round in 0..<20 {
       let slot = round % 2
       for number in 0..<100 {
-        let isEntered = windows.enter(
+        let entered = windows.enter(
           MemberID(UInt64(round * 1_000 + number + 1)), counter: 7, keySlot: slot)
-        #expect(isEntered)
+        #expect(entered != nil)
       }
       for number in 0..<100 {
         let place = windows.place(of: MemberID(UInt64(round * 1_000 + number + 1)))

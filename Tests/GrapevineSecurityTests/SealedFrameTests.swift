@@ -145,14 +145,15 @@ struct SealedFrameTests {
     #expect(jumps == [false, false, true, false, true])
   }
 
-  @Test("a run ends after its last identity")
-  func ends() throws {
+  @Test func `a run seals any number of frames, and repeats no identity`() throws {
     let sender = try Member(keys: keyring(0), sender: 5, counter: 1 << 32)
-    for _ in 1..<FrameProtection.identitiesMax {
-      _ = try sender.seal([])
+    let receiver = try Member(keys: keyring(0), senders: 200, sender: 6)
+    for _ in 0..<200 {
+      let frame = try sender.seal([1])
+      #expect(receiver.payload(frame) == [1] && sender.refusal(frame) == .reflected)
       sender.protection.skipCounters()
     }
-    #expect(securityError { _ = try sender.seal([]) }?.reason == .exhausted)
+    #expect(receiver.protection.senders == 200)
   }
 
   @Test("runs draw identities of their own")

@@ -14,6 +14,8 @@ public struct LifeCampaign: Campaign {
   public var seed: UInt64
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
+  /// Whether the seed also draws a key and full tables; see `LifePlan.isWorn`.
+  package var drawsWear: Bool = true
   /// Whether it is a short life, for tests.
   public var isShort: Bool
   /// Whether it lasts a month, with the usual horizon and member memory, and not a day with shorter ones.
@@ -52,6 +54,8 @@ public struct LifeReport: CampaignReport, Equatable {
   /// The notices `sendersForgotten`, and those of them at a member that lacked nothing.
   package var forgottenNotices: Int = 0
   package var needlessNotices: Int = 0
+  /// The runs that members evicted from their replay windows.
+  package var runsForgotten: Int = 0
   /// Simulated days.
   public var days = 0.0
   /// Events handled.
@@ -77,6 +81,12 @@ extension LifeCampaign {
   /// The plan of the seed.
   var plan: LifePlan {
     var generator = Generator(seed: seed ^ 0x6c69_6665)
+    var plan: LifePlan = drawEvents(using: &generator)
+    if drawsWear, generator.chance(0.4) { plan.wear() }
+    return plan
+  }
+
+  private func drawEvents(using generator: inout Generator) -> LifePlan {
     if isMonth {
       return LifePlan(
         days: 30, episodes: 60, members: 8, horizon: 86_400, memory: 3 * 86_400, using: &generator)
@@ -90,9 +100,9 @@ extension LifeCampaign {
   private func configuration(_ plan: LifePlan) -> Configuration {
     var configuration = Configuration.simulated
     configuration.ablations = ablations
-    configuration.streamCapacity = isShort ? 64 : 512
+    configuration.streamCapacity = isShort || plan.isWorn ? 64 : 512
     var membership = MembershipRules()
-    membership.capacity = 512
+    membership.capacity = plan.isWorn ? LifePlan.wornCapacity : 512
     membership.memory = .seconds(plan.memory)
     configuration.membership = membership
     var tuples = TupleRules()
@@ -115,6 +125,7 @@ extension LifeCampaign {
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
     simulation.startsBurstsSlowly = true
+    if plan.isWorn { simulation.replayCapacity = LifePlan.wornCapacity }
     simulation.hasOwnStores = seed % 4 == 3
     let run = LifeRun(plan, simulation, Generator(seed: seed))
     run.log = simulation.timed(log)
@@ -129,7 +140,7 @@ extension LifeCampaign {
     (report.jobs, report.writes, report.reportedLosses) = (
       run.jobStarts.count, run.settings.count, run.reportedLosses
     )
-    report.earlyLosses = run.messages.earlyLosses
+    (report.earlyLosses, report.runsForgotten) = (run.messages.earlyLosses, simulation.runsForgotten)
     (report.forgottenNotices, report.needlessNotices) = (
       run.messages.forgottenNotices, run.messages.needlessNotices
     )

@@ -49,6 +49,17 @@ struct LifePlan {
   /// When the cluster is quiet, and is checked.
   var checks: [Int] = []
   var loss: Double
+  /// Whether the cluster has a key and small tables, and begins with more starts than those hold.
+  var isWorn: Bool = false
+
+  /// The entries of those tables. Chosen here: more than the members and the short-lived senders that run at once.
+  static var wornCapacity: Int { 48 }
+
+  /// Makes the cluster a worn one.
+  mutating func wear() {
+    isWorn = true
+    events.insert(TimedLifeEvent(second: 20, event: .jobs(count: 2 * Self.wornCapacity, over: 100)), at: 0)
+  }
 
   /// Draws a life.
   ///

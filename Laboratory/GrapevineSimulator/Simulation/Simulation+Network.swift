@@ -6,11 +6,18 @@ extension Simulation {
   /// Takes a datagram of the node's, which is sent on its way unless the process is blocked.
   func transmit(_ record: DatagramBuffer.Record, _ index: Int, from source: Int) {
     guard record.destination.ipv4 != nil else { return }
+    let datagram: UnsafeRawBufferPointer = effects.datagrams.bytes(index)
+    guard let seal = processes[source].seal else {
+      return send(datagram, to: record.destination, from: source)
+    }
+    send(datagram, under: seal, to: record.destination, from: source)
+  }
+
+  func send(_ datagram: UnsafeRawBufferPointer, to destination: Endpoint, from source: Int) {
     traffic.sent &+= 1
-    traffic.bytesSent &+= UInt64(record.length)
-    let datagram = effects.datagrams.bytes(index)
-    if isBlocked(source) { return hold(datagram, to: record.destination, from: source) }
-    forward(datagram, to: record.destination, from: source)
+    traffic.bytesSent &+= UInt64(datagram.count)
+    if isBlocked(source) { return hold(datagram, to: destination, from: source) }
+    forward(datagram, to: destination, from: source)
   }
 
   /// Takes a datagram to where it goes, if it gets there.

@@ -58,6 +58,7 @@ extension Simulation {
   func receive(_ datagram: UnsafeRawBufferPointer, at target: Int, from source: Endpoint) {
     traffic.arrived &+= 1
     traffic.bytesArrived &+= UInt64(datagram.count)
+    guard let datagram = open(datagram, at: target, from: source) else { return }
     tellTimeOfDay(target)
     withReaders(of: target) {
       processes[target].node?.pointee.receive(
@@ -119,6 +120,7 @@ extension Simulation {
     reportDirect(process)
     reportTransfers(process)
     for event in effects.events {
+      expectMember(of: event, at: process)
       observer?(.event(node: process, event), UnsafeRawBufferPointer(start: nil, count: 0))
     }
     effects.removeEvents()

@@ -47,6 +47,8 @@ public final class Simulation {
     var special: Special?
     /// The application of the node, once it has queued a message or fallen behind.
     var application: Application?
+    /// The replay windows of the node, in a cluster with a key.
+    var seal: Seal?
 
     /// Puts a node into the place, instead of one that may be there.
     mutating func start(_ next: consuming Node) {
@@ -61,7 +63,7 @@ public final class Simulation {
       guard let node else { return }
       node.deinitialize(count: 1)
       node.deallocate()
-      (self.node, application) = (nil, nil)
+      (self.node, application, seal) = (nil, nil, nil)
     }
   }
 
@@ -129,6 +131,11 @@ public final class Simulation {
   /// Whether each step ends with a check of the invariants; a broken one stops the program. On where the environment has
   /// `GRAPEVINE_INVARIANTS`.
   @exclusivity(unchecked) package var checksInvariants = getenv("GRAPEVINE_INVARIANTS") != nil
+
+  /// The runs that each node remembers, in a cluster with a key; nil without one.
+  var replayCapacity: Int?
+  /// The runs that nodes have evicted from their replay windows.
+  var runsForgotten: Int = 0
 
   let seed: UInt64
   /// Returns the site of a process that is added.
@@ -242,6 +249,7 @@ extension Simulation {
     else { return false }
     endStandstill(of: process)
     processes[process].start(node)
+    processes[process].seal = replayCapacity.map { Seal(run: identity, capacity: $0) }
     tellTimeOfDay(process)
     return true
   }

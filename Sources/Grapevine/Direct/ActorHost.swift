@@ -19,6 +19,8 @@ package protocol ActorHost: AnyObject, Sendable {
   var nextDeadline: Instant { get }
   /// Its counters, for `GossipNode.metrics`.
   var metrics: [(path: [String], value: UInt64, isCounter: Bool)] { get }
+  /// Calls `body` for each of its tables that refuses when it is full.
+  func forEachFill(_ body: (TableFill) -> Void)
   /// Refuses new calls, and returns when the running ones are answered or after a timeout. Any thread calls it.
   func drain() async
   /// Ends all calls: the node has left.
@@ -38,6 +40,7 @@ extension GossipNode {
     if let host = client.directInbox.host { return host }
     try client.driver.node.receiveActorMessages()
     client.directInbox.host = make(client.driver.node.configuration) { [loop] in loop.wake() }
+    client.driver.actors = client.directInbox.host
     return client.directInbox.host
   }
 

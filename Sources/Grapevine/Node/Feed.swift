@@ -33,7 +33,7 @@ final class Feed<Element: Sendable>: Sendable {
     onSend?(element)
     unread.withLock { unread in
       let readers = readers.all
-      if readers.isEmpty, keepsUnread, unread.count < limit { unread.append(element) }
+      if readers.isEmpty, keepsUnread { unread = unread.suffix(limit - 1) + [element] }
       for reader in readers {
         if case .dropped = reader.yield(element) { lost.wrappingAdd(1, ordering: .relaxed) }
       }

@@ -13,6 +13,7 @@ import GrapevineTransport
 final class NodeDriver {
   @exclusivity(unchecked) private(set) var transport: any DatagramTransport
   @exclusivity(unchecked) private var trains: (any TrainTransport)?
+  private var replays: (any ReplayGuard)?
   @exclusivity(unchecked) var node: Node
   @exclusivity(unchecked) var effects: Effects
   /// Datagrams at the head of `effects` that were already sent.
@@ -31,6 +32,11 @@ final class NodeDriver {
   var unhandled: () -> Unhandled = { Unhandled() }
   /// Withdraws the queued messages, so that readers do not receive them any more.
   var withdrawHandedOver: () -> (unread: [MessageID], seen: [MessageID]) = { ([], []) }
+  /// The actor system, for its tables.
+  weak var actors: (any ActorHost)?
+  private var fills = FillWatch()
+  /// When the tables are next looked at. That needs no timer, since probes and keepalives cause steps.
+  @exclusivity(unchecked) private var fillsAt = Instant()
 
   /// Creates a node that others reach at `advertised`, or else where the transport is bound if that is a
   /// single address.
@@ -61,6 +67,8 @@ final class NodeDriver {
       node.recall(keeper.recalled)
       keeper.taken.recall(into: &node, now: MonotonicClock.now())
     }
+    replays = transport as? any ReplayGuard
+    replays?.attach(FreshExchange(configuration)) { [weak self] run in self?.node.isLiving(run) ?? false }
     recallTuples()
     // Last, since it gets the memory that the tuples leave.
     if let notice = keeper?.taken.restoreLog(into: &node, now: MonotonicClock.now()) { effects.add(notice) }
@@ -127,7 +135,20 @@ final class NodeDriver {
       keeper.taken.advance(&node, now: now) { effects.adding(to: unhandled()) }
       if keeper.place.takeRenewal() { tupleKeeper?.checkStore() }
     }
+    if now >= fillsAt { checkFills(now: now) }
     return send(now: now)
+  }
+
+  /// Calls `body` for each table that refuses when it is full.
+  func forEachFill(_ body: (TableFill) -> Void) {
+    node.forEachFill(body)
+    actors?.forEachFill(body)
+  }
+
+  /// Warns of nearly full tables. Chosen here: once a second.
+  private func checkFills(now: Instant) {
+    fillsAt = now + 1_000_000_000
+    forEachFill { if let notice = fills.check($0) { effects.add(notice) } }
   }
 
   /// Signs this node's pending statements, and verifies those of others.
@@ -200,7 +221,7 @@ final class NodeDriver {
 
   /// Releases the transport, which closes its descriptors. Its address and its counters stay readable.
   func closeTransport() {
-    (transport, trains, arrived) = (ClosedTransport(after: transport), nil, (0, 0))
+    (transport, trains, replays, arrived) = (ClosedTransport(after: transport), nil, nil, (0, 0))
   }
 
   func resumeDelivery() {
@@ -228,6 +249,11 @@ final class NodeDriver {
     let events = effects.events
     effects.removeEvents()
     keeper?.note(events)
+    if let replays {
+      for case .member(_, _, let run, let endpoint) in events where node.isLiving(run) {
+        replays.expect(run, at: endpoint)
+      }
+    }
     return events
   }
 

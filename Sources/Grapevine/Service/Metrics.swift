@@ -32,6 +32,13 @@ extension GossipNode {
     public var prometheus: String { writer.text(.prometheus) }
   }
 
+  /// The tables that refuse when they are full.
+  package var fills: [TableFill] {
+    var fills: [TableFill] = []
+    client.driver.forEachFill { fills.append($0) }
+    return fills
+  }
+
   /// The node's state and counters, for a monitoring system.
   public var metrics: Metrics {
     let (driver, counts) = (client.driver, client.driver.node.memberCounts)
@@ -55,6 +62,7 @@ extension GossipNode {
       ("tuplesForDisk", Int(clamping: statistics.tupleStore?.pending ?? 0)),
     ]
     for (name, count) in waiting { metrics.writer.addGauge(["waiting", name], UInt64(clamping: count)) }
+    metrics.writer.addFills(fills.map { ($0.table, UInt64(clamping: $0.percent)) })
     statistics.add(to: &metrics.writer)
     for (path, value, isCounter) in client.directInbox.host?.metrics ?? [] {
       if isCounter { metrics.writer.addCounter(path, value) } else { metrics.writer.addGauge(path, value) }

@@ -11,7 +11,7 @@ struct CallBudget {
   }
 
   private var loads: [MemberID: Load] = [:]
-  private var watches: Int = 0
+  private(set) var watches: Int = 0
   var counters: GossipActorSystem.CallCounters = GossipActorSystem.CallCounters()
 
   /// Counts a new call or watch, and returns whether it is within the limits.

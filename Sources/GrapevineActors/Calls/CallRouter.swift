@@ -149,6 +149,21 @@ extension CallRouter {
     (system?.complete(counters) ?? counters).metrics
   }
 
+  func forEachFill(_ body: (TableFill) -> Void) {
+    guard let system else { return }
+    let watches: Int = max(budgets.outgoing.watches, budgets.incoming.watches)
+    let limits: GossipActorSystem.Configuration = system.configuration
+    body(
+      TableFill(
+        "entities", used: system.entityKinds.entityCount, of: limits.entityLimit,
+        remedy: "end idle entities with idleAfter, add hosts, or raise entityLimit"))
+    body(
+      TableFill(
+        "publications", used: system.registry.counts.1, of: limits.publicationLimit,
+        remedy: "raise publicationLimit"))
+    body(TableFill("watches", used: watches, of: limits.watchLimit, remedy: "raise watchLimit"))
+  }
+
   func step(_ node: inout Node, now: Instant) {
     shared.withLock { shared in
       swap(&shared.commands, &commands)

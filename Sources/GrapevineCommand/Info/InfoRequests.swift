@@ -94,6 +94,7 @@ struct AgentState: Sendable {
   private let strays: [String]
   /// The member that carries messages between this one's region and others.
   private let gateway: String?
+  private let fills: [TableFill]
 
   init(_ node: GossipNode, _ configuration: GossipNode.Configuration) async {
     (self.node, self.configuration) = (node, configuration)
@@ -121,7 +122,7 @@ struct AgentState: Sendable {
     statistics = await node.statistics
     bound = await node.boundEndpoint
     backlog = await node.backlog
-    kept = await node.kept
+    (kept, fills) = (await node.kept, await node.fills)
     let labels = await node.slowMembers.map { slow in
       (
         slow.isLeftBehind,
@@ -177,6 +178,7 @@ struct AgentState: Sendable {
     object.field("keptBytes", kept.bytes)
     object.field("keptSeconds", kept.seconds)
     object.field("waiting") { writeWaiting(to: &$0) }
+    object.field("fillPercent") { for fill in fills { $0.field(fill.table, fill.percent) } }
     object.field("limits") { writeLimits(to: &$0) }
     object.field("at", MonotonicClock.now().nanoseconds)
   }

@@ -10,6 +10,7 @@ extension OpenMetrics {
       members: { info["counts"]?["\($0)"]?.count ?? 0 },
       number: { info[$0]?.count ?? info[$0]?.truth.map { $0 ? 1 : 0 } })
     for (path, value) in Self.numbers(of: info["waiting"] ?? .null) { addGauge(["waiting"] + path, value) }
+    addFills(Self.numbers(of: info["fillPercent"] ?? .null).map { ($0.path.joined(), $0.value) })
   }
 
   /// Adds the numbers in an answer to `counters`.

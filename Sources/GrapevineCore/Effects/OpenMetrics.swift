@@ -81,6 +81,14 @@ package struct OpenMetrics: Sendable {
     }
   }
 
+  /// Adds the gauges of the tables that refuse when they are full.
+  package mutating func addFills(_ fills: [(table: String, percent: UInt64)]) {
+    guard !fills.isEmpty else { return }
+    add(
+      "fill_percent", "gauge", "How much of its limit a table uses that cannot make room.",
+      fills.map { ("{table=\"\($0.table)\"}", "\($0.percent)") })
+  }
+
   /// Adds a gauge.
   package mutating func addGauge(_ path: [String], _ value: UInt64, help: String? = nil) {
     add(Self.name(path), "gauge", help ?? Self.help(path), [("", "\(value)")])
@@ -101,7 +109,7 @@ package struct OpenMetrics: Sendable {
   }
 
   private static var gauges: [String] {
-    ["pending", "peersByStream", "connections", "subscriptions", "memoryBytes"]
+    ["pending", "peersByStream", "connections", "subscriptions", "memoryBytes", "fillPercent"]
   }
 
   /// Returns a metric's name: `transport`, `datagramsSent` becomes `transport_datagrams_sent`.

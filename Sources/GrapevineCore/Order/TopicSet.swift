@@ -57,6 +57,13 @@ struct TopicSet: ~Copyable {
     return isWanted
   }
 
+  func forEachFill(_ body: (TableFill) -> Void) {
+    body(TableFill("topics", used: names.count, of: limit, remedy: "unsubscribe, or raise order.topics"))
+    body(
+      TableFill(
+        "subscriptions", used: scoped.count, of: ScopedTopics.limit, remedy: "end unused subscriptions"))
+  }
+
   /// Adds a subscription that `release` ends.
   mutating func retain(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) throws(TopicError) {
     defer { recent.forgetVerdict() }

@@ -51,11 +51,14 @@ struct TupleTable: ~Copyable {
 
   /// Whether half of its entries, bytes or room are in use.
   var isHalfFull: Bool {
-    2 * count >= entries.count || 2 * arena.liveUnits * TupleArena.unit >= byteLimit || 2 * liveBytes >= room
+    2 * count >= entries.count || 2 * contentBytes >= byteLimit || 2 * liveBytes >= room
   }
 
+  /// The bytes of keys and values.
+  var contentBytes: Int { arena.liveUnits * TupleArena.unit }
+
   /// The memory that the table needs for its tuples.
-  var liveBytes: Int { count * entryBytes + arena.liveUnits * TupleArena.unit }
+  var liveBytes: Int { count * entryBytes + contentBytes }
 
   /// The memory that the table has touched.
   var residentBytes: Int { placesUsed * entryBytes + arena.touchedUnits * TupleArena.unit }
@@ -193,7 +196,7 @@ extension TupleTable {
     guard count + growth.keys <= entries.count else { return false }
     let memory: Int = growth.bytes + max(0, growth.keys - 1) * entryBytes
     guard memory <= 0 || liveBytes + memory <= room else { return false }
-    return arena.liveUnits * TupleArena.unit + growth.bytes <= byteLimit
+    return contentBytes + growth.bytes <= byteLimit
   }
 
   private func units(of record: TupleRecord) -> Int {

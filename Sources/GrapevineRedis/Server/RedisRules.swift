@@ -68,6 +68,7 @@ package struct RedisCounters: Sendable {
   package var connections: Int = 0
   package var subscriptions: Int = 0
   package var memoryBytes: Int = 0
+  package var fillPercent: Int = 0
   package var published: Int = 0
   package var delivered: Int = 0
   package var commandsRefused: Int = 0
@@ -90,6 +91,7 @@ package struct RedisCounters: Sendable {
   package var fields: KeyValuePairs<String, Int> {
     [
       "connections": connections, "subscriptions": subscriptions, "memoryBytes": memoryBytes,
+      "fillPercent": fillPercent,
       "published": published, "delivered": delivered, "commandsRefused": commandsRefused,
       "connectionsRefused": connectionsRefused, "loginsFailed": loginsFailed, "losses": losses,
       "closedForLoss": closedForLoss, "closedSlow": closedSlow, "closedInvalid": closedInvalid,

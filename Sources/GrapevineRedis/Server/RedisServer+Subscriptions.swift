@@ -22,6 +22,7 @@ extension RedisServer {
       confirm("subscribe", request[index], kind, to: client)
     }
     clients.subscriptionBytes = table.bytes
+    checkFill()
   }
 
   /// Ends the subscriptions that a request names; without names, all of their kind.

@@ -28,6 +28,7 @@ final class RedisServer {
   private var awaitingRoom: [RedisClient] = []
   /// The memory of all requests at which the first of those has room.
   private var roomAt: Int = 0
+  private var fills = FillWatch()
 
   /// The work after which others have their turn. Chosen here: a few milliseconds.
   static let turn: Int = 8_192
@@ -49,8 +50,22 @@ final class RedisServer {
     var counters: RedisCounters = counted
     (counters.connections, counters.subscriptions) = (clients.count, table.count)
     (counters.memoryBytes, counters.closedSlow) = (clients.memory, clients.closedSlow)
+    counters.fillPercent = fill.percent
     return counters
   }
+
+  /// The number of clients, or their memory with that of the subscriptions, whichever is nearer to its limit.
+  private var fill: TableFill {
+    let (name, remedy): (String, String) = (
+      "redisClients", "spread the clients over more agents, or raise --memory"
+    )
+    let number = TableFill(name, used: clients.count, of: RedisRules.clients, remedy: remedy)
+    let memory = TableFill(name, used: clients.tableBytes, of: rules.tables, remedy: remedy)
+    return number.percent > memory.percent ? number : memory
+  }
+
+  /// Warns when clients and subscriptions approach their limits.
+  func checkFill() { if let notice = fills.check(fill) { host.report(notice.description) } }
 
   /// When `advance` is due at the latest.
   var nextDeadline: Instant {
@@ -78,6 +93,7 @@ final class RedisServer {
     }
     let client: RedisClient = clients.add(peer: peer)
     clients.setStranger(rules.password != nil, client, now: now)
+    checkFill()
     return client.id
   }
 

@@ -30,15 +30,16 @@ import GrapevineCore
 /// }
 /// ```
 public struct FrameProtection: ~Copyable, @unchecked Sendable {
-  /// The default number of remembered senders: chosen here for a thousand members that each start sixteen
-  /// times between two changes of the key. A full table needs 2.5 MB.
+  /// The default number of remembered senders: chosen here as `MembershipRules.capacity`. A full table needs 2.8 MB.
   public static let defaultSenders = 16_384
-  /// The number of identities that a run may use in turn, each for 2^32 frames.
+  /// The own identities that a run remembers, to refuse its own frames. Each lasts for 2^32 frames.
   static let identitiesMax = 64
 
   private var keyring: Keyring
   private var ciphers = FrameCiphers()
-  private var windows: ReplayWindows
+  private(set) var windows: ReplayWindows
+  /// The last frame that was authentic, and refused because its sender has no window.
+  private(set) var unknown: (header: SealedHeader, payload: Range<Int>, keySlot: Int)?
   /// Whether plain and sealed frames are accepted.
   public var policy: PlaintextPolicy
   /// Counts of frames sealed, opened and refused.
@@ -56,7 +57,8 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
   /// - Parameters:
   ///   - keyring: The keys of the cluster.
   ///   - policy: Whether plain and sealed frames are accepted.
-  ///   - senders: The number of other runs to remember, each in 160 bytes or less; at most 2^24.
+  ///   - senders: The number of other runs to remember, each in 176 bytes or less; at most 2^24. Further runs are refused until a
+  ///     key is retired. Only the transport of a node can make room, since that takes an exchange with the sender.
   /// - Throws: `memory`, or `library` when OpenSSL lacks the cipher.
   public init(
     keyring: consuming Keyring, policy: PlaintextPolicy = .sealedOnly, senders: Int = defaultSenders
@@ -161,14 +163,14 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
   ///   - context: A number that both ends know and that is not sent: the frame opens only with the same one. With the
   ///     receiver's run as context, it cannot be replayed to other members, or to the receiver's next run.
   /// - Returns: The length of the frame.
-  /// - Throws: `noSealingKey`, `buffer`, or `exhausted` after 2^38 frames.
+  /// - Throws: `noSealingKey` or `buffer`.
   public mutating func seal(
     _ payload: UnsafeRawBufferPointer, into frame: UnsafeMutableRawBufferPointer, context: UInt64 = 0
   ) throws(SecurityError) -> Int {
     guard let slot = keyring.sealingSlot, let key = keyring.id(at: slot) else {
       throw SecurityError(.noSealingKey, "the keyring is empty: install a key")
     }
-    if counter > UInt64(UInt32.max) { try takeNewIdentity() }
+    if counter > UInt64(UInt32.max) { takeNewIdentity() }
     let header = SealedHeader(
       keyHint: key.hint, sender: sender, counter: UInt32(truncatingIfNeeded: counter))
     let length = header.length + payload.count + SealedFrame.tagLength
@@ -190,10 +192,8 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     return length
   }
 
-  private mutating func takeNewIdentity() throws(SecurityError) {
-    guard identities.count < Self.identitiesMax else {
-      throw SecurityError(.exhausted, "this run has sealed 2^38 frames: begin another one")
-    }
+  private mutating func takeNewIdentity() {
+    if identities.count == Self.identitiesMax { identities.removeFirst() }
     identities.append(Self.drawIdentity())
     counter = 0
   }
@@ -300,13 +300,21 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
     prepare(header, base, context: context)
     let payload = header.length..<(frame.count - SealedFrame.tagLength)
     let slot = try decrypt(base, payload, header, to: target)
-    if let place {
-      windows.record(header.counter, keySlot: slot, at: place)
-    } else if !windows.enter(header.sender, counter: header.counter, keySlot: slot) {
+    if let place { windows.record(header.counter, keySlot: slot, at: place) }
+    guard let place = place ?? windows.enter(header.sender, counter: header.counter, keySlot: slot) else {
+      unknown = (header, payload, slot)
       throw .tooManySenders
     }
+    windows.identify(
+      place, by: UnsafeRawBufferPointer(start: target + payload.lowerBound, count: payload.count))
     guard let key = keyring.id(at: slot) else { throw .unknownKey }
     return .sealed(payload, sender: header.sender, key: key)
+  }
+
+  /// Gives the sender of `unknown` a window, and returns whether there was room.
+  mutating func admit(as run: MemberID, isLiving: (MemberID) -> Bool) -> Bool {
+    guard let (header, _, slot) = unknown.take() else { return false }
+    return windows.admit(header.sender, run: run, counter: header.counter, keySlot: slot, isLiving: isLiving)
   }
 
   /// Decrypts with the key that matches the hint, and returns its slot.

@@ -32,7 +32,8 @@ public final class ClusterKeys: DatagramLayer {
   /// - Parameters:
   ///   - keyring: At least one key.
   ///   - policy: Whether nodes send and accept plain or sealed frames.
-  ///   - senders: The number of other runs that each node remembers, to refuse their replayed frames.
+  ///   - senders: The number of other runs that each node remembers, to refuse their replayed frames. It must exceed
+  ///     the number of living members.
   /// - Throws: `noSealingKey` for an empty keyring.
   public convenience init(
     keyring: consuming Keyring, policy: PlaintextPolicy = .sealedOnly,

@@ -40,6 +40,13 @@ public final class SealedTransport: TrainTransport {
   private var sealFailures: UInt64 = 0
   /// Whether a stranger was answered in this batch.
   private var hasAnswered = false
+  /// The node that uses this transport; nil without one, or below a layer of the program's own.
+  private var node: (exchange: FreshExchange, isLiving: (MemberID) -> Bool)?
+  /// The unknown sender that was last asked in this batch.
+  private var asked: MemberID?
+  private var question = DatagramBuffer(datagrams: 1, datagramLimit: SealedTransport.datagramBytes)
+  /// The dropped frames of unknown senders.
+  private var dropped: (unproven: UInt64, withoutRoom: UInt64) = (0, 0)
 
   /// The limits of every transport.
   private static var batch: Int { 64 }
@@ -91,7 +98,8 @@ public final class SealedTransport: TrainTransport {
     layer.refusedReplayed = frames.refused(.replayed)
     layer.refusedTooOld = frames.refused(.tooOld)
     layer.refusedOwn = frames.refused(.reflected)
-    layer.refusedSenders = frames.refused(.tooManySenders)
+    (layer.refusedUnproven, layer.refusedSenders) = (dropped.unproven, dropped.withoutRoom)
+    layer.runsForgotten = protection.windows.evictions
     counters.layer = layer
     return counters
   }
@@ -129,7 +137,7 @@ public final class SealedTransport: TrainTransport {
       if !hasMore { arrived = (inner.receive(), 0) }
       guard hasMore else { return 0 }
       followKeys()
-      hasAnswered = false
+      (hasAnswered, asked) = (false, nil)
       while hasMore, count < Self.batch, opened.count - openedBytes >= longest {
         open(arrived.taken)
         arrived.taken += 1
@@ -154,10 +162,19 @@ public final class SealedTransport: TrainTransport {
     let (start, before): (Int, Int) = (openedBytes, count)
     let room = UnsafeMutableRawBufferPointer(start: opened.pointer(at: start), count: longest)
     defer { if count > before { openedBytes += frame.count } }
-    switch protection.open(frame, into: room) {
-    case .sealed(let payload, _, _):
+    func accept(_ payload: Range<Int>) {
       places[count] = OpenedPlace(index: index, offset: start + payload.lowerBound, count: payload.count)
       count += 1
+    }
+    switch protection.open(frame, into: room) {
+    case .refused(.tooManySenders):
+      guard let payload = openUnknown(in: room, from: inner.source(index)) else { return }
+      accept(payload)
+    case .sealed(let payload, _, _):
+      if FreshExchange.isAnswer(UnsafeRawBufferPointer(rebasing: room[payload]), protection.windows) {
+        return
+      }
+      accept(payload)
     case .plain:
       places[count] = OpenedPlace(index: index, offset: -1, count: frame.count)
       count += 1
@@ -166,8 +183,7 @@ public final class SealedTransport: TrainTransport {
       guard Stranger.isSealedQuestion(frame.bytes), let payload = protection.openOwn(frame, into: room),
         localEndpoint.covers(inner.source(index))
       else { return }
-      places[count] = OpenedPlace(index: index, offset: start + payload.lowerBound, count: payload.count)
-      count += 1
+      accept(payload)
     case .refused(let refusal):
       answer(refusal, to: frame, from: inner.source(index))
     }
@@ -248,5 +264,43 @@ public final class SealedTransport: TrainTransport {
     } catch {
       return false
     }
+  }
+}
+
+// Senders that may have been forgotten.
+extension SealedTransport: ReplayGuard {
+  package func attach(_ exchange: FreshExchange, isLiving: @escaping (MemberID) -> Bool) {
+    node = (exchange, isLiving)
+  }
+
+  package func expect(_ run: MemberID, at endpoint: Endpoint) {
+    if protection.windows.needsExchange, !protection.windows.knows(run) { ask(endpoint) }
+  }
+
+  /// Handles an authentic frame whose sender has no window, and returns its payload if the node is to receive that.
+  private func openUnknown(in room: UnsafeMutableRawBufferPointer, from source: Endpoint) -> Range<Int>? {
+    guard let node, let (header, payload, _) = protection.unknown else {
+      dropped.withoutRoom &+= 1
+      return nil
+    }
+    let verdict: FreshExchange.Verdict = FreshExchange.judge(
+      UnsafeRawBufferPointer(rebasing: room[payload]), protection.windows)
+    if case .admit(let run) = verdict {
+      if !protection.admit(as: run, isLiving: node.isLiving) { dropped.withoutRoom &+= 1 }
+      return nil
+    }
+    if verdict != .pass, exchange(&asked, with: header.sender) != header.sender { ask(source) }
+    guard verdict == .askAndDrop else { return payload }
+    dropped.unproven &+= 1
+    return nil
+  }
+
+  /// Sends the question. If that is lost, the sender's next frame causes another.
+  private func ask(_ endpoint: Endpoint) {
+    guard let node, endpoint.isUsable else { return }
+    question.removeAll()
+    node.exchange.writeQuestion(for: protection.windows, to: question.nextDatagram())
+    question.commit(length: FreshExchange.length, to: endpoint)
+    _ = send(question, from: 0)
   }
 }

@@ -123,6 +123,21 @@ struct MonitoringTests {
     try metrics.expect([])
   }
 
+  @Test func `a map that is three quarters full is reported in the log and by an alert`() throws {
+    let directory = try TemporaryDirectory()
+    let control = directory.file("a")
+    let agent = try WatchedAgent(["--tuple-limit", "16"], control: control)
+    try #require(agent.connects())
+    var metrics = RecordedMetrics()
+    for key in 1...12 {
+      #expect(try RunningProgram(["tuples", "put", "k\(key)", "v", "--agent", control]).finish().code == 0)
+      guard key >= 11 else { continue }
+      try metrics.record(["a": control], minutes: 10)
+      try metrics.expect(key == 12 ? ["GrapevineNearlyFull"] : [])
+    }
+    #expect(agent.wait { $0.contains { $0["text"]?.text?.contains("'tuples' is 75 % used") == true } })
+  }
+
   @Test func `no tile of the dashboard is green without data`() throws {
     let file = Repository.root.appending(path: "Monitoring/dashboard.json")
     guard case .array(let panels)? = try JSONReader.read(Array(try Data(contentsOf: file))[...])["panels"]

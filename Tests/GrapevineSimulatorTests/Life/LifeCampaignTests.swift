@@ -30,13 +30,14 @@ struct LifeCampaignTests {
     ] as [(Ablations, UInt64, LifePromise)])
   func brokenRules(rule: (ablation: Ablations, seed: UInt64, promise: LifePromise)) throws {
     var life = LifeCampaign(seed: rule.seed, isShort: true)
-    life.ablations = rule.ablation
+    (life.ablations, life.drawsWear) = (rule.ablation, false)
     #expect(try life.live(life.plan).broken.contains(rule.promise))
   }
 
   @Test("a failed member is forgotten in time, although power cuts end long quiet spells")
   func forgottenAfterPowerCuts() throws {
-    let life = LifeCampaign(seed: 1_080_009)
+    var life = LifeCampaign(seed: 1_080_009)
+    life.drawsWear = false
     #expect(try life.live(life.plan).broken.isEmpty)
   }
 
@@ -79,6 +80,16 @@ struct LifeCampaignTests {
     let (whileAway, afterReturn) = (ledger.missing(at: [0, 2]), ledger.missing(at: [0, 1, 2]))
     #expect(whileAway.isEmpty)
     #expect(afterReturn == ["member 1 lacks line 2"])
+  }
+
+  @Test func `a cluster with a key stays well after more starts than its tables hold`() throws {
+    var life = LifeCampaign(seed: 4, isShort: true)
+    life.drawsWear = false
+    var plan = life.plan
+    plan.wear()
+    let report = try life.live(plan).report
+    #expect(report.holds && report.runsForgotten > LifePlan.wornCapacity, "\(report)")
+    #expect(Set((1...20).map { LifeCampaign(seed: $0).plan.isWorn }).count == 2)
   }
 
   @Test("a life repeats to the byte")

@@ -1,0 +1,28 @@
+// The tables of a node that refuse when they are full.
+
+extension Node {
+  /// Calls `body` for each of those tables. It allocates nothing.
+  package func forEachFill(_ body: (TableFill) -> Void) {
+    if membership.isEnabled {
+      body(
+        TableFill(
+          "members", used: membership.table.livingCount, of: membership.table.capacity,
+          remedy: "divide the cluster, or raise membership.capacity at all members"))
+    }
+    order.topics.forEachFill(body)
+    guard let rules = configuration.tuples else { return }
+    body(
+      TableFill(
+        "tuples", used: tuples.table.count, of: rules.capacity,
+        remedy: "remove tuples, or raise tuples.capacity (--tuple-limit) at all members"))
+    body(
+      TableFill(
+        "tupleBytes", used: tuples.table.contentBytes, of: rules.bytes,
+        remedy: "remove tuples, or raise tuples.bytes (--tuple-bytes) at all members"))
+    guard let budget = configuration.memoryBudget else { return }
+    body(
+      TableFill(
+        "tupleMemory", used: tuples.table.liveBytes * (configuration.hasStore ? 2 : 1), of: budget,
+        remedy: "remove tuples, or raise memoryBudget (--memory)"))
+  }
+}
