@@ -92,6 +92,22 @@ struct LifeCampaignTests {
     #expect(Set((1...20).map { LifeCampaign(seed: $0).plan.isWorn }).count == 2)
   }
 
+  @Test(arguments: 1...8 as ClosedRange<UInt64>)
+  func `members hear of forgotten senders, although the only member that met those has restarted`(
+    seed: UInt64
+  ) throws {
+    var life = LifeCampaign(seed: seed, isShort: true)
+    (life.drawsLinks, life.drawsWear) = (false, false)
+    var plan = life.plan
+    (plan.hasDirectory, plan.checks) = ([true, true, true, true], [400])
+    plan.events = [
+      .init(second: 20, event: .jobs(count: 121, over: 60)),
+      .init(second: 42 + 2 * Int(seed), event: .operator(.scaleToOne(survivor: 1, for: 200))),
+      .init(second: 150, event: .deploy(gap: 10, isKill: false)),
+    ]
+    #expect(try life.live(plan).report.failures == [])
+  }
+
   @Test("a life repeats to the byte")
   func repeats() throws { #expect(try report(2) == report(2)) }
 }

@@ -110,7 +110,20 @@ extension Broadcasts {
         member: MemberID(streams[place].origin), floor: streams[place].floor,
         ranges: ranges(of: streams[place], at: place))
     }
-    return TakenMessages(origins: forgotten + present)
+    guard present.count > recallLimit else { return TakenMessages(origins: forgotten + present) }
+    // The next run drops the idlest streams too, and announces the last seven floors before the streams that it keeps. Streams are not
+    // evicted in the order of their age, so those seven have the youngest floors of both kinds: five dropped now, and two dropped then.
+    let announced: [TakenMessages.Origin] = (youngest.suffix(1) + youngest.dropLast()).prefix(5).compactMap {
+      origin in
+      forgotten.last { $0.member.value == origin }
+    }
+    var origins: [TakenMessages.Origin] = forgotten.filter { one in
+      !announced.contains { $0.member == one.member }
+    }
+    origins += present.dropLast(recallLimit + 2)
+    origins += announced
+    origins += present.suffix(recallLimit + 2)
+    return TakenMessages(origins: origins)
   }
 
   /// Returns the messages that were received beyond the floor of a stream.
