@@ -160,10 +160,10 @@ extension Node {
       if regions.isOn { survey(known: known, now: now) }
       for slot in changes.down {
         known.remove(slot)
-        broadcasts.linkDown(slot, others: known, links, now: now)
         if known.isEmpty, links.fellSilent.contains(slot) {
           broadcasts.waits.awaitLink(for: configuration.stallLimit.asNanoseconds, now: now)
         }
+        broadcasts.linkDown(slot, others: known, links, now: now)
         heirs.linkDown(slot)
         history.linkDown(slot, now: now)
         lane.linkDown(slot, others: known, links, now: now)

@@ -82,9 +82,10 @@ struct NeighbourWaits: ~Copyable {
   /// Whether own messages that no neighbour has confirmed wait for a new link.
   var awaitsLink: Bool { aloneUntil != .never }
 
-  /// Begins that wait: the last link has timed out.
+  /// Begins that wait, before `linkDown`: the last link has timed out. The time that its neighbour has held up senders counts.
   mutating func awaitLink(for stallLimit: Nanoseconds, now: Instant) {
-    aloneUntil = now + min(stallLimit, limit ?? .max)
+    let since: Instant = linked.first.map { records[$0].blockingSince } ?? Instant()
+    aloneUntil = (since == Instant() ? now : since) + min(stallLimit, limit ?? .max)
   }
 
   /// Begins to wait for a neighbour, from the next message on.
@@ -238,11 +239,13 @@ extension NeighbourWaits {
       let rounds: ConfirmationRounds = records[slot].rounds
       // Our own messages leave room for those of others.
       let isForwarded: Bool = rounds.mark?.origin != links.identity || blockingOthers.contains(slot)
-      let isLate: Bool = rounds.isLate && rounds.isPressing
+      // A node that receives slowly itself is an equal of its neighbours. WAITING would make the sender blame the others.
+      let isExcused: Bool = now < records[slot].excusedUntil
+      let isLate: Bool = rounds.isLate && rounds.isPressing && !isExcused
       if isLate && isForwarded || isStuck(slot, now: now) && blockingOthers.contains(slot) {
         delaying.insert(slot)
       }
-      if !rounds.isOverdue || now < records[slot].excusedUntil || isAmongEquals(slot, besides: waiting) {
+      if !rounds.isOverdue || isExcused || isAmongEquals(slot, besides: waiting) {
         records[slot].rounds.credit()
         if records[slot].rounds.overdue == 0 { leftBehind.remove(slot) }
       } else if !isBottleneck, !waiting.contains(slot), blame(slot) {
