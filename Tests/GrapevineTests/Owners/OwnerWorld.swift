@@ -197,7 +197,8 @@ final class OwnerWorld {
       return member.hasNews ? () : checkDeadline(of: member)
     }
     member.ownership.step(member.node, now: now, milliseconds: member.skew + timeOfDay(member))
-    (member.hasNews, member.readAt) = (false, now + max(batchTime, member.ownership.batchTime))
+    let pause = member.ownership.batchTime
+    (member.hasNews, member.readAt) = (false, now + (pause > 0 ? max(batchTime, pause) : 0))
     member.node.callRoll(of: member.ownership.calledHosts, now: now)
     member.notices += member.ownership.takeNotices().map(\.kind)
     for end in member.ownership.takeEnds() { end() }
