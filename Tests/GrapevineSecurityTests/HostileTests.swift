@@ -48,7 +48,7 @@ struct HostileTests {
 
   @Test("the memory of others is bounded and known beforehand")
   func memory() {
-    #expect(FrameProtection.memoryBound() == 16_384 * (16 + 128) + 32_769 * 4)
+    #expect(FrameProtection.memoryBound() == 16_384 * (32 + 128) + 32_769 * 4)
     #expect(FrameProtection.memoryBound(senders: 0) < 200)
     #expect(FrameProtection.memoryBound(senders: .max) == FrameProtection.memoryBound(senders: 1 << 24))
   }
