@@ -95,14 +95,14 @@ package struct Ownership {
   package var isCutOff: Bool { lease.isLost }
 
   /// The least time from a step to one for changed records. Every host answers each view that it reads, and each answer goes to all
-  /// hosts, so large roles read in batches. Chosen here: 35 µs for each record that a round delivers.
+  /// hosts, so large roles read in batches. Chosen here: 50 µs for each record that a round delivers.
   package var batchTime: Nanoseconds {
     let count: Int = records.entries.count
     // A host that joins a running role dates the moves by the first answer of each host, which the next answer overwrites.
     if takeover.isUnderWay, 2 * records.entries.values.count(where: { $0.record.agreed != 0 }) > count {
       return 0
     }
-    let time: Nanoseconds = 35_000 * Nanoseconds(count * count)
+    let time: Nanoseconds = 50_000 * Nanoseconds(count * count)
     return min(time, rules.handoverTimeout.asNanoseconds / 20, 500_000_000)
   }
 
