@@ -24,8 +24,8 @@ final class NodeRoles {
     var written: RoleRecord?
     /// When the last write was made or refused.
     var wroteAt: Instant = Instant()
-    /// When changed records are read at the earliest.
-    var readAt = Instant()
+    /// The time from the first change of a record until all changes are read.
+    var batchTime: Nanoseconds = 0
   }
 
   @exclusivity(unchecked) private var entries: [String: Entry] = [:]
@@ -43,6 +43,9 @@ final class NodeRoles {
   private static func writePause(ending count: Int) -> Nanoseconds { 20_000 * Nanoseconds(max(1_000, count)) }
   /// The time in which members that offer a new role together learn of each other, besides four round trips. Chosen here.
   private static var introductionTime: Nanoseconds { 200_000_000 }
+
+  /// The shortest batch that is waited for. Chosen here: up to ten hosts read each change at once.
+  private static var leastBatchTime: Nanoseconds { 5_000_000 }
 
   /// The time after a pause or a return in which another member may just have begun the work of a key. Chosen here: machines start
   /// the same cron job a few seconds apart.
@@ -90,7 +93,8 @@ final class NodeRoles {
   func didChange(_ key: UnsafeRawBufferPointer) {
     guard key.starts(with: RoleRecord.root), key.count > RoleRecord.root.count + 17 else { return }
     let name: String = String(decoding: key.dropFirst(RoleRecord.root.count).dropLast(17), as: UTF8.self)
-    guard let readAt = entries[name]?.readAt else { return }
+    guard let time = entries[name]?.batchTime else { return }
+    let readAt: Instant = time < Self.leastBatchTime ? Instant() : MonotonicClock.now() + time
     deadlines[name] = min(deadlines[name] ?? .never, readAt)
   }
 
@@ -127,7 +131,7 @@ final class NodeRoles {
     var deadline: Instant = .never
     let (record, key, ends, notices) = role.ownership.withLock { ownership in
       ownership.step(driver.node, now: now, milliseconds: WallClock.milliseconds())
-      (deadline, entry.readAt) = (ownership.deadline, now + ownership.batchTime)
+      (deadline, entry.batchTime) = (ownership.deadline, ownership.batchTime)
       driver.node.callRoll(of: ownership.calledHosts, now: now)
       return (ownership.record, ownership.key, ownership.takeEnds(), ownership.takeNotices())
     }

@@ -94,7 +94,7 @@ package struct Ownership {
   /// Whether too few hosts answer, so that a majority may soon take over.
   package var isCutOff: Bool { lease.isLost }
 
-  /// The least time from a step to one for changed records. Every host answers each view that it reads, and each answer goes to all
+  /// The time from a change of a record to the step that reads it. Every host answers each view that it reads, and each answer goes to all
   /// hosts, so large roles read in batches. Chosen here: 50 µs for each record that a round delivers.
   package var batchTime: Nanoseconds {
     let count: Int = records.entries.count

@@ -26,8 +26,7 @@ final class OwnerWorld {
     var instances: [String: (instance: Instance, term: OwnerTerm, endsAt: Instant)] = [:]
     var written: RoleRecord?
     var isDue = true
-    var hasNews = false
-    var readAt = Instant()
+    var readAt = Instant.never
     var hasOffered = false
     var pausedUntil = Instant()
     var side = 0
@@ -56,7 +55,7 @@ final class OwnerWorld {
   private(set) var members: [Member] = []
   var generator: Generator
   var introductionTime = 200 * millisecond
-  /// The least time between two reads of the records, so that a few hosts behave as those of a large role do.
+  /// The time for which changed records wait, so that a few hosts behave as those of a large role do.
   var batchTime: Nanoseconds = 0
   /// The share of datagrams that are lost, and the pairs of members that cannot reach each other.
   var loss = 0.0
@@ -191,14 +190,15 @@ final class OwnerWorld {
       member.ownership.release(key)
       (member.instances[key], member.isDue) = (nil, true)
     }
-    if member.effects.changes.count > 0 { member.hasNews = true }
+    if member.effects.changes.count > 0 {
+      member.readAt = min(member.readAt, now + (member.ownership.batchTime > 0 ? batchTime : 0))
+    }
     member.effects.removeChanges()
-    guard member.isDue || member.hasNews && now >= member.readAt || now >= member.ownership.deadline else {
-      return member.hasNews ? () : checkDeadline(of: member)
+    guard member.isDue || now >= member.readAt || now >= member.ownership.deadline else {
+      return member.readAt != .never ? () : checkDeadline(of: member)
     }
     member.ownership.step(member.node, now: now, milliseconds: member.skew + timeOfDay(member))
-    let pause = member.ownership.batchTime
-    (member.hasNews, member.readAt) = (false, now + (pause > 0 ? max(batchTime, pause) : 0))
+    member.readAt = .never
     member.node.callRoll(of: member.ownership.calledHosts, now: now)
     member.notices += member.ownership.takeNotices().map(\.kind)
     for end in member.ownership.takeEnds() { end() }
