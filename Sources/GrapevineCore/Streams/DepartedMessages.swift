@@ -11,6 +11,9 @@ struct DepartedMessages: BitwiseCopyable {
   /// The highest number that was passed without its message while earlier ones were kept; see `KeptGaps`.
   private(set) var gapHigh: UInt64 = 0
 
+  /// The highest number that was passed and whose message is not kept.
+  var unkeptHigh: UInt64 { max(dropped.high, gapHigh) }
+
   /// Records that the messages up to a number were sent by a time.
   @inline(__always)
   mutating func date(_ high: UInt64, _ sentAt: CoarseTime) { if high > dated.high { dated = (high, sentAt) } }
@@ -29,14 +32,11 @@ struct DepartedMessages: BitwiseCopyable {
     if high > dropped.high { dropped = (high, sentAt) }
   }
 
-  /// Records the end of a gap among the kept messages.
-  mutating func didLeaveGap(through high: UInt64) { gapHigh = max(gapHigh, high) }
+  /// Records the end of the last gap among the kept messages; 0 for none.
+  mutating func setGapHigh(_ high: UInt64) { gapHigh = high }
 
-  /// Records that the archive has the messages after an earlier number again. Their gaps are found anew.
-  mutating func didRestore(after high: UInt64, sentAt: CoarseTime) {
-    if gapHigh <= dropped.high { gapHigh = 0 }
-    dropped = (high, sentAt)
-  }
+  /// Records that the archive has messages after an earlier number again.
+  mutating func didRestore(after high: UInt64, sentAt: CoarseTime) { dropped = (high, sentAt) }
 
   /// Returns how long ago a message was sent at least, in units of `CoarseTime`.
   func age(of sequence: UInt64, now: Instant) -> UInt32 {

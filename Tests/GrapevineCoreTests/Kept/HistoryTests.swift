@@ -169,4 +169,49 @@ struct HistoryTests {
         == request)
     #expect(try read(bytes { entry.write(to: &$0) }) { try DigestEntry(from: &$0, .archives) } == entry)
   }
+
+  /// Returns a sender of 30 messages, its copy of the history after the first 10, and a newcomer that has no link.
+  private func senderAndLoneNewcomer() throws -> (sender: Member, copy: [UInt8], newcomer: Member) {
+    let sender = try world.cluster(2, configuration: Use.skip.configuration)[0]
+    try world.send(10, of: [100], from: sender)
+    var copy: [UInt8] = []
+    _ = sender.node.broadcasts.saveHistory(after: [], [], now: world.now) {
+      copy += $0
+      return true
+    }
+    try world.send(20, of: [100], from: sender)
+    let newcomer = try world.add(9, configuration: Use.skip.configuration)
+    world.join(newcomer, [World.endpoint(1)])
+    world.isLost = { _ in newcomer.node.broadcasts.streams.floor(of: sender.id.value) == 30 }
+    world.run(100)
+    try #require(newcomer.node.broadcasts.streams.floor(of: sender.id.value) == 30)
+    try #require(newcomer.node.keptUse.messages == 0)
+    return (sender, copy, newcomer)
+  }
+
+  private func kept(of sender: Member, at member: Member) -> [UInt64] {
+    (1...40).filter { member.node.keeps(MessageID(origin: sender.id, sequence: $0), isLarge: false) }
+  }
+
+  @Test func `a copy counts although it ends below the skipped messages, and the next copy fills the gap`()
+    throws
+  {
+    let (sender, copy, newcomer) = try senderAndLoneNewcomer()
+    #expect(newcomer.restore(copy, run: 0, now: world.now) == .restored)
+    #expect(kept(of: sender, at: newcomer) == Array(1...10))
+    world.isLost = { _ in false }
+    world.run(20_000)
+    #expect(kept(of: sender, at: newcomer) == Array(1...30) && newcomer.node.keptUse.messages == 30)
+  }
+
+  @Test func `a newcomer keeps its messages when it skips later history`() throws {
+    let (sender, copy, newcomer) = try senderAndLoneNewcomer()
+    #expect(newcomer.restore(copy, run: 0, now: world.now) == .restored)
+    let place = try #require(newcomer.node.broadcasts.streams.place(of: sender.id.value, .reliable))
+    newcomer.node.broadcasts.streams.raiseStart(of: place, to: 40)
+    let entry = DigestEntry(origin: sender.id.value, floor: 40, available: 40, hops: 1, ranges: 0)
+    newcomer.node.limitHistory(of: place, after: entry, now: world.now, into: &newcomer.effects)
+    #expect(newcomer.node.broadcasts.streams.floor(of: sender.id.value) == 40)
+    #expect(kept(of: sender, at: newcomer) == Array(1...10))
+  }
 }

@@ -112,21 +112,19 @@ extension Broadcasts {
   }
 
   /// Skips the missing messages of a stream up to a number above its floor, and reports those that are no history.
-  ///
-  /// - Parameter dropsEarlier: Whether the messages before them are no longer offered.
   mutating func skip(
-    through last: UInt64, of place: Int, dropsEarlier: Bool = false, _ links: borrowing Links, now: Instant,
+    through last: UInt64, of place: Int, _ links: borrowing Links, now: Instant,
     into events: inout [Event]
   ) -> GivenUpMessages {
     let origin: UInt64 = streams[place].origin
     // Only skipped history can have received messages in it.
-    let mayPassHeld: Bool = !dropsEarlier && streams[place].floor < streams[place].settled.start
+    let mayPassHeld: Bool = streams[place].floor < streams[place].settled.start
     let held: [ClosedRange<UInt64>] = mayPassHeld ? ranges(of: streams[place], at: place) : []
     let lost: GivenUpMessages = streams[place].settled.skip(
       through: last, of: origin, streams.windows, at: place, reportingTo: &events)
     let sentAt: CoarseTime = CoarseTime(lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now)
     var gaps: RangeSet<UInt64> = RangeSet(Range(lost.range)).subtracting(RangeSet(held.map { Range($0) }))
-    if let first = gaps.ranges.first, dropsEarlier || first.lowerBound <= streams[place].droppedHigh &+ 1 {
+    if let first = gaps.ranges.first, first.lowerBound <= streams[place].droppedHigh &+ 1 {
       streams[place].departed.didDrop(through: first.upperBound - 1, sentAt: sentAt)
       gaps.remove(contentsOf: first)
     }

@@ -99,7 +99,7 @@ extension Broadcasts {
     for slot in links.up {
       let theirs: LinkProgress = streams[place, on: slot]
       let offered: UInt64 = max(range.first, theirs.low)
-      let isCopied: Bool = isCopying && offered <= stream.droppedHigh
+      let isCopied: Bool = isCopying && offered <= stream.departed.unkeptHigh
       guard isCopied || isFetching else { continue }
       let next: UInt64 = isCopied ? offered : max(offered, stream.floor &+ 1, stream.droppedHigh &+ 1)
       if next <= min(range.last, theirs.floor) { first = min(first ?? .max, next) }

@@ -86,17 +86,13 @@ extension Broadcasts {
 
   /// Skips a stream's history up to a number, as far as that lies below its start.
   ///
-  /// - Parameter isCopied: Whether a copy will bring them. That adds only messages below all that are offered.
   /// - Returns: The messages that were skipped.
-  mutating func skipHistory(
-    through last: UInt64, of place: Int, isCopied: Bool, _ links: borrowing Links, now: Instant
-  )
+  mutating func skipHistory(through last: UInt64, of place: Int, _ links: borrowing Links, now: Instant)
     -> GivenUpMessages?
   {
     guard min(last, streams[place].settled.start) > streams[place].floor else { return nil }
     var gaps: [Event] = []
-    let skipped: GivenUpMessages = skip(
-      through: last, of: place, dropsEarlier: isCopied, links, now: now, into: &gaps)
+    let skipped: GivenUpMessages = skip(through: last, of: place, links, now: now, into: &gaps)
     if streams[place].isIncomplete { scheduleRequest(place, at: now) }
     return skipped
   }
@@ -104,11 +100,13 @@ extension Broadcasts {
   /// Returns how many older messages a neighbour has that adjoin those kept here.
   func olderMessages(at slot: Int) -> UInt64 {
     (2..<streams.placesUsed).reduce(0) { sum, place in
-      let (theirs, dropped): (LinkProgress, UInt64) = (streams[place, on: slot], streams[place].droppedHigh)
-      guard streams[place].level == .reliable, theirs.floor >= dropped, theirs.low <= dropped else {
+      let (theirs, unkept): (LinkProgress, UInt64) = (
+        streams[place, on: slot], streams[place].departed.unkeptHigh
+      )
+      guard streams[place].level == .reliable, theirs.floor >= unkept, theirs.low <= unkept else {
         return sum
       }
-      return sum &+ min(dropped &+ 1 &- theirs.low, UInt64(UInt32.max))
+      return sum &+ min(unkept &+ 1 &- theirs.low, UInt64(UInt32.max))
     }
   }
 }

@@ -98,14 +98,14 @@ extension Broadcasts {
 /// The numbers of a stream that are taken from a saved log, and those of them that it has.
 private struct RestoredNumbers {
   let wanted: Range<UInt64>
+  /// The numbers that had been dropped, and are offered again.
+  let reopened: Range<UInt64>
   /// In the order of the log, which is mostly ascending.
   private var read: [Range<UInt64>] = []
 
-  init(_ wanted: Range<UInt64>) { self.wanted = wanted }
+  init(wanted: Range<UInt64>, reopened: Range<UInt64>) { (self.wanted, self.reopened) = (wanted, reopened) }
 
-  var unread: RangeSet<UInt64> {
-    RangeSet(wanted).subtracting(RangeSet(read.sorted { $0.lowerBound < $1.lowerBound }))
-  }
+  var found: RangeSet<UInt64> { RangeSet(read.sorted { $0.lowerBound < $1.lowerBound }) }
 
   mutating func didRead(_ sequence: UInt64) {
     let first: UInt64 = read.last?.upperBound == sequence ? read.removeLast().lowerBound : sequence
@@ -118,7 +118,7 @@ extension Broadcasts {
   /// The longest entry and the longest large message that any configuration allows.
   private static var longest: (entry: Int, content: Int) { (512 << 10, 1 << 30) }
 
-  /// Adds the messages of a saved log that precede those kept here. After a damage, the archive is empty.
+  /// Adds the messages of a saved log that this node has passed and does not keep. After a damage, the archive is empty.
   ///
   /// - Parameters:
   ///   - age: How long ago the log was written.
@@ -146,14 +146,12 @@ extension Broadcasts {
       switch record.kind {
       case .end:
         for (origin, numbers) in restored.sorted(by: { $0.key < $1.key }) {
-          findGaps(among: numbers.unread, of: origin)
+          updateGaps(after: numbers, of: origin)
         }
         return true
       case .stream:
-        guard restored[record.name.origin] == nil,
-          let end = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
-        else { continue }
-        restored[record.name.origin] = RestoredNumbers(record.name.sequence + 1..<end + 1)
+        guard restored[record.name.origin] == nil else { continue }
+        restored[record.name.origin] = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
       case .message:
         guard isTaken else { continue }
         restored[record.name.origin]?.didRead(record.name.sequence)
@@ -170,29 +168,34 @@ extension Broadcasts {
     return false
   }
 
-  /// Offers a stream from an earlier number on, if the messages that follow reach those kept here.
+  /// Offers a stream from the first number of a saved log on.
   ///
-  /// - Returns: The number up to which they are to be added; nil when they do not.
+  /// - Returns: The numbers to add; nil when this node needs none.
   private mutating func extend(
     _ record: SavedRecord, _ high: UnsafeRawBufferPointer, _ sentAt: CoarseTime, _ links: borrowing Links,
     now: Instant
-  ) -> UInt64? {
+  ) -> RestoredNumbers? {
     guard high.count == 8, record.name.origin != 0, let place = streams.find(record.name.origin, .reliable)
     else { return nil }
-    let end: UInt64 = streams[place].droppedHigh
-    guard record.name.sequence < end, end <= high.loadUnaligned(as: UInt64.self).bigEndian else { return nil }
-    kept.gaps.remove(through: end, of: place)
-    streams[place].departed.didRestore(after: record.name.sequence, sentAt: sentAt)
+    let (low, dropped): (UInt64, UInt64) = (record.name.sequence, streams[place].droppedHigh)
+    let end: UInt64 = min(streams[place].departed.unkeptHigh, high.loadUnaligned(as: UInt64.self).bigEndian)
+    guard low < end else { return nil }
+    if low < dropped {
+      kept.gaps.remove(through: dropped, of: place)
+      streams[place].departed.didRestore(after: low, sentAt: sentAt)
+    }
     announce(place, links, now: now)
-    return end
+    return RestoredNumbers(wanted: low + 1..<end + 1, reopened: low + 1..<max(low, dropped) + 1)
   }
 
   /// Records the gaps of a restored stream: the numbers without a message that this node will not request.
-  private mutating func findGaps(among unread: RangeSet<UInt64>, of origin: UInt64) {
-    guard !unread.isEmpty, let place = streams.find(origin, .reliable) else { return }
+  private mutating func updateGaps(after restored: RestoredNumbers, of origin: UInt64) {
+    guard let place = streams.find(origin, .reliable) else { return }
+    let found: RangeSet<UInt64> = restored.found
+    kept.gaps.fill(found, of: place)
     var taken: RangeSet<UInt64> = RangeSet(0..<streams[place].floor + 1)
     for range in ranges(of: streams[place], at: place) { taken.insert(contentsOf: Range(range)) }
-    addGaps(unread.intersection(taken), of: place)
+    addGaps(RangeSet(restored.reopened).subtracting(found).intersection(taken), of: place)
   }
 
   /// Adds a message to the archive, and returns whether it was new.

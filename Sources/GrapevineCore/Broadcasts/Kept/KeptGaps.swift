@@ -25,6 +25,15 @@ struct KeptGaps {
     if gaps[place]?.isEmpty == true { gaps[place] = nil }
   }
 
+  /// Removes the gaps of a stream whose messages are kept now.
+  mutating func fill(_ numbers: RangeSet<UInt64>, of place: Int) {
+    gaps[place]?.subtract(numbers)
+    if gaps[place]?.isEmpty == true { gaps[place] = nil }
+  }
+
+  /// Returns the last number in a gap of a stream; 0 for none.
+  func high(of place: Int) -> UInt64 { gaps[place]?.ranges.last.map { $0.upperBound - 1 } ?? 0 }
+
   /// Returns the first gap of a stream that contains a number or follows it.
   func first(of place: Int, from number: UInt64) -> Range<UInt64>? {
     guard let ranges = gaps[place]?.ranges else { return nil }
@@ -49,11 +58,10 @@ struct KeptGaps {
 extension Broadcasts {
   /// Records numbers of a stream whose messages are not kept.
   mutating func addGaps(_ numbers: RangeSet<UInt64>, of place: Int) {
-    guard let last = numbers.ranges.last else { return }
-    streams[place].departed.didLeaveGap(through: last.upperBound - 1)
     var gaps: KeptGaps = exchange(&kept.gaps, with: KeptGaps())
     gaps.add(numbers, of: place) { streams[$0].droppedHigh }
     kept.gaps = gaps
+    streams[place].departed.setGapHigh(gaps.high(of: place))
   }
 
   /// Returns the first kept messages in a row that begin in a range.

@@ -17,7 +17,7 @@ extension Node {
     let last: UInt64 = isCopied ? entry.floor : min(cut, entry.floor)
     // All that a newcomer hears of before it has joined will be history.
     if broadcasts.past.isNewcomer { broadcasts.streams.raiseStart(of: place, to: last) }
-    guard let skipped = broadcasts.skipHistory(through: last, of: place, isCopied: isCopied, links, now: now)
+    guard let skipped = broadcasts.skipHistory(through: last, of: place, links, now: now)
     else { return }
     // An earlier run may have delivered some of them.
     if isCopied, configuration.deliversHistory, !broadcasts.past.isReturning {
@@ -31,7 +31,8 @@ extension Node {
   mutating func considerCopy(of place: Int, after entry: DigestEntry, from slot: Int, now: Instant) {
     guard broadcasts.kept.budget != nil, history.isAllowed(now: now),
       beginsAtStarts || broadcasts.past.isReturning,
-      entry.low < broadcasts.streams[place].droppedHigh, broadcasts.streams[place].droppedHigh <= entry.floor
+      entry.low < broadcasts.streams[place].departed.unkeptHigh,
+      broadcasts.streams[place].departed.unkeptHigh <= entry.floor
     else { return }
     // The digests of its other streams come first.
     history.schedule(at: now + broadcasts.answerTime(slot, links, now: now) / 2)
