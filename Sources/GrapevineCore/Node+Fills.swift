@@ -14,7 +14,9 @@ extension Node {
     body(
       TableFill(
         "tuples", used: tuples.table.count, of: rules.capacity,
-        remedy: "remove tuples, or raise tuples.capacity (--tuple-limit) at all members"))
+        remedy: tuples.table.tombstoneCount > tuples.table.visibleCount
+          ? "most are tombstones of removed tuples: reuse keys, or raise tuples.capacity (--tuple-limit) at all members"
+          : "remove tuples, or raise tuples.capacity (--tuple-limit) at all members"))
     body(
       TableFill(
         "tupleBytes", used: tuples.table.contentBytes, of: rules.bytes,

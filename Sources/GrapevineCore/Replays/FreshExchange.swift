@@ -35,7 +35,7 @@ package struct FreshExchange {
   }
 
   /// Judges the payload of an unknown sender. A recording of the frames that pass changes nothing: HELLO leaves no state, CHALLENGE
-  /// must repeat the nonce of a greeting under way, and anybody can send STRANGER.
+  /// and REFUSE must repeat the nonce of a greeting under way, and anybody can send STRANGER.
   package static func judge(_ payload: UnsafeRawBufferPointer, _ windows: borrowing ReplayWindows) -> Verdict
   {
     if let challenge = challenge(in: payload) {
@@ -43,6 +43,8 @@ package struct FreshExchange {
       return windows.isOwn(challenge.nonce) ? .askAndDrop : .askAndPass
     }
     if let hello = hello(in: payload) { return hello.sender == 0 ? .pass : .askAndPass }
+    // A member of another version refuses every question.
+    if let nonce = refusedNonce(in: payload), windows.isOwn(nonce) { return .pass }
     return Stranger.reason(in: payload.bytes) == nil ? .askAndDrop : .pass
   }
 
@@ -71,6 +73,12 @@ package struct FreshExchange {
     guard let fields = fields(of: MessageKind.challenge, in: payload) else { return nil }
     var cursor = Cursor(RawSpan(_unsafeBytes: fields))
     return try? Challenge(from: &cursor)
+  }
+
+  private static func refusedNonce(in payload: UnsafeRawBufferPointer) -> UInt64? {
+    guard let fields = fields(of: MessageKind.refuse, in: payload) else { return nil }
+    var cursor = Cursor(RawSpan(_unsafeBytes: fields))
+    return try? Answer(from: &cursor).nonce
   }
 
   private static func fields(of kind: UInt8, in payload: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {

@@ -2,7 +2,8 @@
 
 /// The addresses that a node was told to join, and the sides that have arrived.
 struct Meetings {
-  private var wanted: Set<Endpoint> = []
+  /// The oldest first.
+  private var wanted: [Endpoint] = []
   /// Each side with the time at which the wait for its partner ends.
   private var sides: [(side: MeetingSide, until: Instant)] = []
   /// The parts of this node's sides that the lane had no room for.
@@ -14,6 +15,8 @@ struct Meetings {
 
   /// The sides that are collected at a time. Chosen here: an operator joins few clusters at once.
   private static var limit: Int { 8 }
+  /// The addresses that have not answered yet. Chosen here: far more than a node greets at a time.
+  private static var wantedLimit: Int { 1_024 }
   /// How long a side is kept for its partner after the wait. Chosen here: a member that returns gets both within seconds.
   private static var grace: Nanoseconds { 10_000_000_000 }
   /// Chosen here: the lane's digests are due that often.
@@ -21,10 +24,15 @@ struct Meetings {
 
   var isActive: Bool { @inline(__always) get { deadline != .never } }
 
-  mutating func want(_ contact: Endpoint) { wanted.insert(contact) }
+  mutating func want(_ contact: Endpoint) {
+    if !take(contact), wanted.count == Self.wantedLimit { wanted.removeFirst() }
+    wanted.append(contact)
+  }
 
   /// Returns whether this node was told to join an address, once.
-  mutating func take(_ contact: Endpoint) -> Bool { !wanted.isEmpty && wanted.remove(contact) != nil }
+  mutating func take(_ contact: Endpoint) -> Bool {
+    wanted.firstIndex(of: contact).map { wanted.remove(at: $0) } != nil
+  }
 
   /// Whether the numbers of a meeting may still arrive in time.
   func isAwaited(now: Instant) -> Bool { sides.contains { now < $0.until } }
