@@ -408,7 +408,7 @@ extension Configuration {
   }
 
   /// The level of the protocol that this node states.
-  var level: ProtocolLevel { ablations.isDisjoint(with: [.lanes, .levels]) ? .current : .released }
+  var level: ProtocolLevel { ablations.isDisjoint(with: [.lanes, .levels]) ? .current : .release4 }
 
   /// Whether the node considers distances between members.
   var usesRegions: Bool {

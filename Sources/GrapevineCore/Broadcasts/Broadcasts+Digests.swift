@@ -27,7 +27,7 @@ extension Broadcasts {
       let record = streams.answers.take(for: slot)
     {
       var entry: DigestEntry = DigestEntry(evicted: record.origin, floor: record.floor)
-      entry.isSkipped = record.isSkipped && links[slot].level >= .floors
+      entry.isSkipped = record.isSkipped && links[slot].level >= .release5
       entry.write(to: &writer)
       count += 1
     }
@@ -112,17 +112,17 @@ extension Broadcasts {
     var entry: DigestEntry = DigestEntry(
       origin: stream.origin, floor: floor, available: floor - low,
       hops: isSpared ? GossipHeader.hopsLimit : hops(of: floor, place), ranges: 0)
-    if links[slot].level >= .floors {
+    if links[slot].level >= .release5 {
       let (theirs, start): (UInt64, UInt64) = (
         streams[place, on: slot].floor, streams.starts.number(of: place, on: slot)
       )
       entry.isSkipped = low > 0 && low <= max(stream.settled.skipped, stream.departed.gapHigh)
       if theirs < low { entry.age = stream.departed.age(of: low, now: now) }
       if theirs < start { entry.start = start }
-      if links[slot].level >= .archives, max(theirs, stream.droppedHigh) < kept.cut(of: place).highest {
+      if links[slot].level >= .release6, max(theirs, stream.droppedHigh) < kept.cut(of: place).highest {
         entry.history = kept.cut(of: place)
       }
-      entry.isUnsupplied = links[slot].level >= .trains && awaitsGap(in: place, links)
+      entry.isUnsupplied = links[slot].level >= .release5 && awaitsGap(in: place, links)
     }
     entry.write(to: &writer)
     let rangesAt = writer.count - 1
@@ -157,7 +157,7 @@ extension Broadcasts {
   private func awaitsConfirmation(_ place: Int, on slot: Int, _ links: borrowing Links, now: Instant) -> Bool
   {
     guard streams[place, on: slot].floor < streams[place].floor else { return false }
-    return links[slot].level >= .floors || streams[place].logged > 0
+    return links[slot].level >= .release5 || streams[place].logged > 0
       || now < streams[place].lastActive + StreamTable.retention
   }
 

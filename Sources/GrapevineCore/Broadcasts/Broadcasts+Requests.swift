@@ -24,7 +24,7 @@ extension Broadcasts {
       let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: end, to: &writer) : 0
       let start: UInt64 = streams[place].settled.start
       let isHistory: Bool =
-        kept.budget != nil && streams[place].floor < start && links[slot].level >= .archives
+        kept.budget != nil && streams[place].floor < start && links[slot].level >= .release6
       if isHistory, start < end, after == 0 {
         _ = writeRequest(
           place, after: start, through: end, limit: limit, omitsPartials: asksBytes, to: &writer)
@@ -105,10 +105,10 @@ extension Broadcasts {
       let isHistory: Bool = kind == MessageKind.requestEarlier
       try onRequest(from: slot, isHistory: isHistory, cursor: &cursor, links, now: now, counters: &counters)
       return true
-    case MessageKind.lowestWanted where links[slot].level >= .archives:
+    case MessageKind.lowestWanted where links[slot].level >= .release6:
       try onQuestion(from: slot, &cursor, isCopying: isCopying, links, now: now)
       return true
-    case MessageKind.lowest where links[slot].level >= .archives:
+    case MessageKind.lowest where links[slot].level >= .release6:
       onAnswer(try PollAnswer(from: &cursor), from: slot, links, now: now)
       return true
     case MessageKind.prune: onPrune(slot, now: now)

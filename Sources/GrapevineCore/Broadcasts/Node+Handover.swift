@@ -16,7 +16,7 @@ extension Node {
   /// The links to members that stay. Released members do not say so; those that are listed count.
   var heirLinks: SlotSet {
     var slots: SlotSet = heirs.staying
-    for slot in links.up where links[slot].level < .floors && membership.isListed(run: links[slot].peer) {
+    for slot in links.up where links[slot].level < .release5 && membership.isListed(run: links[slot].peer) {
       slots.insert(slot)
     }
     return slots
@@ -24,7 +24,7 @@ extension Node {
 
   /// The links whose other end can say whether it stays.
   private var askedLinks: SlotSet {
-    links.up.reduce([]) { links[$1].level >= .floors ? $0 | SlotSet($1) : $0 }
+    links.up.reduce([]) { links[$1].level >= .release5 ? $0 | SlotSet($1) : $0 }
   }
 
   /// Asks the neighbours of a leaving node whether they stay.

@@ -10,7 +10,7 @@ extension Node {
     if isOurs { broadcasts.past.didLink(slot) }
     findHistory()
     if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
-    guard links[slot].level >= .floors else { return }
+    guard links[slot].level >= .release5 else { return }
     let hasStarts: Bool =
       !isOurs && broadcasts.streams.keepStarts(for: slot, cookie: links[slot].handshake.cookie, now: now)
     broadcasts.streams.dropped.linkUp(slot, areStarts: hasStarts)
@@ -37,7 +37,7 @@ extension Node {
           entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
       else { continue }
       if place >= 2 { broadcasts.streams.raiseStart(of: place, to: start) }
-      if place >= 2, links[slot].level >= .archives {
+      if place >= 2, links[slot].level >= .release6 {
         if broadcasts.past.isNewcomer
           || broadcasts.streams[place].floor < broadcasts.streams[place].settled.start
         {
@@ -59,7 +59,7 @@ extension Node {
   private func start(in entry: DigestEntry, high: UInt64, from slot: Int, now: Instant) -> UInt64 {
     let aged: UInt64 = entry.age > 0 && isHistory(age: entry.age, now: now) ? entry.low : 0
     guard broadcasts.past.firstLinks.contains(slot) else { return aged }
-    guard links[slot].level < .floors else { return max(aged, entry.start) }
+    guard links[slot].level < .release5 else { return max(aged, entry.start) }
     // A released member names no start. As for its own newcomers, the first number that it announces counts.
     let isFirst: Bool = isJustConnected(now: now) && broadcasts.streams.highestKnown(of: entry.origin) == 0
     return isFirst ? high : 0

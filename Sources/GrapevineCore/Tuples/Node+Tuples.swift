@@ -202,7 +202,7 @@ extension Node {
     // A node outside the cluster still renews its own tuples, and shares them when it rejoins.
     renewTuples(now: now, into: &effects)
     if lifecycle != .connected { tuples.postponeWrites(now: now) }
-    let mayLead: Bool = lifecycle == .connected && links.up.allSatisfy { links[$0].level > .released }
+    let mayLead: Bool = lifecycle == .connected && links.up.allSatisfy { links[$0].level > .release4 }
     tuples.releaseSettled(membership.table, mayLead: mayLead, now: now)
     if now >= tuples.readiness.decideAt { checkContacts(now: now, into: &effects) }
     tuples.advance(up: links.up, now: now, counters: &counters, into: &effects.changes)

@@ -8,9 +8,9 @@
 // would carry `hops`: with it the entry is Plumtree's IHAVE. Each range is a number of missing messages and
 // then a number of messages held (DIGEST) or requested (REQUEST). Only reliable streams appear.
 //
-// From `ProtocolLevel.floors` on, `hops` has three flags: 0x80, the number below the available ones was skipped; 0x40, its age
-// follows; 0x20, a start follows. From `ProtocolLevel.trains` on, 0x40 in `ranges` says that no neighbour supplies the next message.
-// From `ProtocolLevel.archives` on, 0x10 says that the two numbers of a `HistoryCut` follow; from earlier members it is ignored.
+// From `ProtocolLevel.release5` on, `hops` has three flags: 0x80, the number below the available ones was skipped; 0x40, its age
+// follows; 0x20, a start follows. 0x40 in `ranges` says that no neighbour supplies the next message.
+// From `ProtocolLevel.release6` on, 0x10 says that the two numbers of a `HistoryCut` follow; from earlier members it is ignored.
 
 /// The fixed part of a stream's entry in a digest.
 struct DigestEntry: Equatable {
@@ -74,7 +74,7 @@ struct DigestEntry: Equatable {
     (hops, isSkipped) = (flags & GossipHeader.hopsLimit, flags & 0x80 != 0)
     if flags & 0x40 != 0 { age = UInt32(try cursor.readVariable(in: 1...UInt64(UInt32.max))) }
     if flags & 0x20 != 0 { start = try cursor.readVariable(in: 1...UInt64.max / 2) }
-    if flags & 0x10 != 0, level >= .archives {
+    if flags & 0x10 != 0, level >= .release6 {
       history = HistoryCut(ofLog: try cursor.readVariable(), ofBudget: try cursor.readVariable())
     }
     let last: UInt64 = try cursor.readVariable(in: 0...0x7f)

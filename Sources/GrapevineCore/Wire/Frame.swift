@@ -84,7 +84,7 @@ enum MessageKind {
   /// The reply to datagrams that cannot be read; see `Stranger`.
   static let stranger: UInt8 = 0x07
 
-  /// The rest of the frame means nothing. Only for members of `ProtocolLevel.trains`.
+  /// The rest of the frame means nothing. Only for members of `ProtocolLevel.release5`.
   static let padding: UInt8 = 0x00
   static let acknowledge: UInt8 = 0x10
   static let digest: UInt8 = 0x11

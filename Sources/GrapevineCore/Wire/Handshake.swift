@@ -97,11 +97,11 @@ struct Connect: Equatable {
   var extensions: Extensions = []
   /// The longest payload that the sender accepts in slices.
   var slicedLimit: UInt32 = 0
-  var level: ProtocolLevel = .released
+  var level: ProtocolLevel = .release4
 
   init(
     nonce: UInt64, cookie: UInt64, sender: UInt64, need: LinkNeed, window: UInt64,
-    extensions: Extensions = [], slicedLimit: UInt32 = 0, level: ProtocolLevel = .released
+    extensions: Extensions = [], slicedLimit: UInt32 = 0, level: ProtocolLevel = .release4
   ) {
     (self.extensions, self.slicedLimit, self.level) = (extensions, slicedLimit, level)
     version = Frame.version

@@ -5,15 +5,13 @@ struct ProtocolLevel: Comparable, BitwiseCopyable {
   private let number: UInt8
 
   /// The releases up to 0.4.0, which state no level.
-  static var released: ProtocolLevel { ProtocolLevel(0) }
-  /// Starts, ages and skipped numbers in digests; DROPPED, LEAVING and their answers.
-  static var floors: ProtocolLevel { ProtocolLevel(1) }
-  /// WINDOW, PADDING, slices of short messages, and long frames on one host.
-  static var trains: ProtocolLevel { ProtocolLevel(2) }
-  /// Cuts in digests, copies of the history, the numbers of a meeting, polls before a gap, and detours.
-  static var archives: ProtocolLevel { ProtocolLevel(3) }
+  static var release4: ProtocolLevel { ProtocolLevel(0) }
+  /// 0.5.0: flags in digests, DROPPED, LEAVING, WINDOW, PADDING, slices of short messages, and long frames on one host.
+  static var release5: ProtocolLevel { ProtocolLevel(2) }
+  /// 0.6.0: cuts in digests, copies of the history, the numbers of a meeting, polls before a gap, and detours.
+  static var release6: ProtocolLevel { ProtocolLevel(3) }
   /// The level of this program.
-  static var current: ProtocolLevel { .archives }
+  static var current: ProtocolLevel { .release6 }
 
   private init(_ number: UInt8) { self.number = number }
 
@@ -22,7 +20,7 @@ struct ProtocolLevel: Comparable, BitwiseCopyable {
     number = cursor.remaining > 0 ? try cursor.read(UInt8.self) : 0
   }
 
-  /// Writes the level, unless it is that of the releases.
+  /// Writes the level, unless it is 0.
   func write(to writer: inout Writer) { if number > 0 { writer.write(number) } }
 
   static func < (left: ProtocolLevel, right: ProtocolLevel) -> Bool { left.number < right.number }

@@ -133,7 +133,7 @@ struct GapPollTests {
     try world.send(3, of: [30], from: members[0])
     members[0].node.dropOwnMessages()
     world.isLost = { _ in false }
-    for slot in members[0].node.links.up { members[0].node.links[slot].handshake.level = .trains }
+    for slot in members[0].node.links.up { members[0].node.links[slot].handshake.level = .release5 }
     world.run(30_000)
     #expect(members[1].gaps.isEmpty)
     #expect(world.run(20_000) { members[1].counters.messagesLost == 3 })

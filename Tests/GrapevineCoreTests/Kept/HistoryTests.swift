@@ -167,7 +167,7 @@ struct HistoryTests {
     #expect(
       try read(Array(bytes { request.write(to: &$0) }.dropFirst())) { try HistoryRequest(from: &$0) }
         == request)
-    #expect(try read(bytes { entry.write(to: &$0) }) { try DigestEntry(from: &$0, .archives) } == entry)
+    #expect(try read(bytes { entry.write(to: &$0) }) { try DigestEntry(from: &$0, .release6) } == entry)
   }
 
   /// Returns a sender of 30 messages, its copy of the history after the first 10, and a newcomer that has no link.

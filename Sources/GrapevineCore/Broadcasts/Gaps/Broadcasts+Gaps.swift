@@ -43,7 +43,7 @@ extension Broadcasts {
     guard since != Instant() else { return .never }
     var end: Instant = since + timeout(of: place, supply, links)
     // Released members answer no polls, and their digests may be on their way.
-    for slot in links.up - supply.forgetful where links[slot].level < .archives {
+    for slot in links.up - supply.forgetful where links[slot].level < .release6 {
       end = max(end, max(since, links[slot].upSince) + answerTime(slot, links, now: now))
     }
     return end
@@ -53,7 +53,7 @@ extension Broadcasts {
   /// logs move on in a flood, so the next request must not wait for a poll.
   private func polled(about place: Int, _ supply: Supply, _ links: borrowing Links) -> SlotSet {
     var slots: SlotSet = []
-    for slot in links.up where links[slot].level >= .archives { slots.insert(slot) }
+    for slot in links.up where links[slot].level >= .release6 { slots.insert(slot) }
     return isOverdue(place) ? slots - supply.gapless : slots
   }
 

@@ -102,7 +102,7 @@ extension Broadcasts {
   ///
   /// Members of 0.5.0 and before fetch all that is offered. So one that may be a newcomer is offered as much as a log holds.
   func keptLow(of place: Int, for slot: Int, _ links: borrowing Links) -> UInt64 {
-    let mayBeNew: Bool = streams[place, on: slot].floor == 0 && links[slot].level < .archives
+    let mayBeNew: Bool = streams[place, on: slot].floor == 0 && links[slot].level < .release6
     return max(streams[place].droppedHigh, mayBeNew ? kept.cut(of: place).ofLog : 0)
   }
 

@@ -52,7 +52,7 @@ extension Node {
   mutating func onHistory(_ kind: UInt8, from slot: Int, _ cursor: inout Cursor, now: Instant)
     throws(DecodeError)
   {
-    guard links[slot].level >= .archives else { throw .unknownKind }
+    guard links[slot].level >= .release6 else { throw .unknownKind }
     guard kind == MessageKind.historyPiece else {
       let request: HistoryRequest = try HistoryRequest(from: &cursor)
       if history.uploads.needsCopy(for: request, on: slot) {
@@ -131,7 +131,7 @@ extension Node {
       if download.isFruitless { history.endDownload(now: now) }
     }
     if now >= history.chooseAt {
-      let slots: [Int] = lifecycle == .leaving ? [] : links.up.filter { links[$0].level >= .archives }
+      let slots: [Int] = lifecycle == .leaving ? [] : links.up.filter { links[$0].level >= .release6 }
       let offers: [(slot: Int, count: UInt64)] = slots.map { ($0, broadcasts.olderMessages(at: $0)) }
       history.choose(offers, room: copyRoom, now: now)
     }

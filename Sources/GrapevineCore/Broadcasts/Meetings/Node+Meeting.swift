@@ -17,7 +17,7 @@ extension Node {
   ///
   /// A second link may lead to the same cluster, whose messages since the first one are no history. So a node has one meeting at a time.
   mutating func announceMeeting(on slot: Int, now: Instant) {
-    guard meetings.take(links[slot].endpoint), canMeet, links[slot].level >= .archives,
+    guard meetings.take(links[slot].endpoint), canMeet, links[slot].level >= .release6,
       membership.table.place(ofAnyRun: links[slot].peer) == nil,
       !membership.hasMember(at: links[slot].endpoint),
       !meetings.isAwaited(now: now)
@@ -109,7 +109,7 @@ extension Node {
     var unaware: SlotSet = []
     if let name = meetings.herald?.name, let place = lane.broadcasts.streams.place(of: name.origin, .reliable)
     {
-      for slot in lane.links & links.up where links[slot].level >= .archives {
+      for slot in lane.links & links.up where links[slot].level >= .release6 {
         if lane.broadcasts.streams[place, on: slot].floor < name.sequence { unaware.insert(slot) }
       }
     }

@@ -33,7 +33,7 @@ extension Broadcasts {
     let didKeepUp: Bool = waits.awaited.contains(slot) && !streams[place, on: slot].isBehindLog
     if hasRisen { waits.didConfirm(slot) }
     // A released member does not say it.
-    let isUnsupplied: Bool = links[slot].level >= .trains ? entry.isUnsupplied : !hasRisen
+    let isUnsupplied: Bool = links[slot].level >= .release5 ? entry.isUnsupplied : !hasRisen
     streams[place, on: slot].isBehindLog =
       isUnsupplied && streams[place, on: slot].floor < streams[place].evictedHigh
     if !didKeepUp, waits.awaited.contains(slot), !streams[place, on: slot].isBehindLog { forgetHeld() }

@@ -62,7 +62,7 @@ struct NeighbourWaits: ~Copyable {
   static var period: Nanoseconds { 200_000_000 }
   /// The overdue time from which a neighbour is named. Chosen here: longer than a stall that a lost link or a burst of losses causes.
   private static var slowTime: Nanoseconds { 3_000_000_000 }
-  /// The time for which WAITING counts. Source: Docs/wire.md. Members of `ProtocolLevel.archives` repeat it at every check.
+  /// The time for which WAITING counts. Source: Docs/wire.md. Members of `ProtocolLevel.release6` repeat it at every check.
   private static var waitingTime: Nanoseconds { 3_000_000_000 }
 
   /// The age of a link up to which the round trip of the former one counts. Chosen here: as long as `RoundTrip` keeps a least sample.
@@ -182,7 +182,7 @@ extension NeighbourWaits {
 
   /// Whether a neighbour's WAITING is recent enough to explain its delay.
   private func isWaiting(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    now + (links[slot].level >= .archives ? Self.waitingTime - 5 * Self.period : 0) < records[slot].waitsUntil
+    now + (links[slot].level >= .release6 ? Self.waitingTime - 5 * Self.period : 0) < records[slot].waitsUntil
   }
 }
 

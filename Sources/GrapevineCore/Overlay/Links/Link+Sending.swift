@@ -59,7 +59,7 @@ extension Link {
 extension Link {
   /// Whether datagrams leave so fast that the system gets several at once, and the other end understands filled ones.
   @inline(__always)
-  var sendsTrains: Bool { path.allowsTrains && level >= .trains }
+  var sendsTrains: Bool { path.allowsTrains && level >= .release5 }
 
   /// The length of the next frame with payload to a member of this host; 0 for others. Four fit into each window.
   @inline(__always)

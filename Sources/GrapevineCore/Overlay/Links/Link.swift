@@ -63,7 +63,7 @@ struct LinkHandshake: BitwiseCopyable {
   /// How much we need the link, when the handshake is ours.
   var need = LinkNeed.low
   /// The lower of the two ends' levels.
-  var level: ProtocolLevel = .released
+  var level: ProtocolLevel = .release4
   /// Whether we began it, and the other end accepted.
   var isOurs: Bool = false
   /// Whether the endpoint is one of the configured contacts.

@@ -55,7 +55,7 @@ extension Links {
   /// Gives up a link. It is closed in the same step, unless it has a backlog or may be the only path.
   mutating func displace(_ slot: Int) {
     let needsDetour: Bool =
-      maySplit && self[slot].level >= .archives && parting.slots.count < PartingLinks.limit
+      maySplit && self[slot].level >= .release6 && parting.slots.count < PartingLinks.limit
     parting.insert(slot)
     if needsDetour { parting.detours.begin(slot) }
   }
