@@ -127,6 +127,9 @@ extension GossipRole {
   /// Whether the node was paused, and has not ended its instances yet.
   package var isPaused: Bool { pauses.pause(now: PauseWatch.now()) != nil }
 
+  /// Returns whether this member was without its keys at an instant or since, and has taken them over again.
+  package func hasResumed(since instant: Instant) -> Bool { ownership.withLock { $0.resumedAt > instant } }
+
   /// Whether too few hosts answer. Instances must then end at once, since a majority may soon take over.
   package var isCutOff: Bool { ownership.withLock { $0.isCutOff } }
   /// For how long an answer of the others renews the lease; see `RoleLease`.

@@ -78,8 +78,7 @@ final class NodeRoles {
     guard !hasEnded, driver.node.lifecycle == .connected else { throw .ended }
     guard let own = driver.ownMember else { throw .membershipNeeded }
     guard !role.ownership.withLock({ $0.isOffering }) else { return false }
-    let introducedAt: Instant =
-      MonotonicClock.now() + (Self.introductionTime + 4 * (driver.node.roundTrips.values.max() ?? 0))
+    let introducedAt: Instant = Self.introductionEnd(driver)
     role.ownership.withLock {
       $0.offer(as: KeyOwner(id: own.id, run: own.run), rules, store: store, introducedAt: introducedAt)
     }
@@ -87,6 +86,10 @@ final class NodeRoles {
     role.ownership.withLock { $0.withdraw(now: MonotonicClock.now()) }
     _ = step(role, driver: driver)
     throw failure
+  }
+
+  private static func introductionEnd(_ driver: NodeDriver) -> Instant {
+    MonotonicClock.now() + (introductionTime + 4 * (driver.node.roundTrips.values.max() ?? 0))
   }
 
   /// Notes a change of a tuple.
@@ -102,7 +105,8 @@ final class NodeRoles {
   func lapse(driver: NodeDriver) {
     if !offered.isEmpty { lapsedAt = MonotonicClock.now() }
     for role in offered {
-      role.ownership.withLock { $0.lapse() }
+      let introducedAt: Instant = Self.introductionEnd(driver)
+      role.ownership.withLock { $0.lapse(introducedAt: introducedAt) }
       _ = step(role, driver: driver)
     }
   }

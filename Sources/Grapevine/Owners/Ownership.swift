@@ -57,6 +57,8 @@ package struct Ownership {
   /// The earlier placements from the last agreed one on. A key that all of them give to this member has not left it. It is
   /// empty while the present view is agreed, and nil when no key has stayed.
   private var earlier: [KeyPlacement]?
+  /// When this member last took over keys after it had lost all of them.
+  private(set) var resumedAt: Instant = Instant()
   private var takeover: Takeover = Takeover(isUnderWay: false)
   private var departures: Departures = Departures()
   private var terms: TermRange = TermRange()
@@ -147,7 +149,10 @@ extension Ownership {
   }
 
   /// Ends all instances, since others may have taken over. They start again when the others have confirmed that.
-  package mutating func lapse() {
+  ///
+  /// - Parameter introducedAt: When a lone host knows of the hosts that have started meanwhile.
+  package mutating func lapse(introducedAt: Instant? = nil) {
+    if isOffering, let introducedAt { stance = .offering(introducedAt: introducedAt) }
     (generation, takeover) = (generation + 1, Takeover(isUnderWay: false))
     endAll(asSuperseded: true)
   }
@@ -280,7 +285,10 @@ extension Ownership {
     reportShortage()
     followExclusion(isAnnounced: isExcluded, now: now)
     if earlier?.isEmpty != true, mayTakeOver {
-      if earlier == nil { takeover.didAgree(on: isConfirmed ? views.last : nil, now: now) }
+      if earlier == nil {
+        takeover.didAgree(on: isConfirmed ? views.last : nil, now: now)
+        resumedAt = now
+      }
       departures.didAgree()
       (earlier, agreed, stance) = ([], views.last ?? 0, .offering(introducedAt: nil))
       terms.raise(milliseconds: milliseconds)

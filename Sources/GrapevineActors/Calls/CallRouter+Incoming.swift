@@ -30,7 +30,8 @@ extension CallRouter {
     let caller: Peer = peer(key.run)
     caller.lastCall = max(caller.lastCall, key.call)
     guard let system else { return refuse(key, RemoteCallError(.unknownActor)) }
-    if !size.isWatch { draining?.wasCalled(now: MonotonicClock.now()) }
+    let now: Instant = MonotonicClock.now()
+    if !size.isWatch { draining?.wasCalled(now: now) }
     guard draining == nil || size.isWatch || message.kind == .join else {
       return refuse(key, RemoteCallError(.memberGone, RemoteCallError.leaving))
     }
@@ -38,7 +39,9 @@ extension CallRouter {
       return refuse(key, RemoteCallError(.overloaded, "at the callee"))
     }
     let task = Task.detached(executorPreference: system.configuration.executor) {
-      await IncomingKey.$current.withValue(key) { self.reply(await system.reply(to: message), to: key) }
+      await IncomingKey.$current.withValue(key) {
+        self.reply(await system.reply(to: message, receivedAt: now), to: key)
+      }
     }
     incoming[key] = IncomingCall(task: task, size: size)
   }

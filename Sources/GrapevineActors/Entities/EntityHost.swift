@@ -12,7 +12,7 @@ final class EntityHost: Sendable {
     EntityInstance
 
   /// A call that runs on an actor, until it is passed to `endCall`.
-  typealias Call = (actor: any DistributedActor, entity: Entity)
+  typealias Call = (instance: EntityInstance, entity: Entity)
 
   private struct State {
     var entities: [ExactKey: Entity] = [:]
@@ -50,7 +50,21 @@ final class EntityHost: Sendable {
   /// again, since they may have to turn to the old instance.
   ///
   /// - Throws: `Refusal` when another member is to have the call; the error of `make`.
-  nonisolated(nonsending) func beginCall(to key: String, from chain: CallChain) async throws -> Call {
+  nonisolated(nonsending) func beginCall(to key: String, from chain: CallChain, receivedAt: Instant)
+    async throws -> Call
+  {
+    let call: Call = try await waitForInstance(of: key, from: chain)
+    // The caller may have reported a failure during a pause of this member. A caller that still waits asks again.
+    guard !role.hasResumed(since: receivedAt) else {
+      endCall(to: call.entity)
+      throw Refusal(.unknownActor)
+    }
+    return call
+  }
+
+  private nonisolated(nonsending) func waitForInstance(of key: String, from chain: CallChain) async throws
+    -> Call
+  {
     guard key.utf8.count <= GossipActorSystem.keyLimit else {
       throw Refusal(.badArguments, "the key is too long")
     }
@@ -60,14 +74,14 @@ final class EntityHost: Sendable {
         await role.waitForChange(after: epoch)
         continue
       }
-      if case .running(let instance) = phase { return (instance.actor, entity) }
+      if case .running(let instance) = phase { return (instance, entity) }
       if case .starting(_, let scope, let gate) = phase {
         scope.add(chain)
         await gate.wait(0)
       }
       let (next, isStopping): (Entity.Phase, Bool) = state.withLock { _ in (entity.phase, entity.isStopping) }
       if case .running(let instance) = next, !isStopping, !role.isPaused, !Task.isCancelled {
-        return (instance.actor, entity)
+        return (instance, entity)
       }
       endCall(to: entity)
       if case .failed(let error?) = next { throw error }
@@ -90,7 +104,7 @@ final class EntityHost: Sendable {
         )
       }
       countCall(to: entity, in: &state)
-      return (instance.actor, entity)
+      return (instance, entity)
     }
   }
 

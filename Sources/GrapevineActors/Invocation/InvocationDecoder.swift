@@ -97,18 +97,20 @@ extension GossipActorSystem {
 // Running calls.
 extension GossipActorSystem {
   /// Runs a CALL or a WATCH, and returns its reply.
-  func reply(to message: MessageReader) async -> MessageWriter {
+  func reply(to message: MessageReader, receivedAt: Instant) async -> MessageWriter {
     let coder = coder
     let handler = ResultHandler(coder: coder, call: message.call)
     do {
-      try await run(message, coder: coder, handler: handler)
+      try await run(message, receivedAt: receivedAt, coder: coder, handler: handler)
     } catch {
       handler.fail(error)
     }
     return handler.reply
   }
 
-  private func run(_ message: MessageReader, coder: ValueCoder, handler: ResultHandler) async throws {
+  private func run(_ message: MessageReader, receivedAt: Instant, coder: ValueCoder, handler: ResultHandler)
+    async throws
+  {
     var message: MessageReader = message
     guard message.kind == .callByKey || message.kind == .join else {
       let number: UInt64 = try message.read(UInt64.self)
@@ -124,11 +126,11 @@ extension GossipActorSystem {
       guard let chain = call.chain.joining(address) else { throw Refusal(.unknownActor) }
       (running, call.chain) = (try host.joinCalls(to: address.key), chain)
     } else {
-      running = try await host.beginCall(to: address.key, from: call.chain)
+      running = try await host.beginCall(to: address.key, from: call.chain, receivedAt: receivedAt)
       call.chain = call.chain.entering(address)
     }
     defer { host.endCall(to: running.entity) }
-    try await invoke(call, on: running.actor, coder: coder, handler: handler)
+    try await invoke(call, on: running.instance.actor, coder: coder, handler: handler)
   }
 
   /// Runs the function that a call names.
