@@ -107,7 +107,11 @@ def prepare(network, packages, joins=None, count=3):
 def deploy(network, packages, joins=None, count=3):
     machines = prepare(network, packages, joins, count)
     each(machines, lambda machine: machine.attempt(blocks("service.md", "Start")[0]))
-    write(machines, schema="42", old="1")
+    write(machines, schema="42")
+    # A store commits the writes of other machines within a second, and with a write of its own at once.
+    for machine in machines:
+        machine.run("grapevine tuples put old 1")
+    agree(machines, {"schema": "42", "old": "1"})
     return machines
 
 
