@@ -83,4 +83,12 @@ struct WearTests {
     }
     #expect(counts == [75, 76])
   }
+
+  @Test func `the refusal of a question causes no further question`() {
+    for (nonce, verdict) in [(table.nonce, FreshExchange.Verdict.pass), (0, .askAndDrop)] {
+      let answer = Answer(nonce: nonce, sender: 9, detail: UInt64(RefusalReason.version.rawValue))
+      let frame = openFrame(bytes(of: [.refuse(answer, [])]))
+      #expect(frame.withUnsafeBytes { FreshExchange.judge($0, table.windows) } == verdict)
+    }
+  }
 }
