@@ -3,16 +3,16 @@
 # Debian packages with development files. A build of one product needs those of its modules alone, so each target
 # installs what it builds with: what Swift links all programs with; for the agent SQLite, which keeps tuples, libsodium,
 # which keeps keys and signs, OpenSSL, which seals, and Zstandard, which compresses; for the rest libmicrohttpd, which
-# serves the web page, and ZeroMQ.
+# serves the web page, ZeroMQ, and PostgreSQL's libpq.
 PACKAGES := libc6-dev g++
 AGENT_PACKAGES := $(PACKAGES) libsqlite3-dev libsodium-dev libssl-dev libzstd1
 WEB_PACKAGES := libmicrohttpd-dev
 ZGOSSIP_PACKAGES := libsodium-dev libssl-dev libzmq3-dev
-ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES)
+ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES) libpq-dev
 
 # Programs that tests start. Only root can run the tests that need nftables and curl.
-TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libpq5 libreadline8 libxml2 openssl python3 python3-redis redis-tools tzdata \
-  $(if $(filter 0,$(shell id -u)),curl nftables)
+TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libc-ares2 libevent-2.1-7 libreadline8 libxml2 openssl python3 python3-redis \
+  redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),curl nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
 BENCH_ARGUMENTS ?=
@@ -52,7 +52,7 @@ NEEDS_grapevine-zgossip := $(ZGOSSIP_PACKAGES)
 NEEDS_grapevine-bench := $(AGENT_PACKAGES) $(ZGOSSIP_PACKAGES)
 PROGRAMS = $(filter $(COMMANDS),$(PARTS))
 SIMULATE := $(RELEASE_BIN)/grapevine-simulate
-EXAMPLES := Hello Chat Services Settings CacheServer Workers Rooms OwnLoop
+EXAMPLES := Hello Chat Services Settings CacheServer Workers Rooms Auctions OwnLoop
 
 # Warnings as errors changes the compiler's flags, so these builds have a directory of their own.
 STRICT := -Xswiftc -warnings-as-errors --scratch-path .build/strict
@@ -116,7 +116,7 @@ test-tools: all-packages
 	-@Scripts/need $(TEST_PACKAGES)
 	-@Scripts/unpack .build/prometheus prometheus
 	-@Scripts/unpack .build/proxies nginx caddy haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1
-	-@Scripts/unpack .build/postgresql $$(apt-cache depends postgresql 2>/dev/null | \
+	-@Scripts/unpack .build/postgresql pgbouncer $$(apt-cache depends postgresql 2>/dev/null | \
 	  sed -n 's/.*Depends: postgresql-\([0-9][0-9]*\)$$/postgresql-\1 postgresql-client-\1/p')
 	@$(MAKE) --no-print-directory zgossip-peers
 
@@ -278,7 +278,7 @@ messages: toolchain  ## Check messages of every length and rate in 1,000 simulat
 	$(RELEASE) --product grapevine-simulate
 	$(SIMULATE) --messages --runs $(MESSAGE_RUNS)
 
-owners: all-packages  ## Check stored state under all faults in 200 simulated clusters (OWNER_SEEDS=1-200)
+owners: all-packages  ## Check stored state, alarms and deletions under all faults in 200 simulated clusters (OWNER_SEEDS=1-200)
 	OWNER_SEEDS=$(OWNER_SEEDS) ONLY='stored state loses' Scripts/run-tests 7200
 
 traces: toolchain  ## Print checksums of simulated runs, which a refactoring leaves unchanged (TRACE_SEEDS=200)

@@ -43,6 +43,7 @@ let package = Package(
     .library(name: "Grapevine", type: libraryType, targets: ["Grapevine", "GrapevineServer"]),
     .library(name: "GrapevineActors", targets: ["GrapevineActors"]),
     .library(name: "GrapevineStore", targets: ["GrapevineStore"]),
+    .library(name: "GrapevinePostgres", targets: ["GrapevinePostgres"]),
     .library(name: "GrapevineSecurity", targets: ["GrapevineSecurity"]),
     .library(name: "GrapevineCompression", targets: ["GrapevineCompression"]),
     .library(name: "GrapevineCore", targets: ["GrapevineCore"]),
@@ -91,9 +92,19 @@ let package = Package(
       name: "GrapevineStore",
       dependencies: [
         "GrapevinePlatform", "Grapevine", "GrapevineCore", "GrapevineTransport", "CGrapevineSQLite",
+        .target(name: "CGrapevineLinux", condition: .when(platforms: [.linux])),
       ],
       swiftSettings: settings
     ),
+    .systemLibrary(
+      name: "CGrapevinePostgres", path: "Sources/CPostgres", pkgConfig: config("libpq"),
+      providers: [.apt(["libpq-dev"]), .brew(["libpq"])]),
+    .target(
+      name: "GrapevinePostgres",
+      dependencies: [
+        "GrapevinePlatform", "Grapevine", "GrapevineCore", "GrapevineTransport", "CGrapevinePostgres",
+      ],
+      swiftSettings: settings),
     .systemLibrary(
       name: "CGrapevineSodium", path: "Sources/CSodium", pkgConfig: config("libsodium"),
       providers: [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
@@ -232,6 +243,9 @@ let package = Package(
       name: "Workers", dependencies: library + ["GrapevineActors"], path: "Examples/Workers"),
     .executableTarget(
       name: "Rooms", dependencies: library + ["GrapevineActors", "GrapevineStore"], path: "Examples/Rooms"),
+    .executableTarget(
+      name: "Auctions", dependencies: library + ["GrapevineActors", "GrapevineStore", "GrapevinePostgres"],
+      path: "Examples/Auctions"),
     .executableTarget(name: "OwnLoop", dependencies: library, path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.
@@ -250,7 +264,10 @@ let package = Package(
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineActorsTests",
-      dependencies: ["TestSupport", "GrapevineActors", "Grapevine", "GrapevineSecurity", "GrapevineStore"],
+      dependencies: [
+        "TestSupport", "GrapevineActors", "Grapevine", "GrapevineSecurity", "GrapevineStore",
+        "GrapevinePostgres",
+      ],
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineStoreTests",

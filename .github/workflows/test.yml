@@ -38,7 +38,7 @@ jobs:
       - uses: actions/checkout@v4
       - name: Select the newest Xcode
         run: sudo xcode-select --switch "$(printf '%s\n' /Applications/Xcode_*.app | sort --version-sort | tail -n 1)"
-      - run: brew install libsodium openssl@3 zstd libmicrohttpd zeromq
+      - run: brew install libsodium openssl@3 zstd libmicrohttpd zeromq libpq
       - run: make run
       - run: make test
       - name: Build the library for iOS

@@ -2,7 +2,7 @@
 //
 // Usage: swift run Rooms NAME [ADDRESS OF A MEMBER]...
 //
-// All members share the file that ROOMS_FILE names, by default rooms.sqlite. Docs/state.md has a store for PostgreSQL.
+// All members share the file that ROOMS_FILE names, by default rooms.sqlite. The example Auctions also runs on PostgreSQL.
 
 import Foundation
 import Grapevine
@@ -10,7 +10,7 @@ import GrapevineActors
 import GrapevineStore
 
 /// What a room keeps when it moves, or when all members restart.
-struct History: Codable {
+struct History: StoredValue {
   var posts: Int = 0
 }
 

@@ -21,6 +21,19 @@ string strings sys/file sys/ioctl sys/mman sys/mount sys/resource sys/select sys
 sys/time sys/times sys/types sys/uio sys/un sys/utsname sys/wait sysexits syslog termios time unistd"""
 # Apple's SDK has mach-o/dyld.h in the module MachO, and not in Darwin.
 APPLE = "sys/event sys/param sys/sysctl sys/ucred libproc mach/mach mach/mach_time os/lock paths"
+FOUNDATION = """
+@_exported import Dispatch
+public typealias Data = ContiguousArray<UInt8>
+public class JSONEncoder {
+  public init() {}
+  public func encode<T: Encodable>(_ value: T) throws -> Data { fatalError() }
+}
+public class JSONDecoder {
+  public var userInfo: [CodingUserInfoKey: any Sendable] = [:]
+  public init() {}
+  public func decode<T: Decodable>(_ type: T.Type, from data: Data) throws -> T { fatalError() }
+}
+"""
 DISPATCH = """public protocol DispatchSourceSignal: Sendable {
   func setEventHandler(handler: () -> Void)
   func activate()
@@ -97,7 +110,7 @@ class System:
         self.compile_library("Distributed")
         self.compile_stand_in(target.libc, overlay(target))
         self.compile_stand_in("Dispatch", DISPATCH)
-        self.compile_stand_in("Foundation", f"@_exported import {target.libc}\n@_exported import Dispatch\n")
+        self.compile_stand_in("Foundation", f"@_exported import {target.libc}\n{FOUNDATION}")
 
     def frontend(self, arguments: Sequence[Word]) -> "subprocess.CompletedProcess[str]":
         """Runs Swift's compiler for the target."""
@@ -132,7 +145,7 @@ class System:
         own = Path("/usr/include")
         for name in "sqlite3.h sodium.h zmq.h microhttpd.h".split():
             shutil.copy(own / name, include)
-        for library in [own / "sodium", own / "openssl", *own.glob("*-linux-gnu/openssl")]:
+        for library in [own / "sodium", own / "postgresql", own / "openssl", *own.glob("*-linux-gnu/openssl")]:
             shutil.copytree(library, include / library.name, dirs_exist_ok=True)
         self.resources.mkdir(parents=True)
         for name in "shims", "clang":

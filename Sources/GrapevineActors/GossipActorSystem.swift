@@ -152,6 +152,8 @@ extension GossipActorSystem {
     _ actor: ActorID, target: RemoteCallTarget, invocation: InvocationEncoder
   ) async throws -> MessageReader {
     let timeout: Duration = Self.taskTimeout ?? configuration.callTimeout
+    let effects: CallEffects? = CallEffects.current
+    effects?.begin()
     do {
       var message: MessageWriter = invocation.message(to: actor, target: target)
       CallChain.current.write(to: &message)
@@ -159,7 +161,11 @@ extension GossipActorSystem {
       if let entity = actor.entity { return try await exchange(message, with: entity, timeout: timeout) }
       return try await exchange(message, with: actor.run, timeout: timeout)
     } catch let error as RemoteCallError {
+      if !error.mayHaveRun { effects?.retract() }
       throw error.about(actor, target)
+    } catch let error as StateError where !error.mayHaveCounted {
+      effects?.retract()
+      throw error
     }
   }
 

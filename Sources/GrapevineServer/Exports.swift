@@ -2,6 +2,7 @@
 //
 // A scoped import exports one name. All members and conformances of the other types stay usable.
 
+@_exported import struct Grapevine.AlarmTime
 @_exported import struct Grapevine.CodingFailure
 @_exported import struct Grapevine.DirectMessage
 @_exported import protocol Grapevine.GossipMessage
@@ -22,6 +23,7 @@
 @_exported import struct Grapevine.StateKey
 @_exported import protocol Grapevine.StateStore
 @_exported import class Grapevine.StoredState
+@_exported import protocol Grapevine.StoredValue
 @_exported import struct Grapevine.TupleChange
 @_exported import struct Grapevine.TupleKey
 @_exported import protocol Grapevine.TupleStorage

@@ -8,9 +8,9 @@ import Synchronization
 
 /// A `StateStore` in a file of SQLite, for hosts that all open that one file.
 ///
-/// They may be processes or containers of one machine, or share a network filesystem whose locks work. A host with another file, or
+/// They may be processes of one machine, or its containers that mount the folder, or share a network filesystem whose locks work. A host with another file, or
 /// with a copy, is refused. Values are CBOR. The claims and saves that wait share one transaction, on a thread of the store.
-public final class SQLiteStateStore: StateStore {
+public final class SQLiteStateStore: StateStore, RowStore {
   /// The file cannot be used.
   public struct Failure: Error, CustomStringConvertible {
     /// The file, the cause and the remedy.
@@ -31,9 +31,10 @@ public final class SQLiteStateStore: StateStore {
   }
 
   private typealias Call = (
-    request: StateFile.Request, caller: CheckedContinuation<StateFile.Row?, any Error>
+    request: StateFile.Request, caller: CheckedContinuation<[StateRow], any Error>
   )
 
+  package let sharingFault: String?
   private let path: String
   private let file: Mutex<StateFile>
   /// The calls that wait; nil while no thread runs.
@@ -48,27 +49,27 @@ public final class SQLiteStateStore: StateStore {
   public init(path: String) throws(Failure) {
     self.path = path
     do { file = Mutex(try StateFile(path)) } catch { throw Failure(error, path: path) }
+    sharingFault = file.withLock { $0.sharingFault }.map { "the state store \(path) \($0)" }
   }
 
   /// Counts a new claim of a key, and returns it with the saved value.
   public func claim<Value: Codable & Sendable>(_ key: StateKey, as type: Value.Type) async throws
     -> (claim: Int64, value: Value?)
   {
-    guard let row = try await submit(.claim(key)) else {
-      throw Failure(StoreFault(code: SQLITE_CORRUPT, "has not counted a claim"), path: path)
-    }
-    return (row.claim, try row.value.map { try StateCoding.decode(type, from: $0) })
+    let row: StateRow = try await claimRow(key, first: 1)
+    return (row.claim, try row.value.map { try decode(type, from: $0) })
   }
 
   /// Replaces the value of a key, and returns false unless `claim` is its latest claim.
   public func save<Value: Codable & Sendable>(_ value: Value, at key: StateKey, claim: Int64) async throws
     -> Bool
   {
-    try await submit(.save(key, BinaryCoding.encode(value), claim: claim)) != nil
+    try await !run(.save(StateRow(claim: claim, value: encode(value)), keepsAlarm: true), at: key).isEmpty
   }
 
-  private func submit(_ request: StateFile.Request) async throws -> StateFile.Row? {
+  package func run(_ step: RowRequest, at key: StateKey) async throws -> [StateRow] {
     try await withCheckedThrowingContinuation { caller in
+      let request: StateFile.Request = (step, key)
       let isIdle: Bool = queue.withLock { queue in
         guard queue?.append((request, caller)) == nil else { return false }
         queue = [(request, caller)]
@@ -87,7 +88,7 @@ public final class SQLiteStateStore: StateStore {
     {
       let requests: [StateFile.Request] = calls.map(\.request)
       do throws(StoreFault) {
-        let rows: [StateFile.Row?] = try file.withLock { file throws(StoreFault) in try file.run(requests) }
+        let rows: [[StateRow]] = try file.withLock { file throws(StoreFault) in try file.run(requests) }
         for (call, row) in zip(calls, rows) { call.caller.resume(returning: row) }
       } catch {
         for call in calls { call.caller.resume(throwing: Failure(error, path: path)) }

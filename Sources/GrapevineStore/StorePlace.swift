@@ -3,9 +3,9 @@
 import GrapevinePlatform
 
 /// The device and inode of a file.
-struct FileIdentity: Equatable {
-  private let device: UInt64
-  private let number: UInt64
+struct FileIdentity: Hashable {
+  let device: UInt64
+  let number: UInt64
 
   /// Reads the identity of the file at a path; returns nil when there is none.
   init?(of path: String) {

@@ -6,7 +6,7 @@ import TestSupport
 enum Compiler {
   /// Folders with a `module.modulemap` of C libraries that the modules need.
   private static let libraries = [
-    "Sources/CSQLite", "Sources/CSodium", "Sources/COpenSSL", "Dialects/CZeroMQ",
+    "Sources/CSQLite", "Sources/CPostgres", "Sources/CSodium", "Sources/COpenSSL", "Dialects/CZeroMQ",
   ]
 
   /// Checks source files as one module, all checks before code generation included.

@@ -21,6 +21,18 @@ typedef struct {
   unsigned int length;
 } gv_message;
 
+/// Whether a file is the root of a mount, which Linux reports since 5.8: 1 or 0.
+int gv_is_mount_point(const char *path);
+
+/// The nanoseconds from 1970 to the creation of a file of an overlay filesystem; 0 for other files.
+int64_t gv_overlay_birth(const char *path);
+
+/// Locks the byte of a file that stands for a folder. Whether the byte of another folder is locked: 1 or 0.
+int gv_lock_folder(int file, uint64_t folder);
+
+/// Releases the lock of gv_lock_folder().
+void gv_unlock_folder(int file);
+
 /// Sends up to `count` messages; returns how many the kernel took, or minus the error of the first.
 int gv_send_messages(int socket, gv_message *messages, unsigned int count, int flags);
 

@@ -13,7 +13,9 @@ package final class CodingContext: Sendable {
 
   package init() {}
 
-  var userInfo: [CodingUserInfoKey: Any] {
+  var userInfo: [CodingUserInfoKey: Any] { entries() }
+
+  func entries() -> [CodingUserInfoKey: any Sendable] {
     guard let entry = entry.withLock({ $0 }), let value = entry.value else { return [:] }
     return [entry.key: value]
   }

@@ -47,6 +47,8 @@ public final class GossipRole: Sendable {
   private let node: WeakNode
   /// Limits the notices about single keys.
   private let reports: Mutex<LeakyBucket> = Mutex(LeakyBucket())
+  /// Whether the offer has ended only until `resumeOffer`.
+  private let isSuspended: Atomic<Bool> = Atomic(false)
 
   fileprivate init(_ name: String, of node: GossipNode) {
     (self.name, self.node) = (name, WeakNode(node: node))
@@ -75,8 +77,36 @@ public final class GossipRole: Sendable {
 
   /// Ends this node's offer. It returns when its instances have ended, or after `handoverTimeout`.
   public func withdraw() async {
-    ownership.withLock { $0.withdraw(now: MonotonicClock.now()) }
+    change { ownership in
+      isSuspended.store(false, ordering: .sequentiallyConsistent)
+      ownership.withdraw(now: MonotonicClock.now())
+    }
+    await waitForWithdrawal()
+  }
+
+  /// Ends this node's offer until `resumeOffer`.
+  func suspendOffer() async {
+    change { ownership in
+      isSuspended.store(ownership.isOffering, ordering: .sequentiallyConsistent)
+      ownership.withdraw(now: MonotonicClock.now())
+    }
+    await waitForWithdrawal()
+  }
+
+  /// Offers the role again, unless the program has withdrawn it since `suspendOffer`.
+  func resumeOffer(store: UInt64) async throws {
+    guard isSuspended.load(ordering: .sequentiallyConsistent) else { return }
+    _ = try await offer(rules, store: store)
+    if !isSuspended.exchange(false, ordering: .sequentiallyConsistent) { await withdraw() }
+  }
+
+  /// Changes the ownership, and lets the node write its record.
+  func change(_ body: (inout Ownership) -> Void) {
+    ownership.withLock { body(&$0) }
     wakeNode()
+  }
+
+  private func waitForWithdrawal() async {
     // In a task of its own, which is not cancelled.
     await Task {
       while case let epoch = changes.epoch, case .leaving = ownership.withLock({ $0.stance }),
@@ -120,6 +150,7 @@ public final class GossipRole: Sendable {
 
 // For the holders of instances.
 extension GossipRole {
+  package var isOffering: Bool { ownership.withLock { $0.isOffering } }
   /// Whether the node has left.
   package var hasEnded: Bool { changes.isFinished }
   /// A number that grows with each change that may let an instance start.
@@ -166,10 +197,7 @@ extension GossipRole {
   }
 
   /// Makes later terms exceed the time of day, and all that this member has heard of.
-  package func raiseTerms() {
-    ownership.withLock { $0.raiseTerms(milliseconds: WallClock.milliseconds()) }
-    wakeNode()
-  }
+  package func raiseTerms() { change { $0.raiseTerms(milliseconds: WallClock.milliseconds()) } }
 
   /// Records that an instance ends by itself, since another one may exist, and raises the terms.
   package func supersede(_ key: String) {

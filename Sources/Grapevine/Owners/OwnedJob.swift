@@ -145,21 +145,24 @@ extension OwnedJob {
     storing initial: Value, in store: any StateStore,
     _ job: @escaping @Sendable (StoredState<Value>) async throws -> Void
   ) async throws {
+    let store = RoleStore(store, of: role, rules)
     guard let identity = try await identify(store) else { return }
+    let watch: Task<Void, Never> = Task { await StoreWatch.run(store, identity: identity) }
+    defer { watch.cancel() }
     try await run(store: identity) { _, abort in
       let state: StoredState<Value> = try await StoredState(
-        claiming: key, of: role, in: store, initial: initial, didFail: { abort($0) })
+        claiming: key, in: store, initial: initial, hasAlarm: false, didFail: { abort($0) })
       try await job(state)
       await state.close()
     }
   }
 
   /// Returns the identity of a store, as soon as that answers; nil when the node has left or the task is cancelled.
-  private func identify(_ store: any StateStore) async throws -> UInt64? {
+  private func identify(_ store: RoleStore) async throws -> UInt64? {
     var backoff: RestartBackoff? = backoff
     while !Task.isCancelled, !role.hasEnded {
       do {
-        return try await store.identity(for: role.name, within: rules.storeTimeout)
+        return try await store.identify()
       } catch {
         guard !(error is ConfigurationError), let pause = backoff?.pause(afterStartAt: .now) else {
           throw error

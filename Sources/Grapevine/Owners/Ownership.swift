@@ -46,6 +46,8 @@ package struct Ownership {
   private var lease: RoleLease = RoleLease()
   private var hasReportedShortage: Bool = false
   private var store: UInt64?
+  /// See `RoleRecord.asks`.
+  private var reach: (asks: UInt32?, answers: UInt32?) = (nil, nil)
   /// Whether the last offer has ended because the others use another store.
   private(set) var hasOtherStore: Bool = false
   private var generation: UInt64 = 0
@@ -85,7 +87,7 @@ package struct Ownership {
       ? nil
       : RoleRecord(
         generation: generation, isLeaving: !isOffering, view: confirmed.view, ending: confirmed.ending,
-        agreed: agreed, ceiling: terms.ceiling, store: store)
+        agreed: agreed, ceiling: terms.ceiling, store: store, asks: reach.asks, answers: reach.answers)
   }
 
   /// The members whose answers renew the lease. Pass them to `Node.callRoll` after each step.
@@ -137,6 +139,7 @@ extension Ownership {
     (own, self.rules, self.store, stance) = (owner, rules, store, .offering(introducedAt: introducedAt))
     // Others that return to a view from before this offer have left this member out.
     (views, exclusion, lease, hasReportedShortage) = ([], .none, RoleLease(), false)
+    reach = (nil, nil)
     lapse()
     takeover = Takeover(isUnderWay: true)
   }
@@ -176,6 +179,19 @@ extension Ownership {
     endingKeys[tenures[index].key] = KeyMark(tenures[index].key.text)
     return tenures.values[index].end.take()
   }
+}
+
+// Reaching the store.
+extension Ownership {
+  /// Nil without an offer.
+  var storePoll: StorePoll? {
+    guard isOffering, let record else { return nil }
+    return StorePoll(own: record, others: records.offers.map(\.record), leastMembers: rules.leastMembers)
+  }
+
+  mutating func didReachStore(answering question: UInt32) { reach = (nil, question == 0 ? nil : question) }
+
+  mutating func didMissStore() { reach.asks = reach.asks ?? storePoll.map { $0.highest &+ 1 } }
 }
 
 // Instances.

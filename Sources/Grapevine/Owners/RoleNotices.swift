@@ -55,6 +55,29 @@ extension Notice.Kind {
       + "database or file"
   }
 
+  /// No second host of the role `name` can share this member's store.
+  public static let storeUnshared: Notice.Kind = Notice.Kind("storeUnshared") { notice in
+    "\(notice.quotedName) can have no host in another container: \(notice.subject ?? "")"
+  }
+
+  /// This member cannot use the store of the role `name` while other hosts can, and has left its keys to them.
+  public static let storeUnreachable: Notice.Kind = Notice.Kind("storeUnreachable") { notice in
+    "this member has left the keys of \(notice.quotedName) to hosts that reach the store, and offers again when it can: it has "
+      + "failed with \(notice.subject ?? "")"
+  }
+
+  /// The stored value of `name` has fields that this program does not know, and that its next save erases.
+  public static let fieldsDropped: Notice.Kind = Notice.Kind("fieldsDropped") { notice in
+    "the next save of \(notice.quotedName) erases fields that this program does not know (\(notice.subject ?? "")): conform the value "
+      + "to StoredValue, which refuses such a key unless droppedFields lists them"
+  }
+
+  /// The stored value of `name` could not be searched for unknown fields.
+  public static let fieldsUnchecked: Notice.Kind = Notice.Kind("fieldsUnchecked") { notice in
+    "the next save of \(notice.quotedName) may erase unknown fields, since BinaryCoding cannot encode the value: nest it at most "
+      + "\(BinaryCoding.depthMax) levels deep"
+  }
+
   /// The job `name` has failed, and starts again after `amount`.
   public static let jobFailed: Notice.Kind = Notice.Kind("jobFailed") { notice in
     "the job \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.timeText)"

@@ -18,6 +18,9 @@ package struct RoleRecord: Codable, Equatable {
   var ceiling: Int64 = 0
   /// The identity of its `StateStore`; left out without one.
   var store: UInt64?
+  /// The number of its question while it cannot reach the store, and of the last question that it has answered; see `StoreWatch`.
+  var asks: UInt32?
+  var answers: UInt32?
 
   /// The beginning of the keys of all roles.
   static let root: [UInt8] = Array("owners/".utf8)

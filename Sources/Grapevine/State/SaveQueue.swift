@@ -3,6 +3,8 @@
 /// An update of stored state was not confirmed. Its entity or job has been stopped, unless only the caller was cancelled.
 public struct StateError: Error, Codable, Equatable, CustomStringConvertible {
   /// Whether the store may have the update all the same. When this is false, the update can be repeated.
+  ///
+  /// The error of a call to an entity is about the whole call: it is also true when the function has made another update or remote call.
   public let mayHaveCounted: Bool
   /// The cause.
   public let cause: String
@@ -26,7 +28,8 @@ public struct StateError: Error, Codable, Equatable, CustomStringConvertible {
 
 /// A value with its numbered updates. One save runs at a time, and takes all updates before it.
 package struct SaveQueue<Value: Sendable>: Sendable {
-  private var value: Value
+  /// The value with all updates.
+  package private(set) var value: Value
   /// The number of the last update; of the last that a save has taken; and of the last that the store has accepted.
   package private(set) var updated: UInt64 = 0
   private var taken: UInt64 = 0

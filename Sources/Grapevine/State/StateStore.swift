@@ -1,12 +1,9 @@
 // Where the state of entities and jobs is kept.
 
-import GrapevineCore
-import Synchronization
-
 /// A database that all hosts of a role share. It counts the claims of each key, and accepts saves only with the latest one.
 ///
 /// Each function must be atomic, and return only once its change is durable. A store keeps values of any type: besides the state
-/// of each key, it gets one text for each role, by which hosts recognise it. `Docs/state.md` has the statements for PostgreSQL.
+/// of each key, it gets two texts for each role, by which hosts recognise it. ``checkConformance()`` tests a store of your own.
 public protocol StateStore: Sendable {
   /// Counts a new claim of a key, also of one that the store has never seen.
   ///
@@ -40,39 +37,12 @@ public struct StateKey: Hashable, Sendable, CustomStringConvertible {
   public var description: String { "\(role)/\(name)" }
 }
 
-/// A store for tests, which the nodes of one process share. It encodes its values, as a database would.
-public final class MemoryStateStore: StateStore {
-  private let rows: Mutex<[StateKey: (claim: Int64, value: [UInt8]?)]> = Mutex([:])
-
-  /// Creates an empty store.
-  public init() {}
-
-  /// Counts a new claim of a key, and returns it with the saved value.
-  public func claim<Value: Codable & Sendable>(_ key: StateKey, as type: Value.Type) throws
-    -> (claim: Int64, value: Value?)
-  {
-    let row: (claim: Int64, value: [UInt8]?) = rows.withLock { rows in
-      rows[key, default: (0, nil)].claim += 1
-      return rows[key, default: (0, nil)]
-    }
-    return (row.claim, try row.value.map { try StateCoding.decode(type, from: $0) })
-  }
-
-  /// Replaces the value of a key, and returns false unless `claim` is its latest claim.
-  public func save<Value: Codable & Sendable>(_ value: Value, at key: StateKey, claim: Int64) throws -> Bool {
-    let bytes: [UInt8] = try BinaryCoding.encode(value)
-    return rows.withLock { rows in
-      guard rows[key]?.claim == claim else { return false }
-      rows[key]?.value = bytes
-      return true
-    }
-  }
-}
-
 /// Decodes stored values, which may contain references to actors.
 package enum StateCoding {
   /// The context of the node for which the present task claims a key.
   @TaskLocal static var context: CodingContext?
+
+  package static var userInfo: [CodingUserInfoKey: any Sendable] { context?.entries() ?? [:] }
 
   package static func decode<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws(CodingFailure)
     -> Value

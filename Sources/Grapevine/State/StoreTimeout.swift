@@ -5,8 +5,12 @@ import GrapevineCore
 /// A store has not answered within `RoleRules.storeTimeout`.
 struct StoreTimeout: Error, CustomStringConvertible {
   let limit: Duration
+  var cause: String?
 
-  var description: String { "the store has not answered within \(limit): check it, or raise storeTimeout" }
+  var description: String {
+    "the store has not answered within \(limit): check it, or raise storeTimeout"
+      + (cause.map { " (\($0))" } ?? "")
+  }
 }
 
 /// Runs a call of a store, and cancels it after a time or with the present task.

@@ -9,55 +9,55 @@ import Synchronization
 /// Updates need no lock, also when calls overlap: they apply one after the other, and one save runs at a time. When a save fails
 /// or another instance has claimed the key, this instance stops.
 public final class StoredState<Value: Codable & Sendable>: Sendable {
+  private typealias Content = StateContent<Value>
+
   /// It has only values that are safe to send, so the closure of an update cannot tie it to its caller.
   private struct State: ~Copyable, WaitedFor, @unchecked Sendable {
-    var queue: SaveQueue<Value>
+    var queue: SaveQueue<Content>
     /// The tasks that wait for a save, marked with the number of their update.
     var waiters: Waiters<Void> = Waiters()
     var isClosed: Bool = false
+    var isRinging: Bool = false
   }
 
   private let state: Mutex<State>
   /// Under a lock of its own, so that the closure of an update may read it.
-  private let saved: Mutex<Value>
-  private let save: @Sendable (Value) async -> StateError?
+  private let saved: Mutex<Content>
+  private let store: RoleStore
+  private let name: String
+  private let claim: Int64
+  private let initial: Value
+  private let hasAlarm: Bool
   private let didFail: @Sendable (StateError) -> Void
 
   /// Claims a key, and loads its value.
   ///
-  /// - Parameter didFail: Called once, when a save has failed, and before its callers learn of that.
+  /// - Parameters:
+  ///   - hasAlarm: Whether an alarm would ring.
+  ///   - didFail: Called once, when a save has failed, and before its callers learn of that.
   package init(
-    claiming name: String, of role: GossipRole, in store: any StateStore, initial: Value,
+    claiming name: String, in store: RoleStore, initial: Value, hasAlarm: Bool,
     didFail: @escaping @Sendable (StateError) -> Void
   ) async throws {
-    let (key, limit): (StateKey, Duration) = (StateKey(role: role.name, name: name), role.rules.storeTimeout)
-    let (claim, loaded): (Int64, Value?) = try await StateCoding.$context.withValue(role.coding) {
-      do {
-        return try await withStoreTimeout(limit) { try await store.claim(key, as: Value.self) }
-      } catch  where error is CodingFailure || error is DecodingError {
-        throw ConfigurationError(
-          description:
-            "the stored state of \(key.description.debugDescription) is no \(Value.self) (\(error)): make new fields optional"
-        )
-      }
-    }
-    state = Mutex(State(queue: SaveQueue(loaded ?? initial)))
-    saved = Mutex(loaded ?? initial)
-    self.didFail = didFail
-    save = { value in
-      do {
-        let isAccepted: Bool = try await withStoreTimeout(limit) {
-          try await store.save(value, at: key, claim: claim)
-        }
-        return isAccepted ? nil : .refused
-      } catch {
-        return StateError(mayHaveCounted: true, cause: "\(error)".excerpt)
-      }
-    }
+    let (claim, content): (Int64, Content) = try await store.claim(name, initial: initial)
+    state = Mutex(State(queue: SaveQueue(content)))
+    saved = Mutex(content)
+    (self.store, self.name, self.claim) = (store, name, claim)
+    (self.initial, self.hasAlarm, self.didFail) = (initial, hasAlarm, didFail)
   }
 
   /// The value that was saved last. While two instances overlap, the other one may have saved a newer one.
-  public var value: Value { saved.withLock { $0 } }
+  public var value: Value { saved.withLock { $0.value } }
+
+  /// The alarm that was saved last.
+  public var alarm: AlarmTime? { saved.withLock { $0.alarm } }
+
+  /// Returns the value once the store has confirmed that no other instance has the key. Unlike an update, it creates no key.
+  ///
+  /// - Throws: `StateError`, which has not counted.
+  public nonisolated(nonsending) func confirmedValue() async throws -> Value {
+    try await apply(isRead: true) { $0.value }
+  }
 
   /// Changes the value, and returns once the store has accepted a save that contains the change.
   ///
@@ -68,8 +68,99 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
   public nonisolated(nonsending) func update<Output: Sendable, Failure: Error>(
     _ change: (inout Value) throws(Failure) -> Output
   ) async throws -> Output {
+    try await write { (value, _) throws(Failure) in try change(&value) }
+  }
+
+  /// Changes the value and the alarm in one save. Nil is no alarm.
+  ///
+  /// - Throws: The errors of an update of the value alone. `ConfigurationError` unless the state belongs to an `AlarmEntity`.
+  @discardableResult @_disfavoredOverload
+  public nonisolated(nonsending) func update<Output: Sendable, Failure: Error>(
+    _ change: (_ value: inout Value, _ alarm: inout AlarmTime?) throws(Failure) -> Output
+  ) async throws -> Output {
+    guard hasAlarm else {
+      throw ConfigurationError(
+        description: "nothing would handle this alarm: use an entity that conforms to AlarmEntity")
+    }
+    return try await write(change)
+  }
+
+  /// Deletes the value and the alarm. The instance continues with the initial value, and a later update creates the key again.
+  ///
+  /// - Parameter isDeleted: Runs at once, on the value with all earlier updates.
+  /// - Returns: The result of `isDeleted`.
+  /// - Throws: `StateError`, as an update does.
+  @discardableResult
+  public nonisolated(nonsending) func delete(if isDeleted: (Value) -> Bool = { _ in true }) async throws
+    -> Bool
+  {
+    try await apply { content in
+      guard isDeleted(content.value) else { return false }
+      content = Content(nil, initial: initial)
+      return true
+    }
+  }
+}
+
+/// Stored state of any type, as the host of its entity uses it.
+package protocol HostedState: Sendable {
+  /// Runs a handler if the alarm is due, and clears the alarm when the handler has returned.
+  func ring(_ handler: @Sendable () async throws -> Void) async throws
+  /// Refuses further updates, and waits until the earlier ones are saved or the task is cancelled.
+  func close() async
+}
+
+extension StoredState: HostedState {
+  package func ring(_ handler: @Sendable () async throws -> Void) async throws {
+    guard !state.withLock({ exchange(&$0.isRinging, with: true) }) else {
+      throw ConfigurationError(
+        description: "the last call of alarm() still runs: let it end when it is cancelled")
+    }
+    defer { state.withLock { $0.isRinging = false } }
+    // Another instance may have changed the alarm, and so may an update during the save.
+    guard let due = try await apply(isRead: true, { $0.dueAlarm(now: .now) }),
+      state.withLock({ $0.queue.value.alarm }) == due
+    else { return }
+    try await handler()
+    if alarm == due { try await apply { $0.didRing(due) } }
+  }
+
+  package func close() async {
+    let last: UInt64 = state.withLock { state in
+      state.isClosed = true
+      return state.queue.updated
+    }
+    guard await waitForSave(of: last) == nil, store.hasRows, !saved.withLock({ $0.exists }) else { return }
+    // The next instance does not wait for this. After a failure, a sweep removes the row.
+    Task.detached { [store, name, claim] in _ = try? await store.run(.remove(claim: claim), at: name) }
+  }
+}
+
+// Saving.
+extension StoredState {
+  private nonisolated(nonsending) func write<Output: Sendable, Failure: Error>(
+    _ change: (inout Value, inout AlarmTime?) throws(Failure) -> Output
+  ) async throws -> Output {
+    guard let rows = store.rows, rows.refusesValues else {
+      return try await apply { content throws(Failure) in try content.update(change) }
+    }
+    return try await apply { content in
+      let output: Output = try content.update(change)
+      _ = try rows.encode(content.value)
+      return output
+    }
+  }
+
+  /// Queues a change of the content, and waits for its save.
+  private nonisolated(nonsending) func apply<Output: Sendable, Failure: Error>(
+    isRead: Bool = false, _ change: (inout Content) throws(Failure) -> Output
+  ) async throws -> Output {
     guard !Task.isCancelled else { throw StateError(mayHaveCounted: false, cause: "the task is cancelled") }
-    let (result, number, next): (Result<Output, Failure>, UInt64, Value?) = try state.withLock { state in
+    let effects: CallEffects? = CallEffects.current
+    var mayCount: Bool = false
+    effects?.begin()
+    defer { if !mayCount { effects?.retract() } }
+    let (result, number, next): (Result<Output, Failure>, UInt64, Content?) = try state.withLock { state in
       guard !state.isClosed, state.queue.failure == nil else {
         throw StateError(mayHaveCounted: false, cause: state.queue.failure?.cause ?? "the instance has ended")
       }
@@ -77,18 +168,10 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
       return (result, state.queue.updated, state.queue.beginSave())
     }
     if let next { Task.detached { await self.saveAll(from: next) } }
-    guard let error = await waitForSave(of: number) else { return try result.get() }
-    if case .success = result { throw error }
-    throw StateError(mayHaveCounted: false, cause: error.cause)
-  }
-
-  /// Refuses further updates, and waits until the earlier ones are saved or the task is cancelled.
-  package func close() async {
-    let last: UInt64 = state.withLock { state in
-      state.isClosed = true
-      return state.queue.updated
-    }
-    _ = await waitForSave(of: last)
+    let error: StateError? = await waitForSave(of: number)
+    if case .success = result { mayCount = !isRead && error?.mayHaveCounted != false }
+    if let error { throw StateError(mayHaveCounted: mayCount, cause: error.cause) }
+    return try result.get()
   }
 
   /// Returns nil once an update is saved, and otherwise why that is not known.
@@ -102,11 +185,11 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
   }
 
   /// Saves a value, and then the next ones for as long as updates wait.
-  private func saveAll(from first: Value) async {
-    var next: Value? = first
-    while let value = next {
-      let failure: StateError? = await save(value)
-      if let failure { didFail(failure) } else { saved.withLock { $0 = value } }
+  private func saveAll(from first: Content) async {
+    var next: Content? = first
+    while let content = next {
+      let failure: StateError? = await store.save(content, at: name, claim: claim)
+      if let failure { didFail(failure) } else { saved.withLock { $0 = content } }
       let waiting: [UnsafeContinuation<Void, Never>]
       (waiting, next) = state.withLock { state in
         state.queue.endSave(failure)

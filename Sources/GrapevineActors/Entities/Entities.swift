@@ -30,6 +30,14 @@ public protocol RunningEntity: DistributedActor where ActorSystem == GossipActor
   func run() async throws
 }
 
+/// An entity with stored state that is called at a time which it has set in an update.
+public protocol AlarmEntity: DistributedActor where ActorSystem == GossipActorSystem {
+  /// Called at least once when the alarm is due; the entity starts if need be. The alarm is cleared when this function returns, unless an
+  /// update has set another time. After an error or `callTimeout`, the host gives the notice `alarmFailed`, and calls again after a
+  /// second, and after twice as long each further time, up to a minute.
+  func alarm() async throws
+}
+
 extension GossipActorSystem {
   /// Makes this member a host of entities, and returns them. Waits until the node is ready; if that has not begun to join within a
   /// second, it returns, and offers the role later.
@@ -100,16 +108,25 @@ extension GossipActorSystem {
     make: @escaping @Sendable (_ key: String, _ state: StoredState<Value>) async throws -> Act
   ) async throws -> Entities<Act> where Act.ActorSystem == GossipActorSystem {
     let entities: Entities<Act> = try await entities(type, as: name)
+    let (store, hasAlarm): (RoleStore, Bool) = (
+      RoleStore(store, of: entities.role, rules), type is any AlarmEntity.Type
+    )
+    guard store.hasRows || !hasAlarm else {
+      throw ConfigurationError(
+        description:
+          "the store of \(type) has no alarms: use MemoryStateStore, SQLiteStateStore or PostgresStateStore")
+    }
     return try await host(entities, idleAfter: idleAfter, rules, store: store) {
       [role = entities.role] key, _, didFail in
       let state: StoredState<Value>
       do {
-        state = try await StoredState(claiming: key, of: role, in: store, initial: initial, didFail: didFail)
+        state = try await StoredState(
+          claiming: key, in: store, initial: initial, hasAlarm: hasAlarm, didFail: didFail)
       } catch  where !Task.isCancelled {
         role.reportKey(Notice(.claimFailed, name: "\(name)/\(key)", cause: "\(error)"))
         throw error
       }
-      return EntityInstance(try await make(key, state)) { await state.close() }
+      return EntityInstance(try await make(key, state), state: state)
     }
   }
 
@@ -138,7 +155,7 @@ extension GossipActorSystem {
   private static var joinLooks: (count: Int, pause: Duration) { (100, .milliseconds(10)) }
 
   private func host<Act>(
-    _ entities: Entities<Act>, idleAfter: Duration?, _ rules: RoleRules, store: (any StateStore)?,
+    _ entities: Entities<Act>, idleAfter: Duration?, _ rules: RoleRules, store: RoleStore?,
     make: @escaping EntityHost.Make
   ) async throws -> Entities<Act> {
     guard idleAfter ?? .seconds(1) > .zero else {
@@ -149,14 +166,27 @@ extension GossipActorSystem {
       entities.role, kind: entities.kind, type: Act.self, of: self, rules, make: make)
     try entityKinds.add(host, as: entities.kind)
     do {
-      let identity: UInt64? = try await store?.identity(for: entities.role.name, within: rules.storeTimeout)
+      let identity: UInt64? = try await store?.identify()
       try await offer(entities.role, rules, store: identity)
+      if let store, let identity { tend(store, identity: identity, for: host, of: entities) }
     } catch {
       entityKinds.removeHost(of: entities.kind)
-      throw error
+      guard error is ConfigurationError, let fault = store?.sharingFault else { throw error }
+      throw ConfigurationError(description: "\(error); \(fault)")
     }
     if let idleAfter { host.stopEntities(idleFor: idleAfter) }
     return entities
+  }
+
+  /// Starts the tasks that watch a store, remove its empty rows, and ring its alarms.
+  private func tend<Act>(
+    _ store: RoleStore, identity: UInt64, for host: EntityHost, of entities: Entities<Act>
+  ) {
+    host.runBeside { await StoreWatch.run(store, identity: identity) }
+    guard store.hasRows else { return }
+    host.runBeside { await EmptyRows(store: store, host: host).run() }
+    guard Act.self is any AlarmEntity.Type else { return }
+    host.runBeside { [kind = entities.kind] in await AlarmRinger(kind, in: store, of: self).run() }
   }
 
   /// Offers a role. If the node does not join, the caller may be about to run it: the offer is then made in another task.
@@ -231,7 +261,7 @@ extension GossipActorSystem {
   }
 
   /// Sends a call to one member, and returns nil when that does not have the key now.
-  private nonisolated(nonsending) func attempt(
+  nonisolated(nonsending) func attempt(
     _ message: MessageWriter, on run: MemberID, until deadline: Instant
   )
     async throws -> MessageReader?

@@ -23,7 +23,8 @@ final class EntityHost: Sendable {
     var calls: Set<IncomingKey> = []
     /// When a failed start may next raise the terms.
     var raiseAt: ContinuousClock.Instant = .now
-    var sweeper: Task<Void, Never>?
+    /// The tasks that run until the node has left.
+    var tasks: [Task<Void, Never>] = []
   }
 
   private let role: GossipRole
@@ -279,11 +280,18 @@ extension EntityHost {
 
   /// Stops entities that have had no call for some time, from now on.
   func stopEntities(idleFor time: Duration) {
-    let sweeper: Task<Void, Never> = Task.detached { [self] in
+    runBeside { [self] in
       while await Task.pause(for: time / Int(Self.sweeps)), !role.hasEnded { sweep() }
     }
-    state.withLock { $0.sweeper = sweeper }
   }
+
+  /// Runs work until the node has left.
+  func runBeside(_ work: @escaping @Sendable () async -> Void) {
+    let task: Task<Void, Never> = Task.detached(operation: work)
+    state.withLock { $0.tasks.append(task) }
+  }
+
+  func hasInstance(of key: String) -> Bool { state.withLock { $0.entities[ExactKey(key)] != nil } }
 
   /// Ends the idle entities.
   private func sweep() {
@@ -294,8 +302,8 @@ extension EntityHost {
     }
   }
 
-  /// Ends the sweeps, since the node has left.
-  func finish() { state.withLock { $0.sweeper.take() }?.cancel() }
+  /// Cancels the tasks, since the node has left.
+  func finish() { for task in state.withLock({ exchange(&$0.tasks, with: []) }) { task.cancel() } }
 }
 
 // Starts and stops that take long.

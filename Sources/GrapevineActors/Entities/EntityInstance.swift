@@ -6,15 +6,14 @@ import Grapevine
 /// The actor of a key, as its closure has made it.
 struct EntityInstance {
   let actor: any DistributedActor
-  /// Closes its stored state.
-  var closeState: (@Sendable () async -> Void)?
+  private let state: (any HostedState)?
   private var work: Task<Void, Never>?
 
   /// The first pause after a failure of `run`. Chosen here, as for jobs.
   private static var restartPause: Duration { .seconds(1) }
 
-  init(_ actor: any DistributedActor, closeState: (@Sendable () async -> Void)? = nil) {
-    (self.actor, self.closeState) = (actor, closeState)
+  init(_ actor: any DistributedActor, state: (any HostedState)? = nil) {
+    (self.actor, self.state) = (actor, state)
   }
 
   /// Starts its `run`, if it has one, and starts that again whenever it throws.
@@ -34,6 +33,12 @@ struct EntityInstance {
     }
   }
 
+  /// Calls its `alarm` if that is due.
+  func ring() async throws {
+    guard let entity = actor as? any AlarmEntity, let state else { throw Refusal(.unknownTarget) }
+    try await state.ring { try await entity.ringLocally() }
+  }
+
   func cancelWork() { work?.cancel() }
 
   /// Waits for its `run`, its `entityWillStop` and its last save, one after the other.
@@ -43,7 +48,7 @@ struct EntityInstance {
     if let entity = actor as? any StoppingEntity {
       await ChainScope(CallChain().entering(address)).run { await entity.notifyOfStop() }
     }
-    await closeState?()
+    await state?.close()
   }
 }
 
@@ -53,4 +58,8 @@ extension StoppingEntity {
 
 extension RunningEntity {
   fileprivate nonisolated func runLocally() async throws { try await whenLocal { try await $0.run() } }
+}
+
+extension AlarmEntity {
+  fileprivate nonisolated func ringLocally() async throws { try await whenLocal { try await $0.alarm() } }
 }

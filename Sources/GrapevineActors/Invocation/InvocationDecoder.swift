@@ -72,7 +72,9 @@ extension GossipActorSystem {
     public func onReturnVoid() async throws {}
 
     /// Encodes an error of the function, or the reason why it did not run.
-    public func onThrow<Failure: Error>(error: Failure) async throws { fail(error) }
+    public func onThrow<Failure: Error>(error: Failure) async throws {
+      if let error = error as? StateError { fail(CallEffects.widen(error)) } else { fail(error) }
+    }
 
     func fail(_ error: any Error) {
       reply =
@@ -130,7 +132,12 @@ extension GossipActorSystem {
       call.chain = call.chain.entering(address)
     }
     defer { host.endCall(to: running.entity) }
-    try await invoke(call, on: running.instance.actor, coder: coder, handler: handler)
+    guard call.target != AlarmRinger.target else {
+      return try await ChainScope(call.chain).run { try await running.instance.ring() }
+    }
+    try await CallEffects.$current.withValue(CallEffects()) {
+      try await invoke(call, on: running.instance.actor, coder: coder, handler: handler)
+    }
   }
 
   /// Runs the function that a call names.

@@ -1,0 +1,34 @@
+// What one save writes.
+
+/// The value and the alarm of a key.
+package struct StateContent<Value: Sendable>: Sendable {
+  package private(set) var value: Value
+  package private(set) var alarm: AlarmTime?
+  /// False before the first update, and after a deletion. The value is then the initial value.
+  package private(set) var exists: Bool
+
+  package init(_ stored: Value?, alarm: AlarmTime? = nil, initial: Value) {
+    (value, self.alarm, exists) = (stored ?? initial, alarm, stored != nil)
+  }
+
+  package mutating func update<Output, Failure: Error>(
+    _ change: (inout Value, inout AlarmTime?) throws(Failure) -> Output
+  ) throws(Failure) -> Output {
+    exists = true
+    return try change(&value, &alarm)
+  }
+
+  /// Returns the alarm if its whole millisecond has passed.
+  package func dueAlarm(now: AlarmTime) -> AlarmTime? { alarm.flatMap { $0 < now ? $0 : nil } }
+
+  /// Clears an alarm whose handler has returned, unless an update has set another time since.
+  package mutating func didRing(_ time: AlarmTime) { if alarm == time { alarm = nil } }
+}
+
+extension StateContent where Value: Encodable {
+  /// Returns the request that saves this content.
+  package func request(claim: Int64, for store: any RowStore) throws -> RowRequest {
+    .save(
+      StateRow(claim: claim, value: exists ? try store.encode(value) : nil, alarm: alarm), keepsAlarm: false)
+  }
+}

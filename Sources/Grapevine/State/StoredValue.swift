@@ -1,0 +1,89 @@
+// Finds the stored fields that this version of a program does not know, and that its next save would erase.
+
+/// A stored value that an older version of your program never damages.
+///
+/// A host refuses a key whose stored value has a field, at any depth, that the host's type would not save again. For a value that is only
+/// `Codable`, the host gives the notice `fieldsDropped`, and its next save erases the field.
+public protocol StoredValue: Codable, Sendable {
+  /// The names of the fields that you have removed or renamed on purpose; none by default.
+  static var droppedFields: Set<String> { get }
+}
+
+extension StoredValue {
+  /// No field may be dropped.
+  public static var droppedFields: Set<String> { [] }
+}
+
+/// A decoded value, and the fields that it has lost. It works with any decoder, since a store chooses its own format.
+struct InspectedValue<Value: Codable & Sendable>: Codable, Sendable {
+  let value: Value
+  /// Nil when the value cannot be encoded again.
+  let lostFields: Set<String>?
+
+  init(unchecked value: Value) { (self.value, lostFields) = (value, []) }
+
+  init(from decoder: any Decoder) throws {
+    value = try decoder.singleValueContainer().decode(Value.self)
+    var (bytes, lost): ([UInt8], Set<String>) = ([], [])
+    guard (try? BinaryCoding.encode(value, appendingTo: &bytes, context: StateCoding.context)) != nil else {
+      lostFields = nil
+      return
+    }
+    let known = FieldTree()
+    _ = bytes.withUnsafeBytes { known.add(CBORView(bytes: $0), at: 0) }
+    known.findUnknown(in: decoder, into: &lost)
+    lostFields = lost
+  }
+
+  func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
+}
+
+/// The names of a value's fields. All elements of an array share a tree, since a set has no order.
+private final class FieldTree {
+  private var fields: [String: FieldTree]?
+  private var elements: FieldTree?
+
+  private var hasFields: Bool { fields != nil || elements?.hasFields == true }
+
+  /// Adds the fields of an item, and returns the offset after it.
+  func add(_ view: CBORView, at start: Int) -> Int {
+    guard let head = view.content(at: start), head.major == .map || head.major == .array else {
+      return view.end(of: start)
+    }
+    var offset: Int = head.next
+    guard head.major == .map else {
+      let tree: FieldTree = elements ?? FieldTree()
+      for _ in 0..<head.count { offset = tree.add(view, at: offset) }
+      elements = tree
+      return offset
+    }
+    if fields == nil { fields = [:] }
+    for _ in 0..<head.count {
+      guard let key = view.head(at: offset) else { break }
+      let name: String = view.text(at: key.next, count: key.count)
+      let tree: FieldTree = fields?[name] ?? FieldTree()
+      offset = tree.add(view, at: key.next + key.count)
+      fields?[name] = tree
+    }
+    return offset
+  }
+
+  /// Collects the names of a stored item's fields that are not null, and not in this tree.
+  func findUnknown(in decoder: any Decoder, into lost: inout Set<String>) {
+    if let fields, let map = try? decoder.container(keyedBy: PathKey.self) {
+      for key in map.allKeys {
+        if let tree = fields[key.stringValue] {
+          if tree.hasFields, let inner = try? map.superDecoder(forKey: key) {
+            tree.findUnknown(in: inner, into: &lost)
+          }
+        } else if (try? map.decodeNil(forKey: key)) != true {
+          lost.insert(key.stringValue)
+        }
+      }
+    } else if let elements, elements.hasFields, var array = try? decoder.unkeyedContainer() {
+      while !array.isAtEnd, let inner = try? array.superDecoder() {
+        elements.findUnknown(in: inner, into: &lost)
+      }
+    }
+  }
+}
