@@ -11,10 +11,16 @@ import Testing
 
     let program: RunningProgram
 
-    init(_ name: String, _ arguments: String..., environment: [String: String] = [:]) throws {
+    /// - Parameter mount: The arguments of a mount that only this program sees, as in a container.
+    init(_ name: String, _ arguments: String..., environment: [String: String] = [:], mount: String? = nil)
+      throws
+    {
       let path = RunningProgram.grapevine.deletingLastPathComponent().appending(path: name).path
+      let container =
+        mount.map { ["unshare", "--mount", "sh", "-c", "mount \($0) && exec \"$@\"", "-"] } ?? []
       program = try RunningProgram(
-        ["-oL", path] + arguments, environment: environment, program: URL(filePath: "/usr/bin/stdbuf"))
+        container + ["stdbuf", "-oL", path] + arguments, environment: environment,
+        program: URL(filePath: "/usr/bin/env"))
     }
 
     /// Reads the address from the line that says how others join.
@@ -126,6 +132,53 @@ import Testing
       bob.type("lobby anybody?")
       bob.shows("lobby #2 bob: anybody?")
       bob.end()
+    }
+
+    @Test(
+      .enabled(if: PostgresServer.isUnpacked, "PostgreSQL is not unpacked: make test-tools"),
+      arguments: [false, true])
+    func `an auction closes after its only member was killed`(isPostgres: Bool) throws {
+      let (folder, server) = (try TemporaryDirectory(), isPostgres ? try PostgresServer() : nil)
+      defer { server?.stop() }
+      defer { folder.remove() }
+      let store = server.map { ["AUCTIONS_POSTGRES": $0.address] } ?? ["AUCTIONS_FILE": folder.file("lots")]
+      let ann = try Example("Auctions", "ann", environment: store)
+      ann.type("vase 20")
+      ann.shows("you lead")
+      ann.program.send(SIGKILL)
+      let bob = try Example("Auctions", "bob", environment: store)
+      bob.shows("vase sold to ann for 20")
+      bob.end()
+    }
+
+    @Test(.enabled(if: mayUnshare(), "mounts need root"), arguments: [false, true])
+    func `a file that is mounted alone or in an image serves one container`(isImage: Bool) throws {
+      let folder = try TemporaryDirectory()
+      defer { folder.remove() }
+      for name in ["image", "ann", "bob"] {
+        try FileManager.default.createDirectory(atPath: folder.file(name), withIntermediateDirectories: true)
+      }
+      try Example("Auctions", "builder", environment: ["AUCTIONS_FILE": folder.file("image/lots")]).end()
+      func container(_ name: String) throws -> (environment: [String: String], mount: String) {
+        let (file, root) = (try folder.write("", to: name + "/lots"), folder.file(name))
+        let layers = "lowerdir=\(folder.file("image")),upperdir=\(root)/u,workdir=\(root)/w"
+        let overlay =
+          "-t tmpfs none \(root) && mkdir \(root)/u \(root)/w && mount -t overlay -o \(layers) none \(root)"
+        return (["AUCTIONS_FILE": file], isImage ? overlay : "--bind \(folder.file("image/lots")) \(file)")
+      }
+      let (first, second, remedy) = (
+        try container("ann"), try container("bob"), isImage ? "in a mounted folder" : "mount the whole folder"
+      )
+      let ann = try Example("Auctions", "ann", environment: first.environment, mount: first.mount)
+      let bob = try Example(
+        "Auctions", "bob", try ann.address(), environment: second.environment, mount: second.mount)
+      bob.program.sayNoMore()
+      let (output, _, code) = bob.program.finish()
+      #expect(code == 1 && output.contains(remedy), "\(output)")
+      #expect(ann.program.line(with: remedy)?.hasPrefix("notice:") == true)
+      ann.type("vase 20")
+      ann.shows("you lead")
+      ann.end()
     }
 
     @Test("settings that one member changes count everywhere, and newcomers have them")

@@ -1,60 +1,13 @@
-// The statements of Docs/state.md, as the page has them, on Debian's PostgreSQL.
+// The statements of the manual, as its pages have them, on Debian's PostgreSQL.
 
 import Foundation
 import Grapevine
 import GrapevineActors
+import GrapevinePostgres
 import TestSupport
 import Testing
 
 #if os(Linux)
-  /// A server on a socket in a temporary folder.
-  private final class Postgres: Sendable {
-    struct Failure: Error { let text: String }
-
-    private static let unpacked = Repository.root.appending(path: ".build/postgresql/usr").path
-    static let version = try? FileManager.default.contentsOfDirectory(atPath: unpacked + "/lib/postgresql")
-      .max()
-
-    private let folder: TemporaryDirectory
-    private var programs: String { folder.file("usr/lib/postgresql/\(Self.version ?? "")/bin") }
-
-    init() throws {
-      folder = try TemporaryDirectory(mode: 0o777)
-      // The server refuses to run as root, and another user may not be able to read the checkout.
-      try FileManager.default.copyItem(atPath: Self.unpacked, toPath: folder.file("usr"))
-      let data = folder.file("data")
-      try run(
-        "initdb", "--no-sync", "--auth=trust", "--encoding=UTF8", "--no-locale", "--username=test", data)
-      let options = "-c listen_addresses= -c fsync=off -k \(folder.path)"
-      try run("pg_ctl", "start", "--wait", "-D", data, "-l", folder.file("log"), "-o", options)
-    }
-
-    func stop() {
-      _ = try? run("pg_ctl", "stop", "--mode=immediate", "-D", folder.file("data"))
-      folder.remove()
-    }
-
-    @discardableResult
-    private func run(_ name: String, _ arguments: String...) throws -> String {
-      let user = getuid() == 0 ? ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] : []
-      let command = ["--chdir=/"] + user + ["\(programs)/\(name)"] + arguments
-      let (output, error, code) = try RunningProgram(command, program: URL(filePath: "/usr/bin/env")).finish()
-      guard code == 0 else { throw Failure(text: error) }
-      return output
-    }
-
-    /// Runs a statement with parameters, and returns the columns of its row; none without a row.
-    @discardableResult
-    func query(_ statement: String, _ parameters: String...) throws -> [String] {
-      let values = parameters.map { "'\($0.replacing("'", with: "''"))'" }.joined(separator: ", ")
-      let text = parameters.isEmpty ? statement : "PREPARE s AS \(statement) EXECUTE s(\(values));"
-      let output = try run(
-        "psql", "-qAtX", "-F\t", "-h", folder.path, "-U", "test", "-d", "postgres", "-c", text)
-      return output.isEmpty
-        ? [] : output.dropLast().split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
-    }
-  }
-
   /// The statements of a page, each by the comment above it.
   private func statements(in page: String) -> [String: String] {
     let parts = Repository.blocks("sql", in: page).joined(separator: "\n").split(separator: "-- ")
@@ -62,9 +15,9 @@ import Testing
       uniqueKeysWithValues: parts.map { (String($0.prefix { $0 != "\n" }), String($0.drop { $0 != "\n" })) })
   }
 
-  /// The store of the page's Swift sample.
+  /// The store that the manual of 0.5.0 gave.
   private struct PostgresStore: StateStore {
-    let server: Postgres
+    let server: PostgresServer
     let (claim, save): (String, String)
 
     func claim<Value: Codable>(_ key: StateKey, as type: Value.Type) throws -> (claim: Int64, value: Value?) {
@@ -83,14 +36,16 @@ import Testing
 
   @Suite(
     .timeLimit(.minutes(5)),
-    .enabled(if: Postgres.version != nil, "PostgreSQL is not unpacked: make test-tools"))
+    .enabled(if: PostgresServer.isUnpacked, "PostgreSQL is not unpacked: make test-tools"))
   struct PostgresTests {
-    private let page = statements(in: "state.md")
+    private let page = statements(in: "state.md").merging(statements(in: "upgrade.md")) { $1 }
 
     private func sql(_ name: String) throws -> String { try #require(page[name], "no statement '\(name)'") }
 
-    @Test func `the statements keep state through a deploy, and refuse an old instance`() async throws {
-      let server = try Postgres()
+    @Test func `hosts with the released statements and with the shipped store share a table in a deploy`()
+      async throws
+    {
+      let server = try PostgresServer()
       defer { server.stop() }
       try server.query(sql("table"))
       let store = PostgresStore(server: server, claim: try sql("claim"), save: try sql("save"))
@@ -101,16 +56,28 @@ import Testing
       #expect(try await stranger.tallies(in: store)["it's new"].post() == 9)
       await #expect(throws: StateError.refused) { try await rooms["it's new"].post() }
       let new = try await Pair.system(joining: old)
-      let moved = try await new.tallies(in: store)
+      let moved = try await new.tallies(in: PostgresStateStore(server.address))
+      for index in 0..<8 {
+        #expect(try await [rooms["k\(index)"].post(), moved["k\(index)"].post()] == [1, 2])
+      }
       await old.node.leave()
       #expect(try await moved["it's new"].post() == 10)
+      for index in 0..<8 { #expect(try await moved["k\(index)"].post() == 3) }
       for system in [new, stranger] { await system.node.leave() }
+    }
+
+    @Test func `the released statements erase no alarm, and their rows keep their claims`() async throws {
+      let server = try PostgresServer()
+      defer { server.stop() }
+      try server.query(sql("table"))
+      let old = PostgresStore(server: server, claim: try sql("claim"), save: try sql("save"))
+      try await checkBesideRelease(PostgresStateStore(server.address), old)
     }
 
     @Test func `rows with terms move to stored state in a deploy, and old hosts cannot write them again`()
       async throws
     {
-      let server = try Postgres()
+      let server = try PostgresServer()
       defer { server.stop() }
       for name in ["table with terms", "table"] { try server.query(sql(name)) }
       let (claim, save) = (try sql("claim with a term"), try sql("save with a term"))
@@ -132,8 +99,7 @@ import Testing
       try server.query(sql("move the rest"))
       await system.node.leave()
       let last = try await Pair.system()
-      let moved = try await last.tallies(
-        in: PostgresStore(server: server, claim: sql("claim"), save: sql("save")))
+      let moved = try await last.tallies(in: PostgresStateStore(server.address))
       #expect(try await [moved["lobby"].post(), moved["idle"].post()] == [44, 8])
       await last.node.leave()
     }

@@ -10,6 +10,7 @@ import Testing
 struct Posts: Codable {
   var posts = 0
   var friend: Tally?
+  var rating: Double?
 }
 
 distributed actor Tally {
@@ -36,6 +37,16 @@ distributed actor Tally {
   distributed func befriend(_ other: Tally) async throws { try await state.update { $0.friend = other } }
   distributed func askFriend() async throws -> Int? { try await state.value.friend?.read() }
   distributed func close() { actorSystem.stopEntity(self) }
+
+  distributed func rate(_ rating: Double) async throws { try await state.update { $0.rating = rating } }
+  distributed func confirm() async throws -> Int { try await state.confirmedValue().posts }
+  distributed func delete(above: Int) async throws -> Bool { try await state.delete { $0.posts > above } }
+  distributed func setAlarm() async throws { try await state.update { $1 = .now } }
+
+  /// Posts to each entity in turn; nil stands for this one.
+  distributed func post(to all: [Tally?]) async throws {
+    for tally in all { _ = try await (tally ?? self).post() }
+  }
 
   distributed func postAndFail() async throws {
     try await state.update {

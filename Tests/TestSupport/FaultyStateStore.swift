@@ -18,11 +18,11 @@ public final class FaultyStateStore: StateStore {
   public struct Down: Error {}
 
   /// The rows.
-  public let rows = MemoryStateStore()
+  public let rows: MemoryStateStore
   private let state = Mutex((mode: Mode.working, saves: 0))
 
-  /// Creates a store that works.
-  public init() {}
+  /// Creates a store that works. Stores with the same rows are the hosts' ways to one database.
+  public init(rows: MemoryStateStore = MemoryStateStore()) { self.rows = rows }
 
   /// What it does now.
   public var mode: Mode {

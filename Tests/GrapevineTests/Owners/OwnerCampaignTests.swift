@@ -194,17 +194,21 @@ struct OwnerCampaignTests {
   }
 
   @Test(arguments: ownerSeeds)
-  func `stored state loses no acknowledged update and numbers none twice, under all faults`(
+  func `stored state loses no update, alarm or deletion, and numbers no update twice, under all faults`(
     seed: UInt64
   ) throws {
     let (world, _) = try cluster(seed, least: seed % 4 == 0 ? 3 : 1)
     let store = OwnerStore(seed: seed)
     (world.store, world.batchTime) = (store, seed % 3 * 250 * OwnerWorld.millisecond)
+    store.releasedShare = seed % 2 == 0 ? 0.3 : 0
     for fault in Fault.allCases.shuffled(using: &world.generator) {
       try inflict(fault, on: world)
       world.run(world.generator.next() % 6_000)
     }
-    let before = store.acknowledged
+    let (before, end) = (store.acknowledged, world.now)
+    store.releasedShare = 0
+    world.run(120_000) { store.dueKeys(at: end).isEmpty }
+    #expect(store.dueKeys(at: end) == [] && store.rings > 0 && (store.removals > 0 || seed % 2 == 0))
     world.run(120_000) { OwnerWorld.keys.allSatisfy { store.acknowledged[$0] != before[$0] } }
     #expect(OwnerWorld.keys.allSatisfy { store.acknowledged[$0] != before[$0] }, "a key is dead")
     // Where the minority stops first, no save need be refused.

@@ -1,0 +1,153 @@
+// Stored state beside paused hosts, other versions, retries and hosts without their store.
+
+import Grapevine
+import TestSupport
+import Testing
+
+@testable import GrapevineActors
+
+@Suite(.timeLimit(.minutes(5)))
+struct StateSafetyTests {
+  private struct NewItem: Codable, Hashable {
+    var name = "tea"
+    var note: String?
+  }
+
+  private struct NewCart: Codable {
+    var items: Set<NewItem> = [NewItem(), NewItem(name: "milk")]
+    var saved: [String: NewItem] = [:]
+    var credit: Int?
+    var coupon: String? = "spring"
+  }
+
+  private struct OldCart: StoredValue {
+    struct Item: Codable, Hashable { var name: String }
+
+    static let droppedFields: Set<String> = ["coupon"]
+    var items: Set<Item> = []
+    var saved: [String: Item] = [:]
+  }
+
+  private let store = FaultyStateStore()
+
+  private func put(_ value: some Codable & Sendable, at name: String, of role: String = "entities/rooms")
+    throws
+  {
+    let key = StateKey(role: role, name: name)
+    _ = try store.rows.save(value, at: key, claim: store.rows.run(.claim(first: 1), at: key)[0].claim)
+  }
+
+  @Test func `a host that wakes refuses a call that has waited, and a caller that still waits gets through`()
+    async throws
+  {
+    let system = try await Pair.system(isQuick: true)
+    let rooms = try await system.tallies(in: store)
+    #expect(try await rooms["a"].post() == 1)
+    let (host, receivedAt) = (try #require(system.entityKinds.host(of: "rooms")), MonotonicClock.now())
+    await Task(executorPreference: system.node.executor) { while !rooms.role.isPaused {} }.value
+    #expect(try await rooms["a"].post() == 2)
+    await #expect(throws: Refusal.self) {
+      _ = try await host.beginCall(to: "a", from: CallChain(), receivedAt: receivedAt)
+    }
+    await system.node.leave()
+  }
+
+  @Test(arguments: [false, true]) func `a StoredValue refuses a key with an unknown field at any depth`(
+    isOwnStore: Bool
+  ) async throws {
+    let system = try await Pair.system()
+    let carts = RoleStore(isOwnStore ? store : store.rows, of: try await system.node.role("carts"), .patient)
+    _ = try await carts.identify()
+    func load(_ cart: NewCart) async throws -> OldCart {
+      try put(cart, at: "a", of: "carts")
+      return try await StoredState(claiming: "a", in: carts, initial: OldCart(), hasAlarm: false) { _ in }
+        .value
+    }
+    #expect(try await load(NewCart()).items.count == 2)
+    let noted = NewItem(note: "green")
+    for (cart, field) in [
+      (NewCart(credit: 50), "credit"), (NewCart(items: [NewItem(), noted]), "note"),
+      (NewCart(saved: ["x": noted]), "note"),
+    ] {
+      let error = await #expect(throws: ConfigurationError.self) { try await load(cart) }
+      #expect(error?.description.contains("(\"\(field)\")") == true)
+    }
+    await system.node.leave()
+  }
+
+  @Test func `a released program drops a field with a notice, and its store may keep instances`() async throws
+  {
+    let system = try await Pair.system()
+    try put(["posts": 7, "likes": 3], at: "a")
+    #expect(try await system.tallies(in: store)["a"].post() == 8)
+    #expect(
+      await system.node.notices.first { $0.kind == .fieldsDropped }?.description.contains("likes") == true)
+    let tally = try await system.tallies(in: InstanceStore(), as: "instances")["a"]
+    for count in 1...2 {
+      #expect(try await tally.post() == count)
+      try await tally.close()
+    }
+    await system.node.leave()
+  }
+
+  /// The call is to "a", and "" stands for its own update. The last step is refused.
+  @Test(arguments: [[""], ["b"], ["", "b"], ["b", ""], ["c", "b"]])
+  func `a call may be repeated only when none of its steps has counted`(steps: [String]) async throws {
+    let system = try await Pair.system()
+    let (rooms, refused) = (try await system.tallies(in: store), steps.last == "" ? "a" : "b")
+    _ = try await rooms[refused].read()
+    try put(Posts(), at: refused)
+    let error = await #expect(throws: StateError.self) {
+      try await rooms["a"].post(to: steps.map { $0 == "" ? nil : try rooms[$0] })
+    }
+    #expect(error?.mayHaveCounted == (steps.count > 1))
+    await system.node.leave()
+  }
+
+  @Test func `a host without its store gives its keys to a host that has it, and takes them back`()
+    async throws
+  {
+    let (pair, other) = (try await Pair(), FaultyStateStore(rows: store.rows))
+    let rooms = try await pair.callee.tallies(in: store)
+    try await pair.caller.tallies(in: other)
+    try #require(await eventually { rooms.role.placement.members.count == 2 })
+    let key = try #require((0..<200).map { "k\($0)" }.first(where: rooms.role.isOwner))
+    #expect(try await rooms[key].post() == 1)
+    (store.mode, other.mode) = (.down, .down)
+    for index in 0..<40 {
+      for name in [key, "k\(index)"] { #expect((try? await rooms[name].post()) == nil) }
+      try #require(rooms.role.placement.members.count == 2)
+      try await Task.sleep(for: .milliseconds(100))
+    }
+    other.mode = .working
+    #expect(await eventually { (try? await rooms[key].post()) == 2 })
+    store.mode = .working
+    #expect(await eventually { rooms.role.isOwner(of: key) })
+    #expect(try await rooms[key].post() == 3)
+    await pair.leave()
+  }
+
+  @Test func `a job moves away from a host without its store`() async throws {
+    let (pair, stores, log) = (try await Pair(), [store, FaultyStateStore(rows: store.rows)], Log())
+    try await withThrowingDiscardingTaskGroup { group in
+      for (index, system) in [pair.caller, pair.callee].enumerated() {
+        group.addTask {
+          try await system.node.runAsOwner(of: "job", storing: 0, in: stores[index], rules: .patient) {
+            position in
+            while await Task.pause(for: .milliseconds(20)) {
+              try await position.update { $0 += 1 }
+              log.add("\(index)")
+            }
+          }
+        }
+      }
+      let role = try await pair.caller.node.role("jobs/job")
+      try #require(await eventually { role.placement.members.count == 2 })
+      let owner = role.isOwner(of: "job") ? 0 : 1
+      #expect(await eventually { log.entries.last == "\(owner)" })
+      stores[owner].mode = .down
+      #expect(await eventually { log.entries.last == "\(1 - owner)" })
+      await pair.leave()
+    }
+  }
+}
