@@ -14,7 +14,7 @@ extension Node {
       return try broadcasts.skip(header, from: slot, payloads: &cursor, links, now: now, counters: &counters)
     }
     defer { broadcasts.settle(run, links, now: now) }
-    if prefix.age > 0 || !broadcasts.past.repetitions.isEmpty { findMarks(&run, prefix, now: now) }
+    if prefix.age > 0 || !broadcasts.past.repetitions.isEmpty { findMarks(&run, units: prefix.age, now: now) }
     while run.sequence <= run.last {
       run.mark()
       let payload = try cursor.readBytes(try cursor.readVariable())
@@ -32,19 +32,19 @@ extension Node {
     broadcasts.finish(run, links, now: now)
   }
 
-  /// Finds out which messages of a run are history by their age, and which may be repetitions.
+  /// Finds out which messages of a run are history by their age in units of `CoarseTime`, and which may be repetitions.
   @inline(never)
-  private mutating func findMarks(_ run: inout GossipRun, _ prefix: GossipPrefix, now: Instant) {
-    let age: Nanoseconds = Nanoseconds(prefix.age) << CoarseTime.shift
+  mutating func findMarks(_ run: inout GossipRun, units: UInt32, now: Instant) {
+    let age: Nanoseconds = Nanoseconds(units) << CoarseTime.shift
     run.repeatedEnd = broadcasts.past.repetitions.limit(for: run.header, age: age, now: now)
-    guard age > 0, isHistory(age: prefix.age, now: now) else { return }
+    guard age > 0, isHistory(age: units, now: now) else { return }
     broadcasts.streams.raiseStart(of: run.place, to: run.last)
     run.historyEnd = run.last
   }
 
   /// Releases messages that waited for the one received. Kept apart, so that messages without an order stay fast.
   @inline(never)
-  private mutating func letFollow(_ run: borrowing GossipRun, into effects: inout Effects) {
+  mutating func letFollow(_ run: borrowing GossipRun, into effects: inout Effects) {
     guard run.header.level == .reliable else { return }
     order.didTake(
       (run.header.origin, run.sequence), broadcasts.streams, counters: &counters, into: &effects)
@@ -54,7 +54,7 @@ extension Node {
   ///
   /// - Returns: Whether there was room for it; otherwise it is requested again.
   @inline(always)
-  private mutating func handOn(
+  mutating func handOn(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects
   ) -> Bool {
     guard run.header.isTagged, payload.first == 0 else {

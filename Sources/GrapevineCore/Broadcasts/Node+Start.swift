@@ -9,6 +9,7 @@ extension Node {
     let isOurs: Bool = links[slot].handshake.isOurs
     if isOurs { broadcasts.past.didLink(slot) }
     findHistory()
+    if !broadcasts.kept.unhandled.isEmpty { history.unhandledAt = now }
     if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
     guard links[slot].level >= .release5 else { return }
     let hasStarts: Bool =

@@ -12,16 +12,17 @@ extension Broadcasts {
         return false
       }
     }
-    let hasArchive: Bool = kept.archive.forEach(newestFirst: false) { record, payload in
+    func copy(_ record: MessageArchive.Record, _ payload: UnsafeRawBufferPointer) -> Bool {
       let saved: SavedRecord = SavedRecord(
         kind: .message, name: (record.origin, record.sequence), age: record.sentAt.leastUnits(until: now),
         detail: record.hops, isTagged: record.isTagged)
       return writer.write(saved, payload, to: output)
     }
-    guard hasArchive else { return false }
+    guard kept.archive.forEach(newestFirst: false, copy) else { return false }
     for index in log.tail..<log.head where streams[Int(log[index].stream)].level == .reliable {
       guard write(self[logged: index], with: &writer, now: now, to: output) else { return false }
     }
+    guard kept.unhandled.forEach(newestFirst: false, copy) else { return false }
     return finish(contents, with: &writer, now: now, to: output)
   }
 
@@ -129,6 +130,8 @@ extension Broadcasts {
     now: Instant, didAdd: (MessageName) -> Void = { _ in }
   ) -> Bool {
     var restored: [UInt64: RestoredNumbers] = [:]
+    // By origin, the numbers that an earlier run has handled. A neighbour's copy has none.
+    var handled: [UInt64: RangeSet<UInt64>] = [:]
     // Searching the archive for each message of a whole log would take long.
     let hadArchive: Bool = !kept.archive.isEmpty
     let scratch: LargeContent? = LargeContent(count: Self.longest.entry)
@@ -151,8 +154,17 @@ extension Broadcasts {
         return true
       case .stream:
         guard restored[record.name.origin] == nil else { continue }
+        if links.up.isEmpty {
+          handled[record.name.origin] = streams.find(record.name.origin, .reliable).map { taken(of: $0) }
+        }
         restored[record.name.origin] = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
       case .message:
+        if handled[record.name.origin]?.contains(record.name.sequence) == false,
+          record.name.sequence < .max / 2,
+          let entry = entry(record, UnsafeRawBufferPointer(bytes), sentAt, links)
+        {
+          kept.addUnhandled(entry, of: record.name.origin, UnsafeRawBufferPointer(bytes))
+        }
         guard isTaken else { continue }
         restored[record.name.origin]?.didRead(record.name.sequence)
         guard !hadArchive || kept.archive.find(record.name) == nil else { continue }
@@ -161,7 +173,7 @@ extension Broadcasts {
       }
       withExtendedLifetime(memory) {}
     }
-    (kept.archive, kept.contents) = (MessageArchive(), KeptContents())
+    (kept.archive, kept.unhandled, kept.contents) = (MessageArchive(), MessageArchive(), KeptContents())
     for place in 0..<streams.placesUsed {
       streams[place].departed.didDrop(through: streams[place].evictedHigh, sentAt: CoarseTime(now))
     }
@@ -193,29 +205,42 @@ extension Broadcasts {
     guard let place = streams.find(origin, .reliable) else { return }
     let found: RangeSet<UInt64> = restored.found
     kept.gaps.fill(found, of: place)
-    var taken: RangeSet<UInt64> = RangeSet(0..<streams[place].floor + 1)
-    for range in ranges(of: streams[place], at: place) { taken.insert(contentsOf: Range(range)) }
-    addGaps(RangeSet(restored.reopened).subtracting(found).intersection(taken), of: place)
+    addGaps(RangeSet(restored.reopened).subtracting(found).intersection(taken(of: place)), of: place)
+  }
+
+  /// Returns the numbers of a stream that this node will not request.
+  private func taken(of place: Int) -> RangeSet<UInt64> {
+    RangeSet([0..<streams[place].floor + 1] + ranges(of: streams[place], at: place).map { Range($0) })
+  }
+
+  /// Returns the entry for a saved message; nil when only another configuration could send it.
+  private func entry(
+    _ record: SavedRecord, _ payload: UnsafeRawBufferPointer, _ sentAt: CoarseTime, _ links: borrowing Links
+  )
+    -> MessageLog.Entry?
+  {
+    let (sequence, limit): (UInt64, Int) = (record.name.sequence, links.configuration.payloadLimit)
+    guard
+      payload.count <= limit
+        || payload.count <= links.slicedLimit
+          && LongPayload(payload, sequence: sequence, isTagged: record.isTagged, payloadLimit: limit) != nil
+    else { return nil }
+    // Without hops, a message would count as one of this run: see `GossipHeader`.
+    return MessageLog.Entry(
+      position: 0, sequence: sequence, older: 0, stream: 0, sentAt: sentAt, length: UInt32(payload.count),
+      targets: [], hops: min(max(1, record.detail), GossipHeader.hopsLimit), isTagged: record.isTagged)
   }
 
   /// Adds a message to the archive, and returns whether it was new.
   private mutating func add(
     _ record: SavedRecord, _ payload: UnsafeRawBufferPointer, _ sentAt: CoarseTime, _ links: borrowing Links
   ) -> Bool {
-    let (sequence, limit): (UInt64, Int) = (record.name.sequence, links.configuration.payloadLimit)
+    let sequence: UInt64 = record.name.sequence
     guard let place = streams.find(record.name.origin, .reliable), sequence > streams[place].droppedHigh,
       log.find(stream: place, sequence: sequence) == nil
     else { return false }
-    // Without hops, a message would count as one of this run: see `GossipHeader`.
-    let entry: MessageLog.Entry = MessageLog.Entry(
-      position: 0, sequence: sequence, older: 0, stream: 0, sentAt: sentAt, length: UInt32(payload.count),
-      targets: [], hops: min(max(1, record.detail), GossipHeader.hopsLimit), isTagged: record.isTagged)
-    // Another configuration may have allowed longer ones.
-    let canSend: Bool =
-      payload.count <= limit
-      || payload.count <= links.slicedLimit
-        && LongPayload(payload, sequence: sequence, isTagged: record.isTagged, payloadLimit: limit) != nil
-    guard canSend, kept.archive.append(MessageArchive.Record(entry, origin: record.name.origin), payload)
+    guard let entry = entry(record, payload, sentAt, links),
+      kept.archive.append(MessageArchive.Record(entry, origin: record.name.origin), payload)
     else {
       streams[place].departed.didDrop(through: sequence, sentAt: sentAt)
       return false

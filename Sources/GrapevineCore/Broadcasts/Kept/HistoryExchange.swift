@@ -9,6 +9,8 @@ struct HistoryExchange {
   var uploads: HistoryUploads = HistoryUploads()
   var download: HistoryDownload?
   var replay: HistoryReplay = HistoryReplay()
+  /// When the next of `KeptMessages.unhandled` are received.
+  var unhandledAt: Instant = .never
   /// The links with a HISTORY? to send.
   var owesRequest: SlotSet = []
   /// When a neighbour is chosen; `never` while none is known to have older messages.
@@ -26,7 +28,9 @@ struct HistoryExchange {
 
   var memory: Int { uploads.memory + (download?.memory ?? 0) }
 
-  var deadline: Instant { min(min(chooseAt, download?.askAt ?? .never), min(uploads.deadline, replay.dueAt)) }
+  var deadline: Instant {
+    min(min(chooseAt, download?.askAt ?? .never), min(uploads.deadline, min(replay.dueAt, unhandledAt)))
+  }
 
   mutating func didRestoreLog() { hasLog = true }
 
@@ -99,7 +103,7 @@ struct HistoryReplay {
   private(set) var dueAt: Instant = .never
 
   /// Chosen here: a reader empties its buffer within that time.
-  private static var retry: Nanoseconds { 10_000_000 }
+  static var retry: Nanoseconds { 10_000_000 }
 
   var first: MessageName? { pending.first }
 

@@ -11,6 +11,8 @@ struct KeptMessages {
 
   var archive: MessageArchive = MessageArchive()
   var contents: KeptContents = KeptContents()
+  /// The messages of a saved log that this run has yet to receive.
+  var unhandled = MessageArchive()
   var gaps: KeptGaps = KeptGaps()
   /// See `Configuration.keptBytes`.
   var budget: Int?
@@ -81,7 +83,8 @@ struct KeptMessages {
   /// - Parameter time: The present, when ages count too.
   func excess(beside log: borrowing MessageLog, at time: CoarseTime?) -> Excess? {
     let bytes: Int = archive.bytes &+ contents.bytes
-    let mustYield: Bool = bytes &+ 2 &* MessageArchive.segmentBytes &+ reserved.bytes > room
+    let mustYield: Bool =
+      bytes &+ unhandled.bytes &+ 2 &* MessageArchive.segmentBytes &+ reserved.bytes > room
     let isOver: Bool = bytes &+ inTransfers &+ log.usedBytes > budget ?? 0
     guard mustYield || isOver || time != nil else { return nil }
     var (message, content): (CoarseTime?, CoarseTime?) = (archive.oldest?.sentAt, contents.all.first?.sentAt)

@@ -44,6 +44,10 @@ struct MessageArchive {
 
   var oldest: Record? { segments.first.map { $0.record(at: $0.start) } }
 
+  var oldestMessage: (record: Record, payload: UnsafeRawBufferPointer)? {
+    segments.first.map { ($0.record(at: $0.start), $0.payload(at: $0.start)) }
+  }
+
   /// Appends a message that is shorter than a segment, and returns whether the system had memory for it.
   mutating func append(_ record: Record, _ payload: UnsafeRawBufferPointer) -> Bool {
     let size: Int = Self.overhead &+ payload.count

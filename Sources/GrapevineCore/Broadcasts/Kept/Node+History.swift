@@ -125,6 +125,7 @@ extension Node {
   @inline(never)
   mutating func advanceHistory(now: Instant, into effects: inout Effects) {
     history.uploads.expire(now: now)
+    if now >= history.unhandledAt { receiveUnhandled(now: now, into: &effects) }
     if let download = history.download, now >= download.askAt {
       history.download?.didSchedule()
       history.owesRequest.insert(download.slot)

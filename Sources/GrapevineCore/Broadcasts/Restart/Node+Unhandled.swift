@@ -1,0 +1,61 @@
+// Receives the messages of a saved log that the earlier run had not handled, such as those that waited for their order.
+//
+// Their senders had this member's confirmation, so no neighbour may have them any more.
+
+extension KeptMessages {
+  /// Queues an unhandled message of a saved log. The limit is chosen here: two default logs.
+  /// Further messages are requested from neighbours.
+  mutating func addUnhandled(_ entry: MessageLog.Entry, of origin: UInt64, _ payload: UnsafeRawBufferPointer)
+  {
+    guard unhandled.bytes + payload.count <= min(8 << 20, room / 4) else { return }
+    _ = unhandled.append(MessageArchive.Record(entry, origin: origin), payload)
+  }
+}
+
+extension Node {
+  /// Receives the queued messages in their earlier order, as far as there is room.
+  @inline(never)
+  mutating func receiveUnhandled(now: Instant, into effects: inout Effects) {
+    history.unhandledAt = .never
+    guard let slot = links.up.first(where: { _ in true }), lifecycle != .leaving else { return }
+    while let (record, payload) = broadcasts.kept.unhandled.oldestMessage {
+      guard receive(record, payload, beside: slot, now: now, into: &effects) else {
+        history.unhandledAt = now + HistoryReplay.retry
+        return
+      }
+      broadcasts.kept.unhandled.removeOldest()
+    }
+    broadcasts.kept.unhandled.releaseSpare()
+  }
+
+  /// Delivers and logs a message, and returns false when there is no room. Digests announce it: most neighbours have it.
+  ///
+  /// - Parameter slot: A link whose round trip times the requests for the stream's other messages.
+  private mutating func receive(
+    _ record: MessageArchive.Record, _ payload: UnsafeRawBufferPointer, beside slot: Int, now: Instant,
+    into effects: inout Effects
+  ) -> Bool {
+    guard let place = broadcasts.streams.find(record.origin, .reliable),
+      !broadcasts.streams.hasTaken((record.origin, record.sequence))
+    else { return true }
+    let header = GossipHeader(
+      origin: record.origin, level: .reliable, isTagged: record.isTagged, hops: record.hops,
+      first: record.sequence, count: 1)
+    broadcasts.streams[place].show(record.sequence)
+    var run = GossipRun(
+      header, from: slot, place: place, isUrgent: false, Arrival(sentAt: record.sentAt),
+      stream: broadcasts.streams[place])
+    findMarks(&run, units: record.sentAt.leastUnits(until: now), now: now)
+    run.mark()
+    guard broadcasts.isNew(payload, run, links, now: now, counters: &counters),
+      handOn(payload, run, now: now, into: &effects)
+    else {
+      return false
+    }
+    broadcasts.accept(payload, &run, links, now: now, counters: &counters)
+    broadcasts.log[broadcasts.log.head - 1].targets = []
+    if order.held.count > 0 { letFollow(run, into: &effects) }
+    broadcasts.settle(run, links, now: now)
+    return true
+  }
+}

@@ -1,0 +1,30 @@
+// Messages that only a saved log has.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct UnhandledMessageTests {
+  private let world = World()
+
+  @Test(arguments: [nil, 8 << 20])
+  func `messages that a run has left unhandled reach its successor and a member that was away`(budget: Int?)
+    throws
+  {
+    let members = try world.cluster(3, configuration: World.roomy.keeping(budget))
+    world.isolate(members[2])
+    let read = try world.send(5, of: [100], from: members[0], order: .fifo)
+    let unread = try world.send(10, of: [100, 5_000], from: members[0], order: .fifo)
+    world.run(200)
+    var ended = try world.end(members[1])
+    ended.taken = members[1].node.takenMessages(
+      without: (6...15).map { MessageID(origin: members[0].id, sequence: $0) })
+    world.crash(members[0])
+    world.run(100)
+    world.isLost = { _ in false }
+    let next = try world.resume(ended, at: members[2])
+    world.run(20_000)
+    #expect(next.payloads == unread && next.deliveries.map(\.sequence) == Array(6...15) && next.gaps.isEmpty)
+    #expect(members[2].payloads == read.union(unread) && members[2].gaps.isEmpty)
+  }
+}
