@@ -37,7 +37,7 @@ distributed actor Auction: AlarmEntity {
     }
   }
 
-  /// An alarm rings at least once, so the sale may be announced again after a crash.
+  /// An alarm rings at least once, so the sale may be announced twice.
   func alarm() async throws {
     try await lot.update { $0.isClosed = true }
     try await actorSystem.node.broadcast(

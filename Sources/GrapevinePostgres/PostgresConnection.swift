@@ -45,8 +45,13 @@ final class PostgresConnection {
   private static func withParameters<Result>(of address: String, _ body: (Strings, Strings) -> Result)
     -> Result
   {
-    let names: [String] = ["connect_timeout", "fallback_application_name", "dbname", "client_encoding"]
-    let values: [String] = [getenv("PGCONNECT_TIMEOUT") == nil ? "8" : "", "grapevine", address, "UTF8"]
+    let names: [String] = [
+      "connect_timeout", "target_session_attrs", "fallback_application_name", "dbname", "client_encoding",
+    ]
+    let values: [String] = [
+      getenv("PGCONNECT_TIMEOUT") == nil ? "8" : "",
+      getenv("PGTARGETSESSIONATTRS") == nil ? "read-write" : "", "grapevine", address, "UTF8",
+    ]
     let copies: [[UnsafePointer<CChar>?]] = [names, values].map {
       $0.map { UnsafePointer(strdup($0)) } + [nil]
     }
@@ -67,6 +72,9 @@ final class PostgresConnection {
   }
 
   deinit { PQfinish(handle) }
+
+  var user: String { String(cString: PQuser(handle)) }
+  var serverEncoding: String? { PQparameterStatus(handle, "server_encoding").map { String(cString: $0) } }
 
   private var fault: PostgresFault {
     PostgresFault(message: String(cString: PQerrorMessage(handle)), code: nil)

@@ -17,6 +17,8 @@ struct PostgresSession {
 
   /// The first and the longest pause after an error. Chosen here: a restart of the server adds little to its own time.
   private static var pauses: (first: Nanoseconds, longest: Nanoseconds) { (10_000_000, 500_000_000) }
+  /// The bytes that a second of silence may be spent on, in buffers and in the server. Chosen here: 1 Mbit/s.
+  private static var leastRate: Int { 125_000 }
   /// The pause for a row that another transaction has locked. Chosen here: a few commits.
   private static var lockPause: Duration { .milliseconds(25) }
 
@@ -44,6 +46,11 @@ struct PostgresSession {
   private mutating func prepare(for batch: [PendingRequest]) throws(PostgresFault) {
     if connection == nil { (connection, hasConnected) = (try connect(), true) }
     guard !hasTable else { return }
+    // These encodings map several characters to one (https://www.postgresql.org/docs/current/multibyte.html names all).
+    if let encoding = connection?.serverEncoding, encoding.hasPrefix("EUC_") {
+      throw PostgresFault(
+        "a database in \(encoding) cannot store all keys exactly: create one with ENCODING 'UTF8'", .fail)
+    }
     let found: [String] = try transact([table.inspection], for: batch[...]).compactMap { $0.text(0) }
     let missing: [String] = try table.statements(toComplete: Set(found))
     do {
@@ -55,7 +62,8 @@ struct PostgresSession {
         throw PostgresFault(error.text, error.remedy == .split ? .retry : error.remedy)
       }
       throw PostgresFault(
-        "\(error.text). Let the database's owner run: \(missing.joined(separator: "; "));", .fail)
+        "\(error.text). Let the database's owner run: \((missing + [table.grant(to: connection?.user ?? "")]).joined(separator: "; "));",
+        .fail)
     }
     hasTable = true
   }
@@ -89,7 +97,9 @@ struct PostgresSession {
   private mutating func transact(_ queries: [Query], for batch: ArraySlice<PendingRequest>)
     throws(PostgresFault) -> [ResultRow]
   {
-    let (start, limit): (ContinuousClock.Instant, Duration) = (.now, silence)
+    let (start, limit): (ContinuousClock.Instant, Duration) = (
+      .now, silence + .seconds(batch.reduce(0) { $0 + $1.byteCount }) / Self.leastRate
+    )
     defer { silence = max(PostgresConnection.leastSilence, start.duration(to: .now) * 2) }
     guard let connection else { throw PostgresFault("there is no connection", .reconnect) }
     return try connection.transact(queries) { $0 >= limit || batch.allSatisfy(\.isOver) }

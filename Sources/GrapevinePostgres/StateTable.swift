@@ -36,6 +36,12 @@ struct StateTable {
       """)
   }
 
+  /// Returns the statement that lets a user work with the table.
+  func grant(to user: String) -> String {
+    let quoted: String = user.unicodeScalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined()
+    return "GRANT SELECT, INSERT, UPDATE, DELETE ON \(table) TO \"\(quoted)\""
+  }
+
   /// Returns the statements that add what `inspection` has not found.
   func statements(toComplete found: Set<String>) throws(PostgresFault) -> [String] {
     guard found.isEmpty || found.isSuperset(of: ["role", "name", "claim", "value"]) else {
@@ -122,7 +128,8 @@ extension StateTable {
         """, columns: ["save", "keeps", "alarm", "value"])
     case .remove:
       write(
-        "DELETE FROM \(table) s USING b WHERE \(isClaimed) AND empty AND value IS NULL RETURNING position")
+        "DELETE FROM \(table) s USING b WHERE \(isClaimed) AND s.claim >= \(StateRow.leastRemovable) AND value IS NULL RETURNING position"
+      )
     case .listDue:
       """
       SELECT 1, name, 0, NULL, \(Self.alarm) FROM \(table)

@@ -27,6 +27,11 @@ distributed actor Bell: AlarmEntity {
 
   func alarm() async throws {
     log.add(AlarmTime.now.milliseconds < state.value ? "early" : key)
+    if key == "slow" { _ = await log.gets("renewed") }
+    if key.hasPrefix("hanging") {
+      guard log.entries.count(where: { $0 == key }) > 1 else { throw Plain() }
+      _ = await log.gets("new")
+    }
     guard key == "failing" || key == "again", log.entries.count(where: { $0 == key }) < 3 else { return }
     if key == "failing" { throw Plain() }
     try await set(.now + .milliseconds(10))
@@ -82,6 +87,32 @@ struct AlarmTests {
         == true)
     #expect(await eventually { row("failing")?.alarm == nil && row("again")?.alarm == nil })
     #expect(log.entries.count == 6 && start.duration(to: .now) >= .seconds(3))
+    await system.node.leave()
+  }
+
+  @Test func `an alarm that a call sets while the handler runs rings again, also for the same time`()
+    async throws
+  {
+    let system = try await Pair.system()
+    let (bell, time) = (try await system.bells(in: store, log)["slow"], AlarmTime.now)
+    try await bell.set(time)
+    try #require(await log.gets("slow"))
+    try await bell.set(time)
+    log.add("renewed")
+    #expect(await eventually { row("slow")?.alarm == nil })
+    #expect(log.entries == ["slow", "renewed", "slow"])
+    await system.node.leave()
+  }
+
+  @Test func `handlers that hang in their retries leave room for a new alarm`() async throws {
+    var limits = Pair.patient
+    limits.callLimit = 40
+    let system = try await Pair.system(limits: limits)
+    let bells = try await system.bells(in: store, log)
+    for index in 0..<6 { try await bells["hanging\(index)"].set(.now) }
+    try #require(await eventually { log.entries.count >= 8 })
+    try await bells["new"].set(.now + .seconds(1))
+    #expect(await log.gets("new") && log.entries.firstIndex(of: "new") == 8)
     await system.node.leave()
   }
 

@@ -101,6 +101,19 @@ import Testing
       #expect(try server.query("SELECT value, last_value >= 4 FROM states, saves") == ["3", "t"])
     }
 
+    @Test func `a large save keeps its connection for longer than a small one`() async throws {
+      let claim = try await store.claim(key, as: String.self).claim
+      let frozen = try freezeConnection()
+      async let isSaved = store.save(String(repeating: "x", count: 5 << 20), at: key, claim: claim)
+      try await Task.sleep(for: .seconds(4))
+      kill(frozen, SIGCONT)
+      #expect(try await isSaved)
+      #expect(
+        try server.query("SELECT pid FROM pg_stat_activity WHERE application_name = 'grapevine'") == [
+          "\(frozen)"
+        ])
+    }
+
     @Test func `a repeated save that finds a later claim may have counted`() async throws {
       let claim = try await store.claim(key, as: Int.self).claim
       let frozen = try freezeConnection()
@@ -167,11 +180,13 @@ import Testing
       #expect(await refusal(server.address, table: "towns").contains("has other data"))
       #expect(await refusal(server.address, table: "a;b").contains("no name for the table"))
       #expect(await refusal(server.address + " user=nobody").contains("does not exist"))
+      try server.query("CREATE DATABASE old ENCODING 'EUC_JP' TEMPLATE template0")
+      #expect(await refusal(server.address + " dbname=old").contains("UTF8"))
       let unread = await refusal("postgresql://app:secret%zz@/x")
       #expect(unread.contains("connection string") && !unread.contains("secret"))
       let statements = try #require(
         await refusal(server.address + " user=app").split(separator: "owner run: ").last)
-      try server.query(statements + "GRANT SELECT, INSERT, UPDATE, DELETE ON states TO app")
+      try server.query(String(statements))
       #expect(try await write(1, at: "a", in: PostgresStateStore(server.address + " user=app")))
     }
 

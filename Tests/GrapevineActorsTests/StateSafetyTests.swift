@@ -16,6 +16,7 @@ struct StateSafetyTests {
   private struct NewCart: Codable {
     var items: Set<NewItem> = [NewItem(), NewItem(name: "milk")]
     var saved: [String: NewItem] = [:]
+    var swaps: [NewItem: NewItem] = [:]
     var credit: Int?
     var coupon: String? = "spring"
   }
@@ -26,6 +27,7 @@ struct StateSafetyTests {
     static let droppedFields: Set<String> = ["coupon"]
     var items: Set<Item> = []
     var saved: [String: Item] = [:]
+    var swaps: [NewItem: Item] = [:]
   }
 
   private let store = FaultyStateStore()
@@ -67,7 +69,7 @@ struct StateSafetyTests {
     let noted = NewItem(note: "green")
     for (cart, field) in [
       (NewCart(credit: 50), "credit"), (NewCart(items: [NewItem(), noted]), "note"),
-      (NewCart(saved: ["x": noted]), "note"),
+      (NewCart(saved: ["x": noted]), "note"), (NewCart(swaps: [noted: noted]), "note"),
     ] {
       let error = await #expect(throws: ConfigurationError.self) { try await load(cart) }
       #expect(error?.description.contains("(\"\(field)\")") == true)

@@ -59,7 +59,7 @@ extension RoleStore {
       } catch  where error is CodingFailure || error is DecodingError {
         throw ConfigurationError(
           description:
-            "the stored state of \(key(name).description.debugDescription) is no \(Value.self) (\(error)): make new fields optional"
+            "the stored state of \(key(name).description.debugDescription) is no \(Value.self) (\(error)): make new fields optional, and declare new cases of enums on all hosts before you use them"
         )
       }
     }

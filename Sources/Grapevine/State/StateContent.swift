@@ -6,6 +6,8 @@ package struct StateContent<Value: Sendable>: Sendable {
   package private(set) var alarm: AlarmTime?
   /// False before the first update, and after a deletion. The value is then the initial value.
   package private(set) var exists: Bool
+  /// Whether an update has relied on the alarm since its ring began. The handler may have missed that update.
+  private var isRenewed: Bool = false
 
   package init(_ stored: Value?, alarm: AlarmTime? = nil, initial: Value) {
     (value, self.alarm, exists) = (stored ?? initial, alarm, stored != nil)
@@ -18,11 +20,16 @@ package struct StateContent<Value: Sendable>: Sendable {
     return try change(&value, &alarm)
   }
 
-  /// Returns the alarm if its whole millisecond has passed.
-  package func dueAlarm(now: AlarmTime) -> AlarmTime? { alarm.flatMap { $0 < now ? $0 : nil } }
+  package mutating func renewAlarm() { isRenewed = true }
 
-  /// Clears an alarm whose handler has returned, unless an update has set another time since.
-  package mutating func didRing(_ time: AlarmTime) { if alarm == time { alarm = nil } }
+  /// Returns the alarm if its whole millisecond has passed.
+  package mutating func beginRing(now: AlarmTime) -> AlarmTime? {
+    isRenewed = false
+    return alarm.flatMap { $0 < now ? $0 : nil }
+  }
+
+  /// Clears an alarm whose handler has returned, unless an update has renewed it or set another time.
+  package mutating func didRing(_ time: AlarmTime) { if alarm == time, !isRenewed { alarm = nil } }
 }
 
 extension StateContent where Value: Encodable {

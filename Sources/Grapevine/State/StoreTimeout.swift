@@ -8,8 +8,7 @@ struct StoreTimeout: Error, CustomStringConvertible {
   var cause: String?
 
   var description: String {
-    "the store has not answered within \(limit): check it, or raise storeTimeout"
-      + (cause.map { " (\($0))" } ?? "")
+    "the store has not answered within \(limit): " + (cause ?? "check it, or raise storeTimeout")
   }
 }
 

@@ -68,10 +68,14 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
   public nonisolated(nonsending) func update<Output: Sendable, Failure: Error>(
     _ change: (inout Value) throws(Failure) -> Output
   ) async throws -> Output {
-    try await write { (value, _) throws(Failure) in try change(&value) }
+    try await write { content throws(Failure) in
+      try content.update { (value, _) throws(Failure) in try change(&value) }
+    }
   }
 
   /// Changes the value and the alarm in one save. Nil is no alarm.
+  ///
+  /// An alarm that this update leaves set rings after it, also when the handler is running in another call.
   ///
   /// - Throws: The errors of an update of the value alone. `ConfigurationError` unless the state belongs to an `AlarmEntity`.
   @discardableResult @_disfavoredOverload
@@ -82,7 +86,11 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
       throw ConfigurationError(
         description: "nothing would handle this alarm: use an entity that conforms to AlarmEntity")
     }
-    return try await write(change)
+    let isHandler: Bool = AlarmHandler.state == ObjectIdentifier(self)
+    return try await write { content throws(Failure) in
+      if !isHandler { content.renewAlarm() }
+      return try content.update(change)
+    }
   }
 
   /// Deletes the value and the alarm. The instance continues with the initial value, and a later update creates the key again.
@@ -110,6 +118,11 @@ package protocol HostedState: Sendable {
   func close() async
 }
 
+private enum AlarmHandler {
+  /// The state whose alarm the present task handles.
+  @TaskLocal static var state: ObjectIdentifier?
+}
+
 extension StoredState: HostedState {
   package func ring(_ handler: @Sendable () async throws -> Void) async throws {
     guard !state.withLock({ exchange(&$0.isRinging, with: true) }) else {
@@ -118,10 +131,10 @@ extension StoredState: HostedState {
     }
     defer { state.withLock { $0.isRinging = false } }
     // Another instance may have changed the alarm, and so may an update during the save.
-    guard let due = try await apply(isRead: true, { $0.dueAlarm(now: .now) }),
+    guard let due = try await apply(isRead: true, { $0.beginRing(now: .now) }),
       state.withLock({ $0.queue.value.alarm }) == due
     else { return }
-    try await handler()
+    try await AlarmHandler.$state.withValue(ObjectIdentifier(self)) { try await handler() }
     if alarm == due { try await apply { $0.didRing(due) } }
   }
 
@@ -139,13 +152,11 @@ extension StoredState: HostedState {
 // Saving.
 extension StoredState {
   private nonisolated(nonsending) func write<Output: Sendable, Failure: Error>(
-    _ change: (inout Value, inout AlarmTime?) throws(Failure) -> Output
+    _ change: (inout Content) throws(Failure) -> Output
   ) async throws -> Output {
-    guard let rows = store.rows, rows.refusesValues else {
-      return try await apply { content throws(Failure) in try content.update(change) }
-    }
+    guard let rows = store.rows, rows.refusesValues else { return try await apply(change) }
     return try await apply { content in
-      let output: Output = try content.update(change)
+      let output: Output = try change(&content)
       _ = try rows.encode(content.value)
       return output
     }

@@ -32,6 +32,7 @@ struct InspectedValue<Value: Codable & Sendable>: Codable, Sendable {
     let known = FieldTree()
     _ = bytes.withUnsafeBytes { known.add(CBORView(bytes: $0), at: 0) }
     known.findUnknown(in: decoder, into: &lost)
+    known.findOutnumbered(into: &lost)
     lostFields = lost
   }
 
@@ -42,6 +43,8 @@ struct InspectedValue<Value: Codable & Sendable>: Codable, Sendable {
 private final class FieldTree {
   private var fields: [String: FieldTree]?
   private var elements: FieldTree?
+  /// How many more maps the value has here than the stored item, and how many more times it has this field.
+  private var surplus: (maps: Int, uses: Int) = (0, 0)
 
   private var hasFields: Bool { fields != nil || elements?.hasFields == true }
 
@@ -58,11 +61,13 @@ private final class FieldTree {
       return offset
     }
     if fields == nil { fields = [:] }
+    surplus.maps += 1
     for _ in 0..<head.count {
       guard let key = view.head(at: offset) else { break }
       let name: String = view.text(at: key.next, count: key.count)
       let tree: FieldTree = fields?[name] ?? FieldTree()
       offset = tree.add(view, at: key.next + key.count)
+      tree.surplus.uses += 1
       fields?[name] = tree
     }
     return offset
@@ -71,19 +76,30 @@ private final class FieldTree {
   /// Collects the names of a stored item's fields that are not null, and not in this tree.
   func findUnknown(in decoder: any Decoder, into lost: inout Set<String>) {
     if let fields, let map = try? decoder.container(keyedBy: PathKey.self) {
-      for key in map.allKeys {
-        if let tree = fields[key.stringValue] {
-          if tree.hasFields, let inner = try? map.superDecoder(forKey: key) {
-            tree.findUnknown(in: inner, into: &lost)
-          }
-        } else if (try? map.decodeNil(forKey: key)) != true {
+      surplus.maps -= 1
+      for key in map.allKeys where (try? map.decodeNil(forKey: key)) != true {
+        guard let tree = fields[key.stringValue] else {
           lost.insert(key.stringValue)
+          continue
+        }
+        tree.surplus.uses -= 1
+        if tree.hasFields, let inner = try? map.superDecoder(forKey: key) {
+          tree.findUnknown(in: inner, into: &lost)
         }
       }
     } else if let elements, elements.hasFields, var array = try? decoder.unkeyedContainer() {
       while !array.isAtEnd, let inner = try? array.superDecoder() {
         elements.findUnknown(in: inner, into: &lost)
       }
+    }
+  }
+
+  /// Collects the fields that only some elements of an array have lost, since the elements have different types.
+  func findOutnumbered(into lost: inout Set<String>) {
+    elements?.findOutnumbered(into: &lost)
+    for (name, tree) in fields ?? [:] {
+      if surplus.maps == 0, tree.surplus.uses < 0 { lost.insert(name) }
+      tree.findOutnumbered(into: &lost)
     }
   }
 }

@@ -17,6 +17,7 @@ final class AlarmRinger: Sendable {
     var retryAt: ContinuousClock.Instant?
     /// The last pass that has listed the alarm.
     var pass: UInt64
+    var hasFailed: Bool = false
   }
 
   /// The target of a ring, which no distributed function has.
@@ -26,6 +27,8 @@ final class AlarmRinger: Sendable {
   private let store: RoleStore
   private let system: GossipActorSystem
   private let attempts: Mutex<[ExactKey: Attempt]> = Mutex([:])
+  /// The running rings that have failed before. They get half of `ringLimit`, so that handlers which hang starve no new alarm.
+  private let retries: Atomic<Int> = Atomic(0)
 
   init(_ kind: String, in store: RoleStore, of system: GossipActorSystem) {
     (self.kind, self.store, self.system) = (kind, store, system)
@@ -33,7 +36,7 @@ final class AlarmRinger: Sendable {
 
   private var role: GossipRole { store.role }
   /// The rings at a time. Chosen here: most of `callLimit` stays for callers.
-  private var ringLimit: Int { max(1, system.configuration.callLimit / 10) }
+  private var ringLimit: Int { max(2, system.configuration.callLimit / 10) }
   /// The time between two passes. Chosen here: all hosts together send at most 100 queries a second.
   private var pause: Duration { .milliseconds(max(250, 10 * role.placement.members.count)) }
 
@@ -65,7 +68,9 @@ final class AlarmRinger: Sendable {
   private func begin(_ key: String, in pass: UInt64) -> Bool {
     attempts.withLock { attempts in
       var attempt: Attempt = attempts[ExactKey(key)] ?? Attempt(retryAt: .now, pass: pass)
-      let isDue: Bool = attempt.retryAt.map { $0 <= .now } ?? false
+      let hasRoom: Bool = !attempt.hasFailed || 2 * retries.load(ordering: .relaxed) < ringLimit
+      let isDue: Bool = hasRoom && attempt.retryAt.map { $0 <= .now } ?? false
+      if isDue, attempt.hasFailed { retries.add(1, ordering: .relaxed) }
       (attempt.pass, attempt.retryAt) = (pass, isDue ? nil : attempt.retryAt)
       attempts[ExactKey(key)] = attempt
       return isDue
@@ -73,6 +78,8 @@ final class AlarmRinger: Sendable {
   }
 
   private func ring(_ key: String) async {
+    let isRetry: Bool = attempts.withLock { $0[ExactKey(key)]?.hasFailed == true }
+    defer { if isRetry { retries.subtract(1, ordering: .relaxed) } }
     let message: MessageWriter = system.makeInvocationEncoder()
       .message(to: GossipActorID(EntityAddress(kind: kind, key: key)), target: RemoteCallTarget(Self.target))
     let deadline: Instant = MonotonicClock.now() + system.configuration.callTimeout.asNanoseconds
@@ -84,12 +91,17 @@ final class AlarmRinger: Sendable {
       let pause: Duration = attempts.withLock { attempts in
         let pause: Duration = attempts[ExactKey(key)]?.backoff.pause(afterStartAt: .now) ?? .zero
         attempts[ExactKey(key)]?.retryAt = .now + pause
+        attempts[ExactKey(key)]?.hasFailed = true
         return pause
       }
       guard !Task.isCancelled, !role.hasEnded else { return }
       let failure: RemoteCallError? = error as? RemoteCallError
       let detail: String? =
-        failure?.reason == .thrown || failure?.reason == .unknownActor ? failure?.detail : nil
+        switch failure?.reason {
+        case .thrown, .unknownActor: failure?.detail
+        case .timedOut: "alarm() has not returned within callTimeout"
+        default: nil
+        }
       role.reportKey(Notice(.alarmFailed, name: "\(kind)/\(key)", cause: detail ?? "\(error)", amount: pause))
     }
   }

@@ -33,7 +33,7 @@ public protocol RunningEntity: DistributedActor where ActorSystem == GossipActor
 /// An entity with stored state that is called at a time which it has set in an update.
 public protocol AlarmEntity: DistributedActor where ActorSystem == GossipActorSystem {
   /// Called at least once when the alarm is due; the entity starts if need be. The alarm is cleared when this function returns, unless an
-  /// update has set another time. After an error or `callTimeout`, the host gives the notice `alarmFailed`, and calls again after a
+  /// update has set it again. After an error or `callTimeout`, the host gives the notice `alarmFailed`, and calls again after a
   /// second, and after twice as long each further time, up to a minute.
   func alarm() async throws
 }

@@ -112,7 +112,7 @@ final class OwnerStore {
       ended[key, default: []].insert(time)
       (counter.ring, rings) = (nil, rings + 1)
       counter.queue?.update { $0.didRing(time) }
-    } else if isDue, let time = counter.queue?.update({ $0.dueAlarm(now: Self.time(now)) }),
+    } else if isDue, let time = counter.queue?.update({ $0.beginRing(now: Self.time(now)) }),
       let number = counter.queue?.updated
     {
       counter.ring = (number, time)
