@@ -134,12 +134,34 @@ let package = Package(
     .target(
       name: "GrapevineRedis", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
+    // What the agent and its clients share. Neither of the two depends on the other.
+    .target(
+      name: "GrapevineControl",
+      dependencies: [
+        "GrapevinePlatform", "GrapevineConsole", "Grapevine", "GrapevineCore", "GrapevineTransport",
+        "GrapevineSecurity",
+      ],
+      swiftSettings: settings),
+    .target(
+      name: "GrapevineAgent",
+      dependencies: [
+        "GrapevinePlatform", "GrapevineConsole", "GrapevineControl", "GrapevineRedis", "GrapevineBridge",
+        "Pittacus", "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSecurity",
+        "GrapevineStore", "GrapevineCompression", "GrapevineDialect", "GossipPython", "ClojureGossip",
+      ],
+      swiftSettings: settings),
+    .target(
+      name: "GrapevineClient",
+      dependencies: [
+        "GrapevinePlatform", "GrapevineConsole", "GrapevineControl", "Grapevine", "GrapevineCore",
+        "GrapevineTransport", "GrapevineSecurity",
+      ],
+      swiftSettings: settings),
     .executableTarget(
       name: "GrapevineCommand",
       dependencies: [
-        "GrapevinePlatform", "GrapevineConsole", "GrapevineRedis", "GrapevineBridge", "Pittacus",
-        "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSecurity",
-        "GrapevineStore", "GrapevineCompression", "GrapevineDialect", "GossipPython", "ClojureGossip",
+        "GrapevinePlatform", "GrapevineConsole", "GrapevineControl", "GrapevineAgent", "GrapevineClient",
+        "GrapevineCore", "GrapevineTransport", "GrapevineSecurity",
       ],
       swiftSettings: settings),
 
@@ -301,7 +323,7 @@ let package = Package(
       dependencies: [
         "TestSupport", "GrapevineCommand", "GrapevineConsole", "GrapevineSecurity", "GrapevineStore",
         "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSimulatorCommand",
-        "GrapevineWebCommand",
+        "GrapevineWebCommand", "GrapevineAgent", "GrapevineClient", "GrapevineControl",
       ],
       swiftSettings: settings),
     .testTarget(

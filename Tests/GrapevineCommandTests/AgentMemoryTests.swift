@@ -5,7 +5,8 @@ import GrapevineCore
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 struct AgentMemoryTests {
   private func limit(groups: String, _ files: [String: String]) throws -> Int? {

@@ -7,8 +7,6 @@ import GrapevineCore
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Backups of tuples, end to end", .serialized, .timeLimit(.minutes(5)))
 struct BackupEndToEndTests {
   typealias Pair = TuplesEndToEndTests.Pair

@@ -5,7 +5,9 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineClient
+@testable import GrapevineControl
 
 @Suite("Messages and questions through an agent: the arguments", .timeLimit(.minutes(5)))
 struct DirectWordTests {
@@ -86,7 +88,7 @@ struct DirectWordTests {
     var words = try DirectWords(send: bytes("send a 100"))
     #expect(try words.checkedLength(limit: 100) == 100)
     #expect(throws: ControlFailure.self) { try words.checkedLength(limit: 99) }
-    words.length = DirectCall.readLimit + 1
+    words.length = DirectWords.readLimit + 1
     #expect {
       try words.checkedLength(limit: 99)
     } throws: {

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Distances, end to end", .serialized, .timeLimit(.minutes(3)))
 struct DistanceEndToEndTests {
   /// Runs a command until it ends with a code, since coordinates take some seconds.

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("The program, end to end", .timeLimit(.minutes(5)))
 struct EndToEndTests {
   @Test("a demo of 4 agents and 20 messages delivers 80 of 80, none twice")

@@ -6,7 +6,8 @@ import GrapevineSecurity
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 struct KeptKeysTests {
   private let directory: TemporaryDirectory

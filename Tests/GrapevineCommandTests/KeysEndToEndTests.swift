@@ -6,8 +6,6 @@ import GrapevineSecurity
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Keys from the command line, end to end", .timeLimit(.minutes(5)))
 struct KeysEndToEndTests {
   /// A directory with keys and control sockets.

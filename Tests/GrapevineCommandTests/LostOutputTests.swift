@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Output that cannot be written is an error", .serialized, .timeLimit(.minutes(5)))
 struct LostOutputTests {
   /// Runs a command by a shell that does something with its output.

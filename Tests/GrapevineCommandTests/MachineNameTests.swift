@@ -5,8 +5,6 @@ import GrapevineTransport
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite(
   "Names of machines, end to end", .timeLimit(.minutes(5)),
   .enabled(if: PrivateNetwork.obstacle == nil, "\(PrivateNetwork.obstacle ?? "")"))

@@ -6,7 +6,9 @@ import GrapevineCore
 import GrapevineTransport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineClient
+@testable import GrapevineControl
 
 @Suite("Members: options, lines and tables")
 struct MemberOutputTests {

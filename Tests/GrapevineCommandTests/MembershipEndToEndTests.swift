@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Membership, end to end", .serialized, .timeLimit(.minutes(5)))
 struct MembershipEndToEndTests {
   /// Last changes of a living member.

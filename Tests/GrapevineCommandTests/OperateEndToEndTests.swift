@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Operating a cluster, end to end", .timeLimit(.minutes(5)))
 struct OperateEndToEndTests {
   typealias Result = (output: String, error: String, code: Int32)

@@ -6,7 +6,9 @@ import GrapevineConsole
 import GrapevineCore
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineClient
+@testable import GrapevineControl
 
 @Suite("Tuples: command lines and requests")
 struct TuplesCallTests {

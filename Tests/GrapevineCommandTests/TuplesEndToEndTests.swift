@@ -7,8 +7,6 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Tuples, end to end", .serialized, .timeLimit(.minutes(5)))
 struct TuplesEndToEndTests {
 

@@ -5,7 +5,9 @@ import GrapevineConsole
 import GrapevineCore
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineClient
+@testable import GrapevineControl
 
 @Suite("Tuples: lines, output and exit codes")
 struct TuplesOutputTests {

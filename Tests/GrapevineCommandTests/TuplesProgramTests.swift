@@ -8,7 +8,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("Tuples: the program", .timeLimit(.minutes(5)))
 struct TuplesProgramTests {

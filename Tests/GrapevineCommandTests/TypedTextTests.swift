@@ -2,7 +2,8 @@
 
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 struct TypedTextTests {
   @Test(arguments: [("role = web", "role", "web"), ("role =", "role", ""), ("role= web", "role", " web")])

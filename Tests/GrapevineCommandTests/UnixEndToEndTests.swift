@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Agents on Unix sockets, end to end", .timeLimit(.minutes(5)))
 struct UnixEndToEndTests {
   /// A directory of agents.

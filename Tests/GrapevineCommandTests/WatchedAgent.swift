@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 /// A running agent of a cluster on this machine.
 final class WatchedAgent: @unchecked Sendable {
   private let running: RunningProgram

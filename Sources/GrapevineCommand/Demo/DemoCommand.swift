@@ -1,5 +1,7 @@
 // `grapevine demo`: its options.
 
+import GrapevineAgent
+import GrapevineControl
 import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform

@@ -1,5 +1,7 @@
 // All commands, in the order in which the help lists them.
 
+import GrapevineClient
+import GrapevineAgent
 import GrapevineConsole
 
 /// One command of `grapevine`.

@@ -1,5 +1,6 @@
 // Completions for shells, made from the commands' tables.
 
+import GrapevineClient
 import GrapevineConsole
 
 /// A shell that completes commands and options.

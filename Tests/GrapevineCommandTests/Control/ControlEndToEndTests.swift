@@ -5,7 +5,8 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("Control socket, end to end", .timeLimit(.minutes(5)))
 struct ControlEndToEndTests {

@@ -5,7 +5,9 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineClient
+@testable import GrapevineControl
 
 @Suite("Control socket: its location, stale and live sockets", .timeLimit(.minutes(5)))
 struct ControlSocketTests {

@@ -7,7 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("Control socket: values and slow readers", .timeLimit(.minutes(5)))
 struct ControlValueTests {

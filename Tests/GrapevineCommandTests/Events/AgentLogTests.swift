@@ -2,7 +2,8 @@
 
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("The log of an agent")
 struct AgentLogTests {

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Commands that an agent runs for events, end to end", .timeLimit(.minutes(5)))
 struct HandlerEndToEndTests {
   /// The handlers' reports: the event as it was written, and the output of its command.

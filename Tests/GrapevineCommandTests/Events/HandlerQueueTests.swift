@@ -3,7 +3,8 @@
 import Synchronization
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 struct HandlerQueueTests {
   private func change(_ key: String, _ value: Int) -> HandlerEvent {

@@ -7,7 +7,8 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 /// An agent with a command that waits for the file `gate`, and writes its input into the file `ran` first.
 private struct GatedAgent {

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Signals and terminals of an agent, end to end", .timeLimit(.minutes(5)))
 struct SignalEndToEndTests {
   @Test("SIGUSR1 writes the counters to the log, and SIGHUP reloads the files; the agent keeps running")

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Asking an agent about itself, end to end", .timeLimit(.minutes(5)))
 struct InfoEndToEndTests {
   /// Two agents; the first has a control socket.

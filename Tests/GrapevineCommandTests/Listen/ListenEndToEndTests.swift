@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 /// Two agents that know each other, `a` and `b`, each with a control socket of its name.
 struct AgentPair {
   let directory: TemporaryDirectory

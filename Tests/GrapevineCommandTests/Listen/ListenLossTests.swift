@@ -5,7 +5,7 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineControl
 
 /// A program that listens at a control socket.
 private final class SocketListener {

@@ -5,7 +5,9 @@ import TestSupport
 import Testing
 
 @testable import Grapevine
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineClient
+@testable import GrapevineControl
 @testable import GrapevineCore
 
 @Suite("Listeners of a node", .timeLimit(.minutes(5)))

@@ -4,7 +4,8 @@ import GrapevineCore
 import Testing
 
 @testable import Grapevine
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("The board of the latest messages", .timeLimit(.minutes(5)))
 struct MessageBoardTests {

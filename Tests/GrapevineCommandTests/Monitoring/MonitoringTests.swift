@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite(
   "Monitoring: alerts and the dashboard",
   .enabled(if: Promtool.path != nil, "there is no promtool: it is in Debian's package prometheus"),

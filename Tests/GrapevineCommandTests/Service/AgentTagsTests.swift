@@ -3,7 +3,8 @@
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("Tags of an agent over reloads and restarts")
 struct AgentTagsTests {

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Agents that compress", .timeLimit(.minutes(5)))
 struct CompressionEndToEndTests {
   let directory: TemporaryDirectory

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("An agent that may open no more files", .timeLimit(.minutes(3)))
 struct FewFilesEndToEndTests {
   private let directory: TemporaryDirectory

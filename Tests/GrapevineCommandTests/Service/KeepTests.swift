@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("What an agent keeps for absent members", .timeLimit(.minutes(5)))
 struct KeepTests {
   private let directory: TemporaryDirectory

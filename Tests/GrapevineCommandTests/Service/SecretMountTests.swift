@@ -4,8 +4,6 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 #if os(Linux)
   /// A way to hand over the file `keys`, as shell commands that run in mounts of their own.
   struct Handover: CustomTestStringConvertible {

@@ -5,7 +5,8 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("An agent within the limits of its service", .timeLimit(.minutes(5)))
 struct ServiceLimitTests {

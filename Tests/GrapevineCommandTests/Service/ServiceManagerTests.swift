@@ -6,7 +6,8 @@ import GrapevineCore
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 /// A socket for datagrams, as NOTIFY_SOCKET names one.
 private final class Manager {

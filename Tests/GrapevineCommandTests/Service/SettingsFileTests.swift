@@ -5,7 +5,8 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("Settings of an agent in a file", .timeLimit(.minutes(5)))
 struct SettingsFileTests {

@@ -3,7 +3,8 @@
 import GrapevineConsole
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineClient
+@testable import GrapevineControl
 
 @Suite("top: the screen")
 struct TopScreenTests {

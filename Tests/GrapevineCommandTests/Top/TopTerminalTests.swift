@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("top: in a terminal", .timeLimit(.minutes(5)))
 struct TopTerminalTests {
   @Test func `people see trouble first in straight columns, and reach everything with keys`() throws {

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Web page in other programs", .timeLimit(.minutes(5)))
 struct BrowserTests {
   @Test(

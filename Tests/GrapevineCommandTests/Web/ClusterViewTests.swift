@@ -4,7 +4,8 @@ import GrapevineConsole
 import GrapevineCore
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 @testable import GrapevineWebCommand
 
 @Suite("Web page: the present state")

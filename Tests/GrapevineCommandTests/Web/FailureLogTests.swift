@@ -7,7 +7,8 @@ import GrapevineTransport
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
+@testable import GrapevineAgent
+@testable import GrapevineControl
 
 @Suite("Failures that agents saw", .timeLimit(.minutes(5)))
 struct FailureLogTests {

@@ -6,8 +6,6 @@ import GrapevineTransport
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Web page behind proxies", .timeLimit(.minutes(5)))
 struct ProxyTests {
   private static let secret = "0123456789abcdef"

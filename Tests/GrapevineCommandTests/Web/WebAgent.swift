@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 /// An agent that shows its cluster at a free port of this machine.
 struct WebAgent {
   let directory: TemporaryDirectory

@@ -7,8 +7,6 @@ import GrapevineTransport
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Web page, end to end", .timeLimit(.minutes(5)))
 struct WebEndToEndTests {
   @Test("every file of the page is served, with headers that keep others out")

@@ -5,8 +5,6 @@ import GrapevineConsole
 import TestSupport
 import Testing
 
-@testable import GrapevineCommand
-
 @Suite("Web page under load", .timeLimit(.minutes(5)))
 struct WebLoadTests {
   @Test("clients that never read, or never finish their request, hold up nobody")

@@ -3,16 +3,15 @@
 // One thread waits for the page's program and for the agents. A button's request arrives as a line of that program, and is
 // answered with a line.
 
+import GrapevineAgent
 import GrapevineConsole
+import GrapevineControl
 import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 
 /// A cluster to play with.
 final class Playground {
-  /// The variable that makes agents accept the requests that only a playground has.
-  static let variable = "GRAPEVINE_PLAYGROUND"
-
   private let directory: DemoDirectory
   private let program: String
   private let address: String

@@ -1,5 +1,7 @@
 // An agent of a playground: a process that can be killed, stopped and started again, and stays the same member.
 
+import GrapevineAgent
+import GrapevineControl
 import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform
@@ -53,7 +55,7 @@ final class PlaygroundAgent {
     do {
       process = try .start(
         path: path, arguments: arguments + (contact.map { ["--join", $0] } ?? []), leadsGroup: true,
-        environment: [Playground.variable: "1"])
+        environment: [PlaygroundMode.variable: "1"])
     } catch {
       throw .system(error)
     }

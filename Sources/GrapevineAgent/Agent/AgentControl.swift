@@ -1,0 +1,93 @@
+// The control socket and the web page of a running agent.
+
+import GrapevineControl
+import Grapevine
+import GrapevineConsole
+import GrapevineCore
+import GrapevinePlatform
+import GrapevineTransport
+import Synchronization
+
+extension Agent {
+  /// Starts handling requests on the control socket.
+  ///
+  /// - Throws: When the socket that the user specified cannot be created. The default socket only causes a
+  ///   warning.
+  func startControl(_ node: GossipNode, _ listeners: Listeners, _ tags: AgentTags) async throws {
+    do {
+      guard let socket = try openControl(node) else { return }
+      control.withLock { $0 = socket }
+      let requests = ControlRequest.all(
+        of: node, options.node, tuples: options.node.core.tuples, keys: keys, policy: options.keptPolicy,
+        tags: tags,
+        listeners: listeners, redis: redis.withLock { $0 },
+        // Sends a signal, so that the agent has a single shutdown path.
+        part: {
+          self.partNow()
+          return await self.part(node).value
+        }, end: { kill(getpid(), SIGTERM) })
+      try await ControlServer(socket, requests: requests) { [weak self] in self?.renewControl(node) }.start()
+    } catch {
+      removeControl()
+      guard options.control == .standard else { throw error }
+      log.complain("nobody can ask this agent for its members and tuples: \(error)")
+    }
+  }
+
+  /// Opens the control socket; returns nil when it is disabled.
+  private nonisolated func openControl(_ node: GossipNode) throws(ControlFailure) -> ControlSocket? {
+    switch options.control {
+    case .none: return nil
+    case .path(let path): return try ControlSocket.create(at: path)
+    case .standard:
+      if let place = ControlPlace.among(options.node.bind) {
+        return try ControlSocket.create(at: place.path(number: node.localEndpoint.port))
+      }
+      let place = ControlPlace.standard
+      try place.prepare()
+      return try ControlSocket.create(at: place.path(port: node.localEndpoint.port))
+    }
+  }
+
+  /// Recreates the control socket after it was removed. Returns nil if that fails, or if the agent is
+  /// exiting.
+  private nonisolated func renewControl(_ node: GossipNode) -> ControlSocket? {
+    control.withLock { socket in
+      guard socket != nil, let made = try? openControl(node) else { return nil }
+      socket = made
+      log.write(.info, "the control socket was removed, and is there again")
+      return made
+    }
+  }
+
+  /// Starts the web page, if the user asked for one.
+  ///
+  /// - Throws: `ControlFailure` when the page cannot be served.
+  func startPage() async throws {
+    guard let address = options.webAddress else { return }
+    guard let path = control.withLock({ $0?.path }) else {
+      throw ControlFailure("--http needs the control socket, which this agent could not make")
+    }
+    let page = WebPage(address: address.text, tokenFile: options.webTokenFile, control: path, log: log)
+    let (url, process) = try await page.start()
+    guard options.isJSON else {
+      return log.write(.info, PageAddress.words(url, hasToken: options.webTokenFile != nil))
+    }
+    write { output in
+      output.object { object in
+        object.field("event", "page")
+        object.field("url", url)
+        object.field("process", process)
+        object.moment()
+      }
+    }
+  }
+
+  /// Removes the control socket.
+  nonisolated func removeControl() {
+    control.withLock { socket in
+      socket?.remove()
+      socket = nil
+    }
+  }
+}

@@ -1,0 +1,430 @@
+// The options of an agent: the node's configuration made from them, and the combinations that are refused.
+
+import GrapevineControl
+import Grapevine
+import GrapevineCompression
+import GrapevineConsole
+import GrapevineCore
+import GrapevinePlatform
+import GrapevineSecurity
+import GrapevineStore
+import GrapevineTransport
+
+/// The options of an agent, read and checked.
+struct AgentOptions: Sendable {
+  var node: GossipNode.Configuration
+  var contacts: [String]
+  var level: DeliveryLevel
+  /// The topics that the agent subscribes to.
+  var topics: [String]
+  var exitsAtEnd: Bool
+  var isJSON: Bool
+  var printsMembers: Bool
+  /// Whether messages are printed.
+  var printsDeliveries: Bool
+  var control: Control
+  /// Where the web page is, and the file of its secret; nil without.
+  var webAddress: PageAddress?
+  var webTokenFile: String?
+  /// Where Redis clients connect; nil when none do.
+  var redis: RedisOptions?
+  /// The interface of `--bind`, whose address the agent follows; nil for a fixed address.
+  var interface: String?
+  /// The command that answers questions; nil when none does.
+  var answerCommand: String?
+  /// The longest answer of that command; nil for a datagram, which askers of all releases accept.
+  var answerLimit: Int?
+  /// The roles that the agent offers once it is ready.
+  var roles: [String] = []
+  /// The file of the keys that seal; nil when nothing is sealed.
+  var keyFile: String?
+  /// The file of the identity that signs the agent's statements about itself; nil without signatures.
+  var identityFile: String?
+  /// Whether large messages and tuples are compressed.
+  var compresses: Bool
+  /// Whether plain datagrams are sent and accepted beside encrypted ones.
+  var policy = PlaintextPolicy.sealedOnly
+  /// The level of the log; nil for the lines that scripts expect.
+  var logLevel: LogLevel?
+  /// The commands that are run for events.
+  var handlers: [HandlerOption] = []
+  var handlerLimits: HandlerLimits
+  /// Whether some options are from a file. Then all permanent errors exit with 64, whichever file causes
+  /// them.
+  var isFromFile: Bool { given["--config"]?.isEmpty == false }
+  /// The limit of the agent's memory; nil without one.
+  let memory: AgentMemory?
+  /// The raw values of all options, to detect changes on reload.
+  private(set) var given: [String: [String]] = [:]
+
+  /// The location of the control socket.
+  enum Control: Equatable {
+    /// No control socket.
+    case none
+    /// The default path, where `grapevine members` looks, if it is usable.
+    case standard
+    /// At this socket.
+    case path(String)
+  }
+
+  /// - Parameter group: The limit of the control group in which the agent will run; nil for that of this process.
+  init(_ arguments: Arguments, within group: AgentMemory? = nil) throws(UsageError) {
+    try Self.checkDialect(arguments)
+    var core = Configuration()
+    Self.setJoining(of: &core, arguments)
+    Self.setOverlay(of: &core, arguments)
+    core.broadcast = Self.broadcast(arguments)
+    core.deliversHistory = arguments.text("--history") != "skip"
+    core.savesLog = !arguments.has("--no-saved-log")
+    if arguments.has("--redis") { RedisOptions.apply(to: &core) }
+    core.fanout = arguments.integer("--fanout")
+    core.prefersNear = try Self.hasRegion(arguments)
+    core.membership = try Self.membership(arguments)
+    core.tuples = try Self.tuples(arguments)
+    memory = Self.limitMemory(of: &core, arguments, group)
+    if arguments.has("--leave-slow-after") { core.slowMemberLimit = arguments.time("--leave-slow-after") }
+    core.datagramLimit = arguments.integer("--datagram-size")
+    (core.sending.rate, core.sending.linkRate) = (
+      arguments.rate("--rate-limit"), arguments.rate("--link-rate-limit")
+    )
+    if arguments.text("--coordinates") == "off" { core.coordinates = nil }
+    if arguments.text("--coordinates") == "fast" { core.coordinates = .fast }
+    topics = arguments.list("--topic")
+    for topic in topics {
+      if let fault = DirectWords.fault(ofTopic: topic) {
+        throw AgentCommand.table.failure("--topic \(fault)")
+      }
+    }
+    for handler in arguments.list("--on") { handlers.append(try HandlerOption(handler)) }
+    handlerLimits = HandlerLimits(arguments)
+    if arguments.has("--log-level") { logLevel = LogLevel(name: arguments.text("--log-level")) }
+    // An agent may have as many topics as its options name; the node's own limit is meant for programs.
+    core.order.topics = max(core.order.topics, topics.count + handlers.count)
+    node = .init(
+      bind: InterfaceAddress.supported(InterfaceAddress.replaced(in: arguments.text("--bind"))), core: core)
+    interface = InterfaceAddress.interface(in: arguments.text("--bind"))
+    node.injectedLoss = arguments.real("--loss")
+    // A demo sets this for its own agents, which then accept requests to simulate a partition.
+    if ControlPlace.variable(PlaygroundMode.variable) != nil { node.cut = NetworkCut() }
+    Self.setTransport(of: &node, arguments)
+    contacts = arguments.list("--join")
+    level = arguments.text("--level") == "reliable" ? .reliable : .bestEffort
+    exitsAtEnd = arguments.has("--exit-at-end")
+    isJSON = arguments.has("--json")
+    compresses = arguments.has("--compress")
+    (printsMembers, printsDeliveries) = (
+      !arguments.has("--no-member-events"), !arguments.has("--no-deliveries")
+    )
+    answerCommand = arguments.has("--answer") ? arguments.text("--answer") : nil
+    answerLimit = arguments.has("--answer-limit") ? arguments.integer("--answer-limit") : nil
+    roles = arguments.list("--offer")
+    switch arguments.text("--control") {
+    case "": control = .standard
+    case "none": control = .none
+    case let path: control = .path(path)
+    }
+    try readWeb(arguments)
+    redis = try RedisOptions(arguments)
+    try keepData(arguments)
+    try readSealing(arguments)
+    try Self.check("--bind", node.bind)
+    try checkKind(arguments)
+    if arguments.has("--advertise") {
+      node.advertise = arguments.text("--advertise")
+      try Self.check("--advertise", arguments.text("--advertise"))
+    }
+    try checkControl()
+    for contact in contacts { try Self.check("--join", contact) }
+    for option in AgentCommand.table.options { given[option.name] = arguments.list(option.name) }
+  }
+
+  private func checkControl() throws(UsageError) {
+    guard case .path(let path) = control else { return }
+    do throws(ControlFailure) {
+      try UnixSocket.check(path: path)
+    } catch {
+      throw AgentCommand.table.failure("--control: \(error)")
+    }
+  }
+
+  private static func checkDialect(_ arguments: Arguments) throws(UsageError) {
+    guard let (dialect, option) = DialectTuning.options.first(where: { arguments.has($0.option.name) }) else {
+      return
+    }
+    throw AgentCommand.table.failure("\(option.name) means nothing without --dialect \(dialect)")
+  }
+
+  private static func setTransport(of node: inout GossipNode.Configuration, _ arguments: Arguments) {
+    switch arguments.text("--transport") {
+    case "tcp": node.transport = .tcp
+    case "auto": node.transport = .udpOrTCP
+    case "unix": node.transport = .unix
+    default: break
+    }
+  }
+
+  /// Sets which cluster the agent joins, and how long it waits. For `--other-cluster`, `-` stands for no name.
+  private static func setJoining(of core: inout Configuration, _ arguments: Arguments) {
+    core.clusterName = arguments.text("--cluster")
+    let other: String = arguments.text("--other-cluster")
+    if arguments.has("--other-cluster") { core.otherClusterName = other == "-" ? "" : other }
+    core.joinTimeout = arguments.time("--join-timeout") ?? .seconds(Int64.max)
+    core.waitsForContacts = arguments.has("--wait-for-contacts")
+    if arguments.has("--serve-alone-after") {
+      core.servesAloneAfter = .seconds(arguments.seconds("--serve-alone-after"))
+    }
+  }
+
+  /// Sets the limits of large messages and of memory, and returns the latter.
+  private static func limitMemory(of core: inout Configuration, _ arguments: Arguments, _ group: AgentMemory?)
+    -> AgentMemory?
+  {
+    let length: Int = arguments.integer("--message-limit")
+    core.transfers?.limit = length
+    core.transfers?.memory = max(length, TransferRules().memory)
+    var memory: AgentMemory? =
+      arguments.has("--memory")
+      ? AgentMemory(limit: arguments.integer("--memory")) : group ?? .ofControlGroup()
+    memory?.hasRedis = arguments.has("--redis")
+    memory?.apply(to: &core)
+    core.keptBytes = arguments.has("--keep") ? arguments.integer("--keep") : AgentMemory.keptBytes(memory)
+    return memory
+  }
+
+  /// Sets which members are neighbours, and how many.
+  private static func setOverlay(of core: inout Configuration, _ arguments: Arguments) {
+    switch arguments.text("--overlay") {
+    case "scamp": (core.overlay, core.viewCapacity) = (.scamp(ScampRules()), 56)
+    case "full": (core.overlay, core.viewCapacity) = (.full, 56)
+    default: break
+    }
+    if arguments.has("--view") {
+      core.viewTarget = arguments.integer("--view")
+      core.viewCapacity = core.viewTarget
+    }
+  }
+
+  /// The maximum length of a region's name, in bytes. Chosen here: it counts towards a member's tags, and all
+  /// members store it.
+  private static let regionLimit = 64
+
+  private static func hasRegion(_ arguments: Arguments) throws(UsageError) -> Bool {
+    guard arguments.has("--region") else { return false }
+    let region = arguments.text("--region")
+    guard (1...regionLimit).contains(region.utf8.count) else {
+      throw AgentCommand.table.failure(
+        "--region has \(region.utf8.count) bytes; it must be a name of 1 to \(regionLimit)")
+    }
+    guard region == "auto" || region.lowercased() != "auto" else {
+      throw AgentCommand.table.failure(
+        "--region is \(quoted(region)); write auto to have it measured, or another name")
+    }
+    let isIgnored = arguments.text("--overlay") == "scamp" || broadcast(arguments) != .plumtree
+    guard !isIgnored else {
+      throw AgentCommand.table.failure(
+        "--region needs --overlay hyparview or full, and --broadcast plumtree: remove --region, or choose these"
+      )
+    }
+    guard region != "auto" || arguments.text("--coordinates") != "off" else {
+      throw AgentCommand.table.failure(
+        "--region auto measures with coordinates: remove --coordinates off, or name the region")
+    }
+    return true
+  }
+
+  private mutating func readWeb(_ arguments: Arguments) throws(UsageError) {
+    guard arguments.has("--http") else {
+      guard !arguments.has("--http-token") else {
+        throw AgentCommand.table.failure("--http-token means nothing without --http")
+      }
+      return
+    }
+    guard control != .none else {
+      throw AgentCommand.table.failure("--http needs the control socket: remove --control none")
+    }
+    if arguments.has("--http-token") { webTokenFile = try Self.secret("--http-token", arguments) }
+    webAddress = try AgentCommand.table.pageAddress(
+      arguments.text("--http"), webTokenFile != nil ? .token : .none)
+  }
+
+  private mutating func keepData(_ arguments: Arguments) throws(UsageError) {
+    guard arguments.has("--data") else { return }
+    let directory: String = arguments.text("--data")
+    guard !directory.isEmpty else {
+      throw AgentCommand.table.failure("--data is empty; it must be a directory")
+    }
+    node.dataDirectory = directory
+    node.tupleStorage = SQLiteTupleStorage(path: directory + "/tuples.sqlite", fit: memory?.fit(node.core))
+  }
+
+  /// Returns the broadcast strategy.
+  private static func broadcast(_ arguments: Arguments) -> BroadcastStrategy {
+    let usual = arguments.has("--fanout") && !arguments.has("--broadcast") ? "eager" : "plumtree"
+    return switch arguments.has("--broadcast") ? arguments.text("--broadcast") : usual {
+    case "eager": .eager
+    case "rumour": .rumour(RumourRules())
+    default: .plumtree
+    }
+  }
+
+  /// Reads the file of keys, and whether plain datagrams are sent and accepted.
+  private mutating func readSealing(_ arguments: Arguments) throws(UsageError) {
+    if arguments.has("--identity") {
+      guard !arguments.text("--identity").isEmpty else {
+        throw AgentCommand.table.failure(
+          "--identity is empty; it must be a file that 'grapevine keygen --identity' made")
+      }
+      identityFile = try Self.secret("--identity", arguments)
+      // The longest signed statement needs the least datagram for itself.
+      let least = 512 + SealedFrame.overhead
+      guard !arguments.has("--keys") || node.core.datagramLimit >= least else {
+        throw AgentCommand.table.failure(
+          "--datagram-size must be at least \(least) with --keys and --identity")
+      }
+    }
+    guard arguments.has("--keys") else {
+      guard !arguments.has("--plaintext") else {
+        throw AgentCommand.table.failure("--plaintext means nothing without --keys: without, all is plain")
+      }
+      return
+    }
+    guard !arguments.text("--keys").isEmpty else {
+      throw AgentCommand.table.failure("--keys is empty; it must be a file that 'grapevine keygen' made")
+    }
+    keyFile = try Self.secret("--keys", arguments)
+    policy = PlaintextPolicy(name: arguments.text("--plaintext")) ?? .sealedOnly
+  }
+
+  /// Returns a file name, expanding the directory of systemd's credentials (systemd.exec(5),
+  /// LoadCredential=). No shell expands variables in a settings file.
+  static func secret(_ name: String, _ arguments: Arguments) throws(UsageError) -> String {
+    let (text, variable) = (arguments.text(name), "CREDENTIALS_DIRECTORY")
+    guard text.hasPrefix("$\(variable)/") else { return text }
+    guard let directory = ControlPlace.variable(variable) else {
+      // `AgentCheck` reports that only the service can read it.
+      guard !arguments.has("--check") else { return text }
+      throw AgentCommand.table.failure(
+        "\(name) is \(quoted(text)), which only a service with LoadCredential= has: add that to its unit, or name a file"
+      )
+    }
+    return directory + text.dropFirst(variable.count + 1)
+  }
+
+  /// Reads the keys of `--keys`; returns nil without that option.
+  func readKeys() throws(SecurityError) -> ClusterKeys? {
+    guard let keyFile else { return nil }
+    return try ClusterKeys(file: keyFile, policy: policy)
+  }
+
+  var keptPolicy: KeptPolicy { KeptPolicy(given: policy, directory: node.dataDirectory) }
+
+  /// Reads the identity of `--identity`; returns nil without that option.
+  func readIdentity() throws(SecurityError) -> MemberSigner? {
+    guard let identityFile else { return nil }
+    return try MemberSigner(file: identityFile)
+  }
+
+  /// Returns the compression of `--compress`; nil without that option.
+  func readCompression() throws(CompressionError) -> FrameCompression? {
+    compresses ? try .zstd() : nil
+  }
+
+  /// Refuses a transport that does not fit the address to bind to.
+  private func checkKind(_ arguments: Arguments) throws(UsageError) {
+    let chosen = arguments.has("--transport") ? arguments.text("--transport") : nil
+    guard UnixAddress.isWritten(node.bind) else {
+      guard chosen != "unix" else {
+        throw AgentCommand.table.failure("--transport unix needs a directory: --bind unix:DIRECTORY")
+      }
+      return
+    }
+    guard chosen == nil || chosen == "unix" else {
+      throw AgentCommand.table.failure(
+        "--bind is \(node.bind), which only --transport unix can be; remove one of them")
+    }
+    guard !arguments.has("--advertise") else {
+      throw AgentCommand.table.failure(
+        "--advertise means nothing among Unix sockets: others know the agent by its number")
+    }
+  }
+
+  /// Refuses texts that cannot be an address. Host names are looked up later.
+  static func check(_ name: String, _ text: String) throws(UsageError) {
+    do throws(AddressError) { try Endpoint.refuseOctal(text) } catch {
+      throw AgentCommand.table.failure("\(name): \(error)")
+    }
+    do throws(AddressError) {
+      // Members of the local network, and those that SRV records name.
+      let isLocal = text == "lan"
+      if name == "--join", try Endpoint.isService(text) || isLocal { return }
+      guard UnixAddress.isWritten(text) else {
+        _ = try Endpoint(text)
+        return
+      }
+      let address = try UnixAddress(text)
+      guard address.directory != nil || name != "--bind" else { throw .unixInvalid(text: text) }
+    } catch .hostInvalid {
+      return
+    } catch {
+      guard !text.hasPrefix("/dns") else { return }
+      throw AgentCommand.table.failure("\(name): \(error)")
+    }
+  }
+
+  /// Returns the membership rules: name, tags and timeouts.
+  private static func membership(_ arguments: Arguments) throws(UsageError) -> MembershipRules {
+    var rules = MembershipRules()
+    rules.name = arguments.text("--name")
+    // So that all machines can have the same settings, in which no shell puts the name in its place.
+    if rules.name == "$HOSTNAME" { rules.name = OwnName.host }
+    if arguments.has("--name") {
+      guard (1...Member.nameLimit).contains(rules.name.utf8.count) else {
+        throw AgentCommand.table.failure(
+          "--name has \(rules.name.utf8.count) bytes; it must have 1 to \(Member.nameLimit)")
+      }
+    }
+    do throws(TagError) {
+      let region = arguments.has("--region") ? ["region=\(arguments.text("--region"))"] : []
+      let redis: [String] = arguments.has("--redis") ? [RedisOptions.tag] : []
+      rules.tags = try Tags.parse(arguments.list("--tag") + region + redis)
+    } catch {
+      throw AgentCommand.table.failure("--tag: \(error)")
+    }
+    let interval = Duration.seconds(arguments.seconds("--probe-interval"))
+    rules.probeInterval = interval
+    rules.memory = .seconds(arguments.seconds("--forget-after"))
+    rules.probeTimeout = min(rules.probeTimeout, interval / 2)
+    return rules
+  }
+
+  /// Returns the limits of tuples.
+  private static func tuples(_ arguments: Arguments) throws(UsageError) -> TupleRules {
+    var rules = TupleRules()
+    rules.capacity = arguments.integer("--tuple-limit")
+    rules.bytes = arguments.integer("--tuple-bytes")
+    rules.valueLimit = arguments.integer("--value-limit")
+    rules.clockSkew = .seconds(arguments.seconds("--clock-skew"))
+    rules.horizon = .seconds(arguments.seconds("--tuple-horizon"))
+    rules.handoverTimeout = .seconds(arguments.seconds("--tuple-handover"))
+    var core = Configuration()
+    core.tuples = rules
+    do throws(ConfigurationError) {
+      try core.validate()
+    } catch {
+      throw AgentCommand.table.failure("the limits of tuples: \(error)")
+    }
+    return rules
+  }
+
+  /// Creates the directory of `--data` with access for its owner only, since the tuple store is opened before
+  /// the member snapshot.
+  ///
+  /// - Throws: `SnapshotError` when the directory does not exist afterwards.
+  func prepareData() throws(SnapshotError) {
+    guard let directory = node.dataDirectory else { return }
+    let error = mkdir(directory, 0o700) == 0 ? 0 : errno
+    var status = stat()
+    guard stat(directory, &status) == 0 else { throw .notCreated(directory: directory, error: error) }
+    guard status.st_mode & S_IFMT == S_IFDIR else { throw .notADirectory(directory) }
+  }
+}

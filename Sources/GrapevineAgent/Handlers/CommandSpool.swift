@@ -1,0 +1,275 @@
+// Queued commands on the disk, so that they run after a restart.
+//
+// Each has a file `DIR/commands/NUMBER.STARTS` from its event until its exit. The name counts how often it was started. A
+// thread of its own writes the files, so that neither the node nor a handler waits for the disk. A command that exits
+// sooner needs no file.
+//
+// A killed process loses no file. Against power failures, files that are still there after half a second are
+// synchronised: `close` does not do that (close(2), NOTES).
+
+import GrapevineControl
+import GrapevineConsole
+import GrapevineCore
+import GrapevinePlatform
+import GrapevineTransport
+import Synchronization
+
+/// Keeps queued commands in a directory.
+actor CommandSpool {
+  /// The state that the files should have.
+  private struct Queue {
+    var commands: [UInt64: QueuedCommand] = [:]
+    /// Numbers whose files may differ from it.
+    var changed: Set<UInt64> = []
+    var lastNumber: UInt64 = 0
+    var isWritePlanned = false
+  }
+
+  /// Time after which a file is synchronised. Chosen here: most commands have exited, so that they cost the disk nothing.
+  private static let syncDelay = Duration.milliseconds(500)
+  /// The time limit of one synchronisation, and of the last one on exit. Chosen here: a disk may need 10 ms
+  /// for each file.
+  private static let (syncTime, lastSyncTime) = (Duration.milliseconds(100), Duration.seconds(1))
+  /// The longest file: the longest message, and as much again for the rest.
+  private static let fileLimit = 128 << 20
+  /// The bytes that stay free on the volume. Chosen here: the other files of a stop, and those of the next start.
+  private static let spareBytes: UInt64 = 256 << 10
+
+  nonisolated let directory: String
+  private nonisolated let queue = Mutex(Queue())
+  private let loop: EventLoop
+  private let names: MemberNames
+  private let warn: @Sendable (String) -> Void
+  /// The files, and the starts in their names.
+  private var files: [UInt64: Int] = [:]
+  private var unsynced: Set<UInt64> = []
+  private var isSyncPlanned = false
+  private var hasFailed = false
+
+  nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
+
+  /// Opens the spool of a data directory. Its own directory is created with the first file.
+  ///
+  /// - Parameter warn: Reports that commands cannot be kept.
+  /// - Throws: `TransportError` when the process cannot start another thread.
+  init(
+    data: String, _ names: MemberNames, warn: @escaping @Sendable (String) -> Void
+  ) throws(TransportError) {
+    loop = try EventLoop(name: "commands")
+    (directory, self.names, self.warn) = (Self.directory(in: data), names, warn)
+  }
+
+  /// Returns the directory of the files.
+  static func directory(in data: String) -> String { data + "/commands" }
+}
+
+// Called by handlers, from any thread.
+extension CommandSpool {
+  /// Keeps a command until `remove`.
+  ///
+  /// - Returns: Its number.
+  nonisolated func add(_ command: QueuedCommand) -> UInt64 {
+    let number = queue.withLock { queue in
+      queue.lastNumber += 1
+      return queue.lastNumber
+    }
+    change(number) { $0 = command }
+    return number
+  }
+
+  /// Counts a start of a command.
+  nonisolated func didStart(_ number: UInt64) { change(number) { $0?.event.starts += 1 } }
+
+  /// Removes a command.
+  nonisolated func remove(_ number: UInt64) { change(number) { $0 = nil } }
+
+  private nonisolated func change(_ number: UInt64, _ body: (inout QueuedCommand?) -> Void) {
+    let mustPlan = queue.withLock { queue in
+      body(&queue.commands[number])
+      queue.changed.insert(number)
+      defer { queue.isWritePlanned = true }
+      return !queue.isWritePlanned
+    }
+    if mustPlan { Task(executorPreference: loop) { await self.write() } }
+  }
+}
+
+// The commands of earlier runs.
+extension CommandSpool {
+  /// Starts after which a command is dropped, since it may be what kills the agent. Chosen here.
+  private static let startLimit = 3
+
+  /// Queues the events of earlier runs whose commands have not exited, oldest first. Those without a handler stay on the
+  /// disk.
+  ///
+  /// - Returns: How many are not queued.
+  func restore(to handlers: [Handler]) -> [HandlerReport] {
+    var (unhandled, interrupted) = ([String: Int](), [String: Int]())
+    for (number, command) in load() {
+      guard let handler = Self.handler(for: command, among: handlers) else {
+        unhandled[command.on, default: 0] += 1
+        continue
+      }
+      files[number] = command.event.starts
+      queue.withLock { $0.commands[number] = command }
+      guard command.event.starts < Self.startLimit else {
+        interrupted[command.on, default: 0] += 1
+        remove(number)
+        continue
+      }
+      handler.queue(command.event)
+    }
+    return unhandled.map { HandlerReport(handler: $0, what: .missed($1, .unhandled)) }
+      + interrupted.map { HandlerReport(handler: $0, what: .missed($1, .interrupted)) }
+  }
+
+  /// Returns the handler with the same command, or else the event's only handler, whose command has changed.
+  private static func handler(for command: QueuedCommand, among handlers: [Handler]) -> Handler? {
+    let ofEvent = handlers.filter { $0.option.name == command.on }
+    return ofEvent.first { $0.option.command == command.command } ?? (ofEvent.count == 1 ? ofEvent[0] : nil)
+  }
+
+  /// Reads the commands that no handler of this run has. Renames damaged files.
+  private func load() -> [(number: UInt64, command: QueuedCommand)] {
+    var (found, damaged) = ([(number: UInt64, command: QueuedCommand)](), 0)
+    for (number, starts) in (fileNames(in: directory) ?? []).compactMap(Self.numbers).sorted(by: <)
+    where files[number] == nil {
+      queue.withLock { $0.lastNumber = max($0.lastNumber, number) }
+      let path = path(number, starts)
+      guard let bytes = try? readFile(path, limit: Self.fileLimit) else { continue }
+      guard var command = QueuedCommand(bytes) else {
+        rename(path, path + ".damaged")
+        damaged += 1
+        continue
+      }
+      (command.event.number, command.event.starts) = (number, starts)
+      command.event.variables.isRepeated = true
+      found.append((number, command))
+    }
+    if damaged > 0 {
+      warn("\(counted(damaged, "queued command")) in \(directory) cannot be read: see *.damaged")
+    }
+    return found
+  }
+
+  /// Returns the number and the starts in a file's name; nil for other files.
+  private static func numbers(in name: String) -> (UInt64, Int)? {
+    let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+    guard parts.count == 2, let number = UInt64(parts[0]), let starts = Int(parts[1]) else { return nil }
+    return (number, starts)
+  }
+
+  private func path(_ number: UInt64, _ starts: Int) -> String { "\(directory)/\(number).\(starts)" }
+}
+
+// The files.
+extension CommandSpool {
+  /// Writes all that is queued, onto the disk. Returns whether that was possible.
+  func finish() async -> Bool {
+    // Also files that somebody has deleted.
+    queue.withLock { $0.changed.formUnion($0.commands.keys) }
+    await write()
+    synchronize(for: Self.lastSyncTime)
+    return queue.withLock { $0.changed.isEmpty }
+  }
+
+  /// Updates the files.
+  private func write() async {
+    let changed = queue.withLock { queue in
+      defer { (queue.changed, queue.isWritePlanned) = ([], false) }
+      return queue.changed
+    }
+    var failed: (numbers: Set<UInt64>, error: Int32) = ([], 0)
+    for number in changed.sorted() {
+      await nameSender(of: number)
+      let error = update(number)
+      if error != 0 { failed = (failed.numbers.union([number]), error) }
+    }
+    // The next change retries them.
+    queue.withLock { $0.changed.formUnion(failed.numbers) }
+    report(failed.error)
+    planSync()
+  }
+
+  /// Looks up the name of a sender, which may be unknown after a restart.
+  private func nameSender(of number: UInt64) async {
+    guard let sender = queue.withLock({ $0.commands[number]?.event.sender }),
+      let label = await names.label(of: sender)
+    else { return }
+    queue.withLock { $0.commands[number]?.event.take(label) }
+  }
+
+  /// Writes, renames or removes the file of a command. Returns the error number.
+  private func update(_ number: UInt64) -> Int32 {
+    let (command, starts) = (queue.withLock { $0.commands[number] }, files[number])
+    guard let command else {
+      if let starts { unlink(path(number, starts)) }
+      (files[number], _) = (nil, unsynced.remove(number))
+      return 0
+    }
+    let path = path(number, command.event.starts)
+    // Fails when somebody has deleted the file.
+    if let starts, rename(self.path(number, starts), path) == 0 {
+      files[number] = command.event.starts
+      return 0
+    }
+    let error = create(path, command.encoded)
+    guard error == 0 else { return error }
+    (files[number], _) = (command.event.starts, unsynced.insert(number))
+    return 0
+  }
+
+  private func create(_ path: String, _ bytes: [UInt8]) -> Int32 {
+    _ = mkdir(String(directory.dropLast("/commands".count)), 0o700)
+    _ = mkdir(directory, 0o700)
+    // A volume without a size states no free bytes.
+    if (1..<Self.spareBytes + UInt64(bytes.count)).contains(SharedFiles.room(in: directory)) { return ENOSPC }
+    let (new, flags) = (directory + "/new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW)
+    let file = open(new, flags, 0o600)
+    guard file >= 0 else { return errno }
+    let error = Standard.write(bytes, to: file) ? 0 : errno
+    close(file)
+    guard error == 0 else {
+      unlink(new)
+      return error
+    }
+    return rename(new, path) == 0 ? 0 : errno
+  }
+
+  /// Reports a failure, unless the last attempt has failed too.
+  private func report(_ error: Int32) {
+    defer { hasFailed = error != 0 }
+    guard error != 0, !hasFailed else { return }
+    warn(
+      "queued commands are not kept for the next start: \(directory): \(String(cString: strerror(error)))")
+  }
+
+  private func planSync() {
+    guard !unsynced.isEmpty, !isSyncPlanned else { return }
+    isSyncPlanned = true
+    Task(executorPreference: loop) {
+      try? await Task.sleep(for: Self.syncDelay)
+      await self.synchronize(for: Self.syncTime)
+    }
+  }
+
+  /// Synchronises files for at most `time`, and schedules the rest.
+  private func synchronize(for time: Duration) {
+    isSyncPlanned = false
+    guard !unsynced.isEmpty else { return }
+    let end = MonotonicClock.now() + time.asNanoseconds
+    while let number = unsynced.first, MonotonicClock.now() < end {
+      files[number].map { Self.synchronize(path(number, $0)) }
+      unsynced.remove(number)
+    }
+    Self.synchronize(directory)
+    planSync()
+  }
+
+  private static func synchronize(_ path: String) {
+    let file = open(path, O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { return }
+    fsync(file)
+    close(file)
+  }
+}

@@ -1,0 +1,184 @@
+// All handlers of an agent, and the events they receive.
+
+import GrapevineControl
+import Grapevine
+import GrapevineConsole
+import GrapevineCore
+import GrapevinePlatform
+import GrapevineTransport
+import Synchronization
+
+/// The commands that an agent runs for events.
+final class Handlers: Sendable {
+  private struct State {
+    var handlers: [Handler] = []
+    /// Replaced handlers, which still have events.
+    var replaced: [Handler] = []
+    var watches: [Task<Void, Never>] = []
+    var limits: HandlerLimits?
+    var isStopped = false
+  }
+
+  /// The timeout for running commands when the agent stops. Chosen here: together with leaving, below the 10
+  /// s after which `docker stop` kills (https://docs.docker.com/reference/cli/docker/container/stop/).
+  static let stopLimit = Duration.seconds(5)
+
+  /// The data directory; nil without one.
+  private let data: String?
+  /// Reports faults of the data directory.
+  private let warn: @Sendable (String) -> Void
+  private let state = Mutex(State())
+  private let spool = Mutex<CommandSpool?>(nil)
+
+  init(data: String?, warn: @escaping @Sendable (String) -> Void) { (self.data, self.warn) = (data, warn) }
+
+  private var all: [Handler] { state.withLock { $0.handlers } }
+
+  /// The topics that they need.
+  var topics: [String] { all.compactMap { $0.option.topic } }
+
+  /// Whether any handler needs the delivered messages.
+  var hearMessages: Bool {
+    all.contains { handler in
+      switch handler.option.event {
+      case .message, .question: true
+      case .member, .tuple: false
+      }
+    }
+  }
+
+  /// Replaces all handlers. The old ones first handle their queued events.
+  ///
+  /// - Throws: `TransportError` when the process cannot start more threads.
+  func set(
+    _ options: [HandlerOption], _ limits: HandlerLimits, of node: GossipNode, _ names: MemberNames,
+    report: @escaping @Sendable (HandlerReport) async -> Void
+  ) async throws {
+    guard all.map(\.option) != options || state.withLock({ $0.limits }) != limits else { return }
+    let spool = try openSpool(names, isNeeded: !options.isEmpty)
+    let new = options.map { Handler($0, limits, spool) }
+    for one in await spool?.restore(to: new) ?? [] { await report(one) }
+    for handler in new { try handler.start(names, report: report) }
+    let watches = await Self.watch(new, of: node)
+    let (old, isStopped) = state.withLock { state in
+      defer {
+        state.replaced = (state.replaced + state.handlers).filter { $0.openCount > 0 }
+        (state.handlers, state.watches, state.limits) = (new, watches, limits)
+      }
+      return (state, state.isStopped)
+    }
+    for watch in old.watches { watch.cancel() }
+    for handler in old.handlers { handler.finish() }
+    if isStopped { for handler in new { handler.stop() } }
+  }
+
+  /// Queues a message for the handlers that match it.
+  ///
+  /// - Parameter isForAgent: Whether the agent itself is subscribed to its topic, and not only a listener.
+  func take(_ message: HeardMessage, isForAgent: Bool) {
+    for handler in all {
+      guard case .message(let topic) = handler.option.event,
+        topic.map({ $0 == message.topic }) ?? isForAgent, handler.admits(message)
+      else { continue }
+      var variables = EventVariables(event: "message")
+      (variables.sender, variables.topic) = (message.sender.description, message.topic)
+      (variables.isDirect, variables.time) = (message.isDirect, message.sentAt)
+      (variables.isRepeated, variables.isHistory) = (message.mayBeRepeated, message.isHistory)
+      handler.take(HandlerEvent(variables: variables, input: message.content, sender: message.sender))
+    }
+  }
+
+  /// Queues a question for its handlers, which do not answer it.
+  func take(_ question: MemberQuestion) {
+    for handler in all where handler.option.event == .question {
+      var variables = EventVariables(event: "question")
+      variables.sender = question.run.description
+      handler.take(
+        HandlerEvent(variables: variables, input: .copied(question.payload), sender: question.run))
+    }
+  }
+}
+
+// The end of the agent.
+extension Handlers {
+  private var open: [Handler] { state.withLock { $0.handlers + $0.replaced } }
+
+  /// Starts no more commands, and waits for those that run.
+  func stop() async {
+    state.withLock { $0.isStopped = true }
+    for handler in open { handler.stop() }
+    let end = MonotonicClock.now() + Self.stopLimit.asNanoseconds
+    while open.contains(where: \.isRunning), MonotonicClock.now() < end {
+      do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
+    }
+  }
+
+  /// Keeps the events whose commands have not exited for the next start.
+  ///
+  /// - Returns: How many these are, or without a data directory, how many are lost.
+  func finish() async -> [HandlerReport] {
+    let isKept = await spool.withLock { $0 }?.finish()
+    return open.flatMap { handler in
+      let (missed, skipped, left) = (handler.takeMissed(), handler.takeSkipped(), handler.openCount)
+      let rest: HandlerReport.What =
+        isKept == true ? .kept(left) : .missed(left, isKept == nil ? .stopped : .unwritten)
+      return [(missed, .missed(missed, .queueFull)), (skipped, .skipped(skipped)), (left, rest)]
+        .filter { $0.0 > 0 }
+        .map { HandlerReport(handler: handler.option.name, what: $0.1) }
+    }
+  }
+
+  /// Returns the spool of the data directory; nil without one, or while it would have nothing to keep.
+  private func openSpool(_ names: MemberNames, isNeeded: Bool) throws(TransportError) -> CommandSpool? {
+    guard let data else { return nil }
+    return try spool.withLock { spool throws(TransportError) in
+      if spool == nil, isNeeded || access(CommandSpool.directory(in: data), F_OK) == 0 {
+        spool = try CommandSpool(data: data, names, warn: warn)
+      }
+      return spool
+    }
+  }
+}
+
+// The watches of members and tuples that handlers need.
+extension Handlers {
+  private static func watch(_ handlers: [Handler], of node: GossipNode) async -> [Task<Void, Never>] {
+    var watches: [Task<Void, Never>] = []
+    let members = handlers.filter { if case .member = $0.option.event { true } else { false } }
+    if !members.isEmpty {
+      let events = node.members.events
+      watches.append(
+        Task(executorPreference: node.executor) {
+          for await event in events { tell(members, of: event) }
+        })
+    }
+    for handler in handlers {
+      guard case .tuple(let prefix) = handler.option.event else { continue }
+      let changes: TupleChanges = node.tuples.changes(of: .prefix(TupleKey(Array(prefix.utf8))))
+      watches.append(
+        Task(executorPreference: node.executor) {
+          for await change in changes { tell(handler, of: change) }
+        })
+    }
+    return watches
+  }
+
+  private static func tell(_ handlers: [Handler], of event: MemberEvent) {
+    for handler in handlers where handler.option.event == .member(event.change) {
+      var variables = EventVariables(event: "\(event.change)")
+      variables.sender = event.member.run.description
+      (variables.name, variables.address) = (event.member.name, event.member.endpoint.text)
+      var writer = JSONWriter()
+      MemberReport.event(event, at: MonotonicClock.now().nanoseconds, &writer)
+      handler.take(HandlerEvent(variables: variables, input: .copied(writer.bytes)))
+    }
+  }
+
+  private static func tell(_ handler: Handler, of change: TupleChange) {
+    var variables = EventVariables(event: "tuple")
+    variables.key = RawText.text(change.tuple.key)
+    variables.change = "\(change.kind)"
+    handler.take(
+      HandlerEvent(variables: variables, input: .copied(change.isPresent ? change.tuple.value : [])))
+  }
+}

@@ -1,0 +1,244 @@
+// The latest messages and gaps of an agent, for listeners that each read at their own pace.
+//
+// All listeners share one bounded list. The node's thread appends to it and never waits. A listener that
+// falls behind the oldest entry is notified of how many messages it missed, and of the gaps among them.
+
+import GrapevineControl
+import Grapevine
+import GrapevineCore
+import GrapevineTransport
+import Synchronization
+
+/// Messages and gaps that are kept for listeners.
+final class MessageBoard: Sendable {
+  /// The next entries for a listener.
+  struct News: Sendable {
+    /// Messages that were dropped before these, because the listener had not read them for too long.
+    var missed = 0
+    var entries: [BoardEntry] = []
+  }
+
+  fileprivate struct Listener {
+    /// The number of the next entry to look at.
+    var place: Int
+    /// Entries that precede those of the board.
+    var opening: ArraySlice<BoardEntry> = []
+    var missed = 0
+    /// The gaps that were dropped before it read them, as one.
+    var droppedGaps: MessageLoss?
+    /// The subscribed topics; without any, those of the agent and messages without a topic.
+    var topics: Set<String>
+    /// Whether it receives only as much as people can read.
+    var isBrief: Bool
+
+    /// Whether an entry is for it. Every gap is: nobody knows the topic of a lost message.
+    func hears(_ entry: BoardEntry, own: Set<String>) -> Bool {
+      guard let message = entry.message else { return true }
+      guard let topic = message.topic else { return topics.isEmpty }
+      return (topics.isEmpty ? own : topics).contains(topic)
+    }
+  }
+
+  fileprivate struct State: ~Copyable, WaitedFor {
+    var entries = FrontQueue<BoardEntry>()
+    /// The numbers of the first entry and of the next one.
+    var first = 0
+    var next = 0
+    var weight = 0
+    var record: RunRecord
+    /// The topics of the agent itself.
+    var own: Set<String> = []
+    var listeners: [Int: Listener] = [:]
+    var lastListener = 0
+    var isFinished = false
+    var samples = SampleRate()
+    var waiters = Waiters<News?>()
+  }
+
+  /// The most bytes that are buffered; a single message may be larger. Chosen here: half a minute of 1,000
+  /// short messages a second.
+  static let byteLimit = 16 << 20
+  /// The most entries and bytes that a listener receives in one batch of at least one entry. Chosen here: as
+  /// much as a socket accepts at once.
+  private static let newsLimit = (entries: 256, bytes: 64 << 10)
+
+  private let state: Mutex<State>
+  private let byteLimit: Int
+
+  init(byteLimit: Int = MessageBoard.byteLimit, record: RunRecord = RunRecord()) {
+    self.byteLimit = byteLimit
+    state = Mutex(State(record: record))
+  }
+
+  /// The topics of the agent itself, which listeners without topics receive.
+  var ownTopics: Set<String> {
+    get { state.withLock { $0.own } }
+    set { state.withLock { $0.own = newValue } }
+  }
+
+  /// Adds messages, and returns at once. Those that nobody would read are only counted, and not made.
+  func post(count: Int, _ message: (_ index: Int) -> HeardMessage) {
+    for index in 0..<count {
+      guard change({ $0.admitsNext(orSkips: count - index) }, wakesIf: { !$0 }) else { return }
+      post(.message(message(index)))
+    }
+  }
+
+  /// Adds a message or a gap, and returns at once.
+  func post(_ content: BoardEntry.Content) {
+    change({ $0.append(content, byteLimit: byteLimit) }, wakesIf: { true })
+  }
+
+  /// Changes the state, and wakes the waiting listeners if the result concerns them.
+  private func change<Result: Sendable>(
+    _ body: (inout State) -> Result, wakesIf isNews: (Result) -> Bool
+  ) -> Result {
+    let (result, waiting): (Result, [UnsafeContinuation<News?, Never>]) = state.withLock { state in
+      let result: Result = body(&state)
+      return (result, isNews(result) ? state.waiters.takeAll() : [])
+    }
+    // An empty result makes the waiters check again.
+    for one in waiting { one.resume(returning: News()) }
+    return result
+  }
+
+  /// Begins to listen.
+  ///
+  /// - Parameters:
+  ///   - topics: The topics to receive; without any, those of the agent and messages without a topic.
+  ///   - isBrief: Whether the listener receives only as much as people can read.
+  ///   - start: Where it begins; nil for now, without a report of earlier messages.
+  /// - Returns: The listener's number, and its position unless its first entries are gaps.
+  func begin(
+    _ topics: Set<String> = [], isBrief: Bool = false, from start: ListenStart? = nil
+  ) -> (listener: Int, position: Int?) {
+    state.withLock { state in
+      var listener: Listener = Listener(place: state.next, topics: topics, isBrief: isBrief)
+      var position: Int? = state.record.position
+      if let start {
+        let own: Set<String> = state.own
+        let opening = state.record.opening(from: start) { listener.hears($0, own: own) }
+        (listener.opening, position) = (opening.entries[...], opening.position)
+      }
+      state.lastListener += 1
+      state.listeners[state.lastListener] = listener
+      return (state.lastListener, position)
+    }
+  }
+
+  /// Stops listening.
+  func end(_ listener: Int) {
+    state.withLock { state in
+      state.listeners[listener] = nil
+      guard state.listeners.isEmpty else { return }
+      while state.first < state.next { state.dropFirst() }
+      state.entries = FrontQueue()
+      (state.first, state.next) = (0, 0)
+    }
+  }
+
+  /// Waits for a listener's next messages. Returns nil when there will be none, or the task is cancelled.
+  nonisolated(nonsending) func next(for listener: Int) async -> News? {
+    while true {
+      let news = await state.wait(cancelled: nil) { state -> News?? in
+        if let news = state.takeNews(for: listener, Self.newsLimit) { return news }
+        return state.isFinished ? .some(nil) : nil
+      }
+      guard let news else { return nil }
+      if news.missed > 0 || !news.entries.isEmpty { return news }
+    }
+  }
+
+  /// Marks the end of the messages, and wakes all waiting listeners.
+  func finish() { change({ $0.isFinished = true }, wakesIf: { true }) }
+}
+
+extension MessageBoard.State {
+  /// Returns whether anybody may read the next message. If not, it counts that message and those behind it as missed.
+  fileprivate mutating func admitsNext(orSkips count: Int) -> Bool {
+    if record.isKeeping || listeners.values.contains(where: { !$0.isBrief }) { return true }
+    if !listeners.isEmpty, samples.hasRoom() { return true }
+    record.skip(count)
+    for id in Array(listeners.keys) { listeners[id]?.missed += count }
+    return false
+  }
+
+  fileprivate mutating func append(_ content: BoardEntry.Content, byteLimit: Int) {
+    let isSample: Bool = if case .message = content { samples.take() } else { true }
+    let entry: BoardEntry = record.add(content, isSample: isSample)
+    guard !listeners.isEmpty else { return }
+    next = entries.append(entry) + 1
+    weight += entry.weight
+    while weight > byteLimit, next - first > 1 { dropFirst() }
+  }
+
+  /// Drops the oldest entry, and records it for each listener that had not received it.
+  fileprivate mutating func dropFirst() {
+    guard let entry = entries.popFirst() else { return }
+    weight -= entry.weight
+    for (id, listener) in listeners where listener.place <= first {
+      listeners[id]?.place = first + 1
+      if let gap = entry.gap {
+        listeners[id]?.droppedGaps = listener.droppedGaps?.merged(with: gap) ?? gap
+      } else if listener.hears(entry, own: own) {
+        listeners[id]?.missed += 1
+      }
+    }
+    first += 1
+  }
+
+  /// Returns the entries that a listener has not received yet; nil when there are none, and it has missed none.
+  fileprivate mutating func takeNews(for id: Int, _ limit: (entries: Int, bytes: Int)) -> MessageBoard.News? {
+    guard var listener = listeners[id] else { return nil }
+    var (news, bytes) = (MessageBoard.News(missed: listener.missed), 0)
+    listener.missed = 0
+    if let gap = listener.droppedGaps.take() { news.entries.append(BoardEntry(.gap(gap))) }
+    while news.entries.count < limit.entries, bytes < limit.bytes, let entry = takeEntry(for: &listener) {
+      guard entry.isSample || !listener.isBrief else {
+        news.missed += 1
+        continue
+      }
+      news.entries.append(entry)
+      bytes += entry.length
+    }
+    listeners[id] = listener
+    // The board drops messages that all listeners have.
+    while first < next, listeners.values.allSatisfy({ $0.place > first }) { dropFirst() }
+    return news.entries.isEmpty && news.missed == 0 ? nil : news
+  }
+
+  private func takeEntry(for listener: inout MessageBoard.Listener) -> BoardEntry? {
+    if let entry = listener.opening.popFirst() {
+      // An empty slice still holds its array.
+      if listener.opening.isEmpty { listener.opening = [] }
+      return entry
+    }
+    while listener.place < next {
+      listener.place += 1
+      if let entry = entries[listener.place - 1], listener.hears(entry, own: own) { return entry }
+    }
+    return nil
+  }
+}
+
+/// The rate limit of messages for brief listeners.
+private struct SampleRate {
+  /// Messages a second, and at once. Chosen here: more than people can read.
+  private static let limit = 200.0
+
+  private var room = limit
+  private var at = MonotonicClock.now()
+
+  mutating func hasRoom() -> Bool {
+    let now = MonotonicClock.now()
+    room = min(Self.limit, room + Double(now.since(at)) / 1e9 * Self.limit)
+    at = now
+    return room >= 1
+  }
+
+  mutating func take() -> Bool {
+    guard hasRoom() else { return false }
+    room -= 1
+    return true
+  }
+}

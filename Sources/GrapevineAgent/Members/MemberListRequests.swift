@@ -1,0 +1,67 @@
+// The control socket's requests that list and watch members.
+
+import GrapevineControl
+import Grapevine
+import GrapevineConsole
+import GrapevineCore
+import GrapevineTransport
+
+extension ControlRequest {
+  static func members(_ node: GossipNode) -> ControlRequest {
+    ControlRequest(name: "members", usage: "members") { words, answer in
+      try Self.check(words, of: "members")
+      let lonely = await node.lonelyMember.map { [$0] } ?? []
+      try await list(lonely + (await node.members.all), of: node, answer)
+    }
+  }
+
+  static func watch(_ node: GossipNode) -> ControlRequest {
+    var request = ControlRequest(name: "watch", usage: "watch") { words, answer in
+      try Self.check(words, of: "watch")
+      let lonely = await node.lonelyMember.map { [$0] } ?? []
+      let watch = await node.members.watch()
+      try await list(lonely + watch.present, of: node, answer)
+      for await event in watch.events {
+        let at = MonotonicClock.now().nanoseconds
+        try await answer.post { MemberReport.event(event, at: at, own: node.identity, &$0) }
+      }
+    }
+    request.isLong = true
+    return request
+  }
+
+  /// The members and, as the end of the list, how many there are.
+  ///
+  /// - Parameter more: Writes further fields of a member.
+  static func list(
+    _ members: [Member], of node: GossipNode, _ answer: ControlAnswer,
+    more: @escaping @Sendable (Member, inout JSONWriter) -> Void = { _, _ in }
+  ) async throws {
+    let health = await node.members.localHealth
+    let counters = await node.statistics.core
+    let own = node.identity
+    let roundTrips = await node.members.roundTrips
+    try await answer.list(members) { member, writer in
+      writer.object { object in
+        MemberReport.fields(of: member, &object)
+        if let time = roundTrips[member.id] { object.field("roundTrip", time.asNanoseconds) }
+        if member.run == own { object.field("self", true) }
+        more(member, &object)
+      }
+    }
+    try await answer.post { writer in
+      writer.object { object in
+        object.field("end", true)
+        object.field("counts") { counts in
+          for status in MemberStatus.allCases {
+            counts.field("\(status)", members.count { $0.status == status })
+          }
+        }
+        object.field("localHealth", health)
+        object.field("refused", counters.membersRefused)
+        object.field("forgotten", counters.membersForgotten)
+        object.field("at", MonotonicClock.now().nanoseconds)
+      }
+    }
+  }
+}

@@ -1,0 +1,132 @@
+// The control socket's requests about tuples.
+
+import GrapevineControl
+import Grapevine
+import GrapevineConsole
+import GrapevineCore
+import GrapevineTransport
+
+extension ControlRequest {
+  /// The requests about tuples. Docs/control.md describes them.
+  static func tuples(of node: GossipNode, rules: TupleRules?, own: OwnFiles) -> [ControlRequest] {
+    let turns: BackupTurns = BackupTurns()
+    return [
+      tupleGet(node), tuplePut(node, valueLimit: rules?.valueLimit ?? 0), tupleRemove(node), tupleList(node),
+      tupleWatch(node), tupleCount(node), tupleBackup(node, turns, sparing: own),
+      tupleRestore(node, turns, valueLimit: rules?.valueLimit ?? 0),
+    ]
+  }
+
+  private static func tupleGet(_ node: GossipNode) -> ControlRequest {
+    let usage = "tuple-get KEY"
+    return .ofBytes("tuple-get", usage: usage) { call, answer in
+      guard call.words.count == 1 else {
+        throw ControlFailure("found \(call.words.count) arguments; usage: \(usage)")
+      }
+      let tuple = await node.tuples.tuple(TupleKey(call.words[0]))
+      // As a list, since a value may be longer than the limit for other answers.
+      try await answer.list(tuple.map { [$0] } ?? []) { tuple, writer in
+        writer.object { TupleReport.fields(of: tuple, &$0) }
+      }
+      try await end(answer) { $0.field("found", tuple != nil) }
+    }
+  }
+
+  private static func tuplePut(_ node: GossipNode, valueLimit: Int) -> ControlRequest {
+    .ofBytes(
+      "tuple-put", usage: TupleWrite.usage,
+      valueLength: { words in
+        let length = try TupleWrite(put: words).length
+        guard length <= valueLimit else {
+          throw TupleReport.failure(.valueTooLong(limit: valueLimit))
+        }
+        return length
+      },
+      answer: { call, answer in
+        let write = try TupleWrite(put: call.words)
+        if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
+        try await reporting(answer, node) {
+          let version = try await node.tuples.publish(
+            write.key, call.value, lifetime: write.lifetime, if: write.condition,
+            acknowledged: write.acknowledgement)
+          try await end(answer) { $0.field("version", version.description) }
+        }
+      })
+  }
+
+  private static func tupleRemove(_ node: GossipNode) -> ControlRequest {
+    .ofBytes("tuple-remove", usage: TupleWrite.removeUsage) { call, answer in
+      let write = try TupleWrite(remove: call.words)
+      if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
+      try await reporting(answer, node) {
+        let version = try await node.tuples.remove(
+          write.key, if: write.condition, acknowledged: write.acknowledgement)
+        try await end(answer) { object in
+          object.field("found", version != nil)
+          if let version { object.field("version", version.description) }
+        }
+      }
+    }
+  }
+
+  private static func tupleCount(_ node: GossipNode) -> ControlRequest {
+    ControlRequest(name: "tuple-count", usage: "tuple-count") { words, answer in
+      try check(words, of: "tuple-count")
+      let count = await node.tuples.count
+      let store = await node.statistics.tupleStore
+      try await end(answer) { object in
+        object.field("count", count)
+        if let store { object.field("store") { TupleReport.fields(of: store, &$0) } }
+      }
+    }
+  }
+
+  /// Waits while the cluster's tuples are arriving, and refuses the request when that lasts too long.
+  static func awaitWholeMap(_ node: GossipNode, for purpose: String) async throws {
+    let end = ContinuousClock.now + syncWait
+    while let progress = await node.tupleProgress,
+      progress.present < progress.expected || ContinuousClock.now < end
+    {
+      guard ContinuousClock.now < end else {
+        throw ControlFailure(
+          "the agent has \(progress.present) of \(progress.expected) tuples, too few to \(purpose): wait until "
+            + "'grapevine health' succeeds")
+      }
+      try await Task.sleep(for: .milliseconds(10))
+    }
+    guard await node.awaitsContacts else { return }
+    throw ControlFailure(
+      "the agent waits for its contacts, which may have tuples, so it cannot \(purpose): wait until 'grapevine health' succeeds"
+    )
+  }
+
+  /// The longest wait for the tuples. Chosen here: a full map of 64 MiB arrives sooner on a local network.
+  private static var syncWait: Duration { .seconds(3) }
+
+  /// Sends the last line; in a watch, the line after the present tuples.
+  static func end(_ answer: ControlAnswer, _ fields: (inout JSONWriter) -> Void) async throws {
+    try await answer.post { end(&$0, fields) }
+  }
+
+  static func end(_ writer: inout JSONWriter, _ fields: (inout JSONWriter) -> Void) {
+    writer.object { object in
+      object.field("end", true)
+      fields(&object)
+      object.field("at", MonotonicClock.now().nanoseconds)
+    }
+  }
+
+  /// Answers with an error that programs can distinguish from others, when the body throws one.
+  static func reporting(
+    _ answer: ControlAnswer, _ node: GossipNode, _ body: () async throws -> Void
+  ) async throws {
+    do {
+      try await body()
+    } catch let error as TupleError {
+      let removals = error == .full ? await node.tuples.removals : nil
+      try await answer.post { TupleReport.error(error, &$0, removals: removals) }
+    } catch let error as TupleStoreError {
+      try await answer.post { TupleReport.error(error, &$0) }
+    }
+  }
+}

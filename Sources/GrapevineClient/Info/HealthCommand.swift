@@ -1,0 +1,62 @@
+// `grapevine health`: whether a running agent is ready, for probes.
+
+import GrapevineConsole
+import GrapevineCore
+
+/// Asks a running agent whether it is a member of a cluster and has its tuples.
+package enum HealthCommand {
+  package static let table = CommandLineTable(
+    name: "health",
+    summary:
+      "Reports with its exit code whether an agent on this machine is ready: a member with the tuples of its cluster.",
+    options: [
+      Option(
+        name: "--within", placeholder: "TIME", value: .time(0.01...3_600, default: 2),
+        help: "Time for the agent to answer"),
+      Option(
+        name: "--members", placeholder: "N", value: .integer(1...1_000_000, default: 1),
+        help: "The least number of members that must be alive, this one among them"),
+      .agent, .agentJSON,
+    ],
+    notes: """
+      For the health checks of containers and services, and for deploys that replace one agent after the other. An agent
+      that still joins, or receives the tuples of its cluster, is not ready: allow time at the start, as with
+      HEALTHCHECK --start-period or a startupProbe. Once it is ready, it stays so until it leaves, even
+      alone. So a deploy should ask for --members.
+      """,
+    exitCodes: [
+      (ExitCode.success, "the agent is ready"),
+      (ExitCode.failure, "it is not, has too few members, does not answer, or does not run"),
+      (ExitCode.usage, "the command line cannot be understood"),
+    ],
+    example: """
+      grapevine health
+      grapevine health --members 3
+      HEALTHCHECK --start-period=30s CMD ["grapevine", "health"]
+      """)
+
+  package static func main(_ list: [String]) throws(UsageError) -> Int32 {
+    guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
+    let time = Duration.seconds(arguments.seconds("--within"))
+    let least: Int = arguments.integer("--members")
+    // Only `info` has the members at agents of all releases.
+    let request: String = least > 1 ? "info" : "health"
+    return DirectCall("health", arguments).run((request, []), patience: time.wholeMilliseconds) {
+      line, isEnd in
+      isEnd ? verdict(line, least: UInt64(least)) : (nil, ExitCode.success)
+    }
+  }
+
+  private static func verdict(_ line: JSONValue, least: UInt64) -> (String, Int32) {
+    let lifecycle = line["lifecycle"]?.text ?? "unknown"
+    // Agents of earlier versions do not report whether they are ready.
+    let isReady = line["ready"]?.truth ?? (lifecycle == "connected")
+    var state = Terminal.printable(lifecycle) + (InfoText.progress(line).map { ", not ready: \($0)" } ?? "")
+    let alive: UInt64 = line["counts"]?["alive"]?.count ?? 1
+    if least > 1 {
+      state += ", \(counted(alive, "member")) alive" + (alive < least ? " of at least \(least)" : "")
+    }
+    let text = "\(state); local health \(line["localHealth"]?.count ?? 0)\n"
+    return (text, isReady && max(1, alive) >= least ? ExitCode.success : ExitCode.failure)
+  }
+}

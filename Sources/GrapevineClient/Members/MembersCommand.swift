@@ -1,0 +1,146 @@
+// `grapevine members`: its options, and the agent it asks.
+
+import GrapevineConsole
+import GrapevineCore
+import GrapevinePlatform
+import GrapevineTransport
+
+/// Asks a running agent for the members of its cluster.
+package enum MembersCommand {
+  package static let table = CommandLineTable(
+    name: "members",
+    summary: "Lists the cluster's members, as an agent on this machine knows them.",
+    options: [
+      .agent,
+      Option(
+        name: "--name", placeholder: "PATTERN", value: .text(default: ""),
+        help:
+          "Only members whose name, or address if they have none, is like this: * stands for any text, ? for a letter",
+        defaultText: "all"),
+      Option(
+        name: "--tag", placeholder: "KEY[=VALUE]", value: .list,
+        help:
+          "Only members that have the tag, with that value or one like it if there is one; if repeated, all of the tags"
+      ),
+      Option(
+        name: "--status", placeholder: "LIST", value: .text(default: ""),
+        help: "Only members in these states, with commas in between: alive, suspect, failed, left",
+        defaultText: "all"),
+      Option(
+        name: "--round-trips", value: .flag,
+        help:
+          "Show the round trips that the agent has measured: to neighbours, and to members that it has probed"
+      ),
+      Option(
+        name: "--near", placeholder: "[MEMBER]", value: .text(default: ""),
+        help: "Show the distance from this member, by name, address or id, and list the nearest first",
+        defaultText: "the agent, if no member follows", alone: ""),
+      Option(name: "--watch", value: .flag, help: "Then print changes of members, until Ctrl-C"),
+      .agentJSON,
+    ],
+    notes: """
+      The table has a line for each member that the agent knows, and reports the total, shown or not. An
+      asterisk stands before the agent itself. INCARNATION is how often a member has announced itself, SINCE how long its
+      status is what it is. Control characters in what others chose are shown as \\xNN. Local health is 0 for an agent that
+      trusts its own view and grows to 8 while its own probes fail or it is accused wrongly.
+
+      JSON: a line {"name": ..., "address": ..., "status": ..., ...} for each member, then {"end": true, "counts": ...,
+      "localHealth": ...}, and with --watch a line {"event": "member", "change": ..., ...} for each change.
+      """,
+    exitCodes: [
+      (ExitCode.success, "the list was printed; with --watch, SIGINT or SIGTERM was received"),
+      (ExitCode.failure, "no agent, several agents, no answer, or the agent disconnected during --watch"),
+      (ExitCode.nothing, "no member matches; with --watch that is no failure"),
+      (ExitCode.usage, "the command line cannot be understood"),
+    ],
+    example: """
+      grapevine members
+      grapevine members --agent 7946 --tag role=web --status alive --json
+      grapevine members --name 'web-*' --round-trips
+      grapevine members --near db-1 --status alive
+      grapevine members --watch
+      """)
+
+  package static func main(_ list: [String]) throws(UsageError) -> Int32 {
+    guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
+    let filter = try filter(arguments)
+    let (isJSON, isWatching) = (arguments.has("--json"), arguments.has("--watch"))
+    let (agent, showsTimes) = (arguments.text("--agent"), arguments.has("--round-trips"))
+    guard isWatching else {
+      let output = MembersOutput(
+        filter, isJSON: isJSON, showsTimes: showsTimes, showsDistances: arguments.has("--near"))
+      return run(agent, output, request: request(arguments))
+    }
+    guard !arguments.has("--near") else { throw table.failure("found --near and --watch; one is allowed") }
+    // Another thread reads and prints; this one waits for a signal.
+    Signals.block()
+    do {
+      let loop = try EventLoop(name: "members")
+      Task.detached(executorPreference: loop) {
+        _exit(
+          Standard.exitCode(
+            run(agent, MembersOutput(filter, isJSON: isJSON, showsTimes: showsTimes), request: "watch")))
+      }
+      _ = Signals.wait()
+      _exit(ExitCode.success)
+    } catch {
+      Standard.error("grapevine members: \(error)\n")
+      return ExitCode.failure
+    }
+  }
+
+  /// The line that asks for the list.
+  private static func request(_ arguments: Arguments) -> String {
+    guard arguments.has("--near") else { return "members" }
+    let member = arguments.text("--near")
+    return ControlLine.line(["near"] + (member.isEmpty ? [] : [member]))
+  }
+
+  /// The socket that `--agent` means.
+  static func path(of agent: String, in place: ControlPlace? = nil) throws(ControlFailure) -> String {
+    try (place.map { AgentSearch(places: [$0], usual: nil) } ?? AgentSearch()).path(of: agent)
+  }
+
+  static func filter(_ arguments: Arguments) throws(UsageError) -> MemberFilter {
+    var filter = MemberFilter()
+    if arguments.has("--name") { filter.name = arguments.text("--name") }
+    for tag in arguments.list("--tag") {
+      let parts = tag.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+      guard !parts[0].isEmpty else {
+        throw table.failure("--tag is \(quoted(tag)); it must be KEY or KEY=VALUE")
+      }
+      filter.tags.append((key: parts[0], value: parts.count > 1 ? parts[1] : nil))
+    }
+    guard arguments.has("--status") else { return filter }
+    for status in arguments.text("--status").split(separator: ",", omittingEmptySubsequences: false) {
+      guard MemberRecord.statuses.contains(String(status)) else {
+        throw table.failure(
+          "--status has \(quoted(String(status))); allowed are \(MemberRecord.statuses.joined(separator: ", "))"
+        )
+      }
+      filter.statuses.insert(String(status))
+    }
+    return filter
+  }
+
+  /// Milliseconds for the agent to continue its list. Chosen here: a running agent needs far less.
+  private static let patience: Int32 = 10_000
+
+  private static func run(_ agent: String, _ output: MembersOutput, request: String) -> Int32 {
+    do throws(ControlFailure) {
+      let path = try path(of: agent)
+      let connection = try ControlConnection(path: path, request: request)
+      while true {
+        guard let line = try connection.next(within: output.hasList ? nil : patience) else {
+          if connection.isUnread { return ExitCode.success }
+          throw ControlFailure("the agent at \(path) has disconnected")
+        }
+        guard try output.take(line) else { return ExitCode.success }
+        if output.hasList, request != "watch" { return output.isEmpty ? ExitCode.nothing : ExitCode.success }
+      }
+    } catch {
+      Standard.error("grapevine members: \(error)\n")
+      return error.reason == "unknown" ? ExitCode.nothing : ExitCode.failure
+    }
+  }
+}

@@ -1,0 +1,68 @@
+// `grapevine tags`: the tags of a running agent, which all members see.
+
+import GrapevineControl
+import GrapevineConsole
+
+/// Shows and changes the tags of a running agent.
+package enum TagsCommand {
+  package static let table = CommandLineTable(
+    name: "tags",
+    summary: "Shows and changes the tags of an agent that runs on this machine. All members are notified.",
+    options: [.agent, .agentJSON],
+    operands: [
+      Operand(name: "VERB", help: "set, remove, or list, the default"),
+      Operand(name: "TAG", help: "KEY=VALUE to set, KEY to remove", isRepeated: true),
+    ],
+    notes: """
+      An agent with --data keeps the changes for its next start. Where its --tag differs then, --tag applies.
+      """,
+    exitCodes: [
+      (ExitCode.success, "done; the tags of the agent were printed"),
+      (ExitCode.failure, "no agent answers, the tags are too large, or they could not be stored"),
+      (ExitCode.nothing, "there is no such tag to remove; nothing changed"),
+      (ExitCode.usage, "the command line cannot be understood"),
+    ],
+    example: """
+      grapevine tags set role=db zone=eu
+      grapevine tags remove zone
+      """)
+
+  /// Milliseconds for the agent to write its file. Chosen here: a slow disk needs far less.
+  private static let patience: Int32 = 30_000
+
+  package static func main(_ list: [String]) throws(UsageError) -> Int32 {
+    guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
+    let request = try request(arguments.operand ?? "list", Array(arguments.operands.dropFirst()))
+    return DirectCall("tags", arguments).run((request, []), patience: patience) { line, _ in
+      guard case .object(let tags)? = line["tags"] else { return (nil, ExitCode.success) }
+      let text = Tags.text(tags.compactMapValues(\.text), separator: "\n")
+      if let reason = line["notKept"]?.text {
+        Standard.error(
+          "grapevine tags: they apply until the agent ends, and are not stored: \(Terminal.printable(reason))\n"
+        )
+      }
+      return (text.isEmpty ? nil : text + "\n", line["notKept"] == nil ? ExitCode.success : ExitCode.failure)
+    }
+  }
+
+  private static func request(_ verb: String, _ tags: [String]) throws(UsageError) -> String {
+    switch verb {
+    case "list" where tags.isEmpty: return "tag-set"
+    case "list": throw table.failure("list takes no arguments")
+    case "set", "remove":
+      guard !tags.isEmpty else { throw table.failure("TAG is missing") }
+      if verb == "set" {
+        do throws(TagError) {
+          _ = try Tags.parse(tags)
+        } catch {
+          throw table.failure(error.description)
+        }
+      }
+      return ControlLine.line(["tag-\(verb)"] + tags)
+    default:
+      let meant = Suggestion.word(for: verb, among: ["list", "set", "remove"])
+      let way = meant.map { "did you mean \($0)?" } ?? "allowed are list, set, remove"
+      throw table.failure("unknown verb \(quoted(verb)); \(way)")
+    }
+  }
+}

@@ -1,0 +1,140 @@
+// `grapevine tuples`: its verbs, and how it ends.
+
+import GrapevineConsole
+import GrapevineCore
+import GrapevinePlatform
+import GrapevineTransport
+
+/// Reads and writes the tuples of a running agent.
+package enum TuplesCommand {
+  /// Exit codes, for scripts.
+  enum Code {
+    static let done = ExitCode.success
+    static let failed = ExitCode.failure
+    static let usage = ExitCode.usage
+    static let noSuchTuple = ExitCode.nothing
+    static let conditionNotMet = ExitCode.condition
+  }
+
+  /// Milliseconds for an agent to answer from memory. Chosen here: a running agent needs far less.
+  private static let readPatience: Int32 = 10_000
+  /// Milliseconds for an agent to write. Chosen here: neighbours and a slow disk may keep it waiting.
+  private static let writePatience: Int32 = 60_000
+  /// Milliseconds for an agent to write or read a backup. Chosen here: a million tuples on a slow disk.
+  private static let backupPatience: Int32 = 600_000
+  /// The longest line about a tuple: the longest value of all, each byte as `\u00XX`, and the rest.
+  private static let lineLimit = 6 << 24 + 64 << 10
+
+  package static func main(_ list: [String]) throws(UsageError) -> Int32 {
+    switch list.first {
+    case "--help", "-h", "help": return Standard.output(help)
+    case let name?:
+      guard let verb = TuplesVerb(rawValue: name) else {
+        let verbs = TuplesVerb.allCases.map(\.rawValue)
+        // Other stores call it `set`.
+        let meant = name == "set" ? "put" : Suggestion.word(for: name, among: verbs)
+        let way = meant.map { "did you mean \($0)?" } ?? "allowed are \(TuplesVerb.names)"
+        throw UsageError(command: "tuples", message: "unknown verb \(quoted(name)); \(way)")
+      }
+      guard let arguments = try verb.table.parse(Array(list.dropFirst())) else {
+        return Standard.output(verb.table.help)
+      }
+      return run(try TuplesCall(verb, arguments))
+    case nil:
+      throw UsageError(command: "tuples", message: "a verb is missing; allowed are \(TuplesVerb.names)")
+    }
+  }
+
+  private static var help: String {
+    let width = Terminal.width
+    let verbs = TuplesVerb.allCases.map { ($0.rawValue, $0.meaning) }
+    let codes = exitCodes.map { ("\($0.code)", $0.meaning) }
+    return Paragraphs.wrapped(introduction, width: width) + "\nVerbs:\n"
+      + CommandLineTable.list(verbs, width: width) + "\n" + Paragraphs.wrapped(notes, width: width)
+      + "\nExit codes:\n" + CommandLineTable.list(codes, width: width) + "\n" + example
+  }
+
+  private static let introduction = """
+    Reads and writes tuples, the key/value map that all agents of a cluster share, through an agent that runs
+    on this machine.
+
+    Usage: grapevine tuples VERB [OPTION]...
+
+    """
+  private static let notes = """
+    'grapevine tuples VERB --help' explains a verb.
+
+    Every agent has the whole map and answers from its own copy, so what one has written another one may not know
+    for a moment. Of two writes of one key, the one with the greater version counts everywhere in the end.
+
+    """
+  private static let example = """
+    Example:
+      grapevine tuples put service/web 10.0.0.4:80 --expires 30s
+      grapevine tuples get service/web
+      grapevine tuples watch service/
+      grapevine tuples backup tuples.backup
+
+    """
+
+  static let exitCodes: [(code: Int32, meaning: String)] = [
+    (Code.done, "done"),
+    (
+      Code.failed,
+      "failed: no agent answers, it refused, or it could not write to its disk; see standard error"
+    ),
+    (Code.noSuchTuple, "there is no such tuple (get, remove)"),
+    (Code.conditionNotMet, "the condition does not hold (--if-absent, --if-version); nothing was written"),
+    (Code.usage, "the command line cannot be understood"),
+  ]
+
+  private static func run(_ call: TuplesCall) -> Int32 {
+    guard call.verb == .watch || call.file == "-" else { return ask(call) }
+    let stream: BackupStream? = call.verb == .watch ? nil : BackupStream()
+    // Another thread reads and prints; this one waits for a signal.
+    Signals.block()
+    do {
+      let loop = try EventLoop(name: "tuples")
+      Task.detached(executorPreference: loop) { _exit(Standard.exitCode(stream?.run(call) ?? ask(call))) }
+      _ = Signals.wait()
+      stream?.removeFile()
+      _exit(stream == nil ? Code.done : Code.failed)
+    } catch {
+      Standard.error("grapevine tuples \(call.verb.rawValue): \(error)\n")
+      return Code.failed
+    }
+  }
+
+  private static func patience(of verb: TuplesVerb) -> Int32 {
+    switch verb {
+    case .get, .list, .watch, .count: readPatience
+    case .put, .remove: writePatience
+    case .backup, .restore: backupPatience
+    }
+  }
+
+  /// Asks the agent and prints its lines until the call is done.
+  ///
+  /// - Parameter isQuiet: Whether only errors are printed.
+  static func ask(_ call: TuplesCall, isQuiet: Bool = false) -> Int32 {
+    var output = TuplesOutput(call)
+    if isQuiet { output.write = { _ in true } }
+    do throws(ControlFailure) {
+      let request = try call.request()
+      let path = try MembersCommand.path(of: call.agent)
+      let connection = try ControlConnection(
+        path: path, request: request.line, value: request.value, lineLimit: lineLimit)
+      let patience = patience(of: call.verb)
+      while true {
+        guard let line = try connection.next(within: output.hasEnd ? nil : patience) else {
+          if connection.isUnread { return ExitCode.success }
+          throw ControlFailure("the agent at \(path) has disconnected")
+        }
+        if let code = try output.take(line) { return code }
+      }
+    } catch {
+      Standard.error("grapevine tuples \(call.verb.rawValue): \(error)\n")
+      return Code.failed
+    }
+  }
+}

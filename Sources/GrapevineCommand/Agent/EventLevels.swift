@@ -1,9 +1,0 @@
-// The log levels of a node's events.
-
-import Grapevine
-import GrapevineCore
-
-extension Event {
-  /// The level at which an agent logs it.
-  var level: LogLevel { isWarning ? .warning : .info }
-}

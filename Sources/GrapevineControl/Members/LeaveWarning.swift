@@ -1,0 +1,8 @@
+// The warning of an agent that leaves, which `grapevine leave` prints too.
+
+/// Warnings about an incomplete handover.
+package enum LeaveWarning {
+  /// The timeout for handing over rate-limited messages has expired.
+  package static let lackOfMessages: String =
+    "neighbours lack messages that waited for the limits of what is sent"
+}

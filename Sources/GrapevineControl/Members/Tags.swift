@@ -1,0 +1,51 @@
+// Tags as text: KEY=VALUE.
+
+import GrapevineConsole
+import GrapevineCore
+
+/// Tags that cannot be understood or that no member may have.
+package struct TagError: Error, Equatable, CustomStringConvertible {
+  package let description: String
+}
+
+/// Reading and showing tags.
+package enum Tags {
+  /// Reads a list of `KEY=VALUE`; a value may be empty and may hold more equals signs.
+  ///
+  /// - Throws: `TagError` for the first that is not one, a key that is there twice, or too much of them.
+  package static func parse(_ list: [String]) throws(TagError) -> [String: String] {
+    var tags: [String: String] = [:]
+    for text in list {
+      guard let sign = text.firstIndex(of: "="), sign != text.startIndex else {
+        throw TagError(description: "found \(quoted(text)); a tag is KEY=VALUE")
+      }
+      var (key, value) = (String(text[..<sign]), text[text.index(after: sign)...])
+      // As in `role = web`.
+      if key.last?.isWhitespace == true, let last = key.lastIndex(where: { !$0.isWhitespace }) {
+        (key, value) = (String(key[...last]), value.drop(while: \.isWhitespace))
+      }
+      guard tags.updateValue(String(value), forKey: key) == nil else {
+        throw TagError(description: "found \(quoted(key)) twice; each key is allowed once")
+      }
+    }
+    try check(tags)
+    return tags
+  }
+
+  /// Refuses more tags than a member may have.
+  package static func check(_ tags: [String: String]) throws(TagError) {
+    let size = tags.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count + 2 }
+    guard size <= Member.tagLimit else {
+      throw TagError(
+        description:
+          "the tags need \(size) bytes, including two for each tag; a member has at most \(Member.tagLimit)"
+      )
+    }
+  }
+
+  /// The tags in the order of their keys, with control characters made visible.
+  package static func text(_ tags: [String: String], separator: String) -> String {
+    tags.sorted { $0.key < $1.key }.map { Terminal.printable("\($0.key)=\($0.value)") }
+      .joined(separator: separator)
+  }
+}

@@ -1,0 +1,124 @@
+// Tuples in the agent's JSON, and their errors as text.
+
+import Grapevine
+import GrapevineConsole
+import GrapevineCore
+import GrapevineTransport
+
+/// How tuples are written.
+package enum TupleReport {
+  /// An example of a version, for error messages.
+  package static let someVersion = "1764547200000.0@00c0ffee00c0ffee"
+
+  /// Everything that is known of a tuple, as fields.
+  ///
+  /// - Parameter hasValue: Whether there is a value and it is wanted.
+  package static func fields(of tuple: Tuple, hasValue: Bool = true, _ object: inout JSONWriter) {
+    field(ofKey: tuple.key, &object)
+    if hasValue {
+      if let text = tuple.text {
+        object.field("value", text)
+      } else {
+        object.field("valueBase64", String(decoding: Base64.encode(tuple.value), as: UTF8.self))
+      }
+    }
+    object.field("bytes", tuple.value.count)
+    object.field("version", tuple.version.description)
+    if let time = tuple.expiresAt { object.field("expiresAt", time) }
+    if tuple.isEphemeral { object.field("ephemeral", true) }
+  }
+
+  private static func field(ofKey key: [UInt8], _ object: inout JSONWriter) {
+    if let text = String(validating: key, as: UTF8.self) {
+      object.field("key", text)
+    } else {
+      object.field("keyHex", Hexadecimal.text(key))
+    }
+  }
+
+  /// A record that did not match its checksum, as fields. Its key is written as read from the disk.
+  package static func damaged(_ key: [UInt8], _ object: inout JSONWriter) {
+    object.field("event", "damagedTuple")
+    field(ofKey: key, &object)
+  }
+
+  /// A change of a tuple, as a line.
+  ///
+  /// - Parameter valueLimit: The longest value that is written.
+  package static func change(
+    _ change: TupleChange, at: UInt64, valueLimit: Int = .max, _ output: inout JSONWriter
+  ) {
+    output.object { object in
+      object.field("event", "tuple")
+      object.field("change", "\(change.kind)")
+      fields(of: change.tuple, hasValue: change.isPresent && change.tuple.value.count <= valueLimit, &object)
+      object.moment(at)
+    }
+  }
+
+  /// A store's counters, as fields.
+  package static func fields(of store: TupleStoreStatistics, _ object: inout JSONWriter) {
+    object.field("written", store.written)
+    object.field("failures", store.failures)
+    object.field("pending", store.pending)
+    if let failure = store.lastFailure { object.field("failure", failure) }
+  }
+
+  /// A write that was refused, as a line; `reason` is for programs.
+  ///
+  /// - Parameter removals: The removals that occupy slots of the full map.
+  package static func error(
+    _ error: TupleError, _ output: inout JSONWriter, removals: TupleRemovals? = nil
+  ) {
+    let places = removals.map {
+      "; \($0.count) removed ones occupy slots, usually for 250 s, and until \(WallClock.date($0.until)) at the latest"
+    }
+    output.object { object in
+      object.field("error", text(of: error) + (places ?? ""))
+      object.field("reason", reason(of: error))
+      if case .conditionFailed(let present?) = error { object.field("present", present.description) }
+    }
+  }
+
+  /// A write that is refused before its value was received.
+  package static func failure(_ error: TupleError) -> ControlFailure {
+    ControlFailure(text(of: error), reason: reason(of: error))
+  }
+
+  /// A write that did not reach the disk, as a line.
+  package static func error(_ error: TupleStoreError, _ output: inout JSONWriter) {
+    output.object { object in
+      object.field("error", error.description)
+      object.field("reason", "store")
+    }
+  }
+
+  /// The error, and the way out.
+  package static func text(of error: TupleError) -> String {
+    switch error {
+    case .valueTooLong(let limit):
+      "the value is too long: it has at most \(limit) bytes (--value-limit of all agents)"
+    case .full:
+      "the map of tuples is full: remove some, or raise --tuple-limit, --tuple-bytes or --memory of all agents"
+    case .membershipNeeded: "an ephemeral tuple needs the list of members, which this agent does not keep"
+    case .disabled: "this agent keeps no tuples"
+    case .ended: "the agent has left"
+    default: error.description
+    }
+  }
+
+  /// The error's name, which stays the same.
+  package static func reason(of error: TupleError) -> String {
+    switch error {
+    case .keyTooLong: "keyTooLong"
+    case .valueTooLong: "valueTooLong"
+    case .lifetimeOutOfRange: "lifetimeOutOfRange"
+    case .full: "full"
+    case .wouldBlock: "wouldBlock"
+    case .conditionFailed: "condition"
+    case .membershipNeeded: "membershipNeeded"
+    case .disabled: "disabled"
+    case .ended: "ended"
+    }
+  }
+}
