@@ -115,8 +115,6 @@ func lines(of text: String) -> [Substring] {
 struct Token: Equatable {
   let text: Substring
   let line: Int
-
-  var isWord: Bool { text.first.map(isWordCharacter) ?? false }
 }
 
 func isWordCharacter(_ character: Character) -> Bool {

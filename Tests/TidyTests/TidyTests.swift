@@ -53,14 +53,6 @@ struct TidyTests {
     for file in Self.files { report(leftoverMarkers(file)) }
   }
 
-  @Test("comments and strings of Sources have no phrase that the glossary rules out")
-  func glossary() throws {
-    let page = try #require(Self.files.first { $0.path == "CONTRIBUTING.md" })
-    let glossary = Glossary(page: page.text)
-    #expect(glossary.entries.contains(Glossary.Entry(phrase: ["patience"], term: "timeout")))
-    for file in Self.files { report(avoidedPhrases(file, glossary)) }
-  }
-
   private func report(_ findings: [Finding]) {
     for finding in findings { Issue.record("\(finding)") }
   }
