@@ -51,7 +51,7 @@ final class MessageBoard: Sendable {
     var listeners: [Int: Listener] = [:]
     var lastListener = 0
     var isFinished = false
-    var samples = SampleRate()
+    var samples = LeakyBucket()
     var waiters = Waiters<News?>()
   }
 
@@ -157,14 +157,16 @@ extension MessageBoard.State {
   /// Returns whether anybody may read the next message. If not, it counts that message and those behind it as missed.
   fileprivate mutating func admitsNext(orSkips count: Int) -> Bool {
     if record.isKeeping || listeners.values.contains(where: { !$0.isBrief }) { return true }
-    if !listeners.isEmpty, samples.hasRoom() { return true }
+    // A copy, since `append` charges the message.
+    var trial: LeakyBucket = samples
+    if !listeners.isEmpty, trial.payForSample() { return true }
     record.skip(count)
     for id in Array(listeners.keys) { listeners[id]?.missed += count }
     return false
   }
 
   fileprivate mutating func append(_ content: BoardEntry.Content, byteLimit: Int) {
-    let isSample: Bool = if case .message = content { samples.take() } else { true }
+    let isSample: Bool = if case .message = content { samples.payForSample() } else { true }
     let entry: BoardEntry = record.add(content, isSample: isSample)
     guard !listeners.isEmpty else { return }
     next = entries.append(entry) + 1
@@ -221,24 +223,11 @@ extension MessageBoard.State {
   }
 }
 
-/// The rate limit of messages for brief listeners.
-private struct SampleRate {
-  /// Messages a second, and at once. Chosen here: more than people can read.
-  private static let limit = 200.0
-
-  private var room = limit
-  private var at = MonotonicClock.now()
-
-  mutating func hasRoom() -> Bool {
-    let now = MonotonicClock.now()
-    room = min(Self.limit, room + Double(now.since(at)) / 1e9 * Self.limit)
-    at = now
-    return room >= 1
-  }
-
-  mutating func take() -> Bool {
-    guard hasRoom() else { return false }
-    room -= 1
-    return true
+extension LeakyBucket {
+  /// Charges a message for brief listeners if their rate limit allows it.
+  ///
+  /// The limit is 200 messages a second, and 200 at once. Chosen here: more than people can read.
+  fileprivate mutating func payForSample() -> Bool {
+    pay(interval: 5_000_000, burst: 199, now: MonotonicClock.now())
   }
 }
