@@ -331,15 +331,19 @@ package enum AgentCommand {
       (ExitCode.interrupted, "ended at once by a second signal"),
     ],
     example: """
-      grapevine agent --bind 127.0.0.1:7946
-      grapevine agent --bind 127.0.0.1:0 --join 127.0.0.1:7946
       grapevine agent --join lan --cluster shop
       grapevine agent --join lan --redis 127.0.0.1:6379
       grapevine agent --join srv:_grapevine._udp.example.org --join-timeout forever
       grapevine agent --bind unix:/run/user/1000/cluster --join unix:/run/user/1000/cluster/1
       grapevine agent --dialect gossip-python --bind 127.0.0.1:7070 --join 127.0.0.1:8080
       grapevine agent --bind 0.0.0.0:7946 --name web-1 --tag role=web --data /var/lib/grapevine
-      """)
+      """,
+    firstExample: """
+      # Start two agents in two terminals, then type a line into either.
+      grapevine agent --name a --bind 127.0.0.1:7946
+      grapevine agent --name b --bind 127.0.0.1:0 --join 127.0.0.1:7946
+      """,
+    groups: groups)
 
   private static let tupleOptions = [
     Option(

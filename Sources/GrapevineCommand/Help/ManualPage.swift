@@ -62,8 +62,15 @@ struct ManualPage {
 
   /// Adds the options, notes, exit codes and examples of a table.
   private mutating func describe(_ table: CommandLineTable) {
+    if let example = table.firstExample {
+      lines.append(".PP")
+      verbatim(example)
+    }
     heading("Options")
-    list(table.rows)
+    for (title, rows) in table.sections {
+      if !table.groups.isEmpty { lines.append(".SS \(title)") }
+      list(rows)
+    }
     if !table.notes.isEmpty {
       heading("Notes")
       verbatim(table.notes)

@@ -13,10 +13,15 @@ package struct CommandLineTable: Sendable {
   /// One line for each exit code.
   package var exitCodes: [(code: Int32, meaning: String)]
   package var example: String
+  /// An example that precedes the options, for a command with a long help.
+  package var firstExample: String?
+  /// The groups of a command with many options.
+  package var groups: [OptionGroup]
 
   package init(
     name: String, summary: String, options: [Option], operands: [Operand] = [], notes: String = "",
-    exitCodes: [(code: Int32, meaning: String)], example: String
+    exitCodes: [(code: Int32, meaning: String)], example: String, firstExample: String? = nil,
+    groups: [OptionGroup] = []
   ) {
     self.name = name
     self.summary = summary
@@ -25,6 +30,8 @@ package struct CommandLineTable: Sendable {
     self.notes = notes
     self.exitCodes = exitCodes
     self.example = example
+    self.firstExample = firstExample
+    self.groups = groups
   }
 
   /// The help of the command, as wide as the terminal.
@@ -37,24 +44,40 @@ package struct CommandLineTable: Sendable {
     }
   }
 
-  /// Operands and options, each with its help.
-  package var rows: [(name: String, help: String)] {
-    operands.map { ($0.name, $0.help) }
-      + options.map { option in
-        let left = option.placeholder.isEmpty ? option.name : "\(option.name) \(option.placeholder)"
-        return (left, option.help + (option.shownDefault.map { " (default: \($0))" } ?? ""))
-      } + [("--help", "Print this help")]
+  /// A name in the help, and its explanation.
+  package typealias Row = (name: String, help: String)
+
+  /// Operands and options by group. The last section also has `--help` and all that no group names.
+  package var sections: [(title: String, rows: [Row])] {
+    var sections: [(title: String, rows: [Row])] = groups.map { group in
+      (group.title, group.names.compactMap { name in options.first { $0.name == name } }.map(Self.row))
+    }
+    let grouped: Set<String> = Set(groups.flatMap(\.names))
+    var last: (title: String, rows: [Row]) = sections.popLast() ?? ("Options", [])
+    last.rows += operands.map { ($0.name, $0.help) }
+    last.rows += options.filter { !grouped.contains($0.name) }.map(Self.row)
+    last.rows.append(("--help", "Print this help"))
+    return sections + [last]
+  }
+
+  private static func row(_ option: Option) -> Row {
+    let left = option.placeholder.isEmpty ? option.name : "\(option.name) \(option.placeholder)"
+    return (left, option.help + (option.shownDefault.map { " (default: \($0))" } ?? ""))
   }
 
   /// Returns the help of the command in lines of at most `width` characters, as far as words allow.
   package func help(width: Int) -> String {
-    var text = Paragraphs.wrapped(summary, width: width) + "\n\nUsage: \(usage)\n\nOptions:\n"
-    text += Self.list(rows, width: width)
+    var text = Paragraphs.wrapped(summary, width: width) + "\n\nUsage: \(usage)\n"
+    if let firstExample { text += "\nExample:\n" + Self.indented(firstExample) }
+    for (title, rows) in sections { text += "\n\(title):\n" + Self.list(rows, width: width) }
     if !notes.isEmpty { text += "\n" + Paragraphs.wrapped(notes, width: width) + "\n" }
     text += "\nExit codes:\n" + Self.list(exitCodes.map { ("\($0.code)", $0.meaning) }, width: width)
-    text += "\nExample:\n"
-    for line in example.split(separator: "\n") { text += "  \(line)\n" }
-    return text
+    text += firstExample == nil ? "\nExample:\n" : "\nMore examples:\n"
+    return text + Self.indented(example)
+  }
+
+  private static func indented(_ text: String) -> String {
+    text.split(separator: "\n").map { "  \($0)\n" }.joined()
   }
 
   /// Formats names and meanings in two columns; on narrow screens, meanings are below the names.

@@ -100,6 +100,15 @@ package struct Option: Sendable {
   }
 }
 
+/// Options that the help lists under one title.
+package struct OptionGroup: Sendable {
+  package let title: String
+  /// The options' names, in the order of the help.
+  package let names: [String]
+
+  package init(_ title: String, _ names: [String]) { (self.title, self.names) = (title, names) }
+}
+
 /// An argument that needs no name, such as a file.
 package struct Operand: Sendable {
   /// Its name in the help, in capitals.

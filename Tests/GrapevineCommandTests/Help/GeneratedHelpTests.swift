@@ -11,7 +11,7 @@ import Testing
 struct GeneratedHelpTests {
   @Test("a manual page has every option of its command, and no line that is a macro by mistake")
   func manual() {
-    let macros: Set<Substring> = [".TH", ".SH", ".TP", ".nf", ".fi", ".br"]
+    let macros: Set<Substring> = [".TH", ".SH", ".SS", ".PP", ".TP", ".nf", ".fi", ".br"]
     for command in Command.all {
       let lines = ManualPage(of: command).text.split(separator: "\n")
       #expect(lines.first?.hasPrefix(".TH GRAPEVINE-\(command.name.uppercased()) 1 ") == true)
@@ -25,6 +25,32 @@ struct GeneratedHelpTests {
     }
     let overview = ManualPage(of: Command.all).text
     #expect(overview.contains("grapevine\\-agent(1)") && overview.contains("GRAPEVINE_AGENT"))
+  }
+
+  @Test func `every option of the agent is in one group, and the first group has a dozen`() throws {
+    let table = try Command.named("agent").tables[0]
+    #expect(table.groups.flatMap(\.names).sorted() == table.options.map(\.name).sorted())
+    #expect(table.groups.first?.names.count == 12)
+  }
+
+  @Test func `the agent's help and manual page have an example, and then the same groups`() throws {
+    let command = try Command.named("agent")
+    let table = command.tables[0]
+    let expected: [String] = table.groups.flatMap { [$0.title] + $0.names } + ["--help"]
+    let help = table.help(width: 100).split(separator: "\n")
+    #expect(help.prefix { $0 != "Common options:" }.contains { $0.hasPrefix("  grapevine agent --") })
+    let inHelp: [String] = help.drop { $0 != "Common options:" }.compactMap { line in
+      if line.hasPrefix("  --") { return String(line.dropFirst(2).prefix { $0 != " " }) }
+      return line.hasPrefix(" ") ? nil : String(line.dropLast())
+    }
+    #expect(Array(inHelp.prefix(expected.count)) == expected)
+    let page = ManualPage(of: command).text.replacing("\\-", with: "-").split(separator: "\n")
+    #expect(page.prefix { $0 != ".SH OPTIONS" }.contains { $0.hasPrefix("grapevine agent --") })
+    let inPage: [String] = page.compactMap { line in
+      if line.hasPrefix("\\fB--") { return String(line.dropFirst(3).prefix { $0 != " " && $0 != "\\" }) }
+      return line.hasPrefix(".SS ") ? String(line.dropFirst(4)) : nil
+    }
+    #expect(inPage == expected)
   }
 
   /// The completions that bash offers for the last word of a line.
