@@ -40,7 +40,7 @@ import Testing
       let quoted = "'EventLoop' is ambiguous for type lookup in this context"
       let errors = try Compiler.errors(in: [file("plain", imports: "import Grapevine")])
       #expect(errors.contains { $0.hasSuffix(quoted) })
-      #expect(Page.all.contains { $0.path == "Docs/server.md" && $0.text.contains(quoted) })
+      #expect(Page.all.contains { $0.path == "Docs/in-a-swift-server.md" && $0.text.contains(quoted) })
     }
   }
 #endif

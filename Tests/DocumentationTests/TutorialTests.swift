@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `three members share a message and a setting, and one returns after a kill`() async throws {
-      var text = try #require(Page.all.first { $0.path == "Docs/tutorial.md" }).text
+      var text = try #require(Page.all.first { $0.path == "Docs/swift-tutorial.md" }).text
       for port in ["7946", "7947", "7948"] { text = text.replacing(port, with: "PORT\(port)") }
       for port in ["7946", "7947", "7948"] { text = text.replacing("PORT\(port)", with: "\(reservedPort())") }
       let (folder, steps) = (try TemporaryDirectory(), steps(of: text))

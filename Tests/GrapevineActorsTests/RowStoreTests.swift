@@ -126,7 +126,8 @@ struct RowStoreTests {
       }
     }
     try #require(await saves.gets("", times: 5))
-    let line = try #require(Repository.blocks("sh", in: "state.md").first { $0.hasPrefix("sqlite3") })
+    let line = try #require(
+      Repository.blocks("sh", in: "entities-and-jobs.md").first { $0.hasPrefix("sqlite3") })
     let backup = try RunningProgram(
       ["-c", "cd \(folder.path) && \(line)"], program: URL(filePath: "/bin/sh")
     ).finish()

@@ -104,7 +104,8 @@ struct OperateEndToEndTests {
     let place = try Place()
     let (first, address) = try place.agent("a", ["--offer", "db"])
     var agents = ["a": first]
-    let page = try String(contentsOf: Repository.root.appending(path: "Docs/members.md"), encoding: .utf8)
+    let page = try String(
+      contentsOf: Repository.root.appending(path: "Docs/entities-and-jobs.md"), encoding: .utf8)
     let words = try #require(page.firstMatch(of: #/0 3 \* \* \* grapevine (.*) &&/#)).1.split(separator: " ")
     try #require(words == ["owner", "--role", "db", "--least", "3", "backup"])
     func cron(at name: String) throws -> Result {

@@ -84,7 +84,7 @@ struct SecurityVectorTests {
   @Test("the documented key file is valid")
   func keyFile() throws {
     let directory = try TemporaryDirectory()
-    let text = Repository.blocks("keys", in: "keys.md").map { $0 + "\n" }.joined()
+    let text = Repository.blocks("keys", in: "security.md").map { $0 + "\n" }.joined()
     let keys = try KeyFile.read(try directory.write(text, to: "keys"))
     let (ids, sealing) = (keys.ids, keys.sealing)
     #expect(ids.count == 2)

@@ -1,4 +1,4 @@
-"""The recipes of Docs/service.md and Docs/security.md, with the real packages, apt and dpkg."""
+"""The recipes of Docs/deploy.md, upgrade.md and security.md, with the real packages, apt and dpkg."""
 
 import json
 import re
@@ -90,10 +90,10 @@ def prepare(network, packages, joins=None, count=3):
     """Follows the page up to the start."""
     network.name({f"host{number}": [number + 3] for number in range(1, count + 1)})
     machines = [Machine(network, packages, number) for number in range(1, count + 1)]
-    each(machines, lambda machine: machine.run(machine.recipe(blocks("service.md", "Install")[0])))
+    each(machines, lambda machine: machine.run(machine.recipe(blocks("deploy.md", "Install")[0])))
     others = " ".join(machine.name for machine in machines[1:])
-    machines[0].run(filled(blocks("service.md", "Make a key")[0], {"host2 host3": others}))
-    settings, check = blocks("service.md", "Configure")
+    machines[0].run(filled(blocks("deploy.md", "Make a key")[0], {"host2 host3": others}))
+    settings, check = blocks("deploy.md", "Configure")
     if joins:
         settings = filled(
             settings,
@@ -106,7 +106,7 @@ def prepare(network, packages, joins=None, count=3):
 
 def deploy(network, packages, joins=None, count=3):
     machines = prepare(network, packages, joins, count)
-    each(machines, lambda machine: machine.attempt(blocks("service.md", "Start")[0]))
+    each(machines, lambda machine: machine.attempt(blocks("deploy.md", "Start")[0]))
     write(machines, schema="42")
     # A store commits the writes of other machines within a second, and with a write of its own at once.
     for machine in machines:
@@ -168,9 +168,9 @@ def mend_keys(machine, source):
 def test_a_new_cluster_waits_for_a_machine_that_is_off_and_an_empty_volume_is_filled(packages):
     with Network() as network:
         machines = prepare(network, packages)
-        starts = [machine.space.start(blocks("service.md", "Start")[0]) for machine in machines[:2]]
+        starts = [machine.space.start(blocks("deploy.md", "Start")[0]) for machine in machines[:2]]
         never("two of three are ready", lambda: any(machine.has_company(1) for machine in machines), 12)
-        machines[2].run(blocks("service.md", "Start")[0])
+        machines[2].run(blocks("deploy.md", "Start")[0])
         assert [finish(start)[0] for start in starts] == [0, 0]
         write(machines, schema="42")
         machines[0].run(
@@ -204,7 +204,7 @@ def test_names_with_both_families_form_a_cluster_although_ipv6_is_broken_at_one(
     with Network("46") as network:
         machines = prepare(network, packages, "host{number}")
         machines[1].run("ip -6 address flush dev eth0")
-        each(machines, lambda machine: machine.attempt(blocks("service.md", "Start")[0]))
+        each(machines, lambda machine: machine.attempt(blocks("deploy.md", "Start")[0]))
         write(machines, schema="42")
 
 
@@ -214,12 +214,12 @@ def test_a_restore_after_a_change_of_the_key_locks_nobody_out(packages):
         first, safe = machines[0], {"SAFE-PLACE": "/var/backups"}
         first.run(
             "mkdir -p /var/backups; cp /var/lib/grapevine/keys /var/backups/old-keys\n"
-            + filled(blocks("service.md", "Back up")[0], safe)
+            + filled(blocks("deploy.md", "Back up")[0], safe)
         )
         change_key(first)
         first.run("grapevine tuples remove old; grapevine tuples put schema 43")
         machines[2].run("systemctl kill grapevine")
-        first.run(filled(blocks("service.md", "Restore")[0], safe) + "systemctl restart grapevine")
+        first.run(filled(blocks("deploy.md", "Restore")[0], safe) + "systemctl restart grapevine")
         machines[2].run("systemctl start grapevine")
         agree(machines, {"schema": "42", "old": "1"})
         # What the page warns of.
@@ -240,12 +240,12 @@ def test_going_back_keeps_a_removal_and_a_new_key_and_an_upgrade_waits_for_a_mac
             + "echo http 127.0.0.1:7980 >>/etc/grapevine/agent.conf"
         )
         for machine in machines:
-            machine.run(machine.recipe(blocks("service.md", "Go back")[0]))
+            machine.run(machine.recipe(blocks("upgrade.md", "Go back")[0]))
             assert machine.version() == packages.released
         agree(machines, {"schema": "42"})
         write(machines, later="1")
         switch_off(machines[2], machines[:2])
-        upgrade = machines[0].recipe(blocks("service.md", "Upgrade")[0])
+        upgrade = machines[0].recipe(blocks("upgrade.md", "Upgrade the service")[0])
         assert not machines[0].succeeds(filled(upgrade, {"grapevine*_": "grapevine_"}))
         assert machines[0].version() == packages.released
         waiting = machines[0].space.start(upgrade)

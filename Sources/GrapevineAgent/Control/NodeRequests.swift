@@ -7,7 +7,7 @@ import GrapevineSecurity
 import GrapevineTransport
 
 extension ControlRequest {
-  /// All requests, in the order in which errors list them. Docs/control.md describes them.
+  /// All requests, in the order in which errors list them. Docs/control-socket.md describes them.
   static func all(
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
     keys: ClusterKeys? = nil, policy: KeptPolicy = KeptPolicy(), tags: AgentTags? = nil, listeners: Listeners,

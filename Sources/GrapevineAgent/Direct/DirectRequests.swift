@@ -7,7 +7,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Returns the requests about messages and questions. Docs/control.md describes them.
+  /// Returns the requests about messages and questions. Docs/control-socket.md describes them.
   static func talk(of node: GossipNode) -> [ControlRequest] {
     [send(node), broadcast(node), ask(node)]
   }

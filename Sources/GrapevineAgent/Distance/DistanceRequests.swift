@@ -6,7 +6,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Returns the requests about distances. Docs/control.md describes them.
+  /// Returns the requests about distances. Docs/control-socket.md describes them.
   static func distances(of node: GossipNode) -> [ControlRequest] { [roundTrip(node), near(node)] }
 
   private static func roundTrip(_ node: GossipNode) -> ControlRequest {

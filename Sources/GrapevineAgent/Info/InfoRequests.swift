@@ -8,7 +8,7 @@ import GrapevinePlatform
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Returns the requests about the agent. Docs/control.md describes them.
+  /// Returns the requests about the agent. Docs/control-socket.md describes them.
   static func info(
     of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners,
     _ redis: AgentRedis?

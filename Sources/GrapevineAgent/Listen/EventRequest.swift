@@ -7,7 +7,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Sends events until the client closes the connection. Docs/control.md describes it.
+  /// Sends events until the client closes the connection. Docs/control-socket.md describes it.
   static func events(_ listeners: Listeners) -> ControlRequest {
     let usage = "events [LEVEL]"
     var request = ControlRequest(name: "events", usage: usage) { words, answer in

@@ -7,7 +7,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Sends messages and gaps until the client closes the connection. Docs/control.md describes it.
+  /// Sends messages and gaps until the client closes the connection. Docs/control-socket.md describes it.
   static func listen(_ listeners: Listeners) -> ControlRequest {
     var request = ControlRequest(name: "listen", usage: ListenWords.usage) { arguments, answer in
       let words: ListenWords = try ListenWords(arguments)

@@ -7,7 +7,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// The requests that change the cluster. Docs/control.md describes them.
+  /// The requests that change the cluster. Docs/control-socket.md describes them.
   static func memberChanges(
     of node: GossipNode, tags: AgentTags, part: @escaping @Sendable () async -> Farewell,
     end: @escaping @Sendable () -> Void

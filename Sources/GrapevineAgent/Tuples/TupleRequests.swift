@@ -7,7 +7,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// The requests about tuples. Docs/control.md describes them.
+  /// The requests about tuples. Docs/control-socket.md describes them.
   static func tuples(of node: GossipNode, rules: TupleRules?, own: OwnFiles) -> [ControlRequest] {
     let turns: BackupTurns = BackupTurns()
     return [

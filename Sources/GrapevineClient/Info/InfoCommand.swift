@@ -21,7 +21,7 @@ package enum InfoCommand {
     ],
     notes: """
       "waiting" is the work that the agent has accepted and not yet finished; numbers that stay high mean that a neighbour, the disk
-      or a reader does not keep up. Docs/operations.md explains the counters to watch.
+      or a reader does not keep up. Docs/troubleshooting.md explains the counters to watch.
 
       JSON: a line {"neighbour": ..., "address": ..., "roundTrip": ...} for each neighbour, with the time in nanoseconds,
       then {"end": true, "name": ..., ...}. With --counters there is only {"end": true, "datagramsSent": ..., ...}.

@@ -1,4 +1,4 @@
-// The failures that other members report in the response to `links` (control.md).
+// The failures that other members report in the response to `links` (control-socket.md).
 
 /// Finds failed members that an agent does not know: they failed before it started.
 package struct ReportedFailures: Sendable {

@@ -31,7 +31,7 @@ extension CommandLineTable {
     ],
     notes: """
       The page opens as http://HOST:PORT/, with a token as http://HOST:PORT/?token=SECRET. Monitoring reads /metrics, with
-      the header "Authorization: Bearer SECRET". /health and /ready answer with status 200 or 503. Docs/web.md has more.
+      the header "Authorization: Bearer SECRET". /health and /ready answer with status 200 or 503. Docs/monitoring.md has more.
       """,
     exitCodes: [
       (ExitCode.success, "SIGINT or SIGTERM was received, or standard input ended"),

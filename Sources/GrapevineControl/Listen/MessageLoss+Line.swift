@@ -6,7 +6,7 @@ import GrapevineCore
 
 package typealias MessageLoss = GossipNode.MessageLoss
 
-// The causes that only listeners have. Docs/control.md lists all names.
+// The causes that only listeners have. Docs/control-socket.md lists all names.
 extension MessageLoss.Reason {
   /// An earlier run of the agent may have received messages.
   package static let restart: MessageLoss.Reason = MessageLoss.Reason("restart")

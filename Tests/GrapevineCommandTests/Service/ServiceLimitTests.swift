@@ -163,7 +163,7 @@ struct ServiceLimitTests {
     .enabled(if: PrivateNetwork.obstacle == nil, "\(PrivateNetwork.obstacle ?? "")"),
     .enabled(if: access("/usr/bin/curl", X_OK) == 0, "there is no curl: apt-get install curl"))
   func mail() throws {
-    let page = try String(contentsOf: Repository.root.appending(path: "Docs/service.md"), encoding: .utf8)
+    let page = try String(contentsOf: Repository.root.appending(path: "Docs/deploy.md"), encoding: .utf8)
     let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("on failed=") })
     let path = try directory.write(
       "bind 127.0.0.1:7946\n\(line.replacing("on failed", with: "on joined"))\n", to: "settings")

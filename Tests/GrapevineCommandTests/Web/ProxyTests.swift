@@ -1,4 +1,4 @@
-// The page in a browser behind proxies, with the lines that Docs/web.md has for them.
+// The page in a browser behind proxies, with the lines that Docs/monitoring.md has for them.
 
 import Foundation
 import GrapevineCore
@@ -66,7 +66,7 @@ struct ProxyTests {
     ).finish()
     #expect(made.code == 0, "\(made.error)")
     if name == "haproxy" { try directory.write(directory.text("pem") + directory.text("key"), to: "pem") }
-    let lines = Repository.blocks(name, in: "web.md").joined(separator: "\n")
+    let lines = Repository.blocks(name, in: "monitoring.md").joined(separator: "\n")
       // In one pass, so that no port is replaced that has just been inserted.
       .replacing(#/127\.0\.0\.1:7980|listen 443|:443/#) { match in
         match.output.hasSuffix("7980")

@@ -1,4 +1,4 @@
-// The crontab line of Docs/members.md, in virtual time. OWNER_SEEDS=FIRST-LAST runs other seeds.
+// The crontab line of Docs/entities-and-jobs.md, in virtual time. OWNER_SEEDS=FIRST-LAST runs other seeds.
 
 import Grapevine
 import Testing
