@@ -376,6 +376,14 @@ recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Run the ma
 	@Scripts/need adduser curl iproute2 python3 python3-yaml redis-tools
 	/usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
 
+# With BUILT=1, `wheel` has run before. Go is only unpacked, which is faster for its thousands of files.
+.PHONY: tutorial
+tutorial: $(if $(BUILT),,wheel)  ## Run the chat tutorial and the samples for Redis clients from their own text (Debian, as root)
+	@Scripts/need iproute2 openssl python3 python3-venv redis-tools nodejs node-redis ruby ruby-actioncable ruby-redis
+	@Scripts/unpack .build/go golang-github-gomodule-redigo-dev $$(apt-cache depends golang-go | \
+	  sed -n 's/.*: \(golang-[0-9.]*\)-go$$/\1-go \1-src/p')
+	/usr/bin/python3 -B Tests/Tutorial/run.py $(WHEEL) .build/tutorial
+
 release:  ## Tag the commit with its version, once code and changelog agree on it
 	@Scripts/release
 

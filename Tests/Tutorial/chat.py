@@ -1,0 +1,94 @@
+"""Follows Docs/chat-tutorial.md from its first block to its last."""
+
+import re
+import shutil
+import time
+import urllib.request
+
+from reader import ROOT, TIMEOUT, Page, redis, until
+
+EXAMPLES = ROOT / "Examples/socketio"
+
+
+def check_excerpt(block, name):
+    assert " ".join(block.split()) in " ".join((EXAMPLES / name).read_text().split()), f"{name} lacks {block}"
+
+
+def fetch(url):
+    try:
+        return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=TIMEOUT).read()
+    except OSError:
+        return b""
+
+
+def two_servers_share_a_chat(page, shell, ann, bob):
+    shell.run(page.next("sh"))
+    until("both agents", lambda: redis(6379, "ping") and redis(6380, "ping"))
+    members = page.next("sh")
+
+    def are_alive():
+        shell.type(members)
+        output, _ = shell.status()
+        return all(re.search(rf"\b{name}\b.*{page.quoted('alive')}", output) for name in ("one", "two"))
+
+    until("both members", are_alive)
+    check_excerpt(page.next("python"), "server.py")
+    shell.run(page.next("sh"))
+    for client in ann, bob:
+        client.type(page.next("sh"))
+    for client in ann, bob:
+        client.read(page.quoted("Connected.") + "\n")
+    # A server subscribes when its first client connects, sooner than a person can type.
+    until("both subscriptions", lambda: redis(6379, "pubsub", "numsub", "socketio").endswith("\n2"))
+    ann.type(page.quoted("hello") + "\n")
+    bob.sees(page.next("text"))
+
+
+def messages_arrive_after_a_pause(page, shell, ann, bob):
+    pause, top = page.next("sh").splitlines(keepends=True)
+    shell.run(pause)
+    shell.type(top)
+    shell.read(rf"two\b[^\n]{{0,80}}{page.quoted('failed')}")
+    url = re.search(r"<(http://127\.0\.0\.1:.*?)>", page.text)[1]
+    until("the web page", lambda: b"<html" in fetch(url))
+    until("the failure in the metrics", lambda: re.search(rb'"failed"\} 1\n', fetch(url + "metrics")))
+    for line in "are you there?", "lunch at noon":
+        ann.type(page.quoted(line) + "\n")
+    shell.type(page.quoted("q"))
+    assert shell.status()[1] == 0
+    until("Ann's three messages", lambda: re.search(rb"redis_published\S* 3\n", fetch(url + "metrics")))
+    assert bob.unread() == ""
+    shell.run(page.next("sh"))
+    bob.sees(page.next("text"))
+    bob.type("back\n")
+    ann.sees("bob: back\n")
+
+
+def follow(reader):
+    page = Page("chat-tutorial.md")
+    for name in "server.py", "client.py", "bot.mjs", "bot.go":
+        shutil.copy(EXAMPLES / name, reader.folder)
+    shell, ann, bob = (reader.terminal() for _ in range(3))
+    start = time.monotonic()
+    shell.run(page.next("sh"))
+    yield "the wheel installs into an empty virtual environment"
+    two_servers_share_a_chat(page, shell, ann, bob)
+    yield f"two servers share a chat, {time.monotonic() - start:.0f} s after the first line"
+    messages_arrive_after_a_pause(page, shell, ann, bob)
+    yield "a paused agent is shown as failed, and delivers the missed messages afterwards"
+    for name, language, file in ("node", "js", "bot.mjs"), ("go", "go", "bot.go"):
+        check_excerpt(page.next(language), file)
+        shell.type(page.next("sh"))
+        for client in ann, bob:
+            client.sees(page.quoted(f"{name}: hello") + "\n")
+        ann.type(f"hello {name}\n")
+        bob.sees(f"ann: hello {name}\n")
+        shell.read(f"ann: hello {name}\n")
+        shell.interrupt()
+        yield f"{file} sends and receives"
+    for client in ann, bob:
+        client.interrupt()
+    shell.run(page.next("sh"))
+    until("the end of all jobs", lambda: not re.search("Running|Stopped", shell.run("jobs")))
+    assert not page.blocks, f"these blocks have not run: {page.blocks}"
+    yield "the last line ends all programs"
