@@ -27,6 +27,8 @@ def follow(wheel, downloads):
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     with tempfile.TemporaryDirectory(prefix="grapevine-tutorial-", dir="/tmp") as home:
+        # A busy disk takes minutes for the files of a virtual environment.
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=700", "none", home], check=True)
         reader, start = Reader(Path(home), wheel, downloads), time.monotonic()
         try:
             for sentence in itertools.chain(chat.follow(reader), samples.follow(reader)):
@@ -36,6 +38,8 @@ def follow(wheel, downloads):
             reader.print_output()
             print("Tutorial: FAILED.", flush=True)
             raise
+        finally:
+            subprocess.run(["umount", "--lazy", home], check=True)
 
 
 def main(wheel, downloads, inside=None):
