@@ -92,6 +92,27 @@ struct StateSafetyTests {
     await system.node.leave()
   }
 
+  @Test func `a store that accepts only its own types keeps working, with a notice`() async throws {
+    struct Picky: StateStore {
+      let rows = MemoryStateStore()
+
+      func claim<Value: Codable & Sendable>(_ key: StateKey, as type: Value.Type) throws -> (
+        claim: Int64, value: Value?
+      ) {
+        guard type == String.self || type == Posts.self else { throw Plain() }
+        return try rows.claim(key, as: type)
+      }
+
+      func save<Value: Codable & Sendable>(_ value: Value, at key: StateKey, claim: Int64) throws -> Bool {
+        try rows.save(value, at: key, claim: claim)
+      }
+    }
+    let system = try await Pair.system()
+    #expect(try await system.tallies(in: Picky())["a"].post() == 1)
+    #expect(await system.node.notices.first { $0.kind == .fieldsUnchecked }?.name == "entities/rooms")
+    await system.node.leave()
+  }
+
   /// The call is to "a", and "" stands for its own update. The last step is refused.
   @Test(arguments: [[""], ["b"], ["", "b"], ["b", ""], ["c", "b"]])
   func `a call may be repeated only when none of its steps has counted`(steps: [String]) async throws {

@@ -72,10 +72,9 @@ extension Notice.Kind {
       + "to StoredValue, which refuses such a key unless droppedFields lists them"
   }
 
-  /// The stored value of `name` could not be searched for unknown fields.
+  /// The stored values of the key or role `name` could not be searched for unknown fields.
   public static let fieldsUnchecked: Notice.Kind = Notice.Kind("fieldsUnchecked") { notice in
-    "the next save of \(notice.quotedName) may erase unknown fields, since BinaryCoding cannot encode the value: nest it at most "
-      + "\(BinaryCoding.depthMax) levels deep"
+    "saves of \(notice.quotedName) may erase fields that this program does not know: \(notice.subject ?? "")"
   }
 
   /// The job `name` has failed, and starts again after `amount`.

@@ -23,7 +23,13 @@ extension RoleStore {
   /// - Throws: The store's errors; `ConfigurationError` when it does not keep the promise of `save`.
   package func identify() async throws -> UInt64 {
     let text: String = try await contend { try await self.readIdentity() }
-    if rows == nil, try await contend({ try await self.probeCoding() }) { didFindDecoder() }
+    do {
+      if rows == nil, try await contend({ try await self.probeCoding() }) { didFindDecoder() }
+    } catch  where !(error is StoreTimeout) && !Task.isCancelled {
+      // The store of a released program may accept only texts and its own type.
+      role.report(
+        Notice(.fieldsUnchecked, name: role.name, cause: "the store must accept any Codable type: \(error)"))
+    }
     if let fault = rows?.sharingFault { role.report(Notice(.storeUnshared, name: role.name, cause: fault)) }
     return KeyPlacement.hash(text)
   }

@@ -91,7 +91,10 @@ extension RoleStore {
   {
     let strict: (any StoredValue.Type)? = Value.self as? any StoredValue.Type
     guard let lost = found.lostFields?.subtracting(strict?.droppedFields ?? []) else {
-      return role.reportKey(Notice(.fieldsUnchecked, name: key.description))
+      return role.reportKey(
+        Notice(
+          .fieldsUnchecked, name: key.description,
+          cause: "BinaryCoding must be able to encode the value, in at most \(BinaryCoding.depthMax) levels"))
     }
     guard !lost.isEmpty else { return }
     let names: String = lost.sorted().joined(separator: ", ").excerpt
