@@ -235,7 +235,7 @@ extension Node {
   fileprivate mutating func skipAsHistory(through last: UInt64, of origin: MemberID, now: Instant) {
     guard let place = broadcasts.streams.find(origin.value, .reliable) else { return }
     broadcasts.streams.raiseStart(of: place, to: last)
-    _ = broadcasts.skipHistory(through: last, of: place, isCopied: false, links, now: now)
+    _ = broadcasts.skipHistory(through: last, of: place, links, now: now)
   }
 
   fileprivate mutating func dropOwnMessages() { _ = broadcasts.clearLog(of: 0, isForced: true, links) }

@@ -207,7 +207,8 @@ struct HistoryTests {
   @Test func `a newcomer keeps its messages when it skips later history`() throws {
     let (sender, copy, newcomer) = try senderAndLoneNewcomer()
     #expect(newcomer.restore(copy, run: 0, now: world.now) == .restored)
-    let place = try #require(newcomer.node.broadcasts.streams.place(of: sender.id.value, .reliable))
+    let found = newcomer.node.broadcasts.streams.place(of: sender.id.value, .reliable)
+    let place = try #require(found)
     newcomer.node.broadcasts.streams.raiseStart(of: place, to: 40)
     let entry = DigestEntry(origin: sender.id.value, floor: 40, available: 40, hops: 1, ranges: 0)
     newcomer.node.limitHistory(of: place, after: entry, now: world.now, into: &newcomer.effects)
