@@ -90,6 +90,7 @@ programs: all-packages
 	for name in grapevine grapevine-web grapevine-simulate; do $(RELEASE) --product $$name || exit 1; done
 
 examples: agent-packages  ## Build the programs of Examples into .build/release
+	@Scripts/need libpq-dev
 	for name in $(EXAMPLES); do $(RELEASE) --product $$name || exit 1; done
 
 # With ONLY, the tools are installed if the chosen modules have tests that can be skipped for the lack of one. The programs of
