@@ -145,7 +145,8 @@ class System:
         own = Path("/usr/include")
         for name in "sqlite3.h sodium.h zmq.h microhttpd.h".split():
             shutil.copy(own / name, include)
-        for library in [own / "sodium", own / "postgresql", own / "openssl", *own.glob("*-linux-gnu/openssl")]:
+        folders = [own / name for name in ("sodium", "postgresql", "openssl")]
+        for library in [*folders, *own.glob("*-linux-gnu/openssl")]:
             shutil.copytree(library, include / library.name, dirs_exist_ok=True)
         self.resources.mkdir(parents=True)
         for name in "shims", "clang":
