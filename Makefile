@@ -320,7 +320,7 @@ format: toolchain  ## Format the sources in place
 	swift format format --in-place --parallel --recursive .
 
 docs: all-packages  ## Build the reference of the Swift libraries, a web site, into out/docs
-	for name in grapevine grapevine-zgossip grapevine-simulate; do $(RELEASE) --product $$name || exit 1; done
+	for name in grapevine grapevine-zgossip grapevine-simulate Auctions; do $(RELEASE) --product $$name || exit 1; done
 	Scripts/docs $(RELEASE_BIN) out/docs
 	@echo "Read it at http://localhost:8000/ with: python3 -m http.server -d out/docs"
 
