@@ -254,7 +254,7 @@ extension TupleLedger {
     fail("\(process) went back from \(floor) of \(name(key)) to \(record.version)", simulation)
   }
 
-  /// "An older tombstone of a removed key is kept like any other, and no watcher hears of it." The floor stays where it is.
+  /// An older tombstone of a removed key is kept like any other, and no watcher hears of it. The floor stays where it is.
   private func repeatsRemoval(_ record: ChangeBuffer.Record, of key: [UInt8], at seat: TupleSeat) -> Bool {
     record.isTombstone && !record.isTold && seat.givenUp[key] != nil
       && seat.present[key].map { $0.isTombstone && $0.version <= record.version } ?? true

@@ -115,7 +115,7 @@ package struct OpenMetrics: Sendable {
   /// Returns a metric's name: `transport`, `datagramsSent` becomes `transport_datagrams_sent`.
   private static func name(_ path: [String]) -> String { words(path, separator: "_") }
 
-  /// Returns the default help text for a path; Docs/operations.md has a table of all metrics.
+  /// Returns the default help text for a path; Docs/troubleshooting.md explains the counters.
   private static func help(_ path: [String]) -> String {
     let text = path.map { words([$0], separator: " ") }.joined(separator: ": ")
     return text.prefix(1).uppercased() + text.dropFirst() + "."
