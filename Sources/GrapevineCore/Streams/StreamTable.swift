@@ -111,13 +111,13 @@ struct StreamTable: ~Copyable {
   /// The records in a bucket. Chosen here: as many as share a cache line or two.
   private static var bucketSize: Int { 4 }
 
-  /// Returns the indexes at which an evicted stream's record may be. They span two buckets, so that hardly
-  /// any record is displaced before most are in use.
+  /// Returns the indexes at which an evicted stream's record may be. They alternate between two buckets, so that a new record
+  /// enters the emptier bucket, and hardly any record is displaced before most are in use.
   private func memoryPlaces(_ origin: UInt64, _ level: DeliveryLevel) -> some RandomAccessCollection<Int> {
     let (hash, mask, size) = (hash(origin, level), memories.count - Self.bucketSize, Self.bucketSize)
     let first = Int(truncatingIfNeeded: hash) & mask
     let second = Int(truncatingIfNeeded: hash >> 32) & mask
-    return (0..<2 * size).lazy.map { $0 < size ? first + $0 : second + $0 - size }
+    return (0..<2 * size).lazy.map { ($0 & 1 == 0 ? first : second) + $0 / 2 }
   }
 
   private func isMemory(_ place: Int, of origin: UInt64, _ level: DeliveryLevel) -> Bool {

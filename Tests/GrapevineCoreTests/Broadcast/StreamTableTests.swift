@@ -148,4 +148,15 @@ struct ForgottenStreamTests {
     let verdict = windows.judge(101, in: stream, at: 0)
     #expect(verdict == .new)
   }
+
+  @Test func `a table remembers as many evicted senders as a restart keeps`() {
+    var (generator, displaced) = (Generator(seed: 1), 0)
+    for _ in 0..<100 {
+      var table = StreamTable(capacity: 64, seed: generator.next())
+      for _ in 0..<128 { table.remember(ForgottenStream(origin: generator.next(), floor: 1)) }
+      displaced += 128 - table.forgotten.count
+    }
+    // Two buckets can both be full by chance.
+    #expect(displaced <= 2)
+  }
 }
