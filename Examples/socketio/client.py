@@ -18,6 +18,8 @@ async def main(name: str, url: str) -> None:
     await client.disconnect()
 
 
+if len(sys.argv) != 3:
+    sys.exit(__doc__)
 # Python's own handler of Control-C would wait for the thread that reads.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
 asyncio.run(main(*sys.argv[1:]))

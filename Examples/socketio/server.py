@@ -5,6 +5,8 @@ import sys
 import socketio
 from aiohttp import web
 
+if len(sys.argv) != 3:
+    sys.exit(__doc__)
 port, url = sys.argv[1:]
 server = socketio.AsyncServer(client_manager=socketio.AsyncRedisManager(url))
 

@@ -86,8 +86,9 @@ def follow(reader):
         shell.read(f"ann: hello {name}\n")
         shell.interrupt()
         yield f"{file} sends and receives"
-    for client in ann, bob:
+    for client, name in (ann, "client.py"), (bob, "server.py"):
         client.interrupt()
+        assert f"Usage: {name}" in client.run(f"! venv/bin/python {name}")
     shell.run(page.next("sh"))
     until("the end of all jobs", lambda: not re.search("Running|Stopped", shell.run("jobs")))
     assert not page.blocks, f"these blocks have not run: {page.blocks}"
