@@ -20,7 +20,7 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let localHealth = Ablations(rawValue: 1 << 5)
   /// Lifeguard: every suspicion has the least time.
   package static let confirmations = Ablations(rawValue: 1 << 6)
-  /// Lifeguard: suspects are not notified first.
+  /// Lifeguard: suspects are not notified first, and their accusers do not notify them in each period.
   package static let buddy = Ablations(rawValue: 1 << 7)
   /// Probes have the configured timeout, without regard to measured round trips.
   package static let measuredTimeouts = Ablations(rawValue: 1 << 8)
@@ -32,6 +32,8 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let surprise = Ablations(rawValue: 1 << 11)
   /// Tuples: memories of removals are discarded at once.
   package static let tombstones = Ablations(rawValue: 1 << 12)
+  /// Members: only the probe of each period finds failures. Keepalives replace no probe, and nobody probes out of turn.
+  package static let shortcuts = Ablations(rawValue: 1 << 13)
   /// Tuples: the version received last counts, whenever it was written.
   package static let versionOrder = Ablations(rawValue: 1 << 14)
   /// Order: messages are delivered as they arrive.
@@ -55,8 +57,8 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   /// Broadcasts: the node has no system lane and states no level, as those of 0.3.0 do.
   package static let lanes: Ablations = Ablations(rawValue: 1 << 25)
 
+  /// SWIM with Lifeguard, without later additions.
+  package static let plainLifeguard: Ablations = [.measuredTimeouts, .selfDoubt, .surprise, .shortcuts]
   /// SWIM as in the paper of 2002, without Lifeguard and later additions.
-  package static let plainSWIM: Ablations = [
-    .localHealth, .confirmations, .buddy, .measuredTimeouts, .selfDoubt, .surprise,
-  ]
+  package static let plainSWIM: Ablations = plainLifeguard.union([.localHealth, .confirmations, .buddy])
 }

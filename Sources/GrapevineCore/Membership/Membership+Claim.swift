@@ -69,9 +69,11 @@ extension Membership {
     guard isEnabled else { return }
     let run = table.ways.close(slot)
     doubt.silence = prober.listeningTime(links: linkCount)
-    if let place = table.place(ofRun: run) { prober.order.hasten(place) }
-    if isSilent { prober.didFallSilent(run: run) }
-    prober.stir(now: now)
+    if !isPlain {
+      if let place = table.place(ofRun: run) { prober.order.hasten(place) }
+      if isSilent { prober.didFallSilent(run: run) }
+      prober.stir(now: now)
+    }
     forgetAddress(slot)
     settleAddress(now: now)
     if sync.deadline != .never, sync.slot == slot { sync.stop() }

@@ -58,7 +58,7 @@ extension Membership {
     let answerTime: Nanoseconds = answerTime(of: place)
     prober.probe.askAt = now + max(timeout &* patience, answerTime)
     prober.periodAt = max(prober.periodAt, now + 2 &* answerTime)
-    if prober.takeSilence(of: entry.run), !isPlain {
+    if prober.takeSilence(of: entry.run) {
       // Several probes on its link have failed. Request indirect probes at once, and leave time for their ACKs.
       prober.probe.askAt = now
       let known = prober.roundTrips.late == nil ? period / 2 : 3 &* timeout
@@ -77,14 +77,14 @@ extension Membership {
 
   /// Whether a member needs no probe, because it has a link that keepalives monitor.
   func isNeighbour(_ place: Int, now: Instant) -> Bool {
-    table.isHeard(place, within: prober.hasFrequentKeepalives ? .max : period / 2 &* 3, now: now)
+    table.isHeard(place, within: prober.hasFrequentKeepalives && !isPlain ? .max : period / 2 &* 3, now: now)
   }
 
-  /// Whether links have no influence on verdicts, as in plain SWIM.
-  var isPlain: Bool { ablations.contains(.confirmations) }
+  /// Whether links have no influence on verdicts, as in the papers.
+  var isPlain: Bool { ablations.contains(.shortcuts) }
 
   /// Whether keepalives are so frequent that probes may back off while nothing changes.
-  var isWatched: Bool { prober.hasFrequentKeepalives && linkCount >= Self.leastWatchers }
+  var isWatched: Bool { prober.hasFrequentKeepalives && linkCount >= Self.leastWatchers && !isPlain }
   /// The minimum number of links for neighbours to detect failures. Chosen here: a single one may be the one
   /// that fails.
   private static var leastWatchers: Int { 2 }
@@ -133,7 +133,9 @@ extension Membership {
     // its neighbours, or anybody while several members are suspected.
     let entry = table[prober.probe.place]
     let hearsOthers: Bool = prober.probe.nacks > 0 || isWatched || !heardNobody && table.counts.suspect > 1
-    if entry.hasAnswered, !hearsOthers { doubt.change(by: prober.probe.nacksExpected - prober.probe.nacks) }
+    if isPlain || entry.hasAnswered && !hearsOthers {
+      doubt.change(by: prober.probe.nacksExpected - prober.probe.nacks)
+    }
     // A member that has announced itself since the probe is alive.
     guard entry.id == prober.probe.id, entry.run == prober.probe.run,
       entry.incarnation == prober.probe.incarnation,

@@ -82,7 +82,7 @@ extension Membership {
     let confirmations = rules.signs && !entry.isAccusedHere ? 0 : Int(entry.confirmations)
     // The timeout grows with the logarithm of the members, for updates piggybacked on probes. Updates sent on
     // links, and received from several neighbours, reach everybody at once.
-    let isCertain = isWatched && !isPlain && confirmations >= Suspicion.confirmationLimit
+    let isCertain = isWatched && confirmations >= Suspicion.confirmationLimit
     let timeout = Suspicion.timeout(
       period: period, factor: rules.suspicionFactor, maximum: maximum,
       members: isCertain ? min(table.livingCount, 10) : table.livingCount, confirmations: confirmations)
@@ -94,7 +94,7 @@ extension Membership {
 
   /// Declares members failed whose suspicion has timed out, unless this node hears nobody.
   mutating func expireSuspicions(now: Instant, counters: inout Counters, into effects: inout Effects) {
-    if doubt.isDeaf, !ablations.contains(.selfDoubt) {
+    if doubt.isDeaf {
       suspects.due = now + period / 4
     } else {
       judge(now: now, counters: &counters, into: &effects)

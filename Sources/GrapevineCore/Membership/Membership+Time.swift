@@ -56,7 +56,7 @@ extension Membership {
     case .calls: calls.due
     case .period: prober.periodAt
     case .verdicts: suspects.due
-    case .suspects: suspects.isAnyOurs && !ablations.contains(.selfDoubt) ? suspects.againAt : .never
+    case .suspects: suspects.isAnyOurs && !ablations.contains(.buddy) ? suspects.againAt : .never
     case .witnesses: table.counts.suspect > 1 && !isPlain ? suspects.witnessAt : .never
     case .reconnect: reconnects.at
     case .hints: reconnects.hintDeadline
@@ -107,9 +107,10 @@ extension Membership {
 
   /// Discards verdicts that became due while this node was paused or deaf.
   private mutating func doubtAnything(now: Instant, counters: inout Counters) {
+    guard !ablations.contains(.selfDoubt) else { return }
     let stopped = doubt.stoppedFor(now: now) > 0
     let wasDeaf = doubt.listen(others: others, now: now)
-    guard stopped || wasDeaf, !ablations.contains(.selfDoubt) else { return }
+    guard stopped || wasDeaf else { return }
     if prober.probe.isActive {
       prober.probe.isActive = false
       counters.verdictsDiscarded &+= 1

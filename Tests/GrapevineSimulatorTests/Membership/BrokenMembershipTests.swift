@@ -67,7 +67,7 @@ struct BrokenMembershipTests {
 
   @Test("suspicions with the minimum timeout: members blocked for longer than that declare others failed")
   func confirmations() throws {
-    let cells = try [[.selfDoubt, .surprise], [.selfDoubt, .surprise, .confirmations]].map {
+    let cells = try [Ablations.plainLifeguard, .plainLifeguard.union(.confirmations)].map {
       try Self.blocked($0, count: 4, milliseconds: 20_000)
     }
     #expect(cells[1].falsePositives > 20 && cells[0].falsePositives * 5 < cells[1].falsePositives, "\(cells)")
@@ -85,5 +85,14 @@ struct BrokenMembershipTests {
       try Self.blocked($0, count: 4, milliseconds: 20_000)
     }
     #expect(cells[0].atHealthy == 0 && cells[1].atHealthy > 20, "\(cells)")
+  }
+
+  @Test func `with Lifeguard alone, repeated blocks cause a fiftieth of SWIM's false positives at most`()
+    throws
+  {
+    let cells = try [Ablations.plainSWIM, .plainLifeguard].map {
+      try LifeguardTable.run($0, seed: 1, nodes: 32, blocked: 4, milliseconds: 16_000, whole: 60_000) { _ in }
+    }
+    #expect(cells[0].falsePositives > 50 * max(1, cells[1].falsePositives), "\(cells)")
   }
 }

@@ -13,7 +13,7 @@ enum LifeguardTable {
     var ablations: Ablations {
       switch self {
       case .swim: .plainSWIM
-      case .lifeguard: [.measuredTimeouts, .selfDoubt, .surprise]
+      case .lifeguard: .plainLifeguard
       case .ours: []
       }
     }
@@ -26,6 +26,8 @@ enum LifeguardTable {
   private static let gap = 4_000
   private static let whole = 300_000
   private static let crashes = 2
+  /// The milliseconds of silence after which a member declares all others failed. Source: Docs/limits.md.
+  private static let aloneAfter: Int = 28_000
 
   static let all = PaperTable(
     id: "lifeguard",
@@ -37,7 +39,9 @@ enum LifeguardTable {
       they send is held back and what arrives waits. Two of the others crash, after one and three minutes. A false \
       positive is an event that says that a member failed which neither was ever blocked nor crashed; every node's \
       event counts. A run is all cells with SWIM of 2002, with Lifeguard, and with all of Grapevine's rules. \
-      Times are from a crash to the first node that says so.
+      Times are from a crash to the first node that says so. Unlike in the paper, Lifeguard's accusers notify their \
+      suspects in each period, because links do not outlast a long block. Grapevine misses its bound for all false \
+      positives: a member that hears nobody for 28 s may be the last survivor, and declares all others failed.
       """,
     experiments: [experiment],
     rows: [
@@ -75,7 +79,8 @@ enum LifeguardTable {
         Variant.allCases.map { variant in
           row(
             "\(variant.rawValue), blocks of \(Double(length) / 1_000) s: false positives, all cells",
-            "\(variant.rawValue).false.\(length)", .shown)
+            "\(variant.rawValue).false.\(length)",
+            variant == .ours && length < aloneAfter ? .atMost(0) : .shown)
         }
       },
     plots: Variant.allCases.map { variant in
