@@ -80,6 +80,21 @@ extension Broadcasts {
     return archived(sequence, of: place)?.message
   }
 
+  /// Calls `body` with the messages of a range, up to the first missing one. Returns whether `body` always returned true.
+  func forEachMessage(in range: SequenceRange, of place: Int, _ body: (LoggedMessage) -> Bool) -> Bool {
+    var segment: Int?
+    for sequence in range.first...range.last {
+      if let index = log.find(stream: place, sequence: sequence) {
+        guard body(self[logged: index]) else { return false }
+        continue
+      }
+      guard let found = archived(sequence, of: place, from: segment) else { break }
+      guard body(found.message) else { return false }
+      segment = found.segment
+    }
+    return true
+  }
+
   /// Returns a message of the archive, and makes the search for its successors fast.
   mutating func fetchArchived(_ sequence: UInt64, of place: Int) -> LoggedMessage? {
     guard let found = archived(sequence, of: place) else { return nil }
@@ -88,9 +103,11 @@ extension Broadcasts {
     return found.message
   }
 
-  private func archived(_ sequence: UInt64, of place: Int) -> (message: LoggedMessage, segment: Int)? {
+  private func archived(_ sequence: UInt64, of place: Int, from first: Int? = nil) -> (
+    message: LoggedMessage, segment: Int
+  )? {
     guard sequence > streams[place].droppedHigh, sequence <= streams[place].evictedHigh,
-      let (record, payload, segment) = kept.archive.find((streams[place].origin, sequence))
+      let (record, payload, segment) = kept.archive.find((streams[place].origin, sequence), from: first)
     else { return nil }
     let entry: MessageLog.Entry = MessageLog.Entry(
       position: 0, sequence: sequence, older: 0, stream: UInt32(truncatingIfNeeded: place),

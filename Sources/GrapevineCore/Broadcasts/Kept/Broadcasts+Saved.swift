@@ -45,9 +45,8 @@ extension Broadcasts {
       }
       var rest: SequenceRange = SequenceRange(first: low + 1, last: streams[place].floor)
       while let run = firstKept(of: place, in: rest) {
-        for sequence in run.first...run.last {
-          guard let message = message(sequence, of: place) else { break }
-          guard write(message, with: &writer, now: now, to: output) else { return false }
+        guard forEachMessage(in: run, of: place, { write($0, with: &writer, now: now, to: output) }) else {
+          return false
         }
         rest.first = run.last + 1
       }

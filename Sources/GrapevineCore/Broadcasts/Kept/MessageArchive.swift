@@ -76,9 +76,12 @@ struct MessageArchive {
   /// Returns the memory of the empty segment to the system.
   mutating func releaseSpare() { spare = nil }
 
-  func find(_ name: MessageName) -> Found? {
+  /// Searches the segments in turn.
+  ///
+  /// - Parameter first: The segment to begin with; nil for that of `didFind`.
+  func find(_ name: MessageName, from first: Int? = nil) -> Found? {
     for step in segments.indices {
-      let index: Int = (hint + step) % segments.count
+      let index: Int = ((first ?? hint) + step) % segments.count
       guard let offset = segments[index].find(name) else { continue }
       return (segments[index].record(at: offset), segments[index].payload(at: offset), index)
     }
