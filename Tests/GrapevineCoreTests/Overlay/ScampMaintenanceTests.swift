@@ -74,6 +74,23 @@ struct ScampMaintenanceTests {
       })
   }
 
+  @Test(arguments: [false, true])
+  func `a link whose last arc ends stays until it is drained, or has a new arc`(isHeldAgain: Bool) throws {
+    var stage = try ScampStage()
+    try stage.add()
+    stage.say(0, .subscription(stage.subscription(of: 0, lease: 1), hops: 255))
+    stage.letGo(0)
+    let count = UInt64(World.small.logMessages / 16)
+    for _ in 0..<count { try stage.world.broadcast("unconfirmed", from: stage.member) }
+    stage.linger(1_200)
+    #expect(stage.member.node.outCount == 0 && stage.member.node.neighbourCount == 1)
+    if isHeldAgain { stage.say(0, .arc(isHeld: true)) }
+    stage.send(
+      0, .digest(asking: false, [.init(stage.member.id.value, floor: count, available: count, hops: 1)]))
+    stage.linger(500)
+    #expect(stage.member.node.neighbourCount == (isHeldAgain ? 1 : 0))
+  }
+
   @Test("a member subscribes again shortly before its lease is over, and keeps its view")
   func renewal() throws {
     var stage = try ScampStage(scampConfiguration { $0.lease = .seconds(20) }, contact: true)

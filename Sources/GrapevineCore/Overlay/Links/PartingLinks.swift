@@ -53,9 +53,11 @@ struct PartingLinks {
 
 extension Links {
   /// Gives up a link. It is closed in the same step, unless it has a backlog or may be the only path.
-  mutating func displace(_ slot: Int) {
+  ///
+  /// - Parameter seeksDetour: False for SCAMP, whose members subscribe again when their last holder closes its link.
+  mutating func displace(_ slot: Int, seeksDetour: Bool = true) {
     let needsDetour: Bool =
-      maySplit && self[slot].level >= .release6 && parting.slots.count < PartingLinks.limit
+      seeksDetour && maySplit && self[slot].level >= .release6 && parting.slots.count < PartingLinks.limit
     parting.insert(slot)
     if needsDetour { parting.detours.begin(slot) }
   }

@@ -19,6 +19,7 @@ extension Links {
   ///
   /// - Parameter until: When the other end's subscription expires; zero when it does not.
   mutating func setOut(_ slot: Int, _ isOut: Bool, until: Instant = Instant()) {
+    if isOut { parting.remove(slot) }
     links[slot].arc.isOut = isOut
     links[slot].arc.leaseUntil = until
     arcs.update(slot, links[slot].arc, up: up)
@@ -26,6 +27,7 @@ extension Links {
 
   /// Records whether the other end holds us in its partial view.
   mutating func setIn(_ slot: Int, _ isIn: Bool) {
+    if isIn { parting.remove(slot) }
     links[slot].arc.isIn = isIn
     arcs.update(slot, links[slot].arc, up: up)
   }

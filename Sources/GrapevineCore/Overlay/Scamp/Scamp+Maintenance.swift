@@ -6,7 +6,7 @@ extension Scamp {
   ) {
     repeatErrands(&links, now: now, counters: &counters, into: &effects)
     if now >= expiryAt { expire(&links, now: now, counters: &counters, into: &effects) }
-    if now >= sweepAt { sweep(&links, now: now, counters: &counters, into: &effects) }
+    if now >= sweepAt { sweep(&links, now: now) }
     if now >= renewAt { renew(&links, now: now, counters: &counters, into: &effects) }
     if now >= isolatedAt { recover(&links, now: now, counters: &counters, into: &effects) }
     if wantsContact(links), now >= nextSeek { seek(&links, now: now, counters: &counters, into: &effects) }
@@ -50,14 +50,12 @@ extension Scamp {
     review(links, now: now)
   }
 
-  /// Closes links that have been without an arc for too long, in spite of the other end's view of them.
-  private mutating func sweep(
-    _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
-  ) {
+  /// Gives up links that have been without an arc for too long, in spite of the other end's view of them.
+  private mutating func sweep(_ links: inout Links, now: Instant) {
     sweepAt = .never
     for slot in links.up - (links.arcs.outgoing | links.arcs.incoming) {
       if now >= links[slot].upSince + Self.sweepDelay {
-        links.close(slot, now: now, counters: &counters, into: &effects)
+        links.displace(slot, seeksDetour: false)
       } else {
         sweepAt = now + Self.sweepDelay
       }

@@ -62,7 +62,7 @@ extension Scamp {
     if until != Instant() { expiryAt = min(expiryAt, until) }
   }
 
-  /// Holds the other end of a link no longer. A link that carries no arc is closed.
+  /// Holds the other end of a link no longer. A link that carries no arc is drained and closed.
   mutating func release(
     _ slot: Int, _ links: inout Links, now: Instant, counters: inout Counters,
     into effects: inout Effects
@@ -71,7 +71,7 @@ extension Scamp {
     if links[slot].arc.isIn {
       tell(.arc(isHeld: false), on: slot, &links, now: now, counters: &counters, into: &effects)
     } else {
-      links.close(slot, now: now, counters: &counters, into: &effects)
+      links.displace(slot, seeksDetour: false)
     }
   }
 
