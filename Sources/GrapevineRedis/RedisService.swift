@@ -86,9 +86,10 @@ package final class RedisService: @unchecked Sendable {
 
 extension RedisService: EventLoopClient {
   package func step(readable: Bool, writable: Bool) -> EventLoopWait {
+    let server: RedisServer = server
     server.now = MonotonicClock.now()
     let end: Int = server.work + 8 * RedisServer.turn
-    let hasMore: Bool = tap.read(while: { server.work < end }, take)
+    let hasMore: Bool = tap.read(while: { server.work < end }, { Self.pass($0, to: server) })
     if readable { sockets.poll(for: server, report: report) }
     counts.advance(now: server.now).forEach(server.didCount)
     server.advance()
@@ -97,7 +98,7 @@ extension RedisService: EventLoopClient {
       deadline: hasMore ? Instant() : min(server.nextDeadline, sockets.nextDeadline, counts.deadline))
   }
 
-  private func take(_ item: TopicTap.Item) {
+  private static func pass(_ item: TopicTap.Item, to server: RedisServer) {
     switch item {
     case .message(let payload, let topic, let sentBy): server.deliver(payload, topic: topic, sentBy: sentBy)
     case .loss(let topic, let sentBy): server.didLose(topic: topic, sentBy: sentBy)

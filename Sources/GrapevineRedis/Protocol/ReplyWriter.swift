@@ -102,20 +102,24 @@ struct ReplyWriter: ~Copyable {
     endLine()
   }
 
+  @inline(__always)
   private mutating func endLine() {
-    append(13)
-    append(10)
+    reserve(2)
+    (buffer[count], buffer[count + 1], count) = (13, 10, count + 2)
   }
 
+  @inline(__always)
   private mutating func append(_ byte: UInt8) {
     reserve(1)
     buffer[count] = byte
     count += 1
   }
 
+  @inline(__always)
   private mutating func append(_ value: UnsafeRawBufferPointer) {
+    guard let source = value.baseAddress else { return }
     reserve(value.count)
-    UnsafeMutableRawBufferPointer(rebasing: buffer[count...]).copyMemory(from: value)
+    buffer.baseAddress?.advanced(by: count).copyMemory(from: source, byteCount: value.count)
     count += value.count
   }
 

@@ -117,7 +117,8 @@ extension RedisClients {
 
   /// Returns whether a client may get more output. One that has left too much unread is closed.
   func admitsOutput(_ client: RedisClient) -> Bool {
-    if client.unread > RedisRules.unread { send(client) }
+    guard client.unread > RedisRules.unread else { return client.isOpen }
+    send(client)
     if client.unread > RedisRules.unread { closeSlow(client, "the limit is \(RedisRules.unread)") }
     return client.isOpen
   }

@@ -34,7 +34,8 @@ extension RedisServer {
 
   /// Returns a request's command, or refuses it.
   private func admit(_ name: String, _ request: Request, of client: RedisClient) -> RedisCommand? {
-    let command: RedisCommand? = RedisCommand(rawValue: name)
+    // `init(rawValue:)` hashes the name.
+    let command: RedisCommand? = name == "publish" ? .publish : RedisCommand(rawValue: name)
     // A web page can make a browser send commands in the body of a request (CVE-2016-10517).
     if command == nil, request.isInline,
       name == "post" || name == "host:" || request.count == 3 && request.keyword(2).hasPrefix("http/")
@@ -67,16 +68,17 @@ extension RedisServer {
     guard client.loginCommands == nil || command?.isOpen == true else {
       return "NOAUTH Authentication required."
     }
-    guard let command else {
-      return
-        "NOPERM this user has no permissions to run the '\(name)' command: Grapevine only publishes and subscribes"
-    }
     guard
-      client.isVersion3 || client.subscriptions.count == 0 || command.isForSubscribers || client.isExecuting
+      client.isVersion3 || client.subscriptions.count == 0 || command?.isForSubscribers == true
+        || client.isExecuting
     else {
       return
         "ERR Can't execute '\(name)': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
         + "this context"
+    }
+    guard let command else {
+      return
+        "NOPERM this user has no permissions to run the '\(name)' command: Grapevine only publishes and subscribes"
     }
     return reach.isDown && [.publish, .spublish, .ping].contains(command) ? "CLUSTERDOWN \(downCause)" : nil
   }

@@ -87,10 +87,14 @@ extension RedisServer {
   /// Returns the number of subscribers.
   private func deliver(_ message: ChannelTopics.Unwrapped, sentBy: Instant) -> Int {
     let (channel, kind, payload): (UnsafeRawBufferPointer, SubscriptionKind, UnsafeRawBufferPointer) = message
+    let isLong: Bool = payload.count >= Self.sharedLength
+    guard isLong || table.hasPatterns else {
+      work += 1
+      return table.audience(channel, kind).map { deliver(message, nil, to: $0, sentBy: sentBy) } ?? 0
+    }
     work += 1 + table.find(channel, kind, into: &publishing.found)
     guard !publishing.found.isEmpty else { return 0 }
     defer { publishing.found.removeAll(keepingCapacity: true) }
-    let isLong: Bool = payload.count >= Self.sharedLength
     let block: OutputBlock? = isLong ? clients.makeBlock(payload) : nil
     guard !isLong || block != nil else {
       close(
@@ -98,16 +102,23 @@ extension RedisServer {
         because: "has \(payload.count) bytes, too many for --memory")
       return 0
     }
-    var count: Int = 0
-    for audience in publishing.found {
-      var version3: Bool?
-      for member in audience.members where member.since <= sentBy && clients.admitsOutput(member.client) {
-        if exchange(&version3, with: member.client.isVersion3) != member.client.isVersion3 {
-          write(payload, isLong: isLong, channel: channel, audience, isVersion3: member.client.isVersion3)
-        }
-        append(block, to: member.client)
-        count += 1
+    return publishing.found.reduce(0) { $0 + deliver(message, block, to: $1, sentBy: sentBy) }
+  }
+
+  /// Returns the number of an audience's subscribers that get a message.
+  ///
+  /// - Parameter block: The shared payload of a long message.
+  private func deliver(
+    _ message: ChannelTopics.Unwrapped, _ block: OutputBlock?, to audience: Subscribers, sentBy: Instant
+  ) -> Int {
+    let (channel, _, payload): (UnsafeRawBufferPointer, SubscriptionKind, UnsafeRawBufferPointer) = message
+    var (count, version3): (Int, Bool?) = (0, nil)
+    for member in audience.members where member.since <= sentBy && clients.admitsOutput(member.client) {
+      if exchange(&version3, with: member.client.isVersion3) != member.client.isVersion3 {
+        write(payload, isLong: block != nil, channel: channel, audience, isVersion3: member.client.isVersion3)
       }
+      append(block, to: member.client)
+      count += 1
     }
     work += count * (1 + min(payload.count, Self.sharedLength) / 1_024)
     counted.delivered += count

@@ -96,6 +96,8 @@ struct SubscriptionTable {
     return client.subscriptions.indices[kind.rawValue][audience] == nil ? Self.memberBytes : 0
   }
 
+  var hasPatterns: Bool { !patterns.isEmpty }
+
   func all(_ kind: SubscriptionKind) -> Dictionary<ByteKey, Subscribers>.Values {
     audiences[kind.rawValue].values
   }
