@@ -14,9 +14,7 @@ package enum AgentCommand {
   package static let table = CommandLineTable(
     name: "agent",
     summary: """
-      Runs one member of a cluster: every line of standard input is broadcast, every message
-      of another member is printed as its sender (its name or address on a terminal, elsewhere the
-      first 8 digits of its run), its topic in brackets if it has one, and its text.
+      Runs one member of a cluster. It broadcasts each line of standard input, and prints the messages of other members.
       """,
     options: [
       Option(
@@ -95,7 +93,7 @@ package enum AgentCommand {
         help:
           "The messages to keep for members that are away, such as 256MiB. The last 4 MiB are always kept; the others are released after five minutes, "
           + "and yield to all other uses of --memory",
-        defaultText: "half of --memory, 256 MiB at most; 64 MiB without a limit"),
+        defaultText: "up to half of --memory, 256 MiB at most; 64 MiB without a limit"),
       Option(
         name: "--control", placeholder: "PATH", value: .text(default: ""),
         help: "The socket at which to answer `grapevine members`, `tuples`, `send` and `ask`, or none",
@@ -256,6 +254,9 @@ package enum AgentCommand {
         help: "Print no messages, where the output is a log; 'grapevine listen' and --on still get them"),
     ],
     notes: """
+      A message is printed as its sender (its name or address on a terminal, elsewhere the first 8 digits of its
+      run), its topic in brackets if it has one, and its text.
+
       Text: deliveries go to standard output, events to standard error; control characters of a message are shown as
       \\xNN. With --json everything goes to standard output, one object a line, whose "event" says what it is:
 

@@ -63,7 +63,8 @@ enum InfoText {
     guard let seconds = info["keptSeconds"]?.count, let bytes = info["keptBytes"]?.count,
       let budget = info["limits"]?["keptBytes"]?.count
     else { return nil }
-    return "covers an absence of \(seconds) s, with \(ByteText.text(Int(clamping: bytes))) of "
+    let tenths: Int = Int((Double(bytes) * 10 / 1_048_576).rounded())
+    return "covers an absence of \(seconds) s, with \(tenths / 10).\(tenths % 10)MiB of "
       + "\(ByteText.text(Int(clamping: budget))) (--keep)"
   }
 
