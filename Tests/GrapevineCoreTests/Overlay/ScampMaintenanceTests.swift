@@ -78,17 +78,18 @@ struct ScampMaintenanceTests {
   func `a link whose last arc ends stays until it is drained, or has a new arc`(isHeldAgain: Bool) throws {
     var stage = try ScampStage()
     try stage.add()
+    try stage.add(isHeld: true)
     stage.say(0, .subscription(stage.subscription(of: 0, lease: 1), hops: 255))
     stage.letGo(0)
     let count = UInt64(World.small.logMessages / 16)
     for _ in 0..<count { try stage.world.broadcast("unconfirmed", from: stage.member) }
     stage.linger(1_200)
-    #expect(stage.member.node.outCount == 0 && stage.member.node.neighbourCount == 1)
+    #expect(stage.member.node.outCount == 1 && stage.member.node.neighbourCount == 2)
     if isHeldAgain { stage.say(0, .arc(isHeld: true)) }
     stage.send(
       0, .digest(asking: false, [.init(stage.member.id.value, floor: count, available: count, hops: 1)]))
     stage.linger(500)
-    #expect(stage.member.node.neighbourCount == (isHeldAgain ? 1 : 0))
+    #expect(stage.member.node.neighbourCount == (isHeldAgain ? 2 : 1))
   }
 
   @Test("a member subscribes again shortly before its lease is over, and keeps its view")

@@ -75,13 +75,15 @@ struct BrokenMembershipTests {
 
   @Test("verdicts that became due while nothing was received: members blocked for long declare others failed")
   func selfDoubt() throws {
-    let cells = try [[], [.selfDoubt, .surprise]].map { try Self.blocked($0, count: 8, milliseconds: 25_000) }
+    let cells = try [[], [.selfDoubt, .surprise, .buddy]].map {
+      try Self.blocked($0, count: 8, milliseconds: 25_000)
+    }
     #expect(cells[0].falsePositives == 0 && cells[1].falsePositives > 20, "\(cells)")
   }
 
   @Test("failures that count at once: members that were never blocked believe those that were")
   func surprise() throws {
-    let cells = try [[.selfDoubt, .confirmations], [.selfDoubt, .confirmations, .surprise]].map {
+    let cells = try [Ablations.plainSWIM.subtracting(.surprise), .plainSWIM].map {
       try Self.blocked($0, count: 4, milliseconds: 20_000)
     }
     #expect(cells[0].atHealthy == 0 && cells[1].atHealthy > 20, "\(cells)")
