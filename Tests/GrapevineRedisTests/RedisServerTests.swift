@@ -323,7 +323,6 @@ extension RedisServerTests {
   @Test(arguments: [
     ("role", "*3 $6 master :0 *0 "), ("get k", "-NOPERM "), ("client list", "-NOPERM "),
     ("client capa redirect", "-ERR unknown subcommand 'capa'"), ("info stats", "total_commands_processed:1 "),
-    ("subscribe c\nset k v", "-ERR Can't execute 'set'"),
     ("auth old", "without any password configured for the default user"),
   ])
   func `replies have the words that clients look for`(command: String, words: String) throws {

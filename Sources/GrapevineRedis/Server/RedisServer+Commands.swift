@@ -68,17 +68,16 @@ extension RedisServer {
     guard client.loginCommands == nil || command?.isOpen == true else {
       return "NOAUTH Authentication required."
     }
+    guard let command else {
+      return
+        "NOPERM this user has no permissions to run the '\(name)' command: Grapevine only publishes and subscribes"
+    }
     guard
-      client.isVersion3 || client.subscriptions.count == 0 || command?.isForSubscribers == true
-        || client.isExecuting
+      client.isVersion3 || client.subscriptions.count == 0 || command.isForSubscribers || client.isExecuting
     else {
       return
         "ERR Can't execute '\(name)': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
         + "this context"
-    }
-    guard let command else {
-      return
-        "NOPERM this user has no permissions to run the '\(name)' command: Grapevine only publishes and subscribes"
     }
     return reach.isDown && [.publish, .spublish, .ping].contains(command) ? "CLUSTERDOWN \(downCause)" : nil
   }
