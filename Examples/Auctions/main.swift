@@ -11,10 +11,14 @@ import GrapevineActors
 import GrapevinePostgres
 import GrapevineStore
 
-struct Lot: StoredValue {
+struct Lot: AlarmValue {
   var price: Int = 0
   var bidder: String = ""
   var isClosed: Bool = false
+  /// Nil before the first bid, and once the sale is announced.
+  var deadline: AlarmTime?
+
+  var dueAt: AlarmTime? { deadline }
 }
 
 distributed actor Auction: AlarmEntity {
@@ -30,18 +34,20 @@ distributed actor Auction: AlarmEntity {
 
   /// Returns whether the bid leads. The first bid opens the auction for ten seconds.
   distributed func bid(_ price: Int, by bidder: String) async throws -> Bool {
-    try await lot.update { lot, alarm in
-      guard !lot.isClosed, price > lot.price, alarm.map({ .now < $0 }) ?? true else { return false }
-      (lot.price, lot.bidder, alarm) = (price, bidder, alarm ?? .now + .seconds(10))
+    try await lot.update { lot in
+      let deadline: AlarmTime = lot.deadline ?? .now + .seconds(10)
+      guard !lot.isClosed, price > lot.price, .now < deadline else { return false }
+      (lot.price, lot.bidder, lot.deadline) = (price, bidder, deadline)
       return true
     }
   }
 
-  /// An alarm rings at least once, so the sale may be announced twice.
+  /// Runs until the last update is saved, so after a crash the sale may be announced twice.
   func alarm() async throws {
     try await lot.update { $0.isClosed = true }
     try await actorSystem.node.broadcast(
       "\(name) sold to \(lot.value.bidder) for \(lot.value.price)", topic: "sales")
+    try await lot.update { $0.deadline = nil }
   }
 }
 
@@ -66,8 +72,10 @@ let auctions: Entities<Auction>
 do {
   auctions = try await system.entities(
     Auction.self, as: "auctions", storing: Lot(), in: openStore(), idleAfter: .seconds(60)
-  ) {
-    [system] name, lot in Auction(name, lot: lot, actorSystem: system)
+  ) { [system] name, lot in
+    // Only for lots of version 0.6.0, which kept the deadline in the alarm alone.
+    if lot.value.deadline == nil, let alarm = lot.alarm { try await lot.update { $0.deadline = alarm } }
+    return Auction(name, lot: lot, actorSystem: system)
   }
 } catch {
   print(error)

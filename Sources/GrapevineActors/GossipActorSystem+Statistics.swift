@@ -35,6 +35,10 @@ extension GossipActorSystem {
     public var publications = 0
     /// The entities among the actors.
     public var entities: Int = 0
+    /// The due alarms of this member's keys, as last read from the stores: running, waiting for their turn, or waiting for a retry.
+    public var dueAlarms: Int = 0
+    /// For how long the oldest of these alarms has been due.
+    public var oldestAlarmAge: Duration = .zero
   }
 }
 
@@ -46,6 +50,8 @@ extension GossipActorSystem.Statistics {
     ]
     var gauges: [([String], Int)] = [
       (["local"], actors), (["publications"], publications), (["entities"], entities),
+      (["dueAlarms"], dueAlarms),
+      (["oldestAlarmAgeSeconds"], Int(clamping: oldestAlarmAge.components.seconds)),
     ]
     for (way, calls) in [("outgoing", outgoing), ("incoming", incoming)] {
       counters += [([way, "started"], calls.started), ([way, "refused"], calls.refused)]

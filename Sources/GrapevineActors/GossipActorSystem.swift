@@ -2,6 +2,7 @@
 
 @_exported public import Distributed
 public import Grapevine
+import Synchronization
 
 /// Runs distributed actors on the members of a cluster.
 ///
@@ -80,6 +81,11 @@ public final class GossipActorSystem: Sendable {
     var statistics: Statistics = counters
     (statistics.actors, statistics.publications) = registry.counts
     statistics.entities = entityKinds.entityCount
+    for host in entityKinds.hosts {
+      let (count, age): (Int, Duration) = host.dueAlarms.withLock { ($0.count, $0.oldestAge(now: .now)) }
+      statistics.dueAlarms += count
+      statistics.oldestAlarmAge = max(statistics.oldestAlarmAge, age)
+    }
     return statistics
   }
 

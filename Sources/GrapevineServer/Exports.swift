@@ -3,6 +3,7 @@
 // A scoped import exports one name. All members and conformances of the other types stay usable.
 
 @_exported import struct Grapevine.AlarmTime
+@_exported import protocol Grapevine.AlarmValue
 @_exported import struct Grapevine.CodingFailure
 @_exported import struct Grapevine.DirectMessage
 @_exported import protocol Grapevine.GossipMessage

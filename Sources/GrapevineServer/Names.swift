@@ -34,3 +34,7 @@ public typealias GossipTuple = Tuple
 
 /// The shared map of tuples: `Tuples` of `Grapevine`.
 public typealias GossipTuples = Tuples
+
+/// Returns a later time. A scoped import exports no operator.
+@_disfavoredOverload
+public func + (time: AlarmTime, duration: Duration) -> AlarmTime { time + duration }

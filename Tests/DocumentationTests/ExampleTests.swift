@@ -151,6 +151,24 @@ import Testing
       bob.end()
     }
 
+    @Test(.enabled(if: PostgresServer.isUnpacked, "PostgreSQL is not unpacked: make test-tools"))
+    func `auctions that have their deadline in the alarm alone close at that time`() throws {
+      let server = try PostgresServer()
+      defer { server.stop() }
+      let bob = try Example("Auctions", "bob", environment: ["AUCTIONS_POSTGRES": server.address])
+      _ = try bob.address()
+      try server.query(
+        """
+        INSERT INTO states (role, name, value, alarm) SELECT 'entities/auctions', name, '{"price":20,"bidder":"ann","isClosed":false}', alarm
+        FROM (VALUES ('vase', now()), ('lamp', '2100-01-01')) lots(name, alarm)
+        """)
+      bob.shows("vase sold to ann for 20")
+      bob.type("lamp 30")
+      bob.shows("you lead")
+      #expect(try server.query("SELECT alarm = '2100-01-01' FROM states WHERE name = 'lamp'") == ["t"])
+      bob.end()
+    }
+
     @Test(.enabled(if: mayUnshare(), "mounts need root"), arguments: [false, true])
     func `a file that is mounted alone or in an image serves one container`(isImage: Bool) throws {
       let folder = try TemporaryDirectory()

@@ -36,6 +36,16 @@ import Testing
       #expect(try Compiler.errors(in: files) == [])
     }
 
+    @Test func `the samples of entities and the sum of a time and a duration compile with GrapevineServer`()
+      throws
+    {
+      let page = try #require(Page.all.first { $0.path == "Docs/entities-and-jobs.md" })
+      #expect(
+        try Compiler.errors(in: [#require(page.program(named: "page", importing: "GrapevineServer"))]) == [])
+      let both = "import Grapevine\nimport GrapevineServer\nlet later: AlarmTime? = .now + .seconds(1)"
+      #expect(try Compiler.errors(in: [both]) == [])
+    }
+
     @Test func `import Grapevine gives the error that the manual quotes`() throws {
       let quoted = "'EventLoop' is ambiguous for type lookup in this context"
       let errors = try Compiler.errors(in: [file("plain", imports: "import Grapevine")])

@@ -56,10 +56,10 @@ struct Page {
   ///
   /// A page is one program: each sample sees what the ones above it declare, and may declare it anew. `Grapevine` is
   /// imported, and `node` is a `GossipNode`.
-  func program(named function: String) -> String? {
+  func program(named function: String, importing module: String = "Grapevine") -> String? {
     let samples = samples
     guard !samples.isEmpty else { return nil }
-    var imports = ["#sourceLocation(file: \"\(path)\", line: 1)", "import Grapevine"]
+    var imports = ["#sourceLocation(file: \"\(path)\", line: 1)", "import " + module]
     var body = ["func \(function)(node: GossipNode) async throws {"]
     for sample in samples {
       body += ["do {", "#sourceLocation(file: \"\(path)\", line: \(sample.firstLine))"]

@@ -27,6 +27,7 @@ distributed actor Bell: AlarmEntity {
 
   func alarm() async throws {
     log.add(AlarmTime.now.milliseconds < state.value ? "early" : key)
+    if key == "same" { try await set(state.alarm) }
     if key == "slow" { _ = await log.gets("renewed") }
     if key.hasPrefix("hanging") {
       guard log.entries.count(where: { $0 == key }) > 1 else { throw Plain() }
@@ -101,6 +102,14 @@ struct AlarmTests {
     log.add("renewed")
     #expect(await eventually { row("slow")?.alarm == nil })
     #expect(log.entries == ["slow", "renewed", "slow"])
+    await system.node.leave()
+  }
+
+  @Test func `a handler that sets the time that rings ends the alarm, with a notice`() async throws {
+    let system = try await Pair.system()
+    try await system.bells(in: store, log)["same"].set(.now)
+    #expect(await system.node.notices.first { $0.kind == .alarmCleared }?.name == "entities/bells/same")
+    #expect(row("same")?.alarm == nil && log.entries == ["same"])
     await system.node.leave()
   }
 

@@ -77,6 +77,34 @@ struct StateSafetyTests {
     await system.node.leave()
   }
 
+  @Test func `a StoredValue keeps its own rules within optionals, collections and other types`() async throws
+  {
+    enum Step<Cart: Codable & Sendable>: Codable { case paid(cart: Cart) }
+    struct Shop: StoredValue { var first: OldCart, second: OldCart.Item? }
+    struct Loose: Codable { var first: OldCart }
+    struct Offer: Codable { var first = NewCart(), second = ["name": "tea", "coupon": "spring"] }
+    let system = try await Pair.system()
+    let carts = RoleStore(store.rows, of: try await system.node.role("carts"), .patient)
+    func loads(_ new: some Codable & Sendable, as old: some Codable & Sendable) async throws -> Bool {
+      try put(new, at: "a", of: "carts")
+      return (try? await StoredState(claiming: "a", in: carts, initial: old, hasAlarm: false) { _ in }) != nil
+    }
+    for cart in [NewCart(), NewCart(credit: 50)] {
+      let results = try await [
+        loads(cart, as: OldCart?.none), loads(["a": [nil, cart]], as: [String: [OldCart?]]()),
+        loads(Step.paid(cart: cart), as: Step.paid(cart: OldCart())),
+        loads(["first": cart], as: Shop(first: OldCart(), second: nil)),
+        loads(Offer(first: cart), as: Loose(first: OldCart())),
+      ]
+      #expect(results == Array(repeating: cart.credit == nil, count: 5))
+    }
+    #expect(
+      try await !loads(Offer(), as: Shop(first: OldCart(), second: nil)),
+      "a cart's droppedFields do not cover its neighbour")
+    #expect(await system.node.notices.first { $0.kind == .fieldsDropped }?.subject == "\"second\"")
+    await system.node.leave()
+  }
+
   @Test func `a released program drops a field with a notice, and its store may keep instances`() async throws
   {
     let system = try await Pair.system()

@@ -145,6 +145,7 @@ extension OwnedJob {
     storing initial: Value, in store: any StateStore,
     _ job: @escaping @Sendable (StoredState<Value>) async throws -> Void
   ) async throws {
+    try AlarmValues.refuse(Value.self)
     let store = RoleStore(store, of: role, rules)
     guard let identity = try await identify(store) else { return }
     let watch: Task<Void, Never> = Task { await StoreWatch.run(store, identity: identity) }

@@ -66,9 +66,21 @@ extension Notice.Kind {
       + "failed with \(notice.subject ?? "")"
   }
 
+  /// An update in the handler of `name` has left the time that was ringing, which does not ring again.
+  public static let alarmCleared: Notice.Kind = Notice.Kind("alarmCleared") { notice in
+    "the alarm of \(notice.quotedName) is cleared, since an update in alarm() has left the time that was ringing: "
+      + "set max(next, .now) to ring again or nil to end, or use an AlarmValue"
+  }
+
+  /// The start of `name` has cleared or postponed a stored alarm, since its ``AlarmValue`` is not due then.
+  public static let alarmCorrected: Notice.Kind = Notice.Kind("alarmCorrected") { notice in
+    "the stored alarm of \(notice.quotedName) does not ring, since dueAt is nil or later: to keep the alarms of an earlier version, "
+      + "copy `alarm` into the value when the entity starts"
+  }
+
   /// The stored value of `name` has fields that this program does not know, and that its next save erases.
   public static let fieldsDropped: Notice.Kind = Notice.Kind("fieldsDropped") { notice in
-    "the next save of \(notice.quotedName) erases fields that this program does not know (\(notice.subject ?? "")): conform the value "
+    "the next save of \(notice.quotedName) erases fields that this program does not know (\(notice.subject ?? "")): conform their type "
       + "to StoredValue, which refuses such a key unless droppedFields lists them"
   }
 

@@ -22,6 +22,7 @@ package final class RoleStore: Sendable {
 
   /// Whether the store has alarms, and removes rows.
   package var hasRows: Bool { rows != nil }
+  package var listTime: Duration { rows?.listTime ?? .zero }
   package var sharingFault: String? { rows?.sharingFault }
 
   func didFindDecoder() { inspection.withLock { $0 = .untried } }
@@ -36,6 +37,11 @@ package final class RoleStore: Sendable {
       if !hasFailed.exchange(true, ordering: .relaxed) { role.changes.open() }
       throw error is StoreTimeout ? StoreTimeout(limit: rules.storeTimeout, cause: rows?.delayCause) : error
     }
+  }
+
+  /// Gives a notice about a key.
+  func report(_ kind: Notice.Kind, about name: String) {
+    role.reportKey(Notice(kind, name: key(name).description))
   }
 
   private func key(_ name: String) -> StateKey { StateKey(role: role.name, name: name) }
@@ -104,16 +110,16 @@ extension RoleStore {
   private func checkFields<Value>(of found: InspectedValue<Value>, at key: StateKey)
     throws(ConfigurationError)
   {
-    let strict: (any StoredValue.Type)? = Value.self as? any StoredValue.Type
-    guard let lost = found.lostFields?.subtracting(strict?.droppedFields ?? []) else {
+    guard let lost = found.lostFields else {
       return role.reportKey(
         Notice(
           .fieldsUnchecked, name: key.description,
           cause: "BinaryCoding must be able to encode the value, in at most \(BinaryCoding.depthMax) levels"))
     }
-    guard !lost.isEmpty else { return }
-    let names: String = lost.sorted().joined(separator: ", ").excerpt
-    guard strict != nil else {
+    let fields: Set<String> = lost.protected.isEmpty ? lost.unprotected : lost.protected
+    guard !fields.isEmpty else { return }
+    let names: String = fields.sorted().joined(separator: ", ").excerpt
+    guard !lost.protected.isEmpty else {
       return role.reportKey(Notice(.fieldsDropped, name: key.description, cause: names))
     }
     throw ConfigurationError(
@@ -136,7 +142,7 @@ extension RoleStore {
       }
       return isAccepted ? nil : .refused
     } catch {
-      return StateError(mayHaveCounted: true, cause: "\(error)".excerpt)
+      return StateError(mayHaveCounted: rows?.isRejection(error) != true, cause: "\(error)".excerpt)
     }
   }
 

@@ -51,8 +51,12 @@ package protocol RowStore: StateStore {
   func run(_ request: RowRequest, at key: StateKey) async throws -> [StateRow]
   func encode<Value: Encodable>(_ value: Value) throws -> [UInt8]
   func decode<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value
-  /// Whether ordinary values can fail to encode, as NaN in JSON. Each update is then checked, so that it fails alone.
-  var refusesValues: Bool { get }
+  /// Throws for an ordinary value that the store cannot hold, as NaN in JSON. Each update is checked, so that it fails alone.
+  var valueCheck: ((any Encodable) throws -> Void)? { get }
+  /// Returns whether a save that has failed with an error has certainly changed nothing.
+  func isRejection(_ error: any Error) -> Bool
+  /// The time that a server has spent on all lists of due alarms.
+  var listTime: Duration { get }
   /// Why requests are waiting; nil when no cause is known.
   var delayCause: String? { get }
   /// Why no second host can share the store, and the remedy; nil when hosts can.
@@ -66,7 +70,10 @@ extension RowStore {
     try StateCoding.decode(type, from: bytes)
   }
 
-  package var refusesValues: Bool { false }
+  package func isRejection(_ error: any Error) -> Bool { error is CodingFailure }
+
+  package var valueCheck: ((any Encodable) throws -> Void)? { nil }
+  package var listTime: Duration { .zero }
   package var delayCause: String? { nil }
   package var sharingFault: String? { nil }
 

@@ -54,9 +54,10 @@ package struct SaveQueue<Value: Sendable>: Sendable {
   }
 
   /// Returns the value to save; nil while a save runs, or none is needed.
-  package mutating func beginSave() -> Value? {
+  package mutating func beginSave(_ prepare: (inout Value) -> Void = { _ in }) -> Value? {
     guard failure == nil, taken == accepted, taken < updated else { return nil }
     taken = updated
+    prepare(&value)
     return value
   }
 

@@ -69,15 +69,20 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
     _ change: (inout Value) throws(Failure) -> Output
   ) async throws -> Output {
     try await write { content throws(Failure) in
-      try content.update { (value, _) throws(Failure) in try change(&value) }
+      let before: Content? = content.followsValue && !content.isHandled && isHandler ? content : nil
+      let output: Output = try content.update { (value, _) throws(Failure) in try change(&value) }
+      if let before, !content.hasValue(of: before) { content.didHandle() }
+      return output
     }
   }
 
-  /// Changes the value and the alarm in one save. Nil is no alarm.
+  /// Changes the value and the alarm in one save. Nil is no alarm. New programs are simpler with an ``AlarmValue``.
   ///
-  /// An alarm that this update leaves set rings after it, also when the handler is running in another call.
+  /// An alarm that this update leaves set rings after it, also when the handler is running in another call, and when the update has
+  /// changed nothing. The handler itself must set another time than the time that rings, such as `max(next, .now)`.
   ///
-  /// - Throws: The errors of an update of the value alone. `ConfigurationError` unless the state belongs to an `AlarmEntity`.
+  /// - Throws: The errors of an update of the value alone. `ConfigurationError` unless the state belongs to an `AlarmEntity`, and
+  ///   for an `AlarmValue`.
   @discardableResult @_disfavoredOverload
   public nonisolated(nonsending) func update<Output: Sendable, Failure: Error>(
     _ change: (_ value: inout Value, _ alarm: inout AlarmTime?) throws(Failure) -> Output
@@ -86,9 +91,14 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
       throw ConfigurationError(
         description: "nothing would handle this alarm: use an entity that conforms to AlarmEntity")
     }
-    let isHandler: Bool = AlarmHandler.state == ObjectIdentifier(self)
+    guard !followsValue else {
+      throw ConfigurationError(
+        description:
+          "the alarm of \(Value.self) follows its dueAt, so an update cannot set it too: update the value alone, or remove AlarmValue"
+      )
+    }
     return try await write { content throws(Failure) in
-      if !isHandler { content.renewAlarm() }
+      if isHandler { content.didHandle() } else { content.renewAlarm() }
       return try content.update(change)
     }
   }
@@ -104,7 +114,7 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
   {
     try await apply { content in
       guard isDeleted(content.value) else { return false }
-      content = Content(nil, initial: initial)
+      content.delete(leaving: initial)
       return true
     }
   }
@@ -112,7 +122,10 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
 
 /// Stored state of any type, as the host of its entity uses it.
 package protocol HostedState: Sendable {
-  /// Runs a handler if the alarm is due, and clears the alarm when the handler has returned.
+  /// The alarm that was saved last, and whether it is the value's `dueAt`.
+  var alarm: AlarmTime? { get }
+  var followsValue: Bool { get }
+  /// Runs a handler if the alarm is due. An alarm that an update has set is cleared when the handler has returned.
   func ring(_ handler: @Sendable () async throws -> Void) async throws
   /// Refuses further updates, and waits until the earlier ones are saved or the task is cancelled.
   func close() async
@@ -124,6 +137,19 @@ private enum AlarmHandler {
 }
 
 extension StoredState: HostedState {
+  package var followsValue: Bool { saved.withLock { $0.followsValue } }
+  private var isHandler: Bool { AlarmHandler.state == ObjectIdentifier(self) }
+
+  /// Saves the value's `dueAt` if the store has another time, as after a save by an older host.
+  package func correctAlarm() async throws {
+    let found: Content = saved.withLock { $0 }
+    guard found.alarm != found.dueAt else { return }
+    try await apply(isRead: true) { $0.correctAlarm() }
+    if let old = found.alarm, alarm.map({ $0 > max(old, .now) }) ?? true {
+      store.report(.alarmCorrected, about: name)
+    }
+  }
+
   package func ring(_ handler: @Sendable () async throws -> Void) async throws {
     guard !state.withLock({ exchange(&$0.isRinging, with: true) }) else {
       throw ConfigurationError(
@@ -131,11 +157,24 @@ extension StoredState: HostedState {
     }
     defer { state.withLock { $0.isRinging = false } }
     // Another instance may have changed the alarm, and so may an update during the save.
-    guard let due = try await apply(isRead: true, { $0.beginRing(now: .now) }),
-      state.withLock({ $0.queue.value.alarm }) == due
+    let due: AlarmTime? = try await apply(isRead: true) { $0.beginRing(now: .now) }
+    guard !followsValue else { return try await ringForValue(handler) }
+    guard let due, state.withLock({ $0.queue.value.alarm }) == due else { return }
+    try await AlarmHandler.$state.withValue(ObjectIdentifier(self)) { try await handler() }
+    if alarm == due, try await apply({ $0.didRing(due) }) { store.report(.alarmCleared, about: name) }
+  }
+
+  private func ringForValue(_ handler: @Sendable () async throws -> Void) async throws {
+    let before: Content = saved.withLock { $0 }
+    guard before.alarm(before: .now) != nil, let next = state.withLock({ $0.queue.value.dueAt }), next <= .now
     else { return }
     try await AlarmHandler.$state.withValue(ObjectIdentifier(self)) { try await handler() }
-    if alarm == due { try await apply { $0.didRing(due) } }
+    let after: Content = state.withLock { $0.queue.value }
+    guard !after.isHandled, after.dueAt == before.alarm || after.hasValue(of: before) else { return }
+    throw ConfigurationError(
+      description:
+        "alarm() has returned without changing the value, which is still due: record its work in an update, so that dueAt moves on"
+    )
   }
 
   package func close() async {
@@ -154,10 +193,10 @@ extension StoredState {
   private nonisolated(nonsending) func write<Output: Sendable, Failure: Error>(
     _ change: (inout Content) throws(Failure) -> Output
   ) async throws -> Output {
-    guard let rows = store.rows, rows.refusesValues else { return try await apply(change) }
+    guard let check = store.rows?.valueCheck else { return try await apply(change) }
     return try await apply { content in
       let output: Output = try change(&content)
-      _ = try rows.encode(content.value)
+      try check(content.value)
       return output
     }
   }
@@ -176,7 +215,7 @@ extension StoredState {
         throw StateError(mayHaveCounted: false, cause: state.queue.failure?.cause ?? "the instance has ended")
       }
       let result: Result<Output, Failure> = Result { () throws(Failure) in try state.queue.update(change) }
-      return (result, state.queue.updated, state.queue.beginSave())
+      return (result, state.queue.updated, state.queue.beginSave { $0.prepareSave() })
     }
     if let next { Task.detached { await self.saveAll(from: next) } }
     let error: StateError? = await waitForSave(of: number)
@@ -205,7 +244,8 @@ extension StoredState {
       (waiting, next) = state.withLock { state in
         state.queue.endSave(failure)
         return (
-          state.waiters.takeAll(upTo: failure == nil ? state.queue.accepted : .max), state.queue.beginSave()
+          state.waiters.takeAll(upTo: failure == nil ? state.queue.accepted : .max),
+          state.queue.beginSave { $0.prepareSave() }
         )
       }
       waiting.resumeAll()

@@ -2,10 +2,11 @@
 
 /// A stored value that an older version of your program never damages.
 ///
-/// A host refuses a key whose stored value has a field, at any depth, that the host's type would not save again. For a value that is only
-/// `Codable`, the host gives the notice `fieldsDropped`, and its next save erases the field.
+/// A host refuses a key if such a value has a field, at any depth, that the host's type would not save again. The value may itself lie in
+/// an optional, a collection or another type. Outside such values, the host gives the notice `fieldsDropped`,
+/// and its next save erases the field.
 public protocol StoredValue: Codable, Sendable {
-  /// The names of the fields that you have removed or renamed on purpose; none by default.
+  /// The names of the fields that you have removed or renamed on purpose, in this type or its parts; none by default.
   static var droppedFields: Set<String> { get }
 }
 
@@ -14,25 +15,39 @@ extension StoredValue {
   public static var droppedFields: Set<String> { [] }
 }
 
+/// The names of the fields that a save would erase, without the `droppedFields`.
+struct LostFields {
+  /// The fields within a `StoredValue`, and the other fields.
+  var protected: Set<String> = []
+  var unprotected: Set<String> = []
+}
+
 /// A decoded value, and the fields that it has lost. It works with any decoder, since a store chooses its own format.
 struct InspectedValue<Value: Codable & Sendable>: Codable, Sendable {
   let value: Value
   /// Nil when the value cannot be encoded again.
-  let lostFields: Set<String>?
+  let lostFields: LostFields?
 
-  init(unchecked value: Value) { (self.value, lostFields) = (value, []) }
+  init(unchecked value: Value) { (self.value, lostFields) = (value, LostFields()) }
 
   init(from decoder: any Decoder) throws {
     value = try decoder.singleValueContainer().decode(Value.self)
-    var (bytes, lost): ([UInt8], Set<String>) = ([], [])
+    var bytes: [UInt8] = []
     guard (try? BinaryCoding.encode(value, appendingTo: &bytes, context: StateCoding.context)) != nil else {
       lostFields = nil
       return
     }
     let known = FieldTree()
     _ = bytes.withUnsafeBytes { known.add(CBORView(bytes: $0), at: 0) }
-    known.findUnknown(in: decoder, into: &lost)
-    known.findOutnumbered(into: &lost)
+    known.findUnknown(in: decoder)
+    var lost = LostFields()
+    known.collect(into: &lost)
+    // Most values have lost nothing, and need no second walk.
+    if !lost.unprotected.isEmpty {
+      try ValueWalk(known).encode(value)
+      lost = LostFields()
+      known.collect(into: &lost)
+    }
     lostFields = lost
   }
 
@@ -45,6 +60,10 @@ private final class FieldTree {
   private var elements: FieldTree?
   /// How many more maps the value has here than the stored item, and how many more times it has this field.
   private var surplus: (maps: Int, uses: Int) = (0, 0)
+  /// The stored item's fields that are not null, and not in this tree.
+  private var unknown: Set<String> = []
+  /// Nil unless a `StoredValue` begins here.
+  private var droppedFields: Set<String>?
 
   private var hasFields: Bool { fields != nil || elements?.hasFields == true }
 
@@ -73,33 +92,53 @@ private final class FieldTree {
     return offset
   }
 
-  /// Collects the names of a stored item's fields that are not null, and not in this tree.
-  func findUnknown(in decoder: any Decoder, into lost: inout Set<String>) {
+  /// Compares a stored item with this tree.
+  func findUnknown(in decoder: any Decoder) {
     if let fields, let map = try? decoder.container(keyedBy: PathKey.self) {
       surplus.maps -= 1
       for key in map.allKeys where (try? map.decodeNil(forKey: key)) != true {
         guard let tree = fields[key.stringValue] else {
-          lost.insert(key.stringValue)
+          unknown.insert(key.stringValue)
           continue
         }
         tree.surplus.uses -= 1
         if tree.hasFields, let inner = try? map.superDecoder(forKey: key) {
-          tree.findUnknown(in: inner, into: &lost)
+          tree.findUnknown(in: inner)
         }
       }
     } else if let elements, elements.hasFields, var array = try? decoder.unkeyedContainer() {
       while !array.isAtEnd, let inner = try? array.superDecoder() {
-        elements.findUnknown(in: inner, into: &lost)
+        elements.findUnknown(in: inner)
       }
     }
   }
 
-  /// Collects the fields that only some elements of an array have lost, since the elements have different types.
-  func findOutnumbered(into lost: inout Set<String>) {
-    elements?.findOutnumbered(into: &lost)
+  /// Collects the unknown fields, and the fields that only some elements of an array have lost, since the elements have different types.
+  func collect(into lost: inout LostFields, dropping outer: Set<String>? = nil) {
+    let dropped: Set<String>? = droppedFields?.union(outer ?? []) ?? outer
+    var names: Set<String> = unknown
+    elements?.collect(into: &lost, dropping: dropped)
     for (name, tree) in fields ?? [:] {
-      if surplus.maps == 0, tree.surplus.uses < 0 { lost.insert(name) }
-      tree.findOutnumbered(into: &lost)
+      if surplus.maps == 0, tree.surplus.uses < 0 { names.insert(name) }
+      tree.collect(into: &lost, dropping: dropped)
     }
+    if let dropped {
+      lost.protected.formUnion(names.subtracting(dropped))
+    } else {
+      lost.unprotected.formUnion(names)
+    }
+  }
+}
+
+extension FieldTree: ValueVisitor {
+  func visit<Value>(_ value: Value) -> Bool {
+    if let type = Value.self as? any StoredValue.Type {
+      droppedFields = type.droppedFields.union(droppedFields ?? [])
+    }
+    return hasFields
+  }
+
+  func inner(_ key: (some CodingKey)?) -> FieldTree {
+    (key.map { fields?[$0.stringValue] } ?? elements) ?? FieldTree()
   }
 }

@@ -8,54 +8,37 @@ import Grapevine
 import Synchronization
 
 /// The alarms of one kind of entities on one host.
-final class AlarmRinger: Sendable {
-  /// A ring that runs, or waits for its next attempt.
-  private struct Attempt {
-    /// The first pause is chosen here, as for jobs.
-    var backoff = RestartBackoff(first: .seconds(1))
-    /// Nil while the ring runs.
-    var retryAt: ContinuousClock.Instant?
-    /// The last pass that has listed the alarm.
-    var pass: UInt64
-    var hasFailed: Bool = false
-  }
-
+struct AlarmRinger {
   /// The target of a ring, which no distributed function has.
   static var target: String { "alarm" }
 
-  private let kind: String
-  private let store: RoleStore
-  private let system: GossipActorSystem
-  private let attempts: Mutex<[ExactKey: Attempt]> = Mutex([:])
-  /// The running rings that have failed before. They get half of `ringLimit`, so that handlers which hang starve no new alarm.
-  private let retries: Atomic<Int> = Atomic(0)
-
-  init(_ kind: String, in store: RoleStore, of system: GossipActorSystem) {
-    (self.kind, self.store, self.system) = (kind, store, system)
-  }
+  let kind: String
+  let store: RoleStore
+  let host: EntityHost
+  let system: GossipActorSystem
 
   private var role: GossipRole { store.role }
-  /// The rings at a time. Chosen here: most of `callLimit` stays for callers.
-  private var ringLimit: Int { max(2, system.configuration.callLimit / 10) }
-  /// The time between two passes. Chosen here: all hosts together send at most 100 queries a second.
-  private var pause: Duration { .milliseconds(max(250, 10 * role.placement.members.count)) }
+
+  /// Returns the time between two passes. Chosen here: all hosts together send at most 100 queries a second, and each host takes a
+  /// thirtieth of a server's processor, unless alarms would then be over 5 s late.
+  static func pause(hosts: Int, pages: Int, serverTime: Duration) -> Duration {
+    min(.seconds(5), max(.milliseconds(max(250, 10 * hosts * pages)), serverTime * 30))
+  }
 
   /// Rings alarms until the node has left.
   func run() async {
-    await withTaskGroup(of: Void.self) { group in
-      var (pass, rings, hasFailed): (UInt64, Int, Bool) = (0, 0, false)
+    await withDiscardingTaskGroup { group in
+      var pause: Duration = Self.pause(hosts: 1, pages: 1, serverTime: .zero)
+      var (lastTime, hasFailed): (Duration, Bool) = (.zero, false)
       while await Task.pause(for: pause), !role.hasEnded {
-        pass += 1
-        var pages = RowPages(of: store, dueBefore: .now)
         do {
-          while let rows = try await pages.next() {
-            for row in rows where role.isOwner(of: row.name) && begin(row.name, in: pass) {
-              if rings < ringLimit { rings += 1 } else { await group.next() }
-              group.addTask { await self.ring(row.name) }
-            }
-          }
-          attempts.withLock { $0 = $0.filter { $1.pass == pass || $1.retryAt == nil } }
-          hasFailed = false
+          let before: Duration = store.listTime
+          let pages: Int = try await pass(in: &group)
+          let time: Duration = store.listTime - before
+          // One slow query is no reason to wait.
+          pause = Self.pause(
+            hosts: role.placement.members.count, pages: pages, serverTime: min(time, lastTime))
+          (lastTime, hasFailed) = (time, false)
         } catch {
           guard !Task.isCancelled, !exchange(&hasFailed, with: true) else { continue }
           role.reportKey(Notice(.alarmFailed, name: kind, cause: "\(error)", amount: pause))
@@ -64,36 +47,54 @@ final class AlarmRinger: Sendable {
     }
   }
 
-  /// Records a due alarm, and returns whether to ring it now.
-  private func begin(_ key: String, in pass: UInt64) -> Bool {
-    attempts.withLock { attempts in
-      var attempt: Attempt = attempts[ExactKey(key)] ?? Attempt(retryAt: .now, pass: pass)
-      let hasRoom: Bool = !attempt.hasFailed || 2 * retries.load(ordering: .relaxed) < ringLimit
-      let isDue: Bool = hasRoom && attempt.retryAt.map { $0 <= .now } ?? false
-      if isDue, attempt.hasFailed { retries.add(1, ordering: .relaxed) }
-      (attempt.pass, attempt.retryAt) = (pass, isDue ? nil : attempt.retryAt)
-      attempts[ExactKey(key)] = attempt
-      return isDue
+  /// Lists the due alarms, starts workers for them, and returns the number of pages.
+  private func pass(in group: inout DiscardingTaskGroup) async throws -> Int {
+    host.dueAlarms.withLock { $0.beginPass() }
+    var (pages, count): (RowPages, Int) = (RowPages(of: store, dueBefore: .now), 0)
+    while let rows = try await pages.next() {
+      for row in rows where role.isOwner(of: row.name) {
+        host.dueAlarms.withLock { $0.didList(row.name, at: row.alarm ?? .now, now: .now) }
+      }
+      while startWorker(at: .oldest, in: &group) {}
+      count += 1
+    }
+    host.dueAlarms.withLock { $0.endPass() }
+    _ = startWorker(at: .newest, in: &group)
+    return count
+  }
+
+  private func startWorker(at end: DueAlarms.End, in group: inout DiscardingTaskGroup) -> Bool {
+    guard let first = host.dueAlarms.withLock({ $0.startWorker(at: end) }) else { return false }
+    group.addTask {
+      await ring(first)
+      while !Task.isCancelled, let key = host.dueAlarms.withLock({ $0.next(at: end) }) { await ring(key) }
+    }
+    return true
+  }
+
+  /// Records a failed ring, and returns the pause before its retry; nil when an update has cleared or postponed the alarm.
+  private func didFail(_ key: String) -> Duration? {
+    let state: (any HostedState)? = host.storedState(of: key)
+    let due: AlarmTime? = state?.dueAlarm
+    return host.dueAlarms.withLock { alarms in
+      if state == nil || due != nil { return alarms.didFail(key, leaving: due, now: .now) }
+      alarms.didRing(key, stillDue: nil)
+      return nil
     }
   }
 
   private func ring(_ key: String) async {
-    let isRetry: Bool = attempts.withLock { $0[ExactKey(key)]?.hasFailed == true }
-    defer { if isRetry { retries.subtract(1, ordering: .relaxed) } }
     let message: MessageWriter = system.makeInvocationEncoder()
       .message(to: GossipActorID(EntityAddress(kind: kind, key: key)), target: RemoteCallTarget(Self.target))
     let deadline: Instant = MonotonicClock.now() + system.configuration.callTimeout.asNanoseconds
     do {
       // Without a reply the key is moving, and the next pass of its owner finds the alarm.
-      _ = try await system.attempt(message, on: system.node.identity, until: deadline)
-      attempts.withLock { $0[ExactKey(key)] = nil }
+      let hasRung: Bool = try await system.attempt(message, on: system.node.identity, until: deadline) != nil
+      let state: (any HostedState)? = hasRung ? host.storedState(of: key) : nil
+      let due: AlarmTime? = state?.followsValue == true ? state?.dueAlarm : nil
+      host.dueAlarms.withLock { $0.didRing(key, stillDue: due) }
     } catch {
-      let pause: Duration = attempts.withLock { attempts in
-        let pause: Duration = attempts[ExactKey(key)]?.backoff.pause(afterStartAt: .now) ?? .zero
-        attempts[ExactKey(key)]?.retryAt = .now + pause
-        attempts[ExactKey(key)]?.hasFailed = true
-        return pause
-      }
+      let pause: Duration? = didFail(key)
       guard !Task.isCancelled, !role.hasEnded else { return }
       let failure: RemoteCallError? = error as? RemoteCallError
       let detail: String? =
@@ -107,9 +108,17 @@ final class AlarmRinger: Sendable {
   }
 }
 
+extension HostedState {
+  fileprivate var dueAlarm: AlarmTime? { alarm.flatMap { $0 <= .now ? $0 : nil } }
+}
+
 extension Notice.Kind {
-  /// The alarm of the entity `name` has failed, or the alarms of the kind `name` could not be listed. The host tries again after `amount`.
+  /// The alarm of the entity `name` has failed, or the alarms of the kind `name` could not be listed. The host tries again after `amount`,
+  /// which is nil when an update has cleared or postponed the alarm.
   public static let alarmFailed: Notice.Kind = Notice.Kind("alarmFailed") { notice in
-    "ringing the alarms of \(notice.quotedName) has failed with \(notice.subject ?? ""), and is tried again in \(notice.timeText)"
+    "ringing the alarms of \(notice.quotedName) has failed with \(notice.subject ?? ""), and is "
+      + (notice.amount == nil
+        ? "not repeated, since an update has cleared or postponed the alarm"
+        : "tried again in \(notice.timeText)")
   }
 }

@@ -30,11 +30,15 @@ public protocol RunningEntity: DistributedActor where ActorSystem == GossipActor
   func run() async throws
 }
 
-/// An entity with stored state that is called at a time which it has set in an update.
+/// An entity with stored state that is called when its `AlarmValue` is due, or at a time which it has set in an update.
 public protocol AlarmEntity: DistributedActor where ActorSystem == GossipActorSystem {
-  /// Called at least once when the alarm is due; the entity starts if need be. The alarm is cleared when this function returns, unless an
-  /// update has set it again. After an error or `callTimeout`, the host gives the notice `alarmFailed`, and calls again after a
-  /// second, and after twice as long each further time, up to a minute.
+  /// Called at least once when the alarm is due; the entity starts if need be. After an error or `callTimeout`, the host gives the notice
+  /// `alarmFailed`, and calls again after a second, and after twice as long each further time, up to a minute.
+  ///
+  /// With an `AlarmValue`, the function is called for as long as the saved value is due. A return without a change counts as an error.
+  ///
+  /// An alarm that an update has set is cleared on return, unless an update has set another time, or another call has updated the
+  /// alarm meanwhile. So end the function with an update that sets `max(next, .now)` or nil.
   func alarm() async throws
 }
 
@@ -111,6 +115,7 @@ extension GossipActorSystem {
     let (store, hasAlarm): (RoleStore, Bool) = (
       RoleStore(store, of: entities.role, rules), type is any AlarmEntity.Type
     )
+    if !hasAlarm { try AlarmValues.refuse(Value.self) }
     guard store.hasRows || !hasAlarm else {
       throw ConfigurationError(
         description:
@@ -126,7 +131,10 @@ extension GossipActorSystem {
         role.reportKey(Notice(.claimFailed, name: "\(name)/\(key)", cause: "\(error)"))
         throw error
       }
-      return EntityInstance(try await make(key, state), state: state)
+      // `make` comes first, since it may copy the stored alarm into the value.
+      let actor: Act = try await make(key, state)
+      try await state.correctAlarm()
+      return EntityInstance(actor, state: state)
     }
   }
 
@@ -186,7 +194,9 @@ extension GossipActorSystem {
     guard store.hasRows else { return }
     host.runBeside { await EmptyRows(store: store, host: host).run() }
     guard Act.self is any AlarmEntity.Type else { return }
-    host.runBeside { [kind = entities.kind] in await AlarmRinger(kind, in: store, of: self).run() }
+    host.runBeside { [kind = entities.kind] in
+      await AlarmRinger(kind: kind, store: store, host: host, system: self).run()
+    }
   }
 
   /// Offers a role. If the node does not join, the caller may be about to run it: the offer is then made in another task.

@@ -27,6 +27,7 @@ final class EntityHost: Sendable {
     var tasks: [Task<Void, Never>] = []
   }
 
+  let dueAlarms: Mutex<DueAlarms>
   private let role: GossipRole
   private let kind: String
   private let type: ObjectIdentifier
@@ -44,6 +45,7 @@ final class EntityHost: Sendable {
   ) {
     (self.role, self.kind, self.type, self.system) = (role, kind, ObjectIdentifier(type), system)
     (self.rules, self.make) = (rules, make)
+    dueAlarms = Mutex(DueAlarms(callLimit: system.configuration.callLimit))
     state = Mutex(State(delays: EntityDelays(rules, lease: role.leaseTime)))
   }
 
@@ -292,6 +294,16 @@ extension EntityHost {
   }
 
   func hasInstance(of key: String) -> Bool { state.withLock { $0.entities[ExactKey(key)] != nil } }
+
+  /// Returns the stored state of a key's instance, unless that is stopping.
+  func storedState(of key: String) -> (any HostedState)? {
+    state.withLock { state in
+      guard let entity = state.entities[ExactKey(key)], !entity.isStopping,
+        case .running(let instance) = entity.phase
+      else { return nil }
+      return instance.state
+    }
+  }
 
   /// Ends the idle entities.
   private func sweep() {

@@ -6,7 +6,7 @@ import Grapevine
 /// The actor of a key, as its closure has made it.
 struct EntityInstance {
   let actor: any DistributedActor
-  private let state: (any HostedState)?
+  let state: (any HostedState)?
   private var work: Task<Void, Never>?
 
   /// The first pause after a failure of `run`. Chosen here, as for jobs.

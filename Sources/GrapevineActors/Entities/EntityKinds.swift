@@ -14,6 +14,7 @@ final class EntityKinds: Sendable {
   private static var roleLimit: Int { 1_024 }
 
   var entityCount: Int { count.load(ordering: .relaxed) }
+  var hosts: [EntityHost] { hosted.withLock { Array($0.values) } }
   var hasHosts: Bool { hosted.withLock { !$0.isEmpty } }
 
   func role(of kind: String) -> GossipRole? { roles.withLock { $0[kind] } }

@@ -207,8 +207,10 @@ struct OwnerCampaignTests {
     }
     let (before, end) = (store.acknowledged, world.now)
     store.releasedShare = 0
-    world.run(120_000) { store.dueKeys(at: end).isEmpty }
-    #expect(store.dueKeys(at: end) == [] && store.rings > 0 && (store.removals > 0 || seed % 2 == 0))
+    world.run(120_000) { store.lateKeys(at: end).isEmpty }
+    #expect(
+      store.lateKeys(at: end) == [] && store.rings > 0 && store.letters > 0
+        && (store.removals > 0 || seed % 2 == 0))
     world.run(120_000) { OwnerWorld.keys.allSatisfy { store.acknowledged[$0] != before[$0] } }
     #expect(OwnerWorld.keys.allSatisfy { store.acknowledged[$0] != before[$0] }, "a key is dead")
     // Where the minority stops first, no save need be refused.
