@@ -6,69 +6,39 @@ import GrapevinePlatform
 
 /// An open connection. One thread at a time uses it, and blocks meanwhile.
 final class PostgresConnection {
-  private typealias Strings = UnsafePointer<UnsafePointer<CChar>?>
-
   private let handle: OpaquePointer
+  private let opening: [Query]
+  /// Whether a commit has stopped waiting for its synchronous standby.
+  private var isUnreplicated: Bool = false
 
-  /// The shortest silence that ends a connection. Chosen here: a second attempt fits into `RoleRules.storeTimeout`.
-  static var leastSilence: Duration { .seconds(3) }
+  /// The server stops waiting for a lock before the callers give up, and releases its locks when the store is gone. Commits are durable,
+  /// warnings arrive, and lookups use an index while a new table has no statistics, whatever the server's default is
+  /// (https://www.postgresql.org/docs/current/runtime-config.html).
+  private static let settings: String = """
+    set_config('lock_timeout', '2s', true), set_config('tcp_user_timeout', '10s', true), set_config('enable_seqscan', 'off', true),
+    set_config('jit', 'off', true), set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true),
+    set_config('client_min_messages', 'warning', true)
+    """
 
-  /// The server stops waiting for a lock before the store gives the connection up, and releases its locks when the store is gone. Commits
-  /// are durable, and lookups use an index while a new table has no statistics,
-  /// whatever the server's default is (https://www.postgresql.org/docs/current/runtime-config.html).
-  private static let opening: [Query] = [
-    Query("BEGIN ISOLATION LEVEL READ COMMITTED"),
-    Query(
-      """
-      SELECT set_config('lock_timeout', '2s', true), set_config('tcp_user_timeout', '10s', true), set_config('enable_seqscan', 'off', true),
-        set_config('jit', 'off', true), set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
-      """),
-  ]
-
-  /// Checks the form of a connection string. libpq's own message is left out, since it may quote the password.
-  static func check(_ address: String) throws(PostgresStateStore.Failure) {
-    guard !address.utf8.contains(0), let options = PQconninfoParse(address, nil) else {
-      throw PostgresStateStore.Failure(
-        "libpq cannot read the connection string: write postgresql://USER@HOST/DATABASE or host=HOST user=USER dbname=DATABASE, "
-          + "check the names of its options, and escape special characters")
-    }
-    PQconninfoFree(options)
-  }
-
-  /// Returns whether the server is unreachable, starting or stopping.
-  static func isDown(_ address: String) -> Bool {
-    [PQPING_REJECT, PQPING_NO_RESPONSE].contains(withParameters(of: address) { PQpingParams($0, $1, 1) })
-  }
-
-  /// The address overrides the parameters before `dbname`, and not those after it (libpq-connect.html, `PQconnectdbParams`). The timeout is
-  /// chosen here: TLS and a password take about seven round trips.
-  private static func withParameters<Result>(of address: String, _ body: (Strings, Strings) -> Result)
-    -> Result
-  {
-    let names: [String] = [
-      "connect_timeout", "target_session_attrs", "fallback_application_name", "dbname", "client_encoding",
-    ]
-    let values: [String] = [
-      getenv("PGCONNECT_TIMEOUT") == nil ? "8" : "",
-      getenv("PGTARGETSESSIONATTRS") == nil ? "read-write" : "", "grapevine", address, "UTF8",
-    ]
-    let copies: [[UnsafePointer<CChar>?]] = [names, values].map {
-      $0.map { UnsafePointer(strdup($0)) } + [nil]
-    }
-    defer { for copy in copies.joined() { free(UnsafeMutablePointer(mutating: copy)) } }
-    return body(copies[0], copies[1])
-  }
-
-  init(_ address: String) throws(PostgresFault) {
-    guard let handle = Self.withParameters(of: address, { PQconnectdbParams($0, $1, 1) }) else {
-      throw PostgresFault("libpq has no memory", .retry)
-    }
+  /// - Parameter mark: Each transaction shares this advisory lock, by which a later connection finds its backend, also behind a pooler.
+  init(_ address: inout ServerAddress, mark: Int64) throws(PostgresFault) {
+    guard let handle = address.connect() else { throw PostgresFault("libpq has no memory", .retry) }
     self.handle = handle
+    opening = [
+      Query("BEGIN ISOLATION LEVEL READ COMMITTED"),
+      Query("SELECT \(Self.settings), pg_advisory_xact_lock_shared(\(mark))"),
+    ]
     guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0,
       PQenterPipelineMode(handle) == 1
     else { throw fault }
-    // libpq would print "already exists, skipping" to standard error.
-    PQsetNoticeProcessor(handle, { _, _ in }, nil)
+    // A cancelled wait for the standby succeeds with a warning that has no code of its own, and a translated text (PostgreSQL's
+    // syncrep.c). `PG_DIAG_SOURCE_FUNCTION` identifies the warning. libpq would print all notices to standard error.
+    PQsetNoticeReceiver(
+      handle,
+      { owner, notice in
+        guard let owner, field("R", of: notice) == "SyncRepWaitForLSN" else { return }
+        Unmanaged<PostgresConnection>.fromOpaque(owner).takeUnretainedValue().isUnreplicated = true
+      }, Unmanaged.passUnretained(self).toOpaque())
   }
 
   deinit { PQfinish(handle) }
@@ -82,9 +52,9 @@ final class PostgresConnection {
 
   /// Runs queries in a transaction, and returns the rows of the last query after the commit.
   ///
-  /// - Parameter givesUp: Asked with the length of each silence from `leastSilence` on.
+  /// - Parameter givesUp: Asked ten times a second with the length of a silence.
   func transact(_ queries: [Query], givesUp: (Duration) -> Bool) throws(PostgresFault) -> [ResultRow] {
-    do { return try run(Self.opening + queries + [Query("COMMIT")], givesUp) } catch {
+    do { return try run(opening + queries + [Query("COMMIT")], givesUp) } catch {
       if error.remedy != .reconnect { _ = try run([Query("ROLLBACK")], givesUp) }
       throw error
     }
@@ -103,7 +73,9 @@ final class PostgresConnection {
       case PGRES_COMMAND_OK, PGRES_PIPELINE_ABORTED: break
       case PGRES_PIPELINE_SYNC:
         if let failure { throw failure }
-        return rows
+        guard isUnreplicated else { return rows }
+        throw PostgresFault(
+          "PostgreSQL has not waited for its synchronous standby: see pg_stat_replication", .reconnect)
       default:
         failure = Self.fault(in: result)
         if let failure, failure.remedy == .reconnect { throw failure }
@@ -114,11 +86,9 @@ final class PostgresConnection {
 
   /// Reads `PG_DIAG_MESSAGE_PRIMARY` and `PG_DIAG_SQLSTATE`. The other fields may quote stored values.
   private static func fault(in result: OpaquePointer) -> PostgresFault {
-    func field(_ letter: Unicode.Scalar) -> String? {
-      PQresultErrorField(result, Int32(letter.value)).map { String(cString: $0) }
-    }
-    return PostgresFault(
-      message: field("M") ?? String(cString: PQresultErrorMessage(result)), code: field("C"))
+    PostgresFault(
+      message: field("M", of: result) ?? String(cString: PQresultErrorMessage(result)),
+      code: field("C", of: result))
   }
 
   /// Sends and receives until `PQgetResult` would not block (https://www.postgresql.org/docs/current/libpq-async.html).
@@ -132,10 +102,15 @@ final class PostgresConnection {
       if poll(&socket, 1, 100) > 0 {
         guard PQconsumeInput(handle) == 1 else { throw fault }
         activeAt = .now
-      } else if case let silence = activeAt.duration(to: .now), silence >= Self.leastSilence, givesUp(silence)
-      {
-        throw PostgresFault("PostgreSQL was silent for \(silence.components.seconds) s", .reconnect)
+      } else if case let silence = activeAt.duration(to: .now), givesUp(silence) {
+        throw PostgresFault(
+          "PostgreSQL was silent for \(silence.components.seconds) s: pg_stat_activity shows a wait for a standby or a disk",
+          .reconnect)
       }
     }
   }
+}
+
+private func field(_ letter: Unicode.Scalar, of result: OpaquePointer?) -> String? {
+  PQresultErrorField(result, Int32(letter.value)).map { String(cString: $0) }
 }

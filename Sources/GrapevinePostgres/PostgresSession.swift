@@ -6,60 +6,66 @@ import GrapevinePlatform
 
 /// The connections of one store, one after the other.
 struct PostgresSession {
-  private let address: String
+  private var address: ServerAddress
   private let table: StateTable
+  private let mark: Int64 = .random(in: 1 << 32 ... .max)
   private var connection: PostgresConnection?
+  /// Whether `admit` has accepted the connection.
+  private var isAdmitted: Bool = false
   private var hasTable: Bool = false
   private var hasConnected: Bool = false
   private var retries = Retry()
-  /// The silence after which a connection counts as lost. It follows the last statement's time, so that a slow server can finish.
-  private var silence: Duration = PostgresConnection.leastSilence
 
   /// The first and the longest pause after an error. Chosen here: a restart of the server adds little to its own time.
   private static var pauses: (first: Nanoseconds, longest: Nanoseconds) { (10_000_000, 500_000_000) }
-  /// The bytes that a second of silence may be spent on, in buffers and in the server. Chosen here: 1 Mbit/s.
-  private static var leastRate: Int { 125_000 }
-  /// The pause for a row that another transaction has locked. Chosen here: a few commits.
-  private static var lockPause: Duration { .milliseconds(25) }
+  /// The pauses for a locked row that was skipped, and after a lock timeout, which the server logs. Chosen here: a few commits, and many.
+  private static var lockPauses: (skipped: Duration, timedOut: Duration) {
+    (.milliseconds(25), .milliseconds(250))
+  }
 
-  init(address: String, table: StateTable) { (self.address, self.table) = (address, table) }
+  init(address: ServerAddress, table: StateTable) { (self.address, self.table) = (address, table) }
 
   /// Makes one attempt, and returns why requests are still open after it.
-  mutating func run(_ batch: [PendingRequest]) -> String? {
+  mutating func run(_ batch: [PendingRequest]) -> PostgresFault? {
     do {
       try prepare(for: batch)
-      try send(batch[...])
+      try send(batch.filter { !$0.isOver })
       retries = Retry()
-      return batch.allSatisfy(\.isOver)
-        ? nil : "another transaction has locked a row: pg_stat_activity names it"
+      return batch.allSatisfy(\.isOver) ? nil : PostgresFault(PostgresFault.lockText, .retry)
     } catch {
-      if error.remedy == .reconnect { connection = nil }
-      if error.remedy == .reconnect || error.remedy == .retry {
-        usleep(UInt32(retries.next(timeout: Self.pauses.first, limit: Self.pauses.longest) / 1_000))
-      } else {
-        for request in batch { request.fail(PostgresStateStore.Failure(error.text)) }
+      if error.remedy == .reconnect {
+        if !isAdmitted { address.didMissPrimary() }
+        (connection, isAdmitted) = (nil, false)
       }
-      return error.text
+      switch error.remedy {
+      case .reconnect, .retry:
+        usleep(UInt32(retries.next(timeout: Self.pauses.first, limit: Self.pauses.longest) / 1_000))
+      case .split where batch.count > 1, .wait where batch.count > 1: break
+      case .wait: batch[0].postpone(by: Self.lockPauses.timedOut)
+      case .split, .fail: for request in batch { request.reject(error) }
+      }
+      return error
     }
   }
 
   private mutating func prepare(for batch: [PendingRequest]) throws(PostgresFault) {
     if connection == nil { (connection, hasConnected) = (try connect(), true) }
+    if !isAdmitted { try admit(for: batch) }
     guard !hasTable else { return }
     // These encodings map several characters to one (https://www.postgresql.org/docs/current/multibyte.html names all).
     if let encoding = connection?.serverEncoding, encoding.hasPrefix("EUC_") {
       throw PostgresFault(
         "a database in \(encoding) cannot store all keys exactly: create one with ENCODING 'UTF8'", .fail)
     }
-    let found: [String] = try transact([table.inspection], for: batch[...]).compactMap { $0.text(0) }
+    let found: [String] = try transact([table.inspection], for: batch).compactMap { $0.text(0) }
     let missing: [String] = try table.statements(toComplete: Set(found))
     do {
       if !missing.isEmpty {
-        _ = try transact(([StateTable.lock] + missing).map { Query($0) }, for: batch[...])
+        _ = try transact(([StateTable.lock] + missing).map { Query($0) }, for: batch)
       }
     } catch {
       guard error.remedy == .fail else {
-        throw PostgresFault(error.text, error.remedy == .split ? .retry : error.remedy)
+        throw PostgresFault(error.text, error.concernsRows ? .retry : error.remedy)
       }
       throw PostgresFault(
         "\(error.text). Let the database's owner run: \((missing + [table.grant(to: connection?.user ?? "")]).joined(separator: "; "));",
@@ -69,40 +75,68 @@ struct PostgresSession {
   }
 
   /// Connects. A running server that refuses the store's first connection shows a wrong setting, which no further attempt corrects.
-  private func connect() throws(PostgresFault) -> PostgresConnection {
-    do { return try PostgresConnection(address) } catch {
-      guard !hasConnected, !PostgresConnection.isDown(address) else { throw error }
+  private mutating func connect() throws(PostgresFault) -> PostgresConnection {
+    do { return try PostgresConnection(&address, mark: mark) } catch {
+      guard !hasConnected, !address.skipsStandbys, !address.isDown else { throw error }
     }
-    do { return try PostgresConnection(address) } catch { throw PostgresFault(error.text, .fail) }
+    do { return try PostgresConnection(&address, mark: mark) } catch {
+      throw PostgresFault(error.text, .fail)
+    }
   }
 
-  /// Runs requests in one statement. When the server rejects a key or a value, the halves run apart.
-  private mutating func send(_ batch: ArraySlice<PendingRequest>) throws(PostgresFault) {
+  /// Checks that a new connection can write, and ends the transactions of former connections.
+  ///
+  /// A backend that waits for a standby does not notice a closed socket. `pg_locks` has the halves of the mark in two columns
+  /// (https://www.postgresql.org/docs/current/view-pg-locks.html).
+  private mutating func admit(for batch: [PendingRequest]) throws(PostgresFault) {
+    let former: String =
+      "FROM pg_locks WHERE locktype = 'advisory' AND (classid::bigint << 32 | objid::bigint) = \(mark) AND pid <> pg_backend_pid()"
+    let found: ResultRow? = try transact(
+      [Query("SELECT current_setting('transaction_read_only'), count(*) \(former)")], for: batch
+    ).first
+    guard found?.text(0) == "off", let count = found?.number(1) else {
+      throw PostgresFault(
+        "PostgreSQL is read-only: name the primary in the connection string, or promote a standby", .reconnect
+      )
+    }
     do {
-      let rows: [ResultRow] = try transact([table.query(for: batch)], for: batch)
+      if count > 0 { _ = try transact([Query("SELECT pg_terminate_backend(pid) \(former)")], for: batch) }
+    } catch {
+      if error.remedy == .reconnect { throw error }
+    }
+    // The user may lack that privilege, and a backend may hang in its disk. One such backend need not stop the host.
+    guard count < 2 else {
+      throw PostgresFault(
+        "PostgreSQL has not ended this store's earlier transactions: pg_stat_activity shows their waits",
+        .retry)
+    }
+    isAdmitted = true
+    address.didFindPrimary()
+  }
+
+  /// Runs requests in one statement.
+  private mutating func send(_ batch: [PendingRequest]) throws(PostgresFault) {
+    guard !batch.isEmpty else { return }
+    do {
+      let rows: [ResultRow] = try transact(table.queries(for: batch), for: batch)
       for (request, answer) in zip(batch, StateTable.answers(in: rows, count: batch.count)) {
-        if let answer { request.answer(answer) } else { request.postpone(by: Self.lockPause) }
+        if let answer {
+          request.answer(answer, serverTime: StateTable.listTime(in: rows))
+        } else {
+          request.postpone(by: Self.lockPauses.skipped)
+        }
       }
     } catch {
       if error.remedy == .reconnect { for request in batch { request.didLoseAnswer() } }
-      guard error.remedy == .split else { throw error }
-      guard batch.count > 1 else {
-        return batch[batch.startIndex].fail(PostgresStateStore.Failure(error.text))
-      }
-      try send(batch.prefix(batch.count / 2))
-      try send(batch.dropFirst(batch.count / 2))
+      throw error
     }
   }
 
-  private mutating func transact(_ queries: [Query], for batch: ArraySlice<PendingRequest>)
-    throws(PostgresFault) -> [ResultRow]
+  /// Waits for a living server for as long as any of the callers would. Beyond that, a proxy may hang, which TCP does not show.
+  private func transact(_ queries: [Query], for batch: [PendingRequest]) throws(PostgresFault) -> [ResultRow]
   {
-    let (start, limit): (ContinuousClock.Instant, Duration) = (
-      .now, silence + .seconds(batch.reduce(0) { $0 + $1.byteCount }) / Self.leastRate
-    )
-    defer { silence = max(PostgresConnection.leastSilence, start.duration(to: .now) * 2) }
     guard let connection else { throw PostgresFault("there is no connection", .reconnect) }
-    return try connection.transact(queries) { $0 >= limit || batch.allSatisfy(\.isOver) }
+    return try connection.transact(queries) { silence in batch.allSatisfy { $0.hasEnded(within: silence) } }
   }
 }
 
@@ -114,16 +148,29 @@ struct PostgresFault: Error {
     case retry
     /// One of the rows is at fault.
     case split
+    /// Another transaction has one of the rows, or the table.
+    case wait
     case fail
   }
 
   let text: String
   let remedy: Remedy
 
+  static var lockText: String {
+    "another transaction has locked the row or the table: pg_stat_activity names it"
+  }
+
+  /// Whether a part of the batch may succeed.
+  var concernsRows: Bool { remedy == .split || remedy == .wait }
+
   init(_ text: String, _ remedy: Remedy) { (self.text, self.remedy) = (text, remedy) }
 
   /// - Parameter code: The SQLSTATE (https://www.postgresql.org/docs/current/errcodes-appendix.html); nil for an error of libpq.
   init(message: String, code: String?) {
+    guard code != "55P03" else {
+      (text, remedy) = (Self.lockText, .wait)
+      return
+    }
     text = "PostgreSQL: " + message.excerpt.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     remedy =
       switch code?.prefix(2) {

@@ -17,15 +17,19 @@ public import Grapevine
 /// let store = try PostgresStateStore("postgresql://shop@db.example/shop?sslmode=verify-full")
 /// ```
 ///
-/// The store has one connection, on a thread of its own. Waiting claims share a statement, and so do waiting saves. After a lost or silent
+/// The store has one connection, on a thread of its own. Waiting claims share a statement, and so do waiting saves. After a lost
 /// connection, the store repeats a statement until its callers are cancelled, as by `RoleRules.storeTimeout`.
 public final class PostgresStateStore: StateStore {
   /// The database, a key or a value cannot be used.
   public struct Failure: Error, CustomStringConvertible {
     /// The cause and the remedy.
     public let description: String
+    /// Whether a key or a value was rejected, so that nothing has changed.
+    let isRejection: Bool
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, isRejection: Bool = false) {
+      (self.description, self.isRejection) = (description, isRejection)
+    }
   }
 
   private let queue: RequestQueue
@@ -40,8 +44,8 @@ public final class PostgresStateStore: StateStore {
   ///     also reads its variables and its password file.
   ///   - table: Up to 55 lowercase letters, digits and underscores, after an optional schema and a dot.
   public init(_ connection: String, table: String = "states") throws(Failure) {
-    try PostgresConnection.check(connection)
-    queue = RequestQueue(PostgresSession(address: connection, table: try StateTable(table)))
+    queue = RequestQueue(
+      PostgresSession(address: try ServerAddress(connection), table: try StateTable(table)))
   }
 
   /// Counts a new claim of a key, and returns it with the saved value.
@@ -61,8 +65,18 @@ public final class PostgresStateStore: StateStore {
 }
 
 extension PostgresStateStore: RowStore {
-  package var refusesValues: Bool { true }
   package var delayCause: String? { queue.delayCause }
+  package var listTime: Duration { queue.listTime }
+
+  package var valueCheck: ((any Encodable) throws -> Void)? {
+    { value in
+      do { try ValueWalk(JSONCheck()).encode(value) } catch  where !(error is Failure) {
+        _ = try self.encode(value)
+      }
+    }
+  }
+
+  package func isRejection(_ error: any Error) -> Bool { (error as? Failure)?.isRejection == true }
 
   package func run(_ request: RowRequest, at key: StateKey) async throws -> [StateRow] {
     // https://www.postgresql.org/docs/current/datatype-character.html
@@ -75,11 +89,13 @@ extension PostgresStateStore: RowStore {
   package func encode<Value: Encodable>(_ value: Value) throws -> [UInt8] {
     let json: Data
     do { json = try JSONEncoder().encode(value) } catch {
-      throw Failure("the update is dropped, since JSON cannot hold its value: " + "\(error)".excerpt)
+      throw Failure(
+        "the update is dropped, since JSON cannot hold its value: " + "\(error)".excerpt, isRejection: true)
     }
     guard json.count <= Self.valueLimit else {
       throw Failure(
-        "the update is dropped, since its value has \(json.count) bytes as JSON; \(Self.valueLimit) are allowed"
+        "the update is dropped, since its value has \(json.count) bytes as JSON; \(Self.valueLimit) are allowed",
+        isRejection: true
       )
     }
     return Array(json)
@@ -89,5 +105,32 @@ extension PostgresStateStore: RowStore {
     let decoder = JSONDecoder()
     decoder.userInfo = StateCoding.userInfo
     return try decoder.decode(type, from: Data(bytes))
+  }
+}
+
+/// Finds what JSON may be unable to hold, without the cost of writing it.
+private struct JSONCheck: ValueVisitor {
+  /// The encoder is to decide, and to name the place.
+  private struct Doubt: Error {}
+
+  var depth: Int = 0
+
+  /// Chosen here: near the 512 levels of Foundation's JSON.
+  private static var safeDepth: Int { 500 }
+
+  func inner(_ key: (some CodingKey)?) -> JSONCheck { JSONCheck(depth: depth + 1) }
+
+  func visit<Value>(_ value: Value) throws -> Bool {
+    func exactly<Number>(_ type: Number.Type) -> Number? { Value.self == type ? value as? Number : nil }
+    guard depth < Self.safeDepth, exactly(Double.self)?.isFinite != false,
+      exactly(Float.self)?.isFinite != false
+    else { throw Doubt() }
+    // The encoder writes a bare NaN, which the server rejects.
+    guard exactly(Decimal.self)?.isNaN != true else {
+      throw PostgresStateStore.Failure(
+        "the update is dropped, since JSON cannot hold its value: a Decimal is NaN, as after a division by 0")
+    }
+    return Value.self != Decimal.self && Value.self != Data.self && Value.self != UUID.self
+      && Value.self != URL.self
   }
 }

@@ -11,6 +11,7 @@ final class RequestQueue: Sendable {
     var requests: [PendingRequest] = []
     var hasThread: Bool = false
     var delayCause: String?
+    var listTime: Duration = .zero
   }
 
   private let state: Mutex<State> = Mutex(State())
@@ -23,11 +24,12 @@ final class RequestQueue: Sendable {
   init(_ session: consuming sending PostgresSession) { self.session = Mutex(session) }
 
   var delayCause: String? { state.withLock { $0.delayCause } }
+  var listTime: Duration { state.withLock { $0.listTime } }
 
   /// Queues a request, and waits for its rows. A cancelled request is not sent again.
   func run(_ request: RowRequest, at key: StateKey) async throws -> [StateRow] {
     let pending = PendingRequest(request, at: key, number: numbers.add(1, ordering: .relaxed).newValue)
-    return try await withTaskCancellationHandler {
+    let (rows, serverTime): PendingRequest.Answer = try await withTaskCancellationHandler {
       try await withCheckedThrowingContinuation { caller in
         pending.attach(caller)
         submit(pending)
@@ -35,6 +37,8 @@ final class RequestQueue: Sendable {
     } onCancel: {
       pending.fail(CancellationError())
     }
+    if serverTime > .zero { state.withLock { $0.listTime += serverTime } }
+    return rows
   }
 
   private func submit(_ request: PendingRequest) {
@@ -51,23 +55,40 @@ final class RequestQueue: Sendable {
     }
   }
 
+  /// Runs batches. The halves of a batch that a row has spoilt take turns with the other requests, until that row is alone.
   private func serve() {
-    while let batch = takeBatch() {
-      guard !batch.isEmpty else {
+    var suspects: [[PendingRequest]] = []
+    while let batch = takeBatch(mayEnd: suspects.isEmpty) {
+      if !batch.isEmpty { run(batch, &suspects) }
+      let now: ContinuousClock.Instant = .now
+      if let index = suspects.firstIndex(where: { $0[0].isDue(at: now) }) {
+        let open: [PendingRequest] = suspects.remove(at: index).filter { !$0.isOver }
+        if !open.isEmpty { run(open, &suspects) }
+      } else if batch.isEmpty {
         // Only postponed requests are left.
         usleep(2_000)
-        continue
-      }
-      let cause: String? = session.withLock { $0.run(batch) }
-      state.withLock { state in
-        state.requests.insert(contentsOf: batch.filter { !$0.isOver }, at: 0)
-        if cause != nil || state.requests.isEmpty { state.delayCause = cause }
       }
     }
   }
 
+  private func run(_ batch: [PendingRequest], _ suspects: inout [[PendingRequest]]) {
+    let fault: PostgresFault? = session.withLock { $0.run(batch) }
+    let open: [PendingRequest] = batch.filter { !$0.isOver }
+    if fault?.concernsRows != true {
+      state.withLock { $0.requests.insert(contentsOf: open, at: 0) }
+    } else if open.count > 1 {
+      suspects.insert(
+        contentsOf: [Array(open[..<(open.count / 2)]), Array(open[(open.count / 2)...])], at: 0)
+    } else if !open.isEmpty {
+      suspects.append(open)
+    }
+    state.withLock {
+      if fault != nil || $0.requests.isEmpty && suspects.isEmpty { $0.delayCause = fault?.text }
+    }
+  }
+
   /// Removes the oldest request that is due, and the requests of its kind for other keys; nil when the thread is to end.
-  private func takeBatch() -> [PendingRequest]? {
+  private func takeBatch(mayEnd: Bool) -> [PendingRequest]? {
     let now: ContinuousClock.Instant = .now
     return state.withLock { state in
       var (batch, keys, bytes): ([PendingRequest], Set<StateKey>, Int) = ([], [], 0)
@@ -81,7 +102,7 @@ final class RequestQueue: Sendable {
         bytes += pending.byteCount
         return true
       }
-      state.hasThread = !batch.isEmpty || !state.requests.isEmpty
+      state.hasThread = !mayEnd || !batch.isEmpty || !state.requests.isEmpty
       return state.hasThread ? batch : nil
     }
   }

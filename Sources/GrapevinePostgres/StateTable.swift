@@ -73,9 +73,19 @@ struct StateTable {
 extension StateTable {
   private static var alarm: String { "(extract(epoch FROM alarm) * 1000)::bigint" }
 
-  /// Returns the query for requests of one kind.
-  func query(for batch: ArraySlice<PendingRequest>) -> Query {
-    Query(text(for: batch[batch.startIndex].request), rows: batch.map(Self.fields))
+  /// Returns the queries for requests of one kind.
+  ///
+  /// `SKIP LOCKED` does not see a row that another transaction has inserted, and a claim would wait for that transaction. So claims wait
+  /// for the table as usual, and for rows only briefly. The time is chosen here: the other keys wait meanwhile.
+  func queries(for batch: [PendingRequest]) -> [Query] {
+    let query = Query(text(for: batch[0].request), rows: batch.map(Self.fields))
+    guard case .claim = batch[0].request else { return [query] }
+    return [Query("LOCK \(table) IN ROW EXCLUSIVE MODE"), Query("SET LOCAL lock_timeout = '2ms'"), query]
+  }
+
+  /// Returns the server's own time for a list of due alarms, from its last row. Old row versions make a list dear, as during a dump.
+  static func listTime(in rows: [ResultRow]) -> Duration {
+    rows.last?.number(0) == 0 ? .microseconds(rows.last?.number(2) ?? 0) : .zero
   }
 
   /// Returns the rows of each request; nil for a request whose row was locked.
@@ -132,9 +142,10 @@ extension StateTable {
       )
     case .listDue:
       """
-      SELECT 1, name, 0, NULL, \(Self.alarm) FROM \(table)
+      (SELECT 1, name, 0, NULL, \(Self.alarm) FROM \(table)
       WHERE role = $1[1] AND (alarm, name) >= (to_timestamp($3[1]::float8 / 1000), $2[1]) AND alarm < to_timestamp($4[1]::float8 / 1000)
-      ORDER BY alarm, name LIMIT \(StateRow.pageSize)
+      ORDER BY alarm, name LIMIT \(StateRow.pageSize))
+      UNION ALL SELECT 0, NULL, (extract(epoch FROM clock_timestamp() - now()) * 1000000)::bigint, NULL, NULL
       """
     case .listEmpty:
       "SELECT 1, name, claim FROM \(table) WHERE role = $1[1] AND name >= $2[1] AND empty AND value IS NULL ORDER BY name LIMIT \(StateRow.pageSize)"

@@ -1,11 +1,12 @@
 // `PostgresStateStore` against Debian's server.
 
 import Foundation
-import Grapevine
 import GrapevineActors
 import GrapevinePostgres
 import TestSupport
 import Testing
+
+@testable import Grapevine
 
 #if os(Linux)
   @Suite(
@@ -84,7 +85,7 @@ import Testing
       await system.node.leave()
     }
 
-    @Test func `a save is repeated when its connection hangs, and its late copy changes nothing`()
+    @Test func `a connection that hangs costs one timeout, and its late save changes nothing`()
       async throws
     {
       let claim = try await store.claim(key, as: Int.self).claim
@@ -95,13 +96,16 @@ import Testing
         """)
       let frozen = try freezeConnection()
       defer { kill(frozen, SIGCONT) }
+      await #expect(throws: StoreTimeout.self) {
+        try await withStoreTimeout(.seconds(3)) { try await self.store.save(1, at: self.key, claim: claim) }
+      }
       for value in 1...3 { #expect(try await store.save(value, at: key, claim: claim)) }
       kill(frozen, SIGCONT)
       #expect(await eventually { kill(frozen, 0) != 0 })
       #expect(try server.query("SELECT value, last_value >= 4 FROM states, saves") == ["3", "t"])
     }
 
-    @Test func `a large save keeps its connection for longer than a small one`() async throws {
+    @Test func `a large save keeps its connection while the server is slow`() async throws {
       let claim = try await store.claim(key, as: String.self).claim
       let frozen = try freezeConnection()
       async let isSaved = store.save(String(repeating: "x", count: 5 << 20), at: key, claim: claim)
@@ -116,8 +120,8 @@ import Testing
 
     @Test func `a repeated save that finds a later claim may have counted`() async throws {
       let claim = try await store.claim(key, as: Int.self).claim
-      let frozen = try freezeConnection()
-      defer { kill(frozen, SIGCONT) }
+      server.stop("fast")
+      try server.start()
       try server.query("UPDATE states SET claim = claim + 1")
       await #expect(throws: PostgresStateStore.Failure.self) {
         try await store.save(1, at: key, claim: claim)
@@ -145,6 +149,46 @@ import Testing
       #expect(try server.query("SELECT count(DISTINCT xmin::text) < 900 FROM states") == ["t"])
       other.sayNoMore()
       #expect(try await waiting)
+    }
+
+    @Test func `rows of an open import hold up no other key, and load after its commit`() async throws {
+      _ = try await store.claim(key, as: Int.self)
+      let other = try server.session()
+      other.say(
+        "BEGIN; INSERT INTO states (role, name, value) SELECT 'r', i, '7' FROM generate_series(0, 99, 2) i; SELECT 'open';\n"
+      )
+      try #require(other.line(with: "open") != nil)
+      try await withThrowingTaskGroup(of: Int.self) { group throws in
+        for index in 0..<100 {
+          group.addTask {
+            try await self.store.claim(StateKey(role: "r", name: "\(index)"), as: Int.self).value ?? 0
+          }
+        }
+        for _ in 0..<50 { #expect(try await group.next() == 0) }
+        #expect(try await write(1, at: "later", in: store))
+        other.say("COMMIT;\n")
+        for _ in 0..<50 { #expect(try await group.next() == 7) }
+      }
+      other.sayNoMore()
+    }
+
+    @Test func `the check of an update finds each kind of NaN, and a rejected save has not counted`()
+      async throws
+    {
+      let check = try #require(store.valueCheck)
+      for value in [
+        ["a": [1, Decimal.nan]], [Float?.some(.infinity)], [Date(timeIntervalSince1970: .nan): 1],
+      ] as [any Encodable] {
+        #expect(throws: PostgresStateStore.Failure.self) { try check(value) }
+      }
+      try check(["NaN": [Decimal(1) / 3]])
+      let system = try await Pair.system()
+      let room = try await system.tallies(in: store)["a"]
+      try server.query("ALTER TABLE states ADD CHECK (value->>'rating' <> '13')")
+      let error = await #expect(throws: StateError.self) { try await room.rate(13) }
+      #expect(error?.mayHaveCounted == false)
+      #expect(try await room.post() == 1)
+      await system.node.leave()
     }
 
     @Test func `a number that JSON cannot hold fails only its own update, and references load again`()
@@ -205,7 +249,7 @@ import Testing
             "1200"
           ]
         })
-      #expect(await system.statistics.entities == 1_200)
+      #expect(await system.statistics.entities == 1_200 && store.listTime > .zero)
       await system.node.leave()
     }
   }

@@ -20,15 +20,32 @@ import Foundation
     /// The connection string of its owner.
     public var address: String { "host=\(folder.path) user=test dbname=postgres" }
 
-    /// Creates a database, and starts the server.
-    public init() throws {
+    /// The folder of its socket.
+    public var host: String { folder.path }
+
+    /// Creates a database or a standby of another server, and starts the server.
+    public init(following primary: PostgresServer? = nil) throws {
       folder = try TemporaryDirectory(mode: 0o777)
       // The server refuses to run as root, and another user may not be able to read the checkout.
       try FileManager.default.copyItem(atPath: Self.unpacked, toPath: folder.file("usr"))
-      try run(
-        "initdb", "--no-sync", "--auth=trust", "--encoding=UTF8", "--no-locale", "--username=test",
-        folder.file("data"))
+      if let primary {
+        try run(
+          "pg_basebackup", "--no-sync", "-R", "-c", "fast", "-d", primary.address, "-D", folder.file("data"))
+      } else {
+        try run(
+          "initdb", "--no-sync", "--auth=trust", "--encoding=UTF8", "--no-locale", "--username=test",
+          folder.file("data"))
+      }
       try start()
+    }
+
+    /// Changes a setting, and waits until new connections have it.
+    public func set(_ name: String, _ value: String) throws {
+      try query("ALTER SYSTEM SET \(name) = '\(value)'")
+      try query("SELECT pg_reload_conf()")
+      guard try blockUntil({ try query("SHOW " + name) == [value] }) else {
+        throw Failure(text: "\(name) is not \(value)")
+      }
     }
 
     /// Starts the server. Its default would lose the last commits in a crash.

@@ -1,0 +1,92 @@
+// The parameters of libpq for the next connection (https://www.postgresql.org/docs/current/libpq-connect.html).
+
+import CGrapevinePostgres
+import GrapevinePlatform
+
+/// A connection string, with the store's defaults and the order in which to try its hosts.
+struct ServerAddress {
+  private typealias Strings = UnsafePointer<UnsafePointer<CChar>?>
+  private typealias Parameter = (name: String, value: String)
+
+  private let text: String
+  /// The lists `host`, `hostaddr` and `port` in another order than the text has.
+  private var lists: [Parameter] = []
+  /// Whether libpq skips the servers that greet as read-only. PgBouncer repeats its first greeting after a failover, so only every
+  /// second attempt believes the greetings.
+  private(set) var skipsStandbys: Bool = true
+
+  /// Checks the form of a connection string. libpq's own message is left out, since it may quote the password.
+  init(_ text: String) throws(PostgresStateStore.Failure) {
+    self.text = text
+    // As in psql, the name of a database is enough.
+    if text.allSatisfy({ $0.isLetter || $0.isNumber || "_-.".contains($0) }) { return }
+    guard !text.utf8.contains(0), let options = PQconninfoParse(text, nil) else {
+      throw PostgresStateStore.Failure(
+        "libpq cannot read the connection string: write postgresql://USER@HOST/DATABASE or host=HOST user=USER dbname=DATABASE, "
+          + "check the names of its options, and escape special characters")
+    }
+    PQconninfoFree(options)
+  }
+
+  /// Whether the server is unreachable, starting or stopping.
+  var isDown: Bool {
+    [PQPING_REJECT, PQPING_NO_RESPONSE].contains(withParameters { PQpingParams($0, $1, 1) })
+  }
+
+  /// Makes one attempt, and returns libpq's handle. The next attempt tries this connection's host last, since that will have failed.
+  mutating func connect() -> OpaquePointer? {
+    let handle: OpaquePointer? = withParameters { PQconnectdbParams($0, $1, 1) }
+    if let handle, PQstatus(handle) == CONNECTION_OK { moveHostToEnd(of: handle) }
+    return handle
+  }
+
+  mutating func didFindPrimary() { skipsStandbys = true }
+  mutating func didMissPrimary() { skipsStandbys.toggle() }
+
+  /// `PQconninfo` also has the values from variables and from a service file.
+  private mutating func moveHostToEnd(of handle: OpaquePointer) {
+    guard let options = PQconninfo(handle) else { return }
+    defer { PQconninfoFree(options) }
+    let used: [String: String] = [
+      "host": PQhost(handle), "hostaddr": PQhostaddr(handle), "port": PQport(handle),
+    ]
+    .compactMapValues { $0.map { String(cString: $0) } }
+    var found: [(name: String, items: [String])] = []
+    for option in sequence(first: options, next: { $0 + 1 }).prefix(while: { $0.pointee.keyword != nil }) {
+      guard case let name = String(cString: option.pointee.keyword), used[name] != nil,
+        let value = option.pointee.val
+      else { continue }
+      let items: [String] = String(cString: value).split(separator: ",", omittingEmptySubsequences: false)
+        .map(String.init)
+      if items.count > 1 { found.append((name, items)) }
+    }
+    let position: Int? = (0..<(found.map(\.items.count).min() ?? 0)).first { index in
+      found.allSatisfy { $0.items[index].isEmpty || $0.items[index] == used[$0.name] }
+    }
+    guard let position else { return }
+    lists = found.map { name, items in
+      (name, (items[..<position] + items[(position + 1)...] + [items[position]]).joined(separator: ","))
+    }
+  }
+
+  /// The text overrides the parameters before `dbname`, and not those after it; an empty value is none (`PQconnectdbParams`).
+  ///
+  /// The times are chosen here. TCP gives up a machine that acknowledges nothing for 3 s, also while it connects (tcp(7)), so two further
+  /// hosts fit into `RoleRules.storeTimeout`. A slow server's kernel still answers. TLS and a password take about seven round trips.
+  private func withParameters<Result>(_ body: (Strings, Strings) -> Result) -> Result {
+    let parameters: [Parameter] = [
+      ("tcp_user_timeout", "3000"), ("keepalives_idle", "1"), ("keepalives_interval", "1"),
+      ("keepalives_count", "3"),
+      ("connect_timeout", getenv("PGCONNECT_TIMEOUT") == nil ? "8" : ""),
+      ("target_session_attrs", skipsStandbys && getenv("PGTARGETSESSIONATTRS") == nil ? "read-write" : ""),
+      ("fallback_application_name", "grapevine"), ("dbname", text), ("client_encoding", "UTF8"),
+    ]
+    let copies: [[UnsafePointer<CChar>?]] = [
+      (parameters + lists).map(\.name), (parameters + lists).map(\.value),
+    ].map {
+      $0.map { UnsafePointer(strdup($0)) } + [nil]
+    }
+    defer { for copy in copies.joined() { free(UnsafeMutablePointer(mutating: copy)) } }
+    return body(copies[0], copies[1])
+  }
+}
