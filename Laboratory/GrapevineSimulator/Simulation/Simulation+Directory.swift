@@ -108,6 +108,8 @@ extension Simulation {
       return !keeper.files.isFull
     }
     keeper.files.log = isSaved ? log : nil
+    mix(saved: record)
+    for file in [keeper.files.marks, keeper.files.log] { mix(saved: file) }
   }
 
   /// Starts a node in a process as a driver does that has a data directory. Without contacts it returns to the members
@@ -123,6 +125,9 @@ extension Simulation {
     guard placeNode(in: process), let node = processes[process].node else { return }
     let (present, time): (Instant, MachineTime) = (clock(of: process), machineTime(of: process, since: boot))
     let files: MessageFiles = directory.files
+    // What a kill has left.
+    if let record = files.record { mix(saved: record) }
+    mix(saved: files.marks)
     var recorder: MessageRecorder = MessageRecorder(
       files.record, marks: files.marks, hadRun: directory.members != nil, run: node.pointee.identity.value,
       boot: files.boot, at: time)

@@ -105,9 +105,9 @@ extension Simulation {
 
   private func report(_ process: Int) {
     guard hasEffects else { return }
+    mixEffects()
     for index in 0..<effects.deliveries.count {
       let record = effects.deliveries.record(index)
-      mix(record.origin.value ^ record.sequence)
       deliveryObserver?(process, record, effects.deliveries.topic(index), effects.deliveries.payload(index))
       observer?(
         .delivery(
@@ -153,20 +153,4 @@ extension Simulation {
 
   /// Steps in a row that a node may ask for at once. Chosen here: the longest work in pieces takes a few thousand.
   private static var hasteLimit: Int { 100_000 }
-
-  private func mix(_ value: UInt64) {
-    trace = (trace ^ value) &* 0x0000_0100_0000_01b3
-    trace ^= trace >> 29
-  }
-
-  private func mixBytes(_ bytes: UnsafeRawBufferPointer) {
-    mix(UInt64(bytes.count))
-    // Words, as each step waits for the one before.
-    var offset = 0
-    while bytes.count - offset >= 8 {
-      mix(UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)))
-      offset += 8
-    }
-    for byte in bytes[offset...] { mix(UInt64(byte)) }
-  }
 }
