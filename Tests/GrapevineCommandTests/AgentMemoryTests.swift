@@ -84,9 +84,9 @@ struct AgentMemoryTests {
 
   @Test func `a large limit leaves the longest message as it is`() {
     var core = Configuration()
-    AgentMemory(limit: 1 << 30).apply(to: &core)
+    AgentMemory(limit: 1 << 30).profile.apply(to: &core)
     #expect(core.transfers == TransferRules())
-    AgentMemory(limit: 32 << 20).apply(to: &core)
+    AgentMemory(limit: 32 << 20).profile.apply(to: &core)
     #expect(core.transfers?.limit == 15 << 20 && core.memoryBudget == 16 << 20)
   }
 }

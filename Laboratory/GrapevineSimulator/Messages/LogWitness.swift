@@ -110,7 +110,7 @@ struct LogWitness {
     let age: Nanoseconds = simulation.now.since(sent.sentAt)
     // The oldest messages are dropped whole, also for one that is then refused, and a log leaves the end of its ring unused.
     if let budget = plan.members[member].keptBytes, age < Self.lifetime,
-      use.bytes + MessagePlan.longest < budget
+      use.bytes + MessagePlan.longest < min(budget, plan.members[member].agent?.budget ?? .max)
     {
       return true
     }

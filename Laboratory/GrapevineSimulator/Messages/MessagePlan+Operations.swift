@@ -15,6 +15,11 @@ extension MessagePlan {
       members[member].keptBytes = generator.pick(budgets)
       members[member].waitsForHistory = !haveRedis
     }
+    // Machines, or containers such as the sidecar's.
+    let memory: Int? = generator.pick([nil, nil, 128 << 20, 64 << 20])
+    for member in members.indices where members[member].keptBytes != nil {
+      members[member].agent = AgentProfile(memory: memory, hasRedis: haveRedis)
+    }
   }
 
   /// Adds a rolling deploy of all founders. In most of them, one member is away from the beginning, and for longer.

@@ -20,14 +20,28 @@ struct PlannedMember {
   /// Its budget for absent members, and whether its ordered messages wait for history.
   var keptBytes: Int?
   var waitsForHistory: Bool = true
+  /// Nil for a node of the library.
+  var agent: AgentProfile?
+
+  func adjust(_ configuration: inout Configuration) {
+    (configuration.deliversHistory, configuration.waitsForHistory) = (!skipsHistory, waitsForHistory)
+    agent?.apply(to: &configuration)
+    configuration.keptBytes = keptBytes
+    if isBare { (configuration.membership, configuration.tuples) = (nil, nil) }
+  }
 
   /// The member in words.
   fileprivate var text: String {
+    var settings = Configuration()
+    adjust(&settings)
     let traits: [String?] = [
       hasDirectory ? "with data" : "without data", "topics \(topics.sorted())",
       readRate.map { "reads \($0) a second" }, skipsHistory ? "skips history" : nil, isBare ? "bare" : nil,
       cluster == 0 ? nil : "of the other cluster", keptBytes.map { "keeps \($0 >> 20) MiB" },
       waitsForHistory ? nil : "waits for no history", clockErrors.isEmpty ? nil : "clocks \(clockErrors)",
+      settings.memoryBudget.map { "memory for \($0 >> 20) MiB" },
+      settings.slowMemberLimit.map { "leaves slow members after \($0)" },
+      settings.insistsOnHandover ? "insists on a handover" : nil,
     ]
     return traits.compactMap { $0 }.joined(separator: ", ")
   }

@@ -39,12 +39,7 @@ final class MessageRun {
     (configuration.viewTarget, configuration.viewCapacity) = (plan.neighbours, plan.neighbours)
     simulation = try Simulation(seed: seed, configuration: configuration, model: plan.network)
     simulation.relay = plan.relay
-    simulation.adjustment = { member, configuration in
-      configuration.deliversHistory = !plan.members[member].skipsHistory
-      configuration.keptBytes = plan.members[member].keptBytes
-      configuration.waitsForHistory = plan.members[member].waitsForHistory
-      if plan.members[member].isBare { (configuration.membership, configuration.tuples) = (nil, nil) }
-    }
+    simulation.adjustment = { plan.members[$0].adjust(&$1) }
     // The first of January 2025.
     simulation.epoch = 1_735_689_600_000
     simulation.startsBurstsSlowly = true

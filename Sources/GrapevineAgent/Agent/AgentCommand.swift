@@ -351,7 +351,7 @@ package enum AgentCommand {
   private static let tupleOptions = [
     Option(
       name: "--memory", placeholder: "BYTES",
-      value: .integer(AgentMemory.reserve...1 << 50, default: 1 << 50),
+      value: .integer(AgentProfile.reserve...1 << 50, default: 1 << 50),
       help:
         "The agent's memory, such as 32MiB or 128Mi. Tuples and large messages that do not fit are refused",
       defaultText: "the limit of its control group, in which kept messages yield to other programs"),

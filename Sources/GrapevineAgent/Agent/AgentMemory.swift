@@ -15,36 +15,15 @@ struct AgentMemory {
   /// Whether the agent serves Redis clients.
   var hasRedis: Bool = false
 
-  /// The bytes for all but tuples and large messages. Measured: a flood of lines takes 11 MiB, and a store 3 MiB.
-  static let reserve: Int = 16 << 20
   /// The longest message that the reserve covers: that of the log (Docs/limits.md).
   fileprivate static let shortMessage: Int = 256 << 10
-  /// The least budget, whatever the limit. Chosen here: small clusters ran with less than the reserve.
-  private static let leastBudget: Int = 4 << 20
 
-  /// Returns the default of `--keep`. Chosen here: without a limit, a minute of 1 MB/s. With a limit, half of it, and no more than a
-  /// disk writes in the seconds of a stop.
-  static func keptBytes(_ memory: AgentMemory?) -> Int {
-    memory.map { min($0.limit / 2, 256 << 20) } ?? 64 << 20
-  }
-
-  /// The bytes that tuples and large messages share. Messages for absent members use what these leave.
-  var budget: Int { max(Self.leastBudget, limit - Self.reserve - redis) }
-
-  /// The bytes of Redis clients. Chosen here: half of all that is not reserved.
-  var redis: Int { hasRedis ? max(Self.leastBudget, limit - Self.reserve) / 2 : 0 }
-
-  /// Lowers the limits of a node to what fits.
-  func apply(to core: inout Configuration) {
-    core.memoryBudget = budget
-    // A transfer's bookkeeping takes far less than a sixteenth of its length.
-    if let length = core.transfers?.limit { core.transfers?.limit = min(length, budget - budget / 16) }
-  }
+  var profile: AgentProfile { AgentProfile(memory: limit, hasRedis: hasRedis) }
 
   /// Returns the check of a store against this limit.
   func fit(_ core: Configuration) -> StoreFit {
-    StoreFit(budget: budget, rules: core.tuples ?? TupleRules()) { [limit, hasRedis] needed in
-      "the agent has \(limit >> 20) MiB, and needs \((needed * (hasRedis ? 2 : 1) + Self.reserve) >> 20 + 1); raise the limit of its container or unit, or --memory"
+    StoreFit(budget: profile.budget, rules: core.tuples ?? TupleRules()) { [limit, hasRedis] needed in
+      "the agent has \(limit >> 20) MiB, and needs \((needed * (hasRedis ? 2 : 1) + AgentProfile.reserve) >> 20 + 1); raise the limit of its container or unit, or --memory"
     }
   }
 

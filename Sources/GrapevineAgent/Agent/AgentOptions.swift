@@ -76,7 +76,6 @@ struct AgentOptions: Sendable {
     core.broadcast = Self.broadcast(arguments)
     core.deliversHistory = arguments.text("--history") != "skip"
     core.savesLog = !arguments.has("--no-saved-log")
-    if arguments.has("--redis") { RedisOptions.apply(to: &core) }
     core.fanout = arguments.integer("--fanout")
     core.prefersNear = try Self.hasRegion(arguments)
     core.membership = try Self.membership(arguments)
@@ -186,8 +185,8 @@ struct AgentOptions: Sendable {
       arguments.has("--memory")
       ? AgentMemory(limit: arguments.integer("--memory")) : group ?? .ofControlGroup()
     memory?.hasRedis = arguments.has("--redis")
-    memory?.apply(to: &core)
-    core.keptBytes = arguments.has("--keep") ? arguments.integer("--keep") : AgentMemory.keptBytes(memory)
+    AgentProfile(memory: memory?.limit, hasRedis: arguments.has("--redis")).apply(to: &core)
+    if arguments.has("--keep") { core.keptBytes = arguments.integer("--keep") }
     return memory
   }
 

@@ -33,7 +33,7 @@ extension ListenWords {
 /// A restarted agent fetches what it has missed before its listeners are back. Beyond the limit it only counts, so a busy
 /// agent without listeners copies nothing.
 struct RunRecord {
-  /// The most bytes that are kept. Chosen here: some 1,800 short messages, in a sixteenth of `AgentMemory.reserve`.
+  /// The most bytes that are kept. Chosen here: some 1,800 short messages, in a sixteenth of `AgentProfile.reserve`.
   static let byteLimit: Int = 1 << 20
 
   /// The number of messages and gaps so far.

@@ -3,6 +3,7 @@
 import GrapevineControl
 import Grapevine
 import GrapevineConsole
+import GrapevineCore
 import GrapevineRedis
 import Synchronization
 
@@ -49,7 +50,7 @@ extension Agent {
   func prepareRedis(_ node: GossipNode, password: String?) async throws {
     guard let given = options.redis else { return }
     var rules: RedisRules = RedisRules(
-      memory: options.memory?.redis, message: node.inputLimit, password: password)
+      memory: options.memory?.profile.redisBytes, message: node.inputLimit, password: password)
     rules.leastMembers = given.leastMembers
     let (descriptors, address, socket): ([Int32], String, ControlSocket?) = try Self.listen(at: given.place)
     let service: RedisService = try await RedisService(

@@ -43,16 +43,6 @@ struct RedisOptions: Sendable {
       help: "Time for which the agent keeps serving with fewer than --redis-min-members"),
   ]
 
-  /// Sets the defaults of an agent with `--redis`.
-  static func apply(to core: inout Configuration) {
-    (core.waitsForHistory, core.insistsOnHandover) = (false, true)
-    // Chosen here: publishers then wait about two seconds, and redis-py repeats a command after five.
-    core.slowMemberLimit = .seconds(1)
-    // Chosen here: as long as a large message can stall before it fails. An earlier timeout would close its subscribers in a cut that
-    // loses nothing.
-    core.order.patience = TransferRules().patience * 5
-  }
-
   /// The tag by which the agents with `--redis` know each other.
   static let tag: String = "\(SubscriberCounts.tag.key)=\(SubscriberCounts.tag.value)"
 

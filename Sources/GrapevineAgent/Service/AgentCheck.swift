@@ -51,12 +51,12 @@ struct AgentCheck {
     add("region", options.node.core.region ?? "", orElse: "none: messages cross between regions at random")
     add("limits", limits, orElse: "none: the agent sends as fast as others can receive")
     let memory: String? = options.memory.map {
-      "\($0.limit) bytes, \($0.budget) for tuples and large messages"
-        + ($0.redis > 0 ? ", \($0.redis) for Redis clients" : "")
+      "\($0.limit) bytes, \($0.profile.budget) for tuples and large messages"
+        + ($0.profile.redisBytes > 0 ? ", \($0.profile.redisBytes) for Redis clients" : "")
     }
     if let memory { add("memory", memory, orElse: "") }
     if let limit = options.node.core.transfers?.limit { add("messages", "up to \(limit) bytes") }
-    if let bytes = options.node.core.keptBytes.map({ min($0, options.memory?.budget ?? .max) }) {
+    if let bytes = options.node.core.keptBytes.map({ min($0, options.memory?.profile.budget ?? .max) }) {
       let isSaved: Bool = options.node.dataDirectory != nil && options.node.core.savesLog
       add("keep", "\(bytes) bytes of messages for absent members" + (isSaved ? ", saved at a stop" : ""))
     }
