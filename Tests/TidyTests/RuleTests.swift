@@ -31,10 +31,26 @@ struct RuleTests {
   func manyFields() {
     let others =
       "  var computed: Int { 1 }\n  static let shared = 1\n  func f() {\n    let local = 1\n  }\n}\n"
-    let type = { (count: Int) in "struct Big {\n" + self.repeated("  private(set) var a = 1", count) + others
+    let type = { (count: Int) in "struct Big {\n" + self.repeated("  var a = 1", count) + others
     }
     #expect(storedFields(core(type(storedFieldsMax))).isEmpty)
     #expect(storedFields(core(type(storedFieldsMax + 1))).map(\.line) == [1])
+  }
+
+  @Test(arguments: [
+    "private var a = 1": true, "package private(set) var a = 1": true, "let a = 1": true,
+    "private let a: FixedTable<Int>": true,
+    "var a = 1": false, "public internal(set) var a = 1": false, "let a: FixedTable<Int>": false,
+  ])
+  func `a type whose fields no other file can write may have more fields and lines`(
+    field: String, isClosed: Bool
+  ) {
+    let type = { (lines: Int) in "struct Big {\n" + self.repeated("  " + field, lines - 2) + "}\n" }
+    #expect(storedFields(core(type(100))).isEmpty == isClosed)
+    #expect(fileLength(core(type(650))).isEmpty == isClosed)
+    #expect(
+      !fileLength(core(type(closedTypeLinesMax + 1))).isEmpty
+        && !fileLength(core(type(300) + type(300))).isEmpty)
   }
 
   @Test("calls of initialisers and requirements of protocols are not functions with bodies")

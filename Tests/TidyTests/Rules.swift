@@ -73,12 +73,16 @@ let swiftRules = [
 // MARK: Length
 
 let fileLinesMax = 500
+/// Swift's `private` ends at the file, so a lower limit would make a type open its fields.
+let closedTypeLinesMax = 700
 let testFileLinesMax = 600
 let functionLinesMax = 70
 
 func fileLength(_ file: File) -> [Finding] {
-  let limit = file.isTest ? testFileLinesMax : fileLinesMax
   let count = lines(of: file.text).count
+  let limit =
+    file.isTest
+    ? testFileLinesMax : count > fileLinesMax && isOneClosedType(file) ? closedTypeLinesMax : fileLinesMax
   guard count > limit else { return [] }
   return [
     file.finding(count, "the file has \(count) lines", "at most \(limit) are allowed: split it by idea")
