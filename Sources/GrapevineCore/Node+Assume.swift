@@ -23,7 +23,7 @@ extension Node {
 
 extension Links {
   /// Establishes a link without a handshake.
-  fileprivate mutating func assume(
+  mutating func assume(
     _ record: PeerRecord, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     guard slot(of: record.endpoint) == nil, let slot = freeSlot else { return }

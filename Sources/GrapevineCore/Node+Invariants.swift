@@ -60,13 +60,16 @@ extension Node {
     var (logged, needed, incomplete, count): (UInt64, UInt64, Int, Int) = (0, 0, 0, 0)
     for place in 0..<broadcasts.streams.placesUsed {
       let stream = broadcasts.streams[place]
-      logged += UInt64(stream.logged)
-      needed += UInt64(stream.needed)
+      logged += UInt64(broadcasts.store[place].logged)
+      needed += UInt64(broadcasts.store[place].needed)
       if stream.isIncomplete { incomplete += 1 }
       if stream.origin != 0 { count += 1 }
     }
-    try require(logged == broadcasts.log.head - broadcasts.log.tail, "the log holds the sum of the streams")
-    try require(needed == broadcasts.log.head - broadcasts.log.needed, "the log needs the sum of the streams")
+    try require(
+      logged == broadcasts.store.log.head - broadcasts.store.log.tail, "the log holds the sum of the streams")
+    try require(
+      needed == broadcasts.store.log.head - broadcasts.store.log.needed,
+      "the log needs the sum of the streams")
     try require(incomplete == broadcasts.streams.incompleteCount, "all incomplete streams are listed")
     try require(count == broadcasts.streams.count, "all streams are counted")
     try require(counters.linksUp - counters.linksDown == links.up.count, "the counters of links match `up`")

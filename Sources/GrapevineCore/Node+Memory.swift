@@ -17,8 +17,8 @@ extension Node {
   ///
   /// - Returns: The bytes that they had, beyond the log.
   package mutating func limitKeptGrowth(to bytes: Int) -> Int {
-    let held: Int = keptUse.bytes - broadcasts.log.usedBytes
-    broadcasts.kept.ceiling = max(0, held + bytes)
+    let held: Int = keptUse.bytes - broadcasts.store.log.usedBytes
+    broadcasts.store.limitGrowth(to: max(0, held + bytes))
     return held
   }
 
@@ -26,14 +26,12 @@ extension Node {
   mutating func shareMemory(_ budget: Int) {
     let (map, long, held): (Int, Int, Int) = (tupleMemory, direct.long.used, order.growth)
     transfers.room = budget - map - long - held
-    let large: Int = transfers.keepToRoom(keeping: broadcasts.kept.ceiling)
+    let large: Int = transfers.keepToRoom(keeping: broadcasts.store.ceiling)
     tuples.table.room = (budget - large - long - held) / (configuration.hasStore ? 2 : 1)
     direct.long.room = budget - map - transfers.used - held
     // Half, since the buffer exists twice while it grows. A flood then leaves room for tuples, too.
     order.limits.room = (budget - map - large - long) / 2
-    broadcasts.kept.room =
-      min(budget - map - large - long - held - history.memory, broadcasts.kept.ceiling)
-      - (transfers.used - large)
-    if !broadcasts.kept.isEmpty { broadcasts.trimKept() }
+    let room: Int = min(budget - map - large - long - held - history.memory, broadcasts.store.ceiling)
+    broadcasts.store.fit(into: room - (transfers.used - large), broadcasts.streams)
   }
 }

@@ -122,8 +122,9 @@ extension Broadcasts {
       counters.duplicates &+= 1
       if run.sequence <= streams[run.place].lastRequest.through { noteLate(run, links, now: now) }
       if strategy == .rumour { didHear(run, isNew: false, links, now: now) }
-      if run.header.level == .reliable, let index = log.find(stream: run.place, sequence: run.sequence) {
-        log[index].targets.remove(run.slot)
+      if run.header.level == .reliable, let index = store.log.find(stream: run.place, sequence: run.sequence)
+      {
+        store.removeTargets(SlotSet(run.slot), at: index)
       }
     case .tooFarAhead:
       counters.deferred &+= 1
@@ -180,14 +181,13 @@ extension Broadcasts {
     counters: inout Counters
   ) {
     let (header, place) = (run.header, run.place)
-    log.append(
+    store.append(
       stream: place, sequence: run.sequence,
       targets: pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level, links),
       hops: run.hops,
       isTagged: header.isTagged,
       isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
     streams.didDeliver(run.sequence, at: place)
-    streams[place].didLog(bytes: payload.count)
     if streams[place].hasRecalled { absorbRecalled(place) }
     run.hasNew = true
     if payload.count > links.configuration.payloadLimit { run.volume = Self.datagrams(payload.count, links) }
@@ -226,7 +226,7 @@ extension Broadcasts {
       didLog(run.volume, from: run.header.first, of: place, isUrgent: run.isUrgent, links, now: now)
     }
     announce(place, links, now: now)
-    if volume.isFull(log) { announcePortion(links, now: now) }
+    if volume.isFull(store.log) { announcePortion(links, now: now) }
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !streams[place].isIncomplete {
       becomeIncomplete(place, seenBy: slot, links, now: now)

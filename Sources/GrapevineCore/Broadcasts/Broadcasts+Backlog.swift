@@ -2,9 +2,9 @@
 
 extension Broadcasts {
   /// The backlog that any other member can still supply. Chosen here: a quarter of the lead that a hop may have in a flood.
-  private var drainedBacklog: UInt64 { UInt64(log.byteCount) / 32 }
+  private var drainedBacklog: UInt64 { UInt64(store.log.byteCount) / 32 }
 
-  private var entryShare: UInt64 { UInt64(log.byteCount / log.messageCount) }
+  private var entryShare: UInt64 { UInt64(store.log.byteCount / store.log.messageCount) }
 
   /// Returns the links on which either end may be further behind than any other member can supply.
   func backlogged(among slots: SlotSet, _ links: borrowing Links, now: Instant) -> SlotSet {
@@ -18,8 +18,8 @@ extension Broadcasts {
   /// Returns how much the log keeps for a neighbour.
   func backlog(of slot: Int, _ links: borrowing Links) -> UInt64 {
     var backlog: UInt64 = 0
-    for index in log.needed..<log.head {
-      let entry: MessageLog.Entry = log[index]
+    for index in store.log.needed..<store.log.head {
+      let entry: MessageLog.Entry = store.log[index]
       let place: Int = Int(entry.stream)
       guard streams[place].level == .reliable, entry.sequence > streams[place, on: slot].floor,
         isWaitedFor(slot, in: place)
@@ -34,8 +34,8 @@ extension Broadcasts {
     var missing: UInt64 = 0
     for position in 0..<streams.incompleteCount {
       let place: Int = Int(streams.incomplete[position])
-      missing &+= min(streams[place].knownHigh &- streams[place].floor, UInt64(log.messageCount))
+      missing &+= min(streams[place].knownHigh &- streams[place].floor, UInt64(store.log.messageCount))
     }
-    return missing &* max(log.meanSize, entryShare) >= drainedBacklog
+    return missing &* max(store.log.meanSize, entryShare) >= drainedBacklog
   }
 }

@@ -79,8 +79,8 @@ extension Broadcasts {
   /// Messages behind one that the other end has no room for do not count: they may wait long, so they can be requested.
   private mutating func firstPending(of place: Int, on slot: Int, _ links: borrowing Links) -> UInt64? {
     let isMoving = hasPush(slot, links)
-    guard states[slot].cursor < log.head else { return nil }
-    let next = log[states[slot].cursor]
+    guard states[slot].cursor < store.log.head else { return nil }
+    let next = store.log[states[slot].cursor]
     return Int(next.stream) == place ? next.sequence : isMoving ? searchPending(of: place, on: slot) : nil
   }
 
@@ -96,7 +96,7 @@ extension Broadcasts {
   }
 
   func isPending(_ sequence: UInt64, of place: Int, on slot: Int) -> Bool {
-    log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
+    store.log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
   }
 
   /// Writes the entry of a stream, without the messages that the other end is not to request yet.
@@ -106,7 +106,8 @@ extension Broadcasts {
     let pending: UInt64? = firstUnannounced(of: place, on: slot, links, now: now)
     let stream = streams[place]
     let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
-    let low = min(max(keptLow(of: place, for: slot, links), stream.departed.gapHigh), floor)
+    let low = min(
+      max(store.keptLow(of: place, for: slot, streams, links), store[place].departed.gapHigh), floor)
     // Others are asked first for the messages of a sender with a thin uplink.
     let isSpared: Bool = place == 0 && uplink.spares(slot, now: now) && !tree.isEager(slot)
     var entry: DigestEntry = DigestEntry(
@@ -116,11 +117,12 @@ extension Broadcasts {
       let (theirs, start): (UInt64, UInt64) = (
         streams[place, on: slot].floor, streams.starts.number(of: place, on: slot)
       )
-      entry.isSkipped = low > 0 && low <= max(stream.settled.skipped, stream.departed.gapHigh)
-      if theirs < low { entry.age = stream.departed.age(of: low, now: now) }
+      entry.isSkipped = low > 0 && low <= max(stream.settled.skipped, store[place].departed.gapHigh)
+      if theirs < low { entry.age = store[place].departed.age(of: low, now: now) }
       if theirs < start { entry.start = start }
-      if links[slot].level >= .release6, max(theirs, stream.droppedHigh) < kept.cut(of: place).highest {
-        entry.history = kept.cut(of: place)
+      if links[slot].level >= .release6, max(theirs, store[place].droppedHigh) < store.cut(of: place).highest
+      {
+        entry.history = store.cut(of: place)
       }
       entry.isUnsupplied = links[slot].level >= .release5 && awaitsGap(in: place, links)
     }
@@ -148,7 +150,7 @@ extension Broadcasts {
 
   /// The hops with which a message would be pushed from here; the most when it is not in the log.
   private func hops(of sequence: UInt64, _ place: Int) -> UInt8 {
-    log.find(stream: place, sequence: sequence).map { log[$0].hops } ?? GossipHeader.hopsLimit
+    store.log.find(stream: place, sequence: sequence).map { store.log[$0].hops } ?? GossipHeader.hopsLimit
   }
 
   /// Whether a stream is announced again, because the other end has not confirmed it.
@@ -157,7 +159,7 @@ extension Broadcasts {
   private func awaitsConfirmation(_ place: Int, on slot: Int, _ links: borrowing Links, now: Instant) -> Bool
   {
     guard streams[place, on: slot].floor < streams[place].floor else { return false }
-    return links[slot].level >= .release5 || streams[place].logged > 0
+    return links[slot].level >= .release5 || store[place].logged > 0
       || now < streams[place].lastActive + StreamTable.retention
   }
 
@@ -220,7 +222,7 @@ extension Broadcasts {
     // Behind a hole, progress shows only in the highest number.
     if hasRisen || high > streams[place, on: slot].high { waits.restartStall(slot) }
     if hasRisen {
-      if kept.canTakeOver(log) { passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor) }
+      if store.canArchiveLog { passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor) }
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
       if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
     }
@@ -232,7 +234,9 @@ extension Broadcasts {
     considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, links, now: now)
     let isOwn = place < 2
     if !isOwn { streams[place].show(high) }
-    if !isOwn, entry.age > 0 { streams[place].departed.date(entry.low, CoarseTime(now, age: entry.age)) }
+    if !isOwn, entry.age > 0 {
+      store.didLearnAge(of: entry.low, in: place, sentAt: CoarseTime(now, age: entry.age))
+    }
     if streams[place, on: slot].floor >= streams[place].floor {
       digests.remove(place, .unsettled, on: slot)
     } else {

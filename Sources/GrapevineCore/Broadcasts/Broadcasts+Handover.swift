@@ -19,7 +19,9 @@ extension Broadcasts {
   /// that senders wait for.
   func isHandedOver(to slots: SlotSet) -> Bool {
     for slot in slots & waits.awaited {
-      if states[slot].cursor < log.head || streams[0, on: slot].floor < streams[0].floor { return false }
+      if states[slot].cursor < store.log.head || streams[0, on: slot].floor < streams[0].floor {
+        return false
+      }
     }
     return true
   }
@@ -29,9 +31,9 @@ extension Broadcasts {
   /// - Parameter needsMessages: Whether they must have received it, and not skipped it.
   func isInherited(by heirs: SlotSet, needsMessages: Bool = true) -> Bool {
     (0..<streams.placesUsed).allSatisfy { place in
-      guard streams[place].level == .reliable, streams[place].logged > 0 else { return true }
+      guard streams[place].level == .reliable, store[place].logged > 0 else { return true }
       let floor: UInt64 = streams[place].floor
-      let mayBeSkipped: Bool = !needsMessages || floor <= streams[place].evictedHigh
+      let mayBeSkipped: Bool = !needsMessages || floor <= store[place].evictedHigh
       return mayBeSkipped
         ? heirs.contains { streams[place, on: $0].floor >= floor } : isInherited(floor, of: place, by: heirs)
     }
@@ -39,7 +41,7 @@ extension Broadcasts {
 
   /// Whether a neighbour that stays has a message, or has skipped it as more history than a newcomer fetches.
   func isInherited(_ sequence: UInt64, of place: Int, by heirs: SlotSet) -> Bool {
-    let isBeforeHistory: Bool = sequence <= kept.cut(of: place).highest
+    let isBeforeHistory: Bool = sequence <= store.cut(of: place).highest
     return heirs.contains {
       isBeforeHistory ? streams[place, on: $0].floor >= sequence : streams[place, on: $0].has(sequence)
     }
@@ -49,7 +51,7 @@ extension Broadcasts {
   func handOver(to slot: Int, now: Instant) {
     for place in 0..<streams.placesUsed where streams[place].level == .reliable {
       let last = streams[place].floor
-      let first = max(streams[place].evictedHigh &+ 1, last &- min(last, Self.handoverCount) &+ 1)
+      let first = max(store[place].evictedHigh &+ 1, last &- min(last, Self.handoverCount) &+ 1)
       guard first <= last, place == 0 || now < streams[place].lastActive + Self.handoverAge else { continue }
       queueRepair(Repair(stream: UInt32(place), next: first, last: last), on: slot)
     }

@@ -12,14 +12,14 @@ extension Broadcasts {
   /// Whether the link has something to push now; moves its cursor past messages that need no push.
   @inline(__always)
   mutating func hasPush(_ slot: Int, _ links: borrowing Links) -> Bool {
-    states[slot].cursor < log.head && findPush(slot, links)
+    states[slot].cursor < store.log.head && findPush(slot, links)
   }
 
   private mutating func findPush(_ slot: Int, _ links: borrowing Links) -> Bool {
-    var cursor = max(states[slot].cursor, log.tail)
+    var cursor = max(states[slot].cursor, store.log.tail)
     defer { states[slot].cursor = cursor }
-    while cursor < log.head {
-      switch judgePush(log[cursor], on: slot, links) {
+    while cursor < store.log.head {
+      switch judgePush(store.log[cursor], on: slot, links) {
       case .wanted: return true
       case .blocked: return false
       case .unwanted: cursor &+= 1
@@ -55,7 +55,7 @@ extension Broadcasts {
     var written = WrittenMessages()
     while written.count < limit, hasPush(slot, links) {
       let index = states[slot].cursor
-      switch form(of: log[index], on: slot, links) {
+      switch form(of: store.log[index], on: slot, links) {
       case .whole where isCut(index, on: slot), .sliced:
         guard pushSlice(slot, to: &writer, links, now: now, counters: &counters) else {
           states[slot].isFilling = fills && links[slot].sendsTrains
@@ -72,7 +72,7 @@ extension Broadcasts {
         written.count += count
         counters.copiesSent &+= UInt64(count)
       case .announced:
-        written.unsliced = (log[index].sequence, Int(log[index].stream))
+        written.unsliced = (store.log[index].sequence, Int(store.log[index].stream))
         return written
       }
     }
@@ -85,7 +85,7 @@ extension Broadcasts {
   /// Whether the beginning of a short entry has left as a slice.
   @inline(__always)
   private func isCut(_ index: UInt64, on slot: Int) -> Bool {
-    states[slot].slicedIndex == index && states[slot].slicedBytes < Int(log[index].length)
+    states[slot].slicedIndex == index && states[slot].slicedBytes < Int(store.log[index].length)
   }
 
   /// Ends a frame that the next short message does not fit into, so that it is as long as the others of a train.
@@ -97,11 +97,13 @@ extension Broadcasts {
     let index: UInt64 = states[slot].cursor
     // Messages of one length give equal frames by themselves. Chosen here: eight rarely agree by chance.
     guard links[slot].sendsTrains,
-      (max(log.tail &+ 8, index) &- 8..<index).contains(where: { log[$0].length != log[index].length })
+      (max(store.log.tail &+ 8, index) &- 8..<index).contains(where: {
+        store.log[$0].length != store.log[index].length
+      })
     else { return false }
     states[slot].isFilling = true
-    return writer.remaining >= Self.leastCut && log[index].length <= links[slot].slicedLimit
-      && streams[Int(log[index].stream)].level == .reliable
+    return writer.remaining >= Self.leastCut && store.log[index].length <= links[slot].slicedLimit
+      && streams[Int(store.log[index].stream)].level == .reliable
       && pushSlice(slot, to: &writer, links, now: now, counters: &counters)
   }
 
@@ -121,10 +123,10 @@ extension Broadcasts {
   ) -> Bool {
     let index = states[slot].cursor
     let offset = states[slot].slicedIndex == index ? states[slot].slicedBytes : 0
-    let length = Int(log[index].length)
+    let length = Int(store.log[index].length)
     guard
       let end = writeSlice(
-        of: self[logged: index], from: offset, to: length, on: slot, to: &writer, links, now: now,
+        of: store[logged: index], from: offset, to: length, on: slot, to: &writer, links, now: now,
         counters: &counters)
     else { return false }
     (states[slot].slicedIndex, states[slot].slicedBytes) = (index, end)
@@ -138,7 +140,7 @@ extension Broadcasts {
   @inline(__always)
   mutating func didPush(_ count: Int = 1, on slot: Int) {
     states[slot].cursor &+= UInt64(count)
-    unsent.didPush(log[states[slot].cursor &- 1])
+    unsent.didPush(store.log[states[slot].cursor &- 1])
   }
 
   /// Writes the longest run that begins at an entry and fits.
@@ -148,16 +150,16 @@ extension Broadcasts {
     _ slot: Int, from start: UInt64, limit: Int, to writer: inout Writer, _ links: borrowing Links,
     now: Instant
   ) -> Int {
-    let first = log[start]
+    let first = store.log[start]
     let head = (first.hops == 0 ? 1 : 9) + variableLength(first.sequence)
     let age = age(of: first, for: slot, links, now: now)
     var room = writer.remaining - head - Self.length(ofAge: age)
     var index = start
     var count = 0
-    let end = min(log.head, start &+ UInt64(min(limit, 65_536)))
+    let end = min(store.log.head, start &+ UInt64(min(limit, 65_536)))
     let longest = links.configuration.payloadLimit
     while index < end {
-      let entry = log[index]
+      let entry = store.log[index]
       let size = variableLength(UInt64(entry.length)) + Int(entry.length)
       // The count needs its bytes only from the second message on.
       guard size + (count == 0 ? 0 : variableLength(UInt64(count + 1))) <= room else { break }
@@ -175,9 +177,9 @@ extension Broadcasts {
     Self.write(age: age, to: &writer)
     header(of: first, count: count).write(to: &writer)
     for index in start..<start &+ UInt64(count) {
-      let entry = log[index]
+      let entry = store.log[index]
       writer.writeVariable(UInt64(entry.length))
-      writer.write(log.payload(of: entry))
+      writer.write(store.log.payload(of: entry))
     }
     return count
   }
@@ -227,10 +229,10 @@ extension Broadcasts {
   /// Returns the message that a repair is at; nil when it is not here, or about to be pushed.
   private mutating func message(for repair: Repair, on slot: Int, _ links: borrowing Links) -> LoggedMessage?
   {
-    guard let index = log.find(stream: Int(repair.stream), sequence: repair.next) else {
-      return fetchArchived(repair.next, of: Int(repair.stream))
+    guard let index = store.log.find(stream: Int(repair.stream), sequence: repair.next) else {
+      return store.fetchArchived(repair.next, of: Int(repair.stream), streams)
     }
-    return isPending(index, on: slot) && hasPush(slot, links) ? nil : self[logged: index]
+    return isPending(index, on: slot) && hasPush(slot, links) ? nil : store[logged: index]
   }
 
   /// Writes the message that a link's first repair is at, or its next slice; returns whether that fitted.
@@ -269,7 +271,7 @@ extension Broadcasts {
   /// Whether an entry is still to be pushed on a link.
   @inline(__always)
   func isPending(_ index: UInt64, on slot: Int) -> Bool {
-    index >= states[slot].cursor && log[index].targets.contains(slot)
+    index >= states[slot].cursor && store.log[index].targets.contains(slot)
   }
 
   /// Messages looked up for one datagram at most, found or not. This bounds the work that a request can cause.
@@ -284,7 +286,7 @@ extension Broadcasts {
     _ index: UInt64, hops: UInt8, on slot: Int, to writer: inout Writer, _ links: borrowing Links,
     now: Instant
   ) -> Bool {
-    var message: LoggedMessage = self[logged: index]
+    var message: LoggedMessage = store[logged: index]
     message.entry.hops = hops
     return writeSingle(message, on: slot, to: &writer, links, now: now)
   }

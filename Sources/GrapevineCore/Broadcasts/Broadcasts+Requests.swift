@@ -24,7 +24,7 @@ extension Broadcasts {
       let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: end, to: &writer) : 0
       let start: UInt64 = streams[place].settled.start
       let isHistory: Bool =
-        kept.budget != nil && streams[place].floor < start && links[slot].level >= .release6
+        store.budget != nil && streams[place].floor < start && links[slot].level >= .release6
       if isHistory, start < end, after == 0 {
         _ = writeRequest(
           place, after: start, through: end, limit: limit, omitsPartials: asksBytes, to: &writer)
@@ -151,16 +151,11 @@ extension Broadcasts {
   func supply(_ wanted: Repair, to slot: Int, _ links: borrowing Links, now: Instant) {
     let place = Int(wanted.stream)
     let (low, gapHigh): (UInt64, UInt64) = (
-      keptLow(of: place, for: slot, links), streams[place].departed.gapHigh
+      store.keptLow(of: place, for: slot, streams, links), store[place].departed.gapHigh
     )
     if wanted.next <= max(low, gapHigh) { tell(place, slot, links, now: now) }
     var repair = wanted
-    repair.next = max(wanted.next, low &+ 1)
-    if repair.next <= gapHigh, let gap = kept.gaps.first(of: place, from: repair.next),
-      gap.contains(repair.next)
-    {
-      repair.next = gap.upperBound
-    }
+    repair.next = store.skippingGap(from: max(wanted.next, low &+ 1), of: place)
     repair.last = min(wanted.last, streams[place].floor &+ streams.windows.width)
     if repair.next <= repair.last { queueRepair(repair, on: slot) }
   }

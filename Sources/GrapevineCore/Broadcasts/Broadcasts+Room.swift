@@ -12,11 +12,11 @@ extension Broadcasts {
     guard share.covers(length, of: place), place < 2 || sequence == streams[place].floor &+ 1 else {
       return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
     }
-    while !log.hasRoom(for: length) {
-      guard log.tail < log.needed else {
+    while !store.log.hasRoom(for: length) {
+      guard store.log.tail < store.log.needed else {
         return findRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
       }
-      evictOldest()
+      store.evictOldest(streams)
     }
     share.use(length)
     return true
@@ -37,20 +37,17 @@ extension Broadcasts {
     findHeld(place, links)
     releaseHeld()
     share = LogShare(
-      of: place, place < 2 ? .own : .others, in: log, needed: streams[place].needed,
-      streams[place].neededBytes)
+      of: place, place < 2 ? .own : .others, in: store.log, needed: store[place].needed,
+      store[place].neededBytes)
     share.use(length)
     return true
   }
 
   /// Releases the messages that every neighbour is known to have, up to the first other one.
   private mutating func releaseHeld() {
-    while log.needed < pushedUntil {
-      let place = Int(log[log.needed].stream)
-      let released = log.release(of: place, through: streams[place].heldThrough, before: pushedUntil)
-      guard released.messages > 0 else { return }
-      streams[place].needed &-= released.messages
-      streams[place].neededBytes &-= released.bytes
+    while store.log.needed < pushedUntil {
+      let place = Int(store.log[store.log.needed].stream)
+      guard store.release(of: place, through: streams[place].heldThrough, before: pushedUntil) else { return }
     }
   }
 
@@ -79,24 +76,24 @@ extension Broadcasts {
     if place < 2 { return isUrgent ? .others : .own }
     if sequence != streams[place].floor &+ 1 { return .behindHole }
     // Whether all that the log has of the stream are later ones.
-    let isAwaited = streams[place].needed <= streams[place].ahead
+    let isAwaited = store[place].needed <= streams[place].ahead
     return isAwaited ? LogPart(halves: .max, reserve: 0) : .others
   }
 
   @inline(__always)
   private func hasRoom(for length: Int, of place: Int, _ part: LogPart) -> Bool {
-    log.hasRoom(for: length) && hasShare(of: place, part)
+    store.log.hasRoom(for: length) && hasShare(of: place, part)
   }
 
   @inline(__always)
   private func hasShare(of place: Int, _ part: LogPart) -> Bool {
     guard part.reserve > 0 else { return true }
-    let free = log.free
-    guard free.messages &* 8 >= part.reserve &* UInt64(log.messageCount),
-      free.bytes &* 8 >= part.reserve &* UInt64(log.byteCount)
+    let free = store.log.free
+    guard free.messages &* 8 >= part.reserve &* UInt64(store.log.messageCount),
+      free.bytes &* 8 >= part.reserve &* UInt64(store.log.byteCount)
     else { return false }
-    return UInt64(streams[place].needed) &* 2 <= part.halves &* free.messages
-      && UInt64(streams[place].neededBytes) &* 2 <= part.halves &* free.bytes
+    return UInt64(store[place].needed) &* 2 <= part.halves &* free.messages
+      && UInt64(store[place].neededBytes) &* 2 <= part.halves &* free.bytes
   }
 
   /// Whether the log accepts messages behind a stream's first missing one.
@@ -104,17 +101,17 @@ extension Broadcasts {
 
   /// Releases the oldest messages that every neighbour has.
   mutating func releaseConfirmed(_ links: borrowing Links) {
-    while log.needed < log.head, releaseNext(links, now: nil) {}
+    while store.log.needed < store.log.head, releaseNext(links, now: nil) {}
   }
 
   /// Frees room in the log, and returns how many missing messages of a stream fit, at least one. More would be sent in vain.
   mutating func roomForMissing(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64 {
-    let (messages, bytes) = (UInt64(log.messageCount), UInt64(log.byteCount))
+    let (messages, bytes) = (UInt64(store.log.messageCount), UInt64(store.log.byteCount))
     releaseConfirmed(links)
-    if log.free.messages * 4 < messages || log.free.bytes * 4 < bytes {
+    if store.log.free.messages * 4 < messages || store.log.free.bytes * 4 < bytes {
       _ = rotate(until: nil, links, now: now)
     }
-    let (free, stream) = (log.free, streams[place])
+    let (free, stream) = (store.log.free, store[place])
     let size =
       stream.needed > 0
       ? UInt64(stream.neededBytes / stream.needed) + 1 : UInt64(links.configuration.payloadLimit)
@@ -140,24 +137,26 @@ extension Broadcasts {
   ) -> Bool {
     // Pushes keep their order, so they move only when all entries do. Urgent messages are known by their indices.
     let movesPushes: Bool = message == nil && urgent.isEmpty
-    guard now >= searchRoomAt, log.needed < log.head, movesPushes || isPushedToAll(log.needed, links) else {
+    guard now >= searchRoomAt, store.log.needed < store.log.head,
+      movesPushes || isPushedToAll(store.log.needed, links)
+    else {
       return false
     }
-    let (mayRelease, end): (Bool, UInt64) = (hasMessageToForget(links, now: now), log.head)
+    let (mayRelease, end): (Bool, UInt64) = (hasMessageToForget(links, now: now), store.log.head)
     var (hasMoved, hasReleased): (Bool, Bool) = (false, false)
-    while log.needed < end {
+    while store.log.needed < end {
       if hasReleased, let message, hasShare(of: message.place, message.part) { return true }
       if releaseNext(links, now: nil) {
         hasReleased = true
         continue
       }
-      guard mayRelease && movesPushes || isPushedToAll(log.needed, links),
-        mayRelease || isStranded(log.needed, links, now: now)
+      guard mayRelease && movesPushes || isPushedToAll(store.log.needed, links),
+        mayRelease || isStranded(store.log.needed, links, now: now)
       else { break }
       var pending: SlotSet = []
-      for slot in links.up where isPending(log.needed, on: slot) { pending.insert(slot) }
+      for slot in links.up where isPending(store.log.needed, on: slot) { pending.insert(slot) }
       (hasMoved, share) = (true, LogShare())
-      moveToEnd(targets: pending)
+      store.moveToEnd(targets: pending, streams)
     }
     // A pause bounds the copying. Without a success, only the next digests can change anything.
     searchRoomAt = now + (hasReleased ? pace.usual / 8 : pace.usual)
@@ -171,18 +170,9 @@ extension Broadcasts {
   /// Whether an entry is behind a message that has long been missing here. When its sender has crashed, no neighbour's floor passes it
   /// for a minute.
   private func isStranded(_ index: UInt64, _ links: borrowing Links, now: Instant) -> Bool {
-    let place: Int = Int(log[index].stream)
-    return streams[place].isIncomplete && log[index].sequence > streams[place].floor
+    let place: Int = Int(store.log[index].stream)
+    return streams[place].isIncomplete && store.log[index].sequence > streams[place].floor
       && now.since(streams[place].missingSince) >= links.configuration.stallLimit.asNanoseconds / 5
-  }
-
-  /// Makes the first needed message the newest. Older ones stay as far as there is room: members that are away need them.
-  private mutating func moveToEnd(targets: SlotSet) {
-    while log.tail < log.needed, !log.hasRoom(for: Int(log[log.needed].length)) { evictOldest() }
-    guard log.tail < log.needed else { return log.moveOldestToEnd(targets: targets) }
-    // Its entry stays as a best-effort message of ours that nobody is to get.
-    log.copyNeededToEnd(targets: targets, leaving: 1)
-    streams[1].logged &+= 1
   }
 
   /// Makes one step towards room: evicts a message that every neighbour has, or finds the next one of these.
@@ -190,11 +180,11 @@ extension Broadcasts {
   /// - Returns: Whether there was one.
   @inline(__always)
   private mutating func makeSomeRoom(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    if log.tail < log.needed, !log.hasRoom(for: length) {
-      evictOldest()
+    if store.log.tail < store.log.needed, !store.log.hasRoom(for: length) {
+      store.evictOldest(streams)
       return true
     }
-    return log.needed < log.head && releaseNext(links, now: now)
+    return store.log.needed < store.log.head && releaseNext(links, now: now)
   }
 
   /// Forgets the messages of a stream, and all older ones.
@@ -204,11 +194,11 @@ extension Broadcasts {
   /// - Parameter isForced: Whether to evict those too that a neighbour lacks.
   /// - Returns: Whether none of the stream is left.
   mutating func clearLog(of place: Int, isForced: Bool, _ links: borrowing Links) -> Bool {
-    while streams[place].logged > 0 {
-      if log.tail < log.needed {
-        evictOldest()
-      } else if isForced || isHeldByThoseThere(log.needed, links) {
-        release(log[log.needed])
+    while store[place].logged > 0 {
+      if store.log.tail < store.log.needed {
+        store.evictOldest(streams)
+      } else if isForced || isHeldByThoseThere(store.log.needed, links) {
+        store.releaseFirst()
       } else {
         return false
       }
@@ -218,7 +208,7 @@ extension Broadcasts {
 
   /// Whether every neighbour that was connected when a message arrived has it.
   private func isHeldByThoseThere(_ index: UInt64, _ links: borrowing Links) -> Bool {
-    let entry = log[index]
+    let entry = store.log[index]
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
     return links.up.allSatisfy { slot in
@@ -227,20 +217,13 @@ extension Broadcasts {
     }
   }
 
-  /// Records that nobody needs the first message that may be needed.
-  private mutating func release(_ entry: MessageLog.Entry) {
-    streams[Int(entry.stream)].needed &-= 1
-    streams[Int(entry.stream)].neededBytes &-= entry.length
-    log.release()
-  }
-
   /// Finds out whether every neighbour has the first message that may be needed.
   ///
   /// - Parameter now: Nil to wait for each neighbour, however long that lasts.
   private mutating func releaseNext(_ links: borrowing Links, now: Instant?) -> Bool {
-    let entry = log[log.needed]
-    guard isKnownHeld(entry) || isHeldByAll(log.needed, links, now: now) else { return false }
-    release(entry)
+    let entry = store.log[store.log.needed]
+    guard isKnownHeld(entry) || isHeldByAll(store.log.needed, links, now: now) else { return false }
+    store.releaseFirst()
     return true
   }
 
@@ -248,12 +231,12 @@ extension Broadcasts {
   @inline(__always)
   private func isKnownHeld(_ entry: MessageLog.Entry) -> Bool {
     let place = Int(entry.stream)
-    return log.needed < pushedUntil && entry.sequence <= streams[place].heldThrough
+    return store.log.needed < pushedUntil && entry.sequence <= streams[place].heldThrough
   }
 
   /// Finds out how far all neighbours have the messages of a stream.
   private mutating func findHeld(_ place: Int, _ links: borrowing Links) {
-    (pushedUntil, streams[place].heldThrough) = (log.head, releasable(of: place))
+    (pushedUntil, streams[place].heldThrough) = (store.log.head, releasable(of: place))
     let isReliable = streams[place].level == .reliable
     for slot in waits.awaited {
       pushedUntil = min(pushedUntil, states[slot].cursor)
@@ -267,17 +250,12 @@ extension Broadcasts {
   mutating func forgetHeld() {
     share = LogShare()
     for place in 0..<streams.placesUsed { streams[place].heldThrough = 0 }
-    for index in log.tail..<log.needed {
-      let entry = log[index]
-      streams[Int(entry.stream)].needed &+= 1
-      streams[Int(entry.stream)].neededBytes &+= entry.length
-    }
-    log.needAll()
+    store.needAll()
   }
 
   /// Whether every neighbour has a message, except those that are not worth waiting for.
   private mutating func isHeldByAll(_ index: UInt64, _ links: borrowing Links, now: Instant?) -> Bool {
-    let entry = log[index]
+    let entry = store.log[index]
     let place = Int(entry.stream)
     let isReliable = streams[place].level == .reliable
     var isFree: Bool = entry.sequence <= releasable(of: place)
@@ -297,10 +275,10 @@ extension Broadcasts {
   /// Messages are logged as they arrive. One received before others that were lost is needed for longer than those. Two
   /// members that each have such a one first, and lack the other's, would wait until one of them is skipped.
   private mutating func hasMessageToForget(_ links: borrowing Links, now: Instant) -> Bool {
-    for place in 0..<streams.placesUsed where streams[place].needed > 0 {
-      let first = streams[place].evictedHigh &+ 1 &+ UInt64(streams[place].logged &- streams[place].needed)
-      guard first <= streams[place].floor, let index = log.find(stream: place, sequence: first),
-        index > log.needed
+    for place in 0..<streams.placesUsed where store[place].needed > 0 {
+      let first = store[place].evictedHigh &+ 1 &+ UInt64(store[place].logged &- store[place].needed)
+      guard first <= streams[place].floor, let index = store.log.find(stream: place, sequence: first),
+        index > store.log.needed
       else { continue }
       if isHeldByAll(index, links, now: now) { return true }
     }

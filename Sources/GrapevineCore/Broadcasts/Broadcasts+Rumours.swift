@@ -154,7 +154,7 @@ extension Broadcasts {
       }
       // Rumours that the neighbour cannot accept yet, or that are forgotten here, are left to repair.
       guard floor == 0 || rumour.sequence &- floor <= streams.windows.width,
-        let index = log.find(stream: place, sequence: rumour.sequence)
+        let index = store.log.find(stream: place, sequence: rumour.sequence)
       else {
         rumours.cannotSend(rumour, to: slot)
         continue
@@ -172,7 +172,7 @@ extension Broadcasts {
   mutating func handOverRumours(_ links: borrowing Links) {
     guard strategy == .rumour else { return }
     for slot in links.up {
-      let first = max(streams[0, on: slot].floor, streams[0].evictedHigh) &+ 1
+      let first = max(streams[0, on: slot].floor, store[0].evictedHigh) &+ 1
       guard first <= streams[0].floor else { continue }
       queueRepair(Repair(stream: 0, next: first, last: streams[0].floor), on: slot)
     }

@@ -64,16 +64,16 @@ extension Broadcasts {
   private mutating func extendUnsent(_ links: borrowing Links, now: Instant) {
     let new = tree.eager & links.up - unsent.links
     unsent.links |= new
-    guard strategy == .plumtree, let first = log.find(stream: 0, sequence: unsent.first) else { return }
+    guard strategy == .plumtree, let first = store.log.find(stream: 0, sequence: unsent.first) else { return }
     // A pause, so that a series of PRUNEs and GRAFTs costs bounded work.
     unsent.extendsAt = now + pace.usual / 8
     pushedUntil = min(pushedUntil, first)
     for slot in new {
-      for index in first..<log.head {
-        if log[index].stream == 0 {
-          log[index].targets.insert(slot)
+      for index in first..<store.log.head {
+        if store.log[index].stream == 0 {
+          store.addTargets(SlotSet(slot), at: index)
         } else if index < states[slot].cursor {
-          log[index].targets.remove(slot)
+          store.removeTargets(SlotSet(slot), at: index)
         }
       }
       states[slot].cursor = min(states[slot].cursor, first)

@@ -14,11 +14,12 @@ extension Broadcasts {
   ///
   /// - Parameter length: That of its next message, if known.
   private func share(of place: Int, length: Int? = nil, parts: UInt64, _ links: borrowing Links) -> UInt64 {
-    let needed: UInt64 = UInt64(streams[place].needed) + (length == nil ? 0 : 1)
+    let needed: UInt64 = UInt64(store[place].needed) + (length == nil ? 0 : 1)
     let size: UInt64 =
-      needed == 0 ? log.meanSize : max(1, (UInt64(streams[place].neededBytes) + UInt64(length ?? 0)) / needed)
+      needed == 0
+      ? store.log.meanSize : max(1, (UInt64(store[place].neededBytes) + UInt64(length ?? 0)) / needed)
     let least: UInt64 = max(1, min(16, 16 * UInt64(links.configuration.datagramLimit) / size))
-    return max(least, min(UInt64(log.messageCount), UInt64(log.byteCount) / size) / parts)
+    return max(least, min(UInt64(store.log.messageCount), UInt64(store.log.byteCount) / size) / parts)
   }
 
   /// Whether the slowest neighbour can accept another reliable message of ours.
@@ -29,7 +30,7 @@ extension Broadcasts {
 
   /// Whether an urgent message may exceed the window: all before it were sent, so only confirmations are pending.
   mutating func isAllPushed(_ links: borrowing Links) -> Bool {
-    for slot in links.up where hasPush(slot, links) || states[slot].cursor < log.head { return false }
+    for slot in links.up where hasPush(slot, links) || states[slot].cursor < store.log.head { return false }
     return true
   }
 
@@ -52,7 +53,7 @@ extension Broadcasts {
 
   /// Narrows the window at the start of a burst, and requests the confirmations that will widen it.
   private mutating func limitToSlowStart(length: Int, _ links: borrowing Links, now: Instant) {
-    let capacity = UInt64(min(log.messageCount, log.byteCount / max(1, length)))
+    let capacity = UInt64(min(store.log.messageCount, store.log.byteCount / max(1, length)))
     var limiting: SlotSet = []
     let stepEnd = windowEnd
     for slot in links.up where isWaitedFor(slot, in: 0) {
@@ -99,7 +100,7 @@ extension Broadcasts {
     var slowest = streams[place].floor
     for slot in waits.awaited where links[slot].peer != streams[place].origin {
       let floor = streams[place, on: slot].floor
-      if floor >= streams[place].evictedHigh { slowest = min(slowest, floor) }
+      if floor >= store[place].evictedHigh { slowest = min(slowest, floor) }
     }
     return slowest
   }
@@ -119,7 +120,7 @@ extension Broadcasts {
   mutating func releaseWithheld(_ links: borrowing Links, now: Instant) {
     guard now >= releaseAt else { return }
     releaseAt = .never
-    for place in 0..<streams.placesUsed where streams[place].logged > 0 { confirm(place, links, now: now) }
+    for place in 0..<streams.placesUsed where store[place].logged > 0 { confirm(place, links, now: now) }
   }
 
   /// Announces a stream to all neighbours at once.

@@ -87,8 +87,7 @@ struct Broadcasts: ~Copyable {
 
   var streams: StreamTable
   var refused = RefusedSenders()
-  var log: MessageLog
-  var kept: KeptMessages
+  var store: MessageStore
   var partials: PartialMessages
   var recalled = RecalledRanges()
   /// The messages of our own that found no room.
@@ -151,8 +150,7 @@ struct Broadcasts: ~Copyable {
     streams = StreamTable(
       capacity: capacity, window: configuration.sequenceWindow, slots: configuration.linkSlots,
       seed: generator.next())
-    log = MessageLog(messages: configuration.logMessages, bytes: configuration.logBytes)
-    kept = KeptMessages(configuration)
+    store = MessageStore(configuration)
     waits = NeighbourWaits(configuration)
     partials = PartialMessages(bytes: configuration.partialBytes)
     let slots = configuration.linkSlots
@@ -170,9 +168,9 @@ struct Broadcasts: ~Copyable {
       + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
       + StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
-      + MessageLog.bytes(messages: configuration.logMessages, bytes: configuration.logBytes)
+      + MessageStore.bytes(configuration)
       + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
-      + UrgentMessages.bytes + KeptMessages.bytes(configuration)
+      + UrgentMessages.bytes
   }
 
   /// This run, which is the origin of the first stream.
@@ -190,7 +188,7 @@ extension Broadcasts {
   /// When `Node.advanceBroadcasts` has work.
   var nextDeadline: Instant {
     guard refused.unreported == 0 else { return Instant() }
-    return min(min(min(repairAt, cycleAt), resendAt), min(min(slowStart.until, releaseAt), kept.expiresAt))
+    return min(min(min(repairAt, cycleAt), resendAt), min(min(slowStart.until, releaseAt), store.expiresAt))
   }
 
   /// Returns the earliest time to resend a digest on some links.
@@ -221,8 +219,8 @@ extension Broadcasts {
     (windowEnd, marked, hasHadNeighbours) = (0, -1, true)
     forgetHeld()
     var state = LinkState()
-    (state.cursor, state.logBase) = (log.head, log.head)
-    waits.linkUp(slot, ownFloor: streams[0].floor, logHead: log.head, links, now: now)
+    (state.cursor, state.logBase) = (store.log.head, store.log.head)
+    waits.linkUp(slot, ownFloor: streams[0].floor, logHead: store.log.head, links, now: now)
     (state.digestAt, state.digestBy) = (now, now)
     state.resendAt = .never
     (state.confirmationDelay, state.confirmedAt) = (pace.usual, now)
@@ -340,19 +338,19 @@ extension Broadcasts {
       throw .wouldBlock
     }
     let targets: SlotSet = ownTargets(level: level, links, now: now)
-    log.append(
+    store.append(
       stream: place, sequence: sequence, targets: targets, hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
       payload: payload, rest: long)
-    if log[log.head &- 1].targets.isEmpty { unsent.didPush(log[log.head &- 1]) }
-    streams[place].didSend(sequence, bytes: length)
+    if store.log[store.log.head &- 1].targets.isEmpty { unsent.didPush(store.log[store.log.head &- 1]) }
+    streams[place].didSend(sequence)
     counters.broadcasts &+= 1
     if level == .reliable {
       let count = long == nil ? 1 : Self.datagrams(length, links)
       didLog(count, from: sequence, of: place, isUrgent: isUrgent, links, now: now)
     }
     announce(place, links, now: now)
-    if volume.isFull(log) { announcePortion(links, now: now) }
+    if volume.isFull(store.log) { announcePortion(links, now: now) }
     if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
     if isUrgent { hurry(except: [], links, counters: &counters) }
     return sequence
@@ -386,10 +384,18 @@ extension Broadcasts {
       forget(victim, links, now: now)
       counters.streamsForgotten &+= 1
     }
-    guard let place = streams.add(origin, level, now: now) else { return nil }
+    guard let place = resumeStream(origin, level, now: now) else { return nil }
     refused.admit(origin)
     // A best-effort stream that is remembered: all up to its highest number counts as delivered.
     if level == .bestEffort, streams[place].floor > 0 { streams.windows.fill(place) }
+    return place
+  }
+
+  /// Adds a stream if the table has room. An evicted stream continues at its floor, without its messages.
+  mutating func resumeStream(_ origin: UInt64, _ level: DeliveryLevel, now: Instant) -> Int? {
+    guard let place = streams.add(origin, level, now: now) else { return nil }
+    store.didPass(
+      through: streams[place].floor, of: place, sentAt: streams.dropped.youngest ?? CoarseTime(now))
     return place
   }
 
@@ -397,7 +403,7 @@ extension Broadcasts {
   private mutating func forgettableStream(_ links: borrowing Links, now: Instant) -> Int? {
     let place = streams.forgettable(now: now, own: identity) { place in
       isUntold(place, links, now: now)
-        || links.configuration.ablations.contains(.streamRelease) && streams[place].logged > 0
+        || links.configuration.ablations.contains(.streamRelease) && store[place].logged > 0
     }
     guard let place else { return nil }
     // A neighbour that lacks messages for that long reports them as lost.
@@ -416,8 +422,7 @@ extension Broadcasts {
     dropFloor(of: place, links, now: now)
     marked = -1
     recalled.remove(streams[place].origin)
-    if place < kept.cuts.count { kept.cuts[place] = HistoryCut() }
-    kept.gaps.remove(of: place)
+    store.forget(place)
     streams.polls.end(place)
     digests.remove(place)
     streams.remove(place)

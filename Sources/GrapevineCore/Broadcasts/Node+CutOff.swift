@@ -23,7 +23,7 @@ extension Node {
     guard configuration.insistsOnHandover else { return 0 }
     var sum: UInt64 = 0
     for place in 0..<broadcasts.streams.placesUsed
-    where broadcasts.streams[place].logged > 0 && broadcasts.streams[place].lastActive < handover.startedAt {
+    where broadcasts.store[place].logged > 0 && broadcasts.streams[place].lastActive < handover.startedAt {
       for slot in links.up { sum &+= broadcasts.streams[place, on: slot].floor }
     }
     return sum

@@ -52,7 +52,7 @@ extension Broadcasts {
       if streams.starts.number(of: place, on: slot) >= stream.floor { starts.insert(slot) }
     }
     let dropped: DroppedFloor = DroppedFloor(
-      origin: stream.origin, floor: stream.floor, sentAt: stream.departed.dated.sentAt)
+      origin: stream.origin, floor: stream.floor, sentAt: store[place].departed.dated.sentAt)
     announce(dropped, on: lacking, starts: starts, now: now)
   }
 

@@ -83,9 +83,9 @@ extension Broadcasts {
   fileprivate func isConfirmedInSlices(_ sequence: UInt64, by slots: SlotSet, _ links: borrowing Links)
     -> Bool
   {
-    guard let index = log.find(stream: 0, sequence: sequence) else { return false }
+    guard let index = store.log.find(stream: 0, sequence: sequence) else { return false }
     return slots.contains {
-      form(of: log[index], on: $0, links) == .sliced && streams[0, on: $0].has(sequence)
+      form(of: store.log[index], on: $0, links) == .sliced && streams[0, on: $0].has(sequence)
     }
   }
 
@@ -95,10 +95,10 @@ extension Broadcasts {
   fileprivate func unsafeCount(heirs: SlotSet?, up: SlotSet, besides counted: [UInt64]) -> Int {
     let confirmed = up.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].receivedFloor) }
     // Without neighbours, the log has dropped messages that nobody received.
-    let dropped = Int(clamping: streams[0].evictedHigh - min(confirmed, streams[0].evictedHigh))
+    let dropped = Int(clamping: store[0].evictedHigh - min(confirmed, store[0].evictedHigh))
     return dropped
-      + (log.tail..<log.head).count { index in
-        let (place, sequence) = (Int(log[index].stream), log[index].sequence)
+      + (store.log.tail..<store.log.head).count { index in
+        let (place, sequence) = (Int(store.log[index].stream), store.log[index].sequence)
         guard isFromApplication(index), place != 0 || !counted.contains(sequence) else { return false }
         guard place != 0 || sequence <= confirmed else { return true }
         guard let heirs, streams[place].level == .reliable else { return false }
@@ -108,8 +108,8 @@ extension Broadcasts {
 
   /// Returns whether a log entry is a message of the application, and not a tuple or a control message.
   private func isFromApplication(_ index: UInt64) -> Bool {
-    let payload = log.payload(of: log[index])
-    guard log[index].isTagged, payload.count > 1, payload[0] == 0 else { return true }
+    let payload = store.log.payload(of: store.log[index])
+    guard store.log[index].isTagged, payload.count > 1, payload[0] == 0 else { return true }
     return SystemMessage.ordered.contains(payload[1]) || payload[1] == SystemMessage.announcement
   }
 }

@@ -65,9 +65,9 @@ extension Broadcasts {
 
   /// Whether the first of our messages from a number on that is still in the log was sent long ago.
   private func hasWaited(from sequence: UInt64, now: Instant) -> Bool {
-    let first = max(sequence, streams[0].evictedHigh &+ 1)
-    guard let index = log.find(stream: 0, sequence: first) else { return false }
-    return log[index].sentAt.age(at: now) >= RefusedSenders.patience
+    let first = max(sequence, store[0].evictedHigh &+ 1)
+    guard let index = store.log.find(stream: 0, sequence: first) else { return false }
+    return store.log[index].sentAt.age(at: now) >= RefusedSenders.patience
   }
 
   /// Announces again what neighbours have not confirmed, and reports senders that are refused.

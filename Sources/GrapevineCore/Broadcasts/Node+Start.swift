@@ -9,7 +9,7 @@ extension Node {
     let isOurs: Bool = links[slot].handshake.isOurs
     if isOurs { broadcasts.past.didLink(slot) }
     findHistory()
-    if !broadcasts.kept.unhandled.isEmpty { history.unhandledAt = now }
+    if broadcasts.store.nextUnhandled != nil { history.unhandledAt = now }
     if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
     guard links[slot].level >= .release5 else { return }
     let hasStarts: Bool =
@@ -50,7 +50,7 @@ extension Node {
       if !transfers.occupied.isEmpty, broadcasts.isWaitedFor(slot, in: place) {
         let floor: UInt64 = broadcasts.streams[place, on: slot].floor
         // Older transfers stay available after they have left the table.
-        let since: Instant = broadcasts.kept.canTakeOver(broadcasts.log) ? links[slot].upSince : Instant()
+        let since: Instant = broadcasts.store.canArchiveLog ? links[slot].upSince : Instant()
         transfers.didApproach(slot, floor: floor, of: entry.origin, since: since, now: now)
       }
     }
@@ -70,11 +70,11 @@ extension Node {
   /// Returns the latest time at which a message can have been sent, also one that never arrived here.
   package mutating func latestSending(of sequence: UInt64, by origin: MemberID, now: Instant) -> Instant {
     guard let place = broadcasts.streams.find(origin.value, .reliable) else { return now }
-    let dated: (high: UInt64, sentAt: CoarseTime) = broadcasts.streams[place].departed.dated
+    let dated: (high: UInt64, sentAt: CoarseTime) = broadcasts.store[place].departed.dated
     var latest: Instant = sequence <= dated.high ? dated.sentAt.latest(at: now) : now
     for number in [sequence, sequence &+ 1] {
-      guard let index = broadcasts.log.find(stream: place, sequence: number) else { continue }
-      latest = min(latest, broadcasts.log[index].sentAt.latest(at: now))
+      guard let index = broadcasts.store.log.find(stream: place, sequence: number) else { continue }
+      latest = min(latest, broadcasts.store.log[index].sentAt.latest(at: now))
     }
     return latest
   }

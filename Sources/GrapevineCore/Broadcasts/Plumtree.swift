@@ -273,11 +273,11 @@ extension Broadcasts {
   /// Removes a link that has left the tree from the targets of pending reliable messages. Each entry is visited once,
   /// however many PRUNEs arrive.
   private mutating func cancelPushes(_ slot: Int) {
-    defer { states[slot].cancelledUntil = log.head }
+    defer { states[slot].cancelledUntil = store.log.head }
     unsent.didCancel(slot)
-    for index in max(states[slot].cursor, log.tail, states[slot].cancelledUntil)..<log.head
-    where streams[Int(log[index].stream)].level == .reliable && !depends(log[index], on: slot) {
-      log[index].targets.remove(slot)
+    for index in max(states[slot].cursor, store.log.tail, states[slot].cancelledUntil)..<store.log.head
+    where streams[Int(store.log[index].stream)].level == .reliable && !depends(store.log[index], on: slot) {
+      store.removeTargets(SlotSet(slot), at: index)
     }
   }
 
@@ -286,9 +286,9 @@ extension Broadcasts {
     _ slot: Int, _ place: Int, floor: UInt64, hops: UInt8, _ links: borrowing Links, now: Instant
   ) {
     let isLazy = strategy == .plumtree && !(tree.eager | tree.quiet).contains(slot)
-    guard isLazy, let index = log.find(stream: place, sequence: floor) else { return }
+    guard isLazy, let index = store.log.find(stream: place, sequence: floor) else { return }
     let parent = Int(streams[place].parent)
-    let isShorter = Int(log[index].hops) - Int(hops) > links.configuration.optimisationThreshold
+    let isShorter = Int(store.log[index].hops) - Int(hops) > links.configuration.optimisationThreshold
     let wasJustPruned = now < states[slot].prunedAt + requestSettles(slot, links)
     guard isShorter, tree.isEager(parent), !wasJustPruned else { return }
     tree.graft(slot)

@@ -61,7 +61,7 @@ extension Broadcasts {
   /// Adapts the tree to the uplink, while our own messages are under way.
   @inline(__always)
   mutating func spareUplink(_ links: borrowing Links, now: Instant) {
-    guard streams[0].needed > 0, strategy == .plumtree else { return }
+    guard store[0].needed > 0, strategy == .plumtree else { return }
     pruneForUplink(links, now: now)
     if uplink.isThin(now: now) { graftUnserved(links, now: now) }
     followTree(links, now: now)
@@ -71,8 +71,9 @@ extension Broadcasts {
   private mutating func pruneForUplink(_ links: borrowing Links, now: Instant) {
     var kept: Int?
     for slot in tree.eager {
-      guard hasPush(slot, links), log[states[slot].cursor].stream == 0,
-        log[states[slot].cursor].sentAt.age(at: now) >= Uplink.longWait + 4 * links[slot].path.roundTrip.least
+      guard hasPush(slot, links), store.log[states[slot].cursor].stream == 0,
+        store.log[states[slot].cursor].sentAt.age(at: now) >= Uplink.longWait + 4
+          * links[slot].path.roundTrip.least
       else { return }
       if states[slot].cursor >= kept.map({ states[$0].cursor }) ?? 0 { kept = slot }
     }
@@ -120,6 +121,6 @@ extension Broadcasts {
   /// withdrawn, and the origin may turn out to be faster. Chosen here: half a second of datagrams at 1 Mbit/s.
   func requestLimit(_ place: Int, _ links: borrowing Links) -> UInt64 {
     let bytes: UInt64 = 64 << 10
-    return links.up.contains { isSparing($0, place, links) } ? max(1, bytes / log.meanSize) : .max
+    return links.up.contains { isSparing($0, place, links) } ? max(1, bytes / store.log.meanSize) : .max
   }
 }

@@ -55,11 +55,11 @@ extension Broadcasts {
 
   /// Marks the newest message in the log as urgent, on all links but those that it was received on.
   mutating func hurry(except source: SlotSet, _ links: borrowing Links, counters: inout Counters) {
-    let index = log.head &- 1
-    var targets = log[index].targets
+    let index = store.log.head &- 1
+    var targets = store.log[index].targets
     for slot in links.up - source where links[slot].extensions.contains(.urgency) { targets.insert(slot) }
     if urgent.add(index, to: targets) {
-      log[index].targets = targets
+      store.addTargets(targets, at: index)
     } else {
       counters.urgentCrowded &+= 1
     }
@@ -73,21 +73,21 @@ extension Broadcasts {
   ) -> Int {
     var written = 0
     for index in urgent.indices
-    where index >= max(log.tail, states[slot].cursor) && log[index].targets.contains(slot) {
+    where index >= max(store.log.tail, states[slot].cursor) && store.log[index].targets.contains(slot) {
       let start = writer.count
       // The number leaves room for the mark in what is reserved for a header.
-      if links[slot].extensions.contains(.urgency), log[index].sequence < 1 << 42 {
+      if links[slot].extensions.contains(.urgency), store.log[index].sequence < 1 << 42 {
         writer.write(MessageKind.urgent)
       }
       let marked = writer.count - start
       writer.release(marked)
-      let hasRoom = writeSingle(index, hops: log[index].hops, on: slot, to: &writer, links, now: now)
+      let hasRoom = writeSingle(index, hops: store.log[index].hops, on: slot, to: &writer, links, now: now)
       writer.reserve(marked)
       guard hasRoom else {
         writer.truncate(to: start)
         return written
       }
-      log[index].targets.remove(slot)
+      store.removeTargets(SlotSet(slot), at: index)
       written += 1
     }
     urgent.slots.remove(slot)

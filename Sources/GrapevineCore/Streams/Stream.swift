@@ -24,15 +24,10 @@ struct Stream: BitwiseCopyable {
 
   /// The numbers that are delivered, reported or history.
   var settled: StreamFloor = StreamFloor()
-  /// Messages of the stream in the log; of these, the ones that may be needed, and their bytes.
-  var logged: UInt32 = 0
-  var needed: UInt32 = 0
-  var neededBytes: UInt32 = 0
   /// The highest number that somebody is known to hold.
   var knownHigh: UInt64 = 0
   /// The highest number that an earlier run of this node received. It needs no neighbour to vouch for it.
   var recalledHigh: UInt64 = 0
-  var departed: DepartedMessages = DepartedMessages()
   /// Every neighbour has the messages up to this number.
   var heldThrough: UInt64 = 0
   /// The value of `knownHigh` when lags were last checked.
@@ -54,34 +49,15 @@ struct Stream: BitwiseCopyable {
   var floor: UInt64 { @inline(__always) get { settled.value } }
   var ahead: UInt32 { @inline(__always) get { settled.ahead } }
 
-  /// See `DepartedMessages`.
-  var evictedHigh: UInt64 { @inline(__always) get { departed.evictedHigh } }
-  var droppedHigh: UInt64 { @inline(__always) get { departed.dropped.high } }
-
   /// Records that somebody holds the messages up to a number.
   @inline(__always)
   mutating func show(_ last: UInt64) { knownHigh = max(knownHigh, last) }
 
-  /// Records that neither the log nor the archive supplies a message up to a number, which was sent by a time.
-  @inline(__always)
-  mutating func didEvict(through high: UInt64, sentAt: CoarseTime) {
-    departed.didDrop(through: high, sentAt: sentAt)
-  }
-
-  /// Records that a message of the stream was added to the log.
-  @inline(__always)
-  mutating func didLog(bytes: Int) {
-    logged &+= 1
-    needed &+= 1
-    neededBytes &+= UInt32(truncatingIfNeeded: bytes)
-  }
-
   /// Records that the next message of one of this node's streams was added to the log.
   @inline(__always)
-  mutating func didSend(_ sequence: UInt64, bytes: Int) {
+  mutating func didSend(_ sequence: UInt64) {
     settled.didSend()
     knownHigh = sequence
-    didLog(bytes: bytes)
   }
 }
 

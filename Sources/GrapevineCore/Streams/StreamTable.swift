@@ -196,11 +196,10 @@ struct StreamTable: ~Copyable {
 
   /// Adds a stream that is not in the table.
   ///
-  /// - Parameter recalled: The record of an earlier run, and when that was written.
+  /// - Parameter recalled: The record of an earlier run.
   /// - Returns: Its index, or nil when the table is full.
   mutating func add(
-    _ origin: UInt64, _ level: DeliveryLevel, recalled: (record: ForgottenStream, at: CoarseTime)? = nil,
-    now: Instant
+    _ origin: UInt64, _ level: DeliveryLevel, recalled: ForgottenStream? = nil, now: Instant
   ) -> Int? {
     guard !isFull else { return nil }
     let free = count < placesUsed ? (0..<placesUsed).first { streams[$0].origin == 0 } : nil
@@ -211,9 +210,8 @@ struct StreamTable: ~Copyable {
     stream.level = level
     stream.lastActive = now
     // Messages that were delivered before the stream was evicted must not be delivered again.
-    if let record = recalled?.record ?? record(of: origin, level) {
+    if let record = recalled ?? record(of: origin, level) {
       (stream.settled, stream.knownHigh) = (StreamFloor(resuming: record), record.floor)
-      stream.didEvict(through: record.floor, sentAt: recalled?.at ?? dropped.youngest ?? CoarseTime(now))
     }
     streams[place] = stream
     index.enter(place, count: count) { hash(streams[$0].origin, streams[$0].level) }

@@ -82,8 +82,8 @@ extension Node {
   private mutating func mayWithdraw(_ id: TransferID) -> Bool {
     let confirmed: UInt64 = confirmedByAll
     guard !links.up.isEmpty, id.sequence > confirmed || transfers.isOffered(id),
-      let index: UInt64 = broadcasts.log.find(stream: 0, sequence: id.sequence),
-      broadcasts.log[index].length > configuration.payloadLimit
+      let index: UInt64 = broadcasts.store.log.find(stream: 0, sequence: id.sequence),
+      broadcasts.store.log[index].length > configuration.payloadLimit
     else { return false }
     return transfers.lost.count { $0.origin == identity && $0.sequence > confirmed } < Transfers.lostOfOne
   }

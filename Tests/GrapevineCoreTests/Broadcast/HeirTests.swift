@@ -75,7 +75,7 @@ struct HeirTests {
     let windows = SequenceWindows(streams: 8, width: 64)
     _ = members[0].node.broadcasts.streams[place].settled.skip(
       through: 1, of: 2, windows, at: 0, reportingTo: &gaps)
-    members[0].node.broadcasts.streams[place].didEvict(through: 1, sentAt: CoarseTime(world.now))
+    members[0].node.broadcasts.store.didPass(through: 1, of: place, sentAt: CoarseTime(world.now))
     world.leave(members[1])
     finishLeaving(members[1])
     #expect(members[1].notices.last { $0.kind == .messagesNotHandedOver }?.count == 1)

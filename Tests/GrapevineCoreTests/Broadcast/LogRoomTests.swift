@@ -81,7 +81,7 @@ struct LogRoomTests {
       for peer in 0...1 { stage.send(peer, .digest(asking: false, [own])) }
       stage.pass(50)
     }
-    let oldest = stage.member.node.broadcasts.log.tail
+    let oldest = stage.member.node.broadcasts.store.log.tail
     #expect(oldest == 1)
   }
 

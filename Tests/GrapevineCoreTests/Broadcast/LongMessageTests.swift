@@ -241,7 +241,8 @@ struct SliceTests {
     tagged.isTagged = true
     let tuple = [0, 1] + World.bytes(1_498)
     for range in [0..<1_000, 1_000..<1_500] { neighbour.send(slice(range, of: tuple, tagged), in: world) }
-    #expect(member.deliveries.isEmpty && member.node.broadcasts.log.isEmpty && member.counters.deferred == 1)
+    #expect(
+      member.deliveries.isEmpty && member.node.broadcasts.store.log.isEmpty && member.counters.deferred == 1)
   }
 
   @Test("messages that never become complete leave room for the next one of a stream")

@@ -111,8 +111,6 @@ struct ForgottenStreamTests {
     let again = try #require(addedAgain)
     let againfloor = table[again].floor
     #expect(againfloor == 17)
-    let againevictedHigh = table[again].evictedHigh
-    #expect(againevictedHigh == 17)
     let addedOther = table.add(5, .bestEffort, now: Instant())
     let other = try #require(addedOther)
     let otherfloor = table[other].floor

@@ -151,8 +151,7 @@ struct BudgetTests {
     #expect(members.allSatisfy { $0.node.keptUse.bytes > 2_000_000 })
     world.run(50_000)
     for member in members {
-      let kept = member.node.broadcasts.kept
-      #expect(kept.isEmpty && !kept.archive.hasSpare && kept.expiresAt == .never)
+      #expect(member.node.broadcasts.store.usesOnlyLog && member.node.broadcasts.store.expiresAt == .never)
     }
   }
 
@@ -160,7 +159,9 @@ struct BudgetTests {
     let members = try cluster(keeping: 8 << 20)
     try world.send(40, of: [4_000], from: members[0], every: 30_000)
     #expect(
-      members.allSatisfy { $0.node.broadcasts.log.tail > 1 && $0.node.broadcasts.kept.expiresAt == .never })
+      members.allSatisfy {
+        $0.node.broadcasts.store.log.tail > 1 && $0.node.broadcasts.store.expiresAt == .never
+      })
   }
 
   @Test func `kept messages yield to a large message and to reserved memory`() throws {
@@ -172,9 +173,9 @@ struct BudgetTests {
     #expect((5 << 20...8 << 20).contains(node.node.keptUse.bytes) && node.node.freeMemory ?? 0 > 7 << 20)
     let large = try world.send(1, of: [5 << 20], from: members[0], every: 5_000)
     #expect(node.payloads.isSuperset(of: large) && node.node.keptUse.bytes < 8 << 20)
-    #expect(node.node.broadcasts.kept.archive.bytes > 0)
+    #expect(node.node.keptUse.bytes > node.node.broadcasts.store.log.usedBytes)
     node.node.reserveMemory(2 << 20, now: world.now)
-    #expect(node.node.broadcasts.kept.archive.bytes == 0)
+    #expect(node.node.broadcasts.store.hasArchive == false)
   }
 
   @Test func `a lower budget applies at once`() throws {

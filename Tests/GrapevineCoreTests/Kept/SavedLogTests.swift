@@ -29,7 +29,7 @@ struct SavedLogTests {
     let next = try world.resume(try world.end(members[1]), at: members[0])
     #expect(next.node.keptUse.messages == 200)
     world.run(400_000)
-    #expect(next.node.keptUse.messages == 65 && next.node.broadcasts.kept.expiresAt == .never)
+    #expect(next.node.keptUse.messages == 65 && next.node.broadcasts.store.expiresAt == .never)
   }
 
   @Test(arguments: [false, true])
@@ -131,7 +131,7 @@ struct SavedLogTests {
         7, at: World.endpoint(7), configuration: ended.configuration, seed: 1, deliveryMessages: 16)
       member.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: world.now)
       let recovery = member.restore(bytes, run: run, now: world.now)
-      return (recovery, member.node.keptUse.bytes, member.node.broadcasts.streams[2].droppedHigh)
+      return (recovery, member.node.keptUse.bytes, member.node.broadcasts.store[2].droppedHigh)
     }
     #expect(try restore(log).0 == .restored)
     #expect(try restore(log, run: 3) == (.outdated, 0, 4) && restore(log, run: nil) == (.outdated, 0, 4))

@@ -117,6 +117,7 @@ struct ConfigurationTests {
     var bytes = slots * MemoryLayout<Link>.stride
     bytes += 2 * configuration.passiveCapacity * MemoryLayout<Peer>.stride
     bytes += capacity * MemoryLayout<Stream>.stride
+    bytes += capacity * MemoryLayout<MessageStore.Share>.stride
     bytes += capacity * slots * MemoryLayout<LinkProgress>.stride
     bytes += member.node.broadcasts.states.count * MemoryLayout<LinkState>.stride
     bytes += RequestRing<Repair>.bytes(links: slots, capacity: Broadcasts.repairsPerLink(configuration))

@@ -123,13 +123,7 @@ extension Broadcasts {
     let lost: GivenUpMessages = streams[place].settled.skip(
       through: last, of: origin, streams.windows, at: place, reportingTo: &events)
     let sentAt: CoarseTime = CoarseTime(lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now)
-    var gaps: RangeSet<UInt64> = RangeSet(Range(lost.range)).subtracting(RangeSet(held.map { Range($0) }))
-    if let first = gaps.ranges.first, first.lowerBound <= streams[place].droppedHigh &+ 1 {
-      streams[place].departed.didDrop(through: first.upperBound - 1, sentAt: sentAt)
-      gaps.remove(contentsOf: first)
-    }
-    streams[place].departed.didArchive(lost.range.upperBound, sentAt: sentAt)
-    addGaps(gaps, of: place)
+    store.didSkip(lost.range, except: held, of: place, sentAt: sentAt)
     if streams[place].hasRecalled { absorbRecalled(place) }
     announce(place, links, now: now)
     return lost

@@ -76,7 +76,7 @@ extension Broadcasts {
       let range: SequenceRange = try SequenceRange(after: &position, from: &cursor)
       guard found == nil, let place else { continue }
       let expected: UInt64? = firstExpected(of: place, in: range, isCopying: isCopying, links, now: now)
-      if let kept = firstKept(of: place, in: range), kept.first <= expected ?? .max {
+      if let kept = store.firstKept(of: place, in: range, streams), kept.first <= expected ?? .max {
         found = PollAnswer(origin: head.origin, lacked: kept.first - 1, count: kept.last - kept.first + 1)
       } else if let expected {
         found = PollAnswer(origin: head.origin, lacked: expected - 1)
@@ -99,9 +99,9 @@ extension Broadcasts {
     for slot in links.up {
       let theirs: LinkProgress = streams[place, on: slot]
       let offered: UInt64 = max(range.first, theirs.low)
-      let isCopied: Bool = isCopying && offered <= stream.departed.unkeptHigh
+      let isCopied: Bool = isCopying && offered <= store[place].departed.unkeptHigh
       guard isCopied || isFetching else { continue }
-      let next: UInt64 = isCopied ? offered : max(offered, stream.floor &+ 1, stream.droppedHigh &+ 1)
+      let next: UInt64 = isCopied ? offered : max(offered, stream.floor &+ 1, store[place].droppedHigh &+ 1)
       if next <= min(range.last, theirs.floor) { first = min(first ?? .max, next) }
     }
     return first

@@ -43,7 +43,7 @@ extension Broadcasts {
   ///
   /// - Returns: The index of its message among `partials`, if the slice had new bytes.
   @inline(__always)
-  mutating func store(
+  mutating func assemble(
     _ slice: Slice, from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
     let name = (origin: slice.header.origin, sequence: slice.header.first)
@@ -141,7 +141,9 @@ extension Broadcasts {
       counters.copiesReceived &+= 1
       counters.duplicates &+= 1
     }
-    if let index = log.find(stream: place, sequence: slice.header.first) { log[index].targets.remove(slot) }
+    if let index = store.log.find(stream: place, sequence: slice.header.first) {
+      store.removeTargets(SlotSet(slot), at: index)
+    }
     didBringDuplicate(slot, slice.header, parent: streams[place].parent, links, now: now)
   }
 }

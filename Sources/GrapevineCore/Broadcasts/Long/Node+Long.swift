@@ -41,7 +41,7 @@ extension Node {
       counters.fragmentsUnwanted &+= 1
       return
     }
-    guard let index = broadcasts.store(slice, from: slot, links, now: now, counters: &counters) else {
+    guard let index = broadcasts.assemble(slice, from: slot, links, now: now, counters: &counters) else {
       return
     }
     // A short message that was cut to fill a frame is no transfer.

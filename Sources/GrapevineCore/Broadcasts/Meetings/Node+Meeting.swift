@@ -123,7 +123,7 @@ extension Node {
     for (origin, number) in side.numbers.sorted(by: { $0.key < $1.key }) where number > 0 {
       guard origin != identity.value else { continue }
       let place: Int? =
-        broadcasts.streams.find(origin, .reliable) ?? broadcasts.streams.add(origin, .reliable, now: now)
+        broadcasts.streams.find(origin, .reliable) ?? broadcasts.resumeStream(origin, .reliable, now: now)
       broadcasts.streams.raiseStart(ofEvicted: origin, to: number)
       // Neighbours answer with the messages that they have.
       if let place { broadcasts.announce(place, links, now: now) }

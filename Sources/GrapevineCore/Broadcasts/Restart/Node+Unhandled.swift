@@ -2,30 +2,19 @@
 //
 // Their senders had this member's confirmation, so no neighbour may have them any more.
 
-extension KeptMessages {
-  /// Queues an unhandled message of a saved log. The limit is chosen here: two default logs.
-  /// Further messages are requested from neighbours.
-  mutating func addUnhandled(_ entry: MessageLog.Entry, of origin: UInt64, _ payload: UnsafeRawBufferPointer)
-  {
-    guard unhandled.bytes + payload.count <= min(8 << 20, room / 4) else { return }
-    _ = unhandled.append(MessageArchive.Record(entry, origin: origin), payload)
-  }
-}
-
 extension Node {
   /// Receives the queued messages in their earlier order, as far as there is room.
   @inline(never)
   mutating func receiveUnhandled(now: Instant, into effects: inout Effects) {
     history.unhandledAt = .never
     guard let slot = links.up.first(where: { _ in true }), lifecycle != .leaving else { return }
-    while let (record, payload) = broadcasts.kept.unhandled.oldestMessage {
+    while let (record, payload) = broadcasts.store.nextUnhandled {
       guard receive(record, payload, beside: slot, now: now, into: &effects) else {
         history.unhandledAt = now + HistoryReplay.retry
         return
       }
-      broadcasts.kept.unhandled.removeOldest()
+      broadcasts.store.didHandleNext()
     }
-    broadcasts.kept.unhandled.releaseSpare()
   }
 
   /// Delivers and logs a message, and returns false when there is no room. Digests announce it: most neighbours have it.
@@ -53,7 +42,7 @@ extension Node {
       return false
     }
     broadcasts.accept(payload, &run, links, now: now, counters: &counters)
-    broadcasts.log[broadcasts.log.head - 1].targets = []
+    broadcasts.store.removeTargets(.all, at: broadcasts.store.log.head - 1)
     if order.held.count > 0 { letFollow(run, into: &effects) }
     broadcasts.settle(run, links, now: now)
     return true

@@ -152,12 +152,12 @@ extension Broadcasts {
     for origin in taken.origins.suffix(recallLimit) where origin.member.value != identity {
       let record: ForgottenStream = ForgottenStream(origin: origin.member.value, floor: origin.floor)
       guard streams.find(record.origin, .reliable) == nil,
-        let place = streams.add(record.origin, .reliable, recalled: (record, recordedAt), now: now)
+        let place = streams.add(record.origin, .reliable, recalled: record, now: now)
       else { continue }
       // None of it is in the log.
       let high: UInt64 = max(origin.floor, origin.ranges.last?.upperBound ?? 0)
       streams[place].show(high)
-      streams[place].didEvict(through: high, sentAt: recordedAt)
+      store.didPass(through: high, of: place, sentAt: recordedAt)
       recalled.add(origin.ranges, of: record.origin)
       absorbRecalled(place)
     }
@@ -169,7 +169,7 @@ extension Broadcasts {
     let floor: UInt64 = streams.floor(of: row.origin)
     if row.repeated > floor { past.repetitions.mark(row.origin, through: row.repeated) }
     guard max(row.start, row.received) > floor else { return }
-    let found: Int? = streams.find(row.origin, .reliable) ?? streams.add(row.origin, .reliable, now: now)
+    let found: Int? = streams.find(row.origin, .reliable) ?? resumeStream(row.origin, .reliable, now: now)
     if row.start > floor { streams.raiseStart(ofEvicted: row.origin, to: row.start) }
     guard let place = found, row.received > floor else { return }
     streams[place].recalledHigh = row.received

@@ -18,7 +18,7 @@ extension Broadcasts {
   ///
   /// A link that times out under load is usually back at once. A flood would meanwhile evict messages that nobody else has.
   func releasable(of place: Int) -> UInt64 {
-    place == 0 && waits.awaitsLink && !kept.canTakeOver(log) ? streams.ownConfirmed : .max
+    place == 0 && waits.awaitsLink && !store.canArchiveLog ? streams.ownConfirmed : .max
   }
 
   /// Updates the wait for a neighbour after its digest of a stream.
@@ -35,7 +35,7 @@ extension Broadcasts {
     // A released member does not say it.
     let isUnsupplied: Bool = links[slot].level >= .release5 ? entry.isUnsupplied : !hasRisen
     streams[place, on: slot].isBehindLog =
-      isUnsupplied && streams[place, on: slot].floor < streams[place].evictedHigh
+      isUnsupplied && streams[place, on: slot].floor < store[place].evictedHigh
     if !didKeepUp, waits.awaited.contains(slot), !streams[place, on: slot].isBehindLog { forgetHeld() }
   }
 
@@ -44,16 +44,17 @@ extension Broadcasts {
   /// Senders thus need not wait until it has fetched all that it missed, and its backlog shrinks however fast they are.
   func passBeyond(_ slot: Int, whoseFloorOf place: Int, risesTo floor: UInt64) {
     let before: UInt64 = streams[place, on: slot].floor
-    let index: UInt64? = log.find(stream: place, sequence: before &+ 1)
-    guard index.map({ waits.isPassed($0, on: slot) }) ?? (before < streams[place].evictedHigh) else { return }
+    let index: UInt64? = store.log.find(stream: place, sequence: before &+ 1)
+    guard index.map({ waits.isPassed($0, on: slot) }) ?? (before < store[place].evictedHigh) else { return }
     waits.pass(
-      floor / 2 - before / 2, on: slot, logHead: log.head, ownFloor: place == 0 ? streams[0].floor : nil)
+      floor / 2 - before / 2, on: slot, logHead: store.log.head, ownFloor: place == 0 ? streams[0].floor : nil
+    )
   }
 
   /// Whether an entry may leave for the archive although a neighbour lacks it.
   @inline(__always)
   func isPassed(_ index: UInt64, on slot: Int) -> Bool {
-    waits.isPassed(index, on: slot) && kept.canTakeOver(log)
+    waits.isPassed(index, on: slot) && store.canArchiveLog
   }
 
   /// Records that a neighbour holds up a message, and returns whether the message still waits for it.
@@ -76,16 +77,16 @@ extension Broadcasts {
   /// Returns the messages that a neighbour has not confirmed; nil for none.
   func arrears(of slot: Int, _ links: borrowing Links, now: Instant) -> Arrears? {
     var (worst, most, all): (Int?, UInt64, UInt64) = (nil, 0, 0)
-    for place in 0..<streams.placesUsed where streams[place].logged > 0 {
+    for place in 0..<streams.placesUsed where store[place].logged > 0 {
       let floor: UInt64 = streams[place].floor
       guard lacks(floor, of: place, on: slot, links, now: now) else { continue }
       let count: UInt64 = floor - streams[place, on: slot].floor
       if count > most { (worst, most) = (place, count) }
-      all &+= min(count, UInt64(log.messageCount))
+      all &+= min(count, UInt64(store.log.messageCount))
     }
     guard let place = worst else { return nil }
     var arrears = Arrears(
-      newest: (streams[place].origin, streams[place].floor), isLarge: volume.isHalfOfRoom(all, log))
+      newest: (streams[place].origin, streams[place].floor), isLarge: volume.isHalfOfRoom(all, store.log))
     if let oldest = age(of: streams[place, on: slot].floor &+ 1, place, now: now),
       let latest = age(of: streams[place].floor, place, now: now), oldest > latest
     {
@@ -95,7 +96,7 @@ extension Broadcasts {
   }
 
   private func age(of sequence: UInt64, _ place: Int, now: Instant) -> Nanoseconds? {
-    log.find(stream: place, sequence: sequence).map { log[$0].sentAt.age(at: now) }
+    store.log.find(stream: place, sequence: sequence).map { store.log[$0].sentAt.age(at: now) }
   }
 
   /// Whether a neighbour has not confirmed a message.

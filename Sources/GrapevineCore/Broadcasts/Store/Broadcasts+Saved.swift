@@ -1,99 +1,4 @@
-// Writes kept messages as a `SavedLog`, and puts those of an earlier run or of a neighbour into the archive.
-
-// Writing.
-extension Broadcasts {
-  /// Writes all messages, the oldest first, and returns whether the output took them.
-  func save(_ contents: [KeptContent], run: UInt64, now: Instant, to output: SavedLogWriter.Output) -> Bool {
-    guard var writer = SavedLogWriter(run: run, to: output) else { return false }
-    for place in 0..<streams.placesUsed where streams[place].level == .reliable && streams[place].origin != 0
-    {
-      // The record of messages says which of the later numbers are here.
-      guard writeStream(place, (streams[place].droppedHigh, .max), with: &writer, now: now, to: output) else {
-        return false
-      }
-    }
-    func copy(_ record: MessageArchive.Record, _ payload: UnsafeRawBufferPointer) -> Bool {
-      let saved: SavedRecord = SavedRecord(
-        kind: .message, name: (record.origin, record.sequence), age: record.sentAt.leastUnits(until: now),
-        detail: record.hops, isTagged: record.isTagged)
-      return writer.write(saved, payload, to: output)
-    }
-    guard kept.archive.forEach(newestFirst: false, copy) else { return false }
-    for index in log.tail..<log.head where streams[Int(log[index].stream)].level == .reliable {
-      guard write(self[logged: index], with: &writer, now: now, to: output) else { return false }
-    }
-    guard kept.unhandled.forEach(newestFirst: false, copy) else { return false }
-    return finish(contents, with: &writer, now: now, to: output)
-  }
-
-  /// Writes the messages after some cuts, stream by stream, and returns whether the output took them.
-  ///
-  /// - Parameter run: The run whose successor reads them; nil for a neighbour.
-  func saveHistory(
-    after cuts: [HistoryCut], _ contents: [KeptContent], run: UInt64? = nil, now: Instant,
-    to output: SavedLogWriter.Output
-  ) -> Bool {
-    guard var writer = SavedLogWriter(run: run ?? 0, to: output) else { return false }
-    var lows: [UInt64: UInt64] = [:]
-    for place in 0..<streams.placesUsed where streams[place].level == .reliable {
-      let low: UInt64 = max(streams[place].droppedHigh, place < cuts.count ? cuts[place].ofBudget : 0)
-      guard low < streams[place].floor else { continue }
-      lows[streams[place].origin] = low
-      let high: UInt64 = run == nil ? streams[place].floor : .max
-      guard writeStream(place, (low, high), with: &writer, now: now, to: output) else {
-        return false
-      }
-      var rest: SequenceRange = SequenceRange(first: low + 1, last: streams[place].floor)
-      while let run = firstKept(of: place, in: rest) {
-        guard forEachMessage(in: run, of: place, { write($0, with: &writer, now: now, to: output) }) else {
-          return false
-        }
-        rest.first = run.last + 1
-      }
-    }
-    let recent: [KeptContent] = contents.filter { content in
-      lows[content.head.origin].map { $0 < content.sequence } ?? false
-        && content.sequence <= streams.floor(of: content.head.origin)
-    }
-    return finish(recent, with: &writer, now: now, to: output)
-  }
-
-  private func writeStream(
-    _ place: Int, _ numbers: (low: UInt64, high: UInt64), with writer: inout SavedLogWriter, now: Instant,
-    to output: SavedLogWriter.Output
-  ) -> Bool {
-    // A message is no younger than its successor.
-    let successor: UInt32 = message(numbers.low &+ 1, of: place)?.entry.sentAt.leastUnits(until: now) ?? 0
-    let record: SavedRecord = SavedRecord(
-      kind: .stream, name: (streams[place].origin, numbers.low),
-      age: max(successor, streams[place].departed.age(of: numbers.low, now: now)))
-    return withUnsafeBytes(of: numbers.high.bigEndian) { writer.write(record, $0, to: output) }
-  }
-
-  private func write(
-    _ message: LoggedMessage, with writer: inout SavedLogWriter, now: Instant,
-    to output: SavedLogWriter.Output
-  ) -> Bool {
-    let entry: MessageLog.Entry = message.entry
-    let record: SavedRecord = SavedRecord(
-      kind: .message, name: (streams[Int(entry.stream)].origin, entry.sequence),
-      age: entry.sentAt.leastUnits(until: now), detail: entry.hops, isTagged: entry.isTagged)
-    return writer.write(record, message.payload, to: output)
-  }
-
-  private func finish(
-    _ contents: [KeptContent], with writer: inout SavedLogWriter, now: Instant,
-    to output: SavedLogWriter.Output
-  ) -> Bool {
-    for kept in contents {
-      let record: SavedRecord = SavedRecord(
-        kind: .content, name: (kept.head.origin, kept.sequence), age: kept.sentAt.leastUnits(until: now),
-        detail: kept.head.unit, isTagged: kept.isTagged)
-      guard writer.write(record, kept.content.bytes, to: output) else { return false }
-    }
-    return writer.write(SavedRecord(kind: .end), UnsafeRawBufferPointer(start: nil, count: 0), to: output)
-  }
-}
+// Puts the messages of a `SavedLog` into the archive: those of an earlier run, or of a neighbour.
 
 /// The numbers of a stream that are taken from a saved log, and those of them that it has.
 private struct RestoredNumbers {
@@ -132,7 +37,7 @@ extension Broadcasts {
     // By origin, the numbers that an earlier run has handled. A neighbour's copy has none.
     var handled: [UInt64: RangeSet<UInt64>] = [:]
     // Searching the archive for each message of a whole log would take long.
-    let hadArchive: Bool = !kept.archive.isEmpty
+    let hadArchive: Bool = store.hasArchive
     let scratch: LargeContent? = LargeContent(count: Self.longest.entry)
     while var record = reader.next(from: input),
       record.length <= (record.kind == .content ? Self.longest.content : Self.longest.entry),
@@ -162,20 +67,17 @@ extension Broadcasts {
           record.name.sequence < .max / 2,
           let entry = entry(record, UnsafeRawBufferPointer(bytes), sentAt, links)
         {
-          kept.addUnhandled(entry, of: record.name.origin, UnsafeRawBufferPointer(bytes))
+          store.addUnhandled(entry, of: record.name.origin, UnsafeRawBufferPointer(bytes))
         }
         guard isTaken else { continue }
         restored[record.name.origin]?.didRead(record.name.sequence)
-        guard !hadArchive || kept.archive.find(record.name) == nil else { continue }
+        guard !hadArchive || !store.hasArchived(record.name) else { continue }
         if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
       case .content: if isTaken { add(record, memory, sentAt, links) }
       }
       withExtendedLifetime(memory) {}
     }
-    (kept.archive, kept.unhandled, kept.contents) = (MessageArchive(), MessageArchive(), KeptContents())
-    for place in 0..<streams.placesUsed {
-      streams[place].departed.didDrop(through: streams[place].evictedHigh, sentAt: CoarseTime(now))
-    }
+    store.dropArchive(streams, now: now)
     return false
   }
 
@@ -188,13 +90,10 @@ extension Broadcasts {
   ) -> RestoredNumbers? {
     guard high.count == 8, record.name.origin != 0, let place = streams.find(record.name.origin, .reliable)
     else { return nil }
-    let (low, dropped): (UInt64, UInt64) = (record.name.sequence, streams[place].droppedHigh)
-    let end: UInt64 = min(streams[place].departed.unkeptHigh, high.loadUnaligned(as: UInt64.self).bigEndian)
+    let (low, dropped): (UInt64, UInt64) = (record.name.sequence, store[place].droppedHigh)
+    let end: UInt64 = min(store[place].departed.unkeptHigh, high.loadUnaligned(as: UInt64.self).bigEndian)
     guard low < end else { return nil }
-    if low < dropped {
-      kept.gaps.remove(through: dropped, of: place)
-      streams[place].departed.didRestore(after: low, sentAt: sentAt)
-    }
+    if low < dropped { store.reopen(after: low, of: place, sentAt: sentAt) }
     announce(place, links, now: now)
     return RestoredNumbers(wanted: low + 1..<end + 1, reopened: low + 1..<max(low, dropped) + 1)
   }
@@ -203,8 +102,9 @@ extension Broadcasts {
   private mutating func updateGaps(after restored: RestoredNumbers, of origin: UInt64) {
     guard let place = streams.find(origin, .reliable) else { return }
     let found: RangeSet<UInt64> = restored.found
-    kept.gaps.fill(found, of: place)
-    addGaps(RangeSet(restored.reopened).subtracting(found).intersection(taken(of: place)), of: place)
+    store.didRestore(
+      found, lacking: RangeSet(restored.reopened).subtracting(found).intersection(taken(of: place)), of: place
+    )
   }
 
   /// Returns the numbers of a stream that this node will not request.
@@ -235,18 +135,16 @@ extension Broadcasts {
     _ record: SavedRecord, _ payload: UnsafeRawBufferPointer, _ sentAt: CoarseTime, _ links: borrowing Links
   ) -> Bool {
     let sequence: UInt64 = record.name.sequence
-    guard let place = streams.find(record.name.origin, .reliable), sequence > streams[place].droppedHigh,
-      log.find(stream: place, sequence: sequence) == nil
+    guard let place = streams.find(record.name.origin, .reliable), sequence > store[place].droppedHigh,
+      store.log.find(stream: place, sequence: sequence) == nil
     else { return false }
-    guard let entry = entry(record, payload, sentAt, links),
-      kept.archive.append(MessageArchive.Record(entry, origin: record.name.origin), payload)
-    else {
-      streams[place].departed.didDrop(through: sequence, sentAt: sentAt)
-      return false
+    if let entry = entry(record, payload, sentAt, links),
+      store.restore(MessageArchive.Record(entry, origin: record.name.origin), payload, streams)
+    {
+      return true
     }
-    kept.didAdd()
-    trimKept()
-    return true
+    store.didPass(through: sequence, of: place, sentAt: sentAt)
+    return false
   }
 
   private mutating func add(
@@ -259,9 +157,9 @@ extension Broadcasts {
     let head: TransferHead = TransferHead(
       origin: record.name.origin, number: UInt32(truncatingIfNeeded: record.name.sequence),
       length: UInt32(content.count), unit: record.detail)
-    keep(
+    store.keep(
       KeptContent(
         head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt,
-        content: content))
+        content: content), streams)
   }
 }

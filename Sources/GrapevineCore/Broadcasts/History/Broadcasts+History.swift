@@ -19,7 +19,7 @@ struct HistoryCut: Equatable {
 }
 
 /// Lowers the cut of each stream for the newest messages that fit into a history.
-private struct HistorySearch {
+struct HistorySearch {
   private(set) var cuts: [UInt64]
   private var left: (bytes: Int, messages: Int)
   /// The streams that have ended at a large message, and the bytes of them that may still be passed over.
@@ -47,43 +47,6 @@ private struct HistorySearch {
 }
 
 extension Broadcasts {
-  /// Finds where the history of each stream begins.
-  ///
-  /// - Parameters:
-  ///   - limit: The bytes of the history.
-  ///   - contents: The large messages that are here.
-  func cuts(limit: Int, contents: [KeptContent]) -> [HistoryCut] {
-    guard !kept.archive.isEmpty || !contents.isEmpty || log.usedBytes > limit else { return [] }
-    let lengths: [MessageID: Int] = Dictionary(
-      contents.map { ($0.id, $0.content.count) }, uniquingKeysWith: max)
-    let floors: [UInt64] = (0..<streams.placesUsed).map { streams[$0].floor }
-    // Without budgets, only the table of transfers would have contents.
-    let beyondTable: Set<MessageID> = Set(kept.contents.all.map(\.id))
-    var ofBudget: HistorySearch = HistorySearch(floors, bytes: limit, messages: .max)
-    var ofLog: HistorySearch = HistorySearch(floors, bytes: log.byteCount, messages: log.messageCount)
-    func add(_ sequence: UInt64, of place: Int, _ payload: UnsafeRawBufferPointer) -> Bool {
-      guard streams[place].level == .reliable, sequence <= streams[place].floor else { return true }
-      let id: MessageID = MessageID(origin: MemberID(streams[place].origin), sequence: sequence)
-      let content: Int = payload.first == 0 ? lengths[id] ?? 0 : 0
-      ofBudget.add(HistoryCut.overhead + payload.count, content: content, of: place)
-      ofLog.add(payload.count, content: content > 0 && beyondTable.contains(id) ? content : 0, of: place)
-      return !ofBudget.isOver || !ofLog.isOver
-    }
-    for index in (log.tail..<log.head).reversed() {
-      _ = add(log[index].sequence, of: Int(log[index].stream), log.payload(of: log[index]))
-    }
-    _ = kept.archive.forEach(newestFirst: true) { record, payload in
-      guard let place = streams.place(of: record.origin, .reliable) else { return true }
-      return add(record.sequence, of: place, payload)
-    }
-    let hasOnlyLog: Bool = kept.archive.isEmpty && beyondTable.isEmpty
-    return floors.enumerated().map { place, floor in
-      HistoryCut(
-        ofLog: hasOnlyLog ? 0 : kept.gaps.widen(ofLog.cuts[place], of: place, below: floor),
-        ofBudget: kept.gaps.widen(ofBudget.cuts[place], of: place, below: floor))
-    }
-  }
-
   /// Skips a stream's history up to a number, as far as that lies below its start.
   ///
   /// - Returns: The messages that were skipped.
@@ -101,7 +64,7 @@ extension Broadcasts {
   func olderMessages(at slot: Int) -> UInt64 {
     (2..<streams.placesUsed).reduce(0) { sum, place in
       let (theirs, unkept): (LinkProgress, UInt64) = (
-        streams[place, on: slot], streams[place].departed.unkeptHigh
+        streams[place, on: slot], store[place].departed.unkeptHigh
       )
       guard streams[place].level == .reliable, theirs.floor >= unkept, theirs.low <= unkept else {
         return sum

@@ -4,7 +4,7 @@
 extension Node {
   /// Whether streams begin at their starts, and their history arrives as a copy.
   var beginsAtStarts: Bool {
-    broadcasts.kept.budget != nil && !(configuration.deliversHistory && configuration.waitsForHistory)
+    broadcasts.store.budget != nil && !(configuration.deliversHistory && configuration.waitsForHistory)
   }
 
   /// Skips the history of a stream that is not to be requested, after a neighbour's digest of it.
@@ -13,7 +13,7 @@ extension Node {
     of place: Int, after entry: DigestEntry, now: Instant, into effects: inout Effects
   ) {
     let isCopied: Bool = beginsAtStarts && history.isAllowed(now: now)
-    let cut: UInt64 = broadcasts.kept.budget == nil ? entry.history.ofLog : entry.history.ofBudget
+    let cut: UInt64 = broadcasts.store.budget == nil ? entry.history.ofLog : entry.history.ofBudget
     let last: UInt64 = isCopied ? entry.floor : min(cut, entry.floor)
     // All that a newcomer hears of before it has joined will be history.
     if broadcasts.past.isNewcomer { broadcasts.streams.raiseStart(of: place, to: last) }
@@ -29,10 +29,10 @@ extension Node {
   /// Schedules a copy of the history if a neighbour's digest shows older messages than are kept here.
   @inline(__always)
   mutating func considerCopy(of place: Int, after entry: DigestEntry, from slot: Int, now: Instant) {
-    guard broadcasts.kept.budget != nil, history.isAllowed(now: now),
+    guard broadcasts.store.budget != nil, history.isAllowed(now: now),
       beginsAtStarts || broadcasts.past.isReturning,
-      entry.low < broadcasts.streams[place].departed.unkeptHigh,
-      broadcasts.streams[place].departed.unkeptHigh <= entry.floor
+      entry.low < broadcasts.store[place].departed.unkeptHigh,
+      broadcasts.store[place].departed.unkeptHigh <= entry.floor
     else { return }
     // The digests of its other streams come first.
     history.schedule(at: now + broadcasts.answerTime(slot, links, now: now) / 2)

@@ -54,31 +54,3 @@ struct KeptGaps {
     }
   }
 }
-
-extension Broadcasts {
-  /// Records numbers of a stream whose messages are not kept.
-  mutating func addGaps(_ numbers: RangeSet<UInt64>, of place: Int) {
-    var gaps: KeptGaps = exchange(&kept.gaps, with: KeptGaps())
-    gaps.add(numbers, of: place) { streams[$0].droppedHigh }
-    kept.gaps = gaps
-    streams[place].departed.setGapHigh(gaps.high(of: place))
-  }
-
-  /// Returns the first kept messages in a row that begin in a range.
-  func firstKept(of place: Int, in range: SequenceRange) -> SequenceRange? {
-    let stream: Stream = streams[place]
-    var position: UInt64 = max(range.first &- 1, stream.droppedHigh)
-    while position < range.last, position < stream.floor || stream.ahead > 0 {
-      let next: SequenceRange? =
-        position < stream.floor
-        ? SequenceRange(first: position + 1, last: stream.floor)
-        : streams.windows.nextRange(held: true, after: position, through: range.last, in: stream, at: place)
-      guard let taken = next, let gap = kept.gaps.first(of: place, from: taken.first) else { return next }
-      guard gap.contains(taken.first) else {
-        return SequenceRange(first: taken.first, last: min(taken.last, gap.lowerBound - 1))
-      }
-      position = gap.upperBound - 1
-    }
-    return nil
-  }
-}

@@ -69,7 +69,7 @@ struct MessageLog: ~Copyable {
 
   subscript(index: UInt64) -> Entry {
     @inline(__always) _read { yield entries[Int(truncatingIfNeeded: index & mask)] }
-    @inline(__always) nonmutating _modify { yield &entries[Int(truncatingIfNeeded: index & mask)] }
+    @inline(__always) _modify { yield &entries[Int(truncatingIfNeeded: index & mask)] }
   }
 
   /// Neighbouring messages and streams share pages: a hash that scattered them would make every page of the

@@ -24,33 +24,30 @@ package enum LogRecovery: Sendable, Equatable {
 // The budget.
 extension Node {
   /// The present budget.
-  package var keptBytes: Int? { broadcasts.kept.budget }
+  package var keptBytes: Int? { broadcasts.store.budget }
 
   /// Replaces `Configuration.keptBytes`. Messages beyond a lower budget are dropped at once.
   package mutating func setKeptBytes(_ bytes: Int?) {
-    broadcasts.kept.budget = bytes
+    broadcasts.store.changeBudget(to: bytes, broadcasts.streams)
     transfers.retired = bytes == nil ? nil : transfers.retired ?? []
-    broadcasts.trimKept()
   }
 
   /// Drops kept messages until so many bytes of `Configuration.memoryBudget` are free, and keeps these free for some seconds.
   package mutating func reserveMemory(_ bytes: Int, now: Instant) {
-    broadcasts.kept.reserve(bytes, now: now)
-    broadcasts.trimKept()
+    broadcasts.store.reserve(bytes, broadcasts.streams, now: now)
   }
 
   package var keptUse: KeptUse {
-    var use: KeptUse = KeptUse()
-    use.bytes = broadcasts.log.usedBytes + broadcasts.kept.archive.bytes + broadcasts.kept.contents.bytes
+    var use: KeptUse = broadcasts.store.use
     use.bytes += transfers.onlyKeptBytes
-    use.messages = broadcasts.log.count + broadcasts.kept.archive.count
-    use.largeMessages = transfers.occupied.count + broadcasts.kept.contents.all.count
-    use.payloadBytes = broadcasts.log.payloadBytes + broadcasts.kept.archive.payloadBytes
+    use.largeMessages += transfers.occupied.count
     return use
   }
 
   /// Returns the longest absence after which a member could now fetch all that it has missed from this node.
-  package func coveredTime(now: Instant) -> Nanoseconds { broadcasts.coveredTime(now: now) }
+  package func coveredTime(now: Instant) -> Nanoseconds {
+    broadcasts.coveredTime(since: broadcasts.past.joinedAt, now: now)
+  }
 
   /// Whether this node is still fetching messages from before it joined.
   package var isFetchingHistory: Bool {
@@ -63,7 +60,7 @@ extension Node {
   /// Whether this node has all bytes of a message, and has dropped no later one of its sender.
   package func keeps(_ id: MessageID, isLarge: Bool) -> Bool {
     guard let place = broadcasts.streams.place(of: id.origin.value, .reliable),
-      id.sequence > broadcasts.streams[place].droppedHigh, broadcasts.message(id.sequence, of: place) != nil
+      id.sequence > broadcasts.store[place].droppedHigh, broadcasts.message(id.sequence, of: place) != nil
     else { return false }
     return !isLarge || keptContents.contains { $0.id == id }
   }
@@ -73,13 +70,13 @@ extension Node {
 extension Node {
   /// The complete large messages, also those of the table of transfers.
   var keptContents: [KeptContent] {
-    broadcasts.kept.contents.all + transfers.completeContents.filter { longEntry(for: $0.head) == nil }
+    broadcasts.store.largeMessages + transfers.completeContents.filter { longEntry(for: $0.head) == nil }
   }
 
   /// Keeps the contents that have left the table of transfers.
   @inline(never)
   mutating func keepRetired() {
-    broadcasts.kept.inTransfers = transfers.onlyKeptBytes
+    broadcasts.store.shareBudget(withTransfers: transfers.onlyKeptBytes)
     // The others were copies of long entries.
     for content in transfers.takeRetired() where longEntry(for: content.head) == nil {
       broadcasts.keep(content)
@@ -90,17 +87,14 @@ extension Node {
   ///
   /// - Parameter isWanted: Whether the neighbour requests it. It then returns to the table of transfers, if there is room.
   mutating func offerKept(_ head: TransferHead, to slot: Int, isWanted: Bool, now: Instant) -> Bool {
-    guard let index = broadcasts.kept.contents.index(of: head) else { return false }
-    broadcasts.kept.hasServed = true
-    if isWanted, transfers.offer(broadcasts.kept.contents.all[index], to: slot, routes, now: now) {
-      broadcasts.kept.contents.remove(at: index)
-    }
+    guard let content = broadcasts.store.fetchContent(head) else { return false }
+    if isWanted, transfers.offer(content, to: slot, routes, now: now) { broadcasts.store.removeContent(head) }
     return true
   }
 
   /// Finds where the history for newcomers begins now.
   mutating func findHistory() {
-    broadcasts.kept.cuts = broadcasts.cuts(limit: HistoryCut.bytes, contents: keptContents)
+    broadcasts.store.findHistory(contents: keptContents, broadcasts.streams)
   }
 }
 

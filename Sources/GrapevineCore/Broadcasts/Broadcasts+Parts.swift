@@ -1,0 +1,39 @@
+// The calls of `Node` for which one part borrows other parts.
+
+// `MessageStore`.
+extension Broadcasts {
+  mutating func expireKept(now: Instant) {
+    store.expire(streams, now: now)
+  }
+
+  mutating func keep(_ content: KeptContent) {
+    store.keep(content, streams)
+  }
+
+  func message(_ sequence: UInt64, of place: Int) -> LoggedMessage? {
+    store.message(sequence, of: place, streams)
+  }
+
+  mutating func fetchArchived(_ sequence: UInt64, of place: Int) -> LoggedMessage? {
+    store.fetchArchived(sequence, of: place, streams)
+  }
+
+  func coveredTime(since joinedAt: Instant, now: Instant) -> Nanoseconds {
+    store.coveredTime(since: joinedAt, streams, now: now)
+  }
+
+  func cuts(limit: Int, contents: [KeptContent]) -> [HistoryCut] {
+    store.findCuts(limit: limit, contents: contents, streams)
+  }
+
+  func save(_ contents: [KeptContent], run: UInt64, now: Instant, to output: SavedLogWriter.Output) -> Bool {
+    store.save(contents, run: run, streams, now: now, to: output)
+  }
+
+  func saveHistory(
+    after cuts: [HistoryCut], _ contents: [KeptContent], run: UInt64? = nil, now: Instant,
+    to output: SavedLogWriter.Output
+  ) -> Bool {
+    store.saveHistory(after: cuts, contents, run: run, streams, now: now, to: output)
+  }
+}
