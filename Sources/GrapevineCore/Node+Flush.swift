@@ -76,7 +76,7 @@ extension Node {
       links[slot].didSend(length: writer.count, hasProbe: hasProbe, now: now)
       links[slot].watch.expectsLateReports =
         links[slot].extensions.contains(.lateAcknowledgements)
-        && (broadcasts.pace.isSteady(now: now) || lane.broadcasts.pace.isSteady(now: now))
+        && (broadcasts.digests.pace.isSteady(now: now) || lane.broadcasts.digests.pace.isSteady(now: now))
       links.awaiting.insert(slot)
     } else {
       links[slot].didSendSilent(length: writer.count)

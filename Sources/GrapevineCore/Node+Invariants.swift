@@ -31,8 +31,10 @@ extension Node {
       try require(links[slot].handshake.nextAttempt >= now, "no handshake is overdue")
     }
     try require(links.watchAt >= now, "no check of a neighbour is overdue")
-    try require(min(broadcasts.cycleAt, broadcasts.resendAt) > now, "no cycle or resend is overdue")
-    try require(broadcasts.resendAt == broadcasts.firstResend(on: links.up), "the first resend is known")
+    try require(min(broadcasts.cycleAt, broadcasts.digests.resendAt) > now, "no cycle or resend is overdue")
+    try require(
+      broadcasts.digests.resendAt == broadcasts.digests.firstResend(on: links.up), "the first resend is known"
+    )
     try require(phaseDeadline > now, "joining and leaving end in time")
     for slot in links.up {
       guard !limits.heldControl.contains(slot) else { continue }

@@ -82,8 +82,8 @@ extension Node {
       if links.window.isSurveyDue(now: now) { surveyLinks(now: now, into: &effects) }
     }
     // A digest that is due anyway travels with an acknowledgement that is.
-    if links[slot].received.acknowledgeAt <= now, broadcasts.states[slot].digestAt != .never {
-      broadcasts.hasten(slot, to: now)
+    if links[slot].received.acknowledgeAt <= now, broadcasts.digests.dueAt(slot) != .never {
+      broadcasts.digests.hasten(slot, to: now)
     }
     applyViewChanges(now: now, into: &effects)
   }
@@ -120,8 +120,8 @@ extension Node {
     links[slot].extensions.contains(.lateAcknowledgements) && transfers.occupied.isEmpty
       && history.download == nil
       ? max(
-        broadcasts.pace.acknowledgeDelay(now: now),
-        lane.isAwake ? lane.broadcasts.pace.acknowledgeDelay(now: now) : 0) : links.acknowledgeDelay
+        broadcasts.digests.pace.acknowledgeDelay(now: now),
+        lane.isAwake ? lane.broadcasts.digests.pace.acknowledgeDelay(now: now) : 0) : links.acknowledgeDelay
   }
 
   /// Reads and handles one message of a link frame.

@@ -88,8 +88,7 @@ extension Node {
     let streams = (0..<broadcasts.streams.placesUsed).count { place in
       broadcasts.streams[place].isIncomplete
         || links.up.contains {
-          broadcasts.digests.contains(place, .dirty, on: $0)
-            || broadcasts.digests.contains(place, .unsettled, on: $0)
+          broadcasts.digests.isOpen(place, on: $0)
         }
     }
     return TableUse(members: membership.table.livingCount + membership.table.goneCount, streams: streams)

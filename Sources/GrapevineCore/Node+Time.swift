@@ -60,7 +60,7 @@ extension Node {
   @inline(__always)
   private func usualTimers(_ slot: Int) -> LinkTimers {
     LinkTimers(
-      acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.states[slot].digestAt,
+      acknowledgement: links[slot].received.acknowledgeAt, digest: broadcasts.digests.dueAt(slot),
       pacing: links[slot].resumeAt)
   }
 

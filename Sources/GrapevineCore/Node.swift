@@ -360,7 +360,7 @@ extension Node {
       }
     }
     // A digest that is half due rides along when there is room.
-    if !agenda.has(.digest), broadcasts.isDigestHalfDue(slot, now: now) {
+    if !agenda.has(.digest), broadcasts.digests.isHalfDue(slot, now: now) {
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     // Last, so that small messages are sent first.

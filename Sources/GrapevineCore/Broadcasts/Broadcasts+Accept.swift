@@ -150,7 +150,7 @@ extension Broadcasts {
     guard tree.isEager(run.slot), Int(streams[run.place].requestSlot) != run.slot,
       !links[run.slot].sent.losesFrames
     else { return }
-    pace.didComeLate(now: now)
+    digests.didComeLate(now: now)
   }
 
   /// Hands a new message to the application.
@@ -225,8 +225,8 @@ extension Broadcasts {
     if run.hasNew {
       didLog(run.volume, from: run.header.first, of: place, isUrgent: run.isUrgent, links, now: now)
     }
-    announce(place, links, now: now)
-    if volume.isFull(store.log) { announcePortion(links, now: now) }
+    digests.announce(place, streams, links, now: now)
+    digests.didGrow(store, links, now: now)
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !streams[place].isIncomplete {
       becomeIncomplete(place, seenBy: slot, links, now: now)
@@ -246,7 +246,7 @@ extension Broadcasts {
   mutating func didProgress(
     _ place: Int, passing: UInt64?, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
   ) {
-    let timeout: Nanoseconds = answerTime(slot, links, now: now)
+    let timeout: Nanoseconds = digests.pace.answerTime(slot, links, now: now)
     if passing == nil {
       streams[place].requests.reset()
       streams[place].skips = 0

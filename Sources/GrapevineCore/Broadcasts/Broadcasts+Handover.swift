@@ -12,7 +12,7 @@ extension Broadcasts {
 
   /// Asks neighbours that have not confirmed our own messages to do that now.
   func askForConfirmation(_ links: borrowing Links, now: Instant) {
-    for slot in links.up where streams[0, on: slot].floor < streams[0].floor { requestDigest(slot, now: now) }
+    for slot in links.up where streams[0, on: slot].floor < streams[0].floor { digests.ask(slot, now: now) }
   }
 
   /// Whether some neighbours were pushed and have confirmed all that we hold of our own reliable stream. Only those count

@@ -37,3 +37,14 @@ extension Broadcasts {
     store.saveHistory(after: cuts, contents, run: run, streams, now: now, to: output)
   }
 }
+
+// `DigestSchedule`.
+extension Broadcasts {
+  mutating func announce(_ place: Int, _ links: borrowing Links, now: Instant) {
+    digests.announce(place, streams, links, now: now)
+  }
+
+  func resendUnsettled(_ slot: Int, now: Instant) {
+    digests.resendUnsettled(slot, streams, now: now)
+  }
+}

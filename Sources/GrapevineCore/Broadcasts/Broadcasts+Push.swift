@@ -302,12 +302,6 @@ extension Broadcasts {
     writer.write(message.payload)
     return true
   }
-
-  /// Schedules a digest of one stream for one neighbour.
-  func tell(_ place: Int, _ slot: Int, _ links: borrowing Links, now: Instant) {
-    markDirty(place, on: slot)
-    hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
-  }
 }
 
 // The age of messages that waited in the log: sent before them, to neighbours that understand it.

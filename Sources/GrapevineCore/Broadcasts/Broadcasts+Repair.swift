@@ -99,7 +99,7 @@ extension Broadcasts {
     let asked = Int(streams[place].requestSlot)
     // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.
     if streams[place].lastRequest.isCut, links.up.contains(asked) {
-      let timeout: Nanoseconds = answerTime(asked, links, now: now)
+      let timeout: Nanoseconds = digests.pace.answerTime(asked, links, now: now)
       let wait: Nanoseconds = streams[place].requests.last(timeout: timeout, limit: Self.longestWait(timeout))
       request(place, from: asked, timeout: wait, links, now: now)
       return nil
@@ -149,7 +149,8 @@ extension Broadcasts {
     let waited: Nanoseconds = now.since(streams[place].unsuppliedSince)
     let isOver: Bool =
       isHasty
-      ? isDoomed && (links.up - supply.forgetful).allSatisfy { waited >= answerTime($0, links, now: now) }
+      ? isDoomed
+        && (links.up - supply.forgetful).allSatisfy { waited >= digests.pace.answerTime($0, links, now: now) }
       : isLost(place, supply, links, now: now)
     if isOver, let lost = skipMissing(place, supply, links, now: now, into: &events) { return lost }
     let end: Instant = gapTime(place, supply, links, now: now)
@@ -158,7 +159,7 @@ extension Broadcasts {
     if isDoomed || now >= end { poll(silent, about: place, now: now) }
     guard now < end || silent.isEmpty else {
       // Chosen here: a neighbour that expects the message is asked less and less often.
-      let timeout: Nanoseconds = silent.reduce(0) { max($0, answerTime($1, links, now: now)) }
+      let timeout: Nanoseconds = silent.reduce(0) { max($0, digests.pace.answerTime($1, links, now: now)) }
       streams[place].requestAt = now + max(timeout, now.since(end) / 4)
       return nil
     }
@@ -194,7 +195,7 @@ extension Broadcasts {
     let asked: Int = Int(streams[place].requestSlot)
     // Chosen here: about the wait after the last of those requests.
     guard streams[place].requests.count >= Self.fruitlessLimit, links.up.contains(asked),
-      now.since(tree.queue.activeAt) >= 8 * answerTime(asked, links, now: now)
+      now.since(tree.queue.activeAt) >= 8 * digests.pace.answerTime(asked, links, now: now)
     else { return }
     let high: UInt64 = streams[place].knownHigh
     streams[place].waits.didEndQueue(knownHigh: high)
@@ -233,7 +234,7 @@ extension Broadcasts {
       tree.graft(slot)
     }
     didMiss(on: slot, links, now: now)
-    let timeout = answerTime(slot, links, now: now)
+    let timeout = digests.pace.answerTime(slot, links, now: now)
     let wait = streams[place].requests.next(timeout: timeout, limit: Self.longestWait(timeout))
     request(place, from: slot, timeout: wait, links, now: now)
   }
@@ -248,7 +249,7 @@ extension Broadcasts {
     (streams[place].requestSlot, streams[place].requestAt) = (UInt8(slot), now + timeout)
     streams[place].isRequestDue = true
     expectFirst(of: place, within: timeout, links, now: now)
-    hasten(slot, to: now)
+    digests.hasten(slot, to: now)
     states[slot].askedAt = now
   }
 

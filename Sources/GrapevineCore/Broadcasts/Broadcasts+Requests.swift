@@ -153,7 +153,7 @@ extension Broadcasts {
     let (low, gapHigh): (UInt64, UInt64) = (
       store.keptLow(of: place, for: slot, streams, links), store[place].departed.gapHigh
     )
-    if wanted.next <= max(low, gapHigh) { tell(place, slot, links, now: now) }
+    if wanted.next <= max(low, gapHigh) { digests.tell(place, slot, links, now: now) }
     var repair = wanted
     repair.next = store.skippingGap(from: max(wanted.next, low &+ 1), of: place)
     repair.last = min(wanted.last, streams[place].floor &+ streams.windows.width)

@@ -159,7 +159,7 @@ extension Broadcasts {
       store.moveToEnd(targets: pending, streams)
     }
     // A pause bounds the copying. Without a success, only the next digests can change anything.
-    searchRoomAt = now + (hasReleased ? pace.usual / 8 : pace.usual)
+    searchRoomAt = now + (hasReleased ? digests.pace.usual / 8 : digests.pace.usual)
     return hasReleased || hasMoved
   }
 

@@ -66,7 +66,7 @@ extension Broadcasts {
     unsent.links |= new
     guard strategy == .plumtree, let first = store.log.find(stream: 0, sequence: unsent.first) else { return }
     // A pause, so that a series of PRUNEs and GRAFTs costs bounded work.
-    unsent.extendsAt = now + pace.usual / 8
+    unsent.extendsAt = now + digests.pace.usual / 8
     pushedUntil = min(pushedUntil, first)
     for slot in new {
       for index in first..<store.log.head {

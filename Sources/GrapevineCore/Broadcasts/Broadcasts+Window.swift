@@ -63,14 +63,7 @@ extension Broadcasts {
     }
     // A blocked sender has asked already.
     guard streams[0].floor < windowEnd else { return }
-    for slot in limiting { requestDigest(slot, now: now) }
-  }
-
-  /// Asks a neighbour to confirm the messages of a stream now; by default our own.
-  func requestDigest(_ slot: Int, of place: Int = 0, now: Instant) {
-    states[slot].asks = true
-    markDirty(place, on: slot)
-    hasten(slot, to: now)
+    for slot in limiting { digests.ask(slot, now: now) }
   }
 
   /// Returns this node's share of a log while others flood too; `max` otherwise.
@@ -89,7 +82,7 @@ extension Broadcasts {
   /// Only a flood is held back, so a neighbour that has stopped delays confirmations until `floodUntil`. The lead of all
   /// streams is an eighth of a log. Chosen here: a window and the leads of four hops fit into the part of the log for others.
   mutating func firstWithheld(of place: Int, _ links: borrowing Links, now: Instant) -> UInt64? {
-    guard pace.isFlooded(now: now), streams[place].origin != identity else { return nil }
+    guard digests.pace.isFlooded(now: now), streams[place].origin != identity else { return nil }
     let slowest = slowestFloor(of: place, links)
     let lead = share(of: place, parts: 8 * max(1, senders.competitors(now: now)), links)
     return streams[place].floor - slowest > lead ? slowest + lead + 1 : nil
@@ -112,7 +105,7 @@ extension Broadcasts {
     let withheld = firstWithheld(of: place, links, now: now)
     streams[place, on: slot].raise(to: floor)
     if withheld != nil, firstWithheld(of: place, links, now: now) != withheld {
-      confirm(place, links, now: now)
+      digests.confirm(place, streams, links, now: now)
     }
   }
 
@@ -120,14 +113,8 @@ extension Broadcasts {
   mutating func releaseWithheld(_ links: borrowing Links, now: Instant) {
     guard now >= releaseAt else { return }
     releaseAt = .never
-    for place in 0..<streams.placesUsed where store[place].logged > 0 { confirm(place, links, now: now) }
-  }
-
-  /// Announces a stream to all neighbours at once.
-  private func confirm(_ place: Int, _ links: borrowing Links, now: Instant) {
-    for slot in links.up {
-      markDirty(place, on: slot)
-      hasten(slot, to: now)
+    for place in 0..<streams.placesUsed where store[place].logged > 0 {
+      digests.confirm(place, streams, links, now: now)
     }
   }
 }

@@ -16,19 +16,6 @@ struct LinkState: BitwiseCopyable {
   var slicedBytes: Int = 0
   /// Whether the frame that is being written is to be padded.
   var isFilling: Bool = false
-  /// When the digest is due; `never` while nothing changed.
-  var digestAt = Instant.never
-  /// When it is due at the latest, however many messages arrive until then.
-  var digestBy = Instant.never
-  /// When to repeat announcements that the other end has not confirmed.
-  var resendAt = Instant.never
-  /// Whether the next digest asks for one in return.
-  var asks = false
-  var resends = Retry()
-  /// How long the other end may delay its digest.
-  var confirmationDelay: Nanoseconds = 0
-  /// When the other end last confirmed a message of our own; `never` once its silence was reported.
-  var confirmedAt = Instant()
   /// The index that the next entry of the log had when the link was established.
   var logBase: UInt64 = 0
   /// Limits the messages of the other end that are forwarded as urgent.
@@ -81,13 +68,12 @@ public enum BroadcastError: Error, Equatable, Sendable {
 /// The streams, the log, and every link's position in both.
 struct Broadcasts: ~Copyable {
   private let inPlace = InPlace()
-  var pace: DigestPace
-  var volume: DigestVolume
   let strategy: Strategy
 
   var streams: StreamTable
   var refused = RefusedSenders()
   var store: MessageStore
+  var digests: DigestSchedule
   var partials: PartialMessages
   var recalled = RecalledRanges()
   /// The messages of our own that found no room.
@@ -95,12 +81,8 @@ struct Broadcasts: ~Copyable {
   private(set) var hasHadNeighbours = false
   let states: FixedTable<LinkState>
   let repairs: RequestRing<Repair>
-  /// The streams to announce on each link, and those that were announced and are not confirmed.
-  let digests: StreamSets
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
-  /// The earliest `LinkState.resendAt`, so that an idle step visits no link.
-  var resendAt = Instant.never
   /// The links of the tree.
   var tree = Plumtree()
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
@@ -118,9 +100,6 @@ struct Broadcasts: ~Copyable {
   var share = LogShare()
   /// Entries of the log below this index were pushed on all links.
   var pushedUntil: UInt64 = 0
-  /// The stream that is pending in all digests since `markedAt`; -1 when another step is needed for that.
-  var marked = -1
-  private var markedAt = Instant()
   var generator: Generator
   /// When to look again behind the oldest message for others that can be evicted.
   var searchRoomAt = Instant()
@@ -139,9 +118,6 @@ struct Broadcasts: ~Copyable {
   }
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
-    let digestDelay = max(configuration.digestDelay.asNanoseconds, configuration.rumourSettling / 4)
-    pace = DigestPace(usual: digestDelay, mayHasten: configuration.rumourRules == nil)
-    volume = DigestVolume(configuration)
     strategy = Strategy(configuration.broadcast)
     generator = Generator(seed: seed)
     // A seed beside the generator, which draws the same with and without rumours.
@@ -156,7 +132,7 @@ struct Broadcasts: ~Copyable {
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
     repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
-    digests = StreamSets(streams: capacity, links: slots)
+    digests = DigestSchedule(configuration)
     _ = streams.add(identity.value, .reliable, now: Instant())
     _ = streams.add(identity.value, .bestEffort, now: Instant())
   }
@@ -166,9 +142,8 @@ struct Broadcasts: ~Copyable {
     let link =
       MemoryLayout<LinkState>.stride + NeighbourWaits.linkBytes
       + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
-      + StreamSets.bytes(streams: configuration.streamCapacity, links: 1)
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
-      + MessageStore.bytes(configuration)
+      + MessageStore.bytes(configuration) + DigestSchedule.bytes(configuration)
       + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
       + UrgentMessages.bytes
   }
@@ -188,17 +163,11 @@ extension Broadcasts {
   /// When `Node.advanceBroadcasts` has work.
   var nextDeadline: Instant {
     guard refused.unreported == 0 else { return Instant() }
-    return min(min(min(repairAt, cycleAt), resendAt), min(min(slowStart.until, releaseAt), store.expiresAt))
+    return min(
+      min(min(repairAt, cycleAt), digests.resendAt), min(min(slowStart.until, releaseAt), store.expiresAt))
   }
 
-  /// Returns the earliest time to resend a digest on some links.
-  func firstResend(on slots: SlotSet) -> Instant {
-    var first = Instant.never
-    for slot in slots { first = min(first, states[slot].resendAt) }
-    return first
-  }
-
-  /// Returns the kinds of messages to send on a link at once. The digest waits for `LinkState.digestAt`.
+  /// Returns the kinds of messages to send on a link at once. The digest waits for its schedule.
   @inline(__always)
   mutating func pending(on slot: Int, _ links: borrowing Links) -> Agenda {
     let hasControl = tree.owes(slot) || waits.hasWaitingDue(slot) || owesRumourControl(slot)
@@ -216,22 +185,14 @@ extension Broadcasts {
       slot, isShaped: hasMessages && !links.surroundings.bridges.contains(slot),
       mayGraft: !links.configuration.ablations.contains(.grafts))
     if strategy == .rumour { rumours.forget(partner: slot) }
-    (windowEnd, marked, hasHadNeighbours) = (0, -1, true)
+    (windowEnd, hasHadNeighbours) = (0, true)
     forgetHeld()
     var state = LinkState()
     (state.cursor, state.logBase) = (store.log.head, store.log.head)
     waits.linkUp(slot, ownFloor: streams[0].floor, logHead: store.log.head, links, now: now)
-    (state.digestAt, state.digestBy) = (now, now)
-    state.resendAt = .never
-    (state.confirmationDelay, state.confirmedAt) = (pace.usual, now)
-    state.asks = true
     states[slot] = state
     repairs.removeAll(on: slot)
-    let used = streams.placesUsed
-    digests.removeAll(on: slot, below: used)
-    for place in 0..<used where streams[place].floor > 0 || streams[place].ahead > 0 {
-      markDirty(place, on: slot)
-    }
+    digests.linkUp(slot, streams, now: now)
   }
 
   /// Handles a closed link: its requests are sent to other neighbours.
@@ -245,19 +206,13 @@ extension Broadcasts {
     past.linkDown(slot)
     uplink.set(slot, isUnserved: false)
     unsent.didCancel(slot)
-    resendAt = firstResend(on: others)
+    digests.linkDown(slot, others: others)
     repairs.removeAll(on: slot)
     streams.forget(slot)
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
       if Int(streams[place].requestSlot) == slot { scheduleRequest(place, at: now) }
     }
-  }
-
-  @inline(__always)
-  func markDirty(_ place: Int, on slot: Int) {
-    guard streams[place].level == .reliable else { return }
-    digests.insert(place, .dirty, on: slot)
   }
 
   /// Records new reliable messages of a stream, for the pace of digests, the window and the tree.
@@ -269,31 +224,11 @@ extension Broadcasts {
   mutating func didLog(
     _ count: UInt64, from first: UInt64, of place: Int, isUrgent: Bool, _ links: borrowing Links, now: Instant
   ) {
-    pace.didTake(now: now)
+    digests.didLog(now: now)
     senders.add(count, to: place, now: now)
     if !isUrgent {
       tree.shaper.didLog((streams[place].origin, first), roundTrip: links.longestRoundTrip, now: now)
     }
-  }
-
-  /// Schedules a digest of a changed stream for every neighbour.
-  @inline(__always)
-  mutating func announce(_ place: Int, _ links: borrowing Links, now: Instant) {
-    guard marked != place || markedAt != now, streams[place].level == .reliable else { return }
-    (marked, markedAt) = (place, now)
-    let delays = pace.delays(now: now)
-    for slot in links.up {
-      markDirty(place, on: slot)
-      states[slot].digestBy = min(states[slot].digestBy, now + delays.all)
-      states[slot].digestAt = min(states[slot].digestBy, now + delays.next)
-      (states[slot].confirmationDelay, states[slot].resends) = (delays.all, Retry())
-    }
-  }
-
-  /// Schedules a link's digest for an instant at the latest, whatever arrives until then.
-  func hasten(_ slot: Int, to instant: Instant) {
-    states[slot].digestBy = min(states[slot].digestBy, instant)
-    states[slot].digestAt = min(states[slot].digestAt, instant)
   }
 
   /// The neighbours that a new message is pushed to, of those in `eligible`.
@@ -349,8 +284,8 @@ extension Broadcasts {
       let count = long == nil ? 1 : Self.datagrams(length, links)
       didLog(count, from: sequence, of: place, isUrgent: isUrgent, links, now: now)
     }
-    announce(place, links, now: now)
-    if volume.isFull(store.log) { announcePortion(links, now: now) }
+    digests.announce(place, streams, links, now: now)
+    digests.didGrow(store, links, now: now)
     if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
     if isUrgent { hurry(except: [], links, counters: &counters) }
     return sequence
@@ -402,7 +337,7 @@ extension Broadcasts {
   /// The stream to forget for a new one; nil while neighbours may need something of each.
   private mutating func forgettableStream(_ links: borrowing Links, now: Instant) -> Int? {
     let place = streams.forgettable(now: now, own: identity) { place in
-      isUntold(place, links, now: now)
+      digests.isUntold(place, streams, links, now: now)
         || links.configuration.ablations.contains(.streamRelease) && store[place].logged > 0
     }
     guard let place else { return nil }
@@ -411,20 +346,12 @@ extension Broadcasts {
     return clearLog(of: place, isForced: isOld, links) ? place : nil
   }
 
-  /// Whether a digest of new messages of a stream is still pending. New links are sent all streams, also those
-  /// that have long been idle.
-  private func isUntold(_ place: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    guard now < streams[place].lastActive + 2 * DigestPace.longest else { return false }
-    return links.up.contains { digests.contains(place, .dirty, on: $0) }
-  }
-
   private mutating func forget(_ place: Int, _ links: borrowing Links, now: Instant) {
     dropFloor(of: place, links, now: now)
-    marked = -1
     recalled.remove(streams[place].origin)
     store.forget(place)
     streams.polls.end(place)
-    digests.remove(place)
+    digests.forget(place)
     streams.remove(place)
   }
 }

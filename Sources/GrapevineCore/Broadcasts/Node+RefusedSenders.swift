@@ -54,15 +54,6 @@ struct RefusedSenders {
 }
 
 extension Broadcasts {
-  /// Whether it is time to report that a neighbour accepts none of our messages: once for each link.
-  private func isIgnored(by slot: Int, now: Instant) -> Bool {
-    let next = ownFloor(on: slot) &+ 1
-    guard now.since(states[slot].confirmedAt) >= RefusedSenders.patience, hasWaited(from: next, now: now)
-    else { return false }
-    states[slot].confirmedAt = .never
-    return true
-  }
-
   /// Whether the first of our messages from a number on that is still in the log was sent long ago.
   private func hasWaited(from sequence: UInt64, now: Instant) -> Bool {
     let first = max(sequence, store[0].evictedHigh &+ 1)
@@ -75,11 +66,10 @@ extension Broadcasts {
   /// - Returns: The neighbours that have just been found to accept none of our messages.
   mutating func resendDigests(on slots: SlotSet, now: Instant, into effects: inout Effects) -> SlotSet {
     var ignoring: SlotSet = []
-    for slot in slots where now >= states[slot].resendAt {
-      resend(slot, now: now)
-      if isIgnored(by: slot, now: now) { ignoring.insert(slot) }
+    for slot in digests.resendDue(on: slots, &streams, now: now)
+    where hasWaited(from: ownFloor(on: slot) &+ 1, now: now) {
+      if digests.takeSilence(of: slot, lasting: RefusedSenders.patience, now: now) { ignoring.insert(slot) }
     }
-    resendAt = firstResend(on: slots)
     if refused.unreported != 0 {
       effects.add(Notice(.senderRefused, member: MemberID(refused.unreported)))
       refused.didReport()

@@ -120,7 +120,7 @@ extension Broadcasts {
   /// Returns how long a message that only `holders` announce may need through the tree: paths differ by some
   /// hops, so one and a half times the longest timeout of these where that is longer.
   private func treeTimeout(_ holders: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds {
-    if let time = quickAnswerTime(holders, links, now: now) { return time }
+    if let time = digests.pace.quickAnswerTime(holders, links, now: now) { return time }
     var longest = links.configuration.graftTimeout.asNanoseconds
     for slot in holders {
       longest = max(longest, links[slot].path.answerTime * 3 / 2)
@@ -244,14 +244,14 @@ extension Broadcasts {
   mutating func didMiss(on slot: Int, _ links: borrowing Links, now: Instant) {
     let losesFrames = links[slot].sent.losesFrames
     let mayBeLate: Bool =
-      pace.isFlooded(now: now) || now < states[slot].graftedAt + requestSettles(slot, links)
+      digests.pace.isFlooded(now: now) || now < states[slot].graftedAt + requestSettles(slot, links)
     guard losesFrames || !mayBeLate else { return }
-    pace.didMiss(losesFrames: losesFrames, now: now)
+    digests.didMiss(losesFrames: losesFrames, now: now)
   }
 
   /// Whether messages are lost, and the tree has no more links than it keeps for that.
   private func needsSpareLinks(now: Instant) -> Bool {
-    pace.isLossy(now: now) && !tree.queue.isAtOwnPort(now: now) && tree.eager.count <= Self.spareLinks
+    digests.pace.isLossy(now: now) && !tree.queue.isAtOwnPort(now: now) && tree.eager.count <= Self.spareLinks
   }
 
   /// Handles a PRUNE. It is refused where neighbours have proved too slow to pass our messages on.

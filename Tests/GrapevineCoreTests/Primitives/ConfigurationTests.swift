@@ -120,6 +120,7 @@ struct ConfigurationTests {
     bytes += capacity * MemoryLayout<MessageStore.Share>.stride
     bytes += capacity * slots * MemoryLayout<LinkProgress>.stride
     bytes += member.node.broadcasts.states.count * MemoryLayout<LinkState>.stride
+    bytes += slots * MemoryLayout<DigestSchedule.Link>.stride
     bytes += RequestRing<Repair>.bytes(links: slots, capacity: Broadcasts.repairsPerLink(configuration))
     bytes += 2 * slots * ((capacity + 63) / 64) * 8
     bytes += capacity * 4

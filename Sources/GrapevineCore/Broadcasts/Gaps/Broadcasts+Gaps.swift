@@ -44,7 +44,7 @@ extension Broadcasts {
     var end: Instant = since + timeout(of: place, supply, links)
     // Released members answer no polls, and their digests may be on their way.
     for slot in links.up - supply.forgetful where links[slot].level < .release6 {
-      end = max(end, max(since, links[slot].upSince) + answerTime(slot, links, now: now))
+      end = max(end, max(since, links[slot].upSince) + digests.pace.answerTime(slot, links, now: now))
     }
     return end
   }
@@ -125,7 +125,7 @@ extension Broadcasts {
     let sentAt: CoarseTime = CoarseTime(lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now)
     store.didSkip(lost.range, except: held, of: place, sentAt: sentAt)
     if streams[place].hasRecalled { absorbRecalled(place) }
-    announce(place, links, now: now)
+    digests.announce(place, streams, links, now: now)
     return lost
   }
 

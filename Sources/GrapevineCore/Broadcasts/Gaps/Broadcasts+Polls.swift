@@ -6,7 +6,7 @@ extension Broadcasts {
   mutating func poll(_ slots: SlotSet, about place: Int, now: Instant) {
     for slot in slots {
       streams.polls.ask(slot, about: streams[place].origin, at: place)
-      hasten(slot, to: now)
+      digests.hasten(slot, to: now)
     }
   }
 
@@ -83,7 +83,7 @@ extension Broadcasts {
       }
     }
     streams.polls.send(.answer(found ?? PollAnswer(origin: head.origin, lacked: position)), on: slot)
-    hasten(slot, to: now)
+    digests.hasten(slot, to: now)
   }
 
   /// Returns the first message in a range that a neighbour offers, and that this node is fetching.

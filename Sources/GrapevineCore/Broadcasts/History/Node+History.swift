@@ -35,7 +35,7 @@ extension Node {
       broadcasts.store[place].departed.unkeptHigh <= entry.floor
     else { return }
     // The digests of its other streams come first.
-    history.schedule(at: now + broadcasts.answerTime(slot, links, now: now) / 2)
+    history.schedule(at: now + broadcasts.digests.pace.answerTime(slot, links, now: now) / 2)
   }
 }
 
@@ -45,7 +45,7 @@ extension Node {
   private var copyRoom: Int { max(0, freeMemory ?? .max) / 2 }
 
   private func pieceTimeout(_ slot: Int, now: Instant) -> Nanoseconds {
-    4 * broadcasts.answerTime(slot, links, now: now)
+    4 * broadcasts.digests.pace.answerTime(slot, links, now: now)
   }
 
   /// Handles HISTORY? and HISTORY.

@@ -29,12 +29,12 @@ extension Node {
     let start = writer.count
     var isRequest = false
     if agenda.has(.systemControl) { lane.broadcasts.tree.write(slot, to: &writer, counters: &counters) }
-    if lane.broadcasts.states[slot].digestAt <= now {
+    if lane.broadcasts.digests.dueAt(slot) <= now {
       isRequest = lane.broadcasts.writeRequests(slot, to: &writer, links, now: now, counters: &counters)
       lane.broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     let hasMessages = agenda.has(.systemMessages) && writeLaneMessages(slot, to: &writer, now: now)
-    if lane.broadcasts.isDigestHalfDue(slot, now: now) {
+    if lane.broadcasts.digests.isHalfDue(slot, now: now) {
       lane.broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     if writer.count == start { writer.truncate(to: start - 1) }

@@ -49,7 +49,7 @@ struct SystemLane: ~Copyable {
   /// When the lane has work next.
   var nextDeadline: Instant {
     links.reduce(min(broadcasts.nextDeadline, sharing.nextDeadline)) {
-      min($0, broadcasts.states[$1].digestAt)
+      min($0, broadcasts.digests.dueAt($1))
     }
   }
 
@@ -58,7 +58,7 @@ struct SystemLane: ~Copyable {
   mutating func agenda(_ slot: Int, _ all: borrowing Links, now: Instant) -> Agenda {
     guard links.contains(slot) else { return .none }
     let pending = broadcasts.pending(on: slot, all)
-    let hasControl = pending.has(.control) || broadcasts.states[slot].digestAt <= now
+    let hasControl = pending.has(.control) || broadcasts.digests.dueAt(slot) <= now
     return (hasControl ? .systemControl : .none) | (pending.has(.messages) ? .systemMessages : .none)
   }
 

@@ -86,7 +86,8 @@ extension Broadcasts {
     }
     guard let place = worst else { return nil }
     var arrears = Arrears(
-      newest: (streams[place].origin, streams[place].floor), isLarge: volume.isHalfOfRoom(all, store.log))
+      newest: (streams[place].origin, streams[place].floor),
+      isLarge: digests.volume.isHalfOfRoom(all, store.log))
     if let oldest = age(of: streams[place, on: slot].floor &+ 1, place, now: now),
       let latest = age(of: streams[place].floor, place, now: now), oldest > latest
     {

@@ -100,7 +100,7 @@ extension Node {
       return
     }
     if let place = broadcasts.streams.place(of: mark.origin, .reliable) {
-      broadcasts.requestDigest(slot, of: place, now: now)
+      broadcasts.digests.ask(slot, of: place, now: now)
     }
     transfers.ask(slot, about: mark, routes)
   }

@@ -94,7 +94,7 @@ extension Broadcasts {
     let end: UInt64 = min(store[place].departed.unkeptHigh, high.loadUnaligned(as: UInt64.self).bigEndian)
     guard low < end else { return nil }
     if low < dropped { store.reopen(after: low, of: place, sentAt: sentAt) }
-    announce(place, links, now: now)
+    digests.announce(place, streams, links, now: now)
     return RestoredNumbers(wanted: low + 1..<end + 1, reopened: low + 1..<max(low, dropped) + 1)
   }
 

@@ -17,7 +17,7 @@ extension Node {
     // The other end sends it again.
     guard !broadcasts.past.awaitsMeeting else { return }
     broadcasts.streams.dropped.confirm(dropped.origin, on: slot)
-    broadcasts.hasten(slot, to: now + configuration.reorderGrace.asNanoseconds)
+    broadcasts.digests.hasten(slot, to: now + configuration.reorderGrace.asNanoseconds)
     guard dropped.origin != identity.value,
       broadcasts.streams.highestKnown(of: dropped.origin) < dropped.floor
     else { return }
@@ -59,6 +59,6 @@ extension Broadcasts {
   /// Keeps a dropped floor, and sends it to some neighbours with their next digest.
   mutating func announce(_ dropped: DroppedFloor, on slots: SlotSet, starts: SlotSet = [], now: Instant) {
     streams.dropped.add(dropped, for: slots, starts: starts, now: now)
-    for slot in slots & streams.dropped.links { hasten(slot, to: now + pace.usual) }
+    for slot in slots & streams.dropped.links { digests.hasten(slot, to: now + digests.pace.usual) }
   }
 }

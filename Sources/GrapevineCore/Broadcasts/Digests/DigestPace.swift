@@ -100,16 +100,6 @@ struct DigestPace: BitwiseCopyable {
   static var longestAcknowledgeDelay: Nanoseconds { longest / 2 }
 }
 
-// When to send a digest.
-extension Broadcasts {
-  /// Whether half of the longest delay of a digest is over.
-  @inline(__always)
-  func isDigestHalfDue(_ slot: Int, now: Instant) -> Bool {
-    let end = states[slot].digestBy
-    return end != .never && end <= now + pace.delays(now: now).all / 2
-  }
-}
-
 // Asking for what is missing.
 extension Broadcasts {
   /// Returns the time to wait for a message that seems missing on a link, before it is requested.
@@ -118,7 +108,10 @@ extension Broadcasts {
       links.configuration.reorderGrace.asNanoseconds, links.configuration.rumourSettling,
       links[slot].path.roundTrip.reordering)
   }
+}
 
+// The timeouts of requests.
+extension DigestPace {
   /// How long a neighbour has to answer a request, before another is asked.
   func answerTime(_ slot: Int, _ links: borrowing Links, now: Instant) -> Nanoseconds {
     quickAnswerTime(SlotSet(slot), links, now: now)
@@ -129,7 +122,7 @@ extension Broadcasts {
   /// Returns the time that the slowest of some neighbours needs, where messages get lost and all round trips are known.
   /// Then the answer is more likely lost than late.
   func quickAnswerTime(_ slots: SlotSet, _ links: borrowing Links, now: Instant) -> Nanoseconds? {
-    guard pace.isLossy(now: now), links.configuration.repairTimeout.asNanoseconds > RoundTrip.leastTimeout
+    guard isLossy(now: now), links.configuration.repairTimeout.asNanoseconds > RoundTrip.leastTimeout
     else { return nil }
     var longest = RoundTrip.leastTimeout
     for slot in slots {

@@ -10,18 +10,18 @@ extension Broadcasts {
     guard writer.remaining >= before + 2 + room else { return }
     if before > 0 { streams.dropped.write(slot, to: &writer, now: now) }
     let start = writer.count
-    writer.write(states[slot].asks ? MessageKind.digestAsking : MessageKind.digest)
+    writer.write(digests.asks(slot) ? MessageKind.digestAsking : MessageKind.digest)
     writer.write(UInt8(0))
     var count: UInt8 = 0
-    var next = digests.first(.dirty, on: slot, below: streams.placesUsed)
+    var next = digests.nextChanged(on: slot, from: 0, streams)
     while let place = next, count < .max, writer.remaining >= room {
-      digests.remove(place, .dirty, on: slot)
       if !isHidden(place, from: slot) {
         writeEntry(place, on: slot, to: &writer, links, now: now)
         count += 1
       }
-      if awaitsConfirmation(place, on: slot, links, now: now) { digests.insert(place, .unsettled, on: slot) }
-      next = digests.first(.dirty, on: slot, from: place + 1, below: streams.placesUsed)
+      digests.didAnnounce(
+        place, on: slot, awaitsConfirmation: awaitsConfirmation(place, on: slot, links, now: now))
+      next = digests.nextChanged(on: slot, from: place + 1, streams)
     }
     while !streams.answers.isEmpty, count < .max, writer.remaining >= room,
       let record = streams.answers.take(for: slot)
@@ -33,29 +33,7 @@ extension Broadcasts {
     }
     if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
     let hasRest: Bool = next != nil || streams.answers.has(for: slot) || streams.polls.pending.contains(slot)
-    didWriteDigest(slot, isComplete: !hasRest, links[slot].path, now: now)
-  }
-
-  private mutating func didWriteDigest(_ slot: Int, isComplete: Bool, _ path: Path, now: Instant) {
-    marked = -1
-    guard isComplete else {
-      hasten(slot, to: now)
-      return
-    }
-    states[slot].asks = false
-    (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
-    if states[slot].resendAt == .never {
-      guard hasUnsettled(slot) else { return streams.releaseStarts(of: slot) }
-      let delay = states[slot].confirmationDelay
-      let timeout = delay + max(delay, path.roundTrip.timeout)
-      states[slot].resendAt = now + states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
-      resendAt = min(resendAt, states[slot].resendAt)
-    }
-  }
-
-  private func hasUnsettled(_ slot: Int) -> Bool {
-    digests.first(.unsettled, on: slot, below: streams.placesUsed) != nil
-      || streams.dropped.hasUnconfirmed(on: slot)
+    digests.didWrite(slot, isComplete: !hasRest, links[slot].path, &streams, now: now)
   }
 
   /// Whether a neighbour must not hear of a stream yet: the stream may be of a cluster that it does not know to have met.
@@ -70,7 +48,7 @@ extension Broadcasts {
     -> UInt64?
   {
     let withheld = place == 0 ? firstUnsent(links) : firstWithheld(of: place, links, now: now)
-    if withheld != nil, place != 0 { releaseAt = pace.floodUntil }
+    if withheld != nil, place != 0 { releaseAt = digests.pace.floodUntil }
     return firstPending(of: place, on: slot, links).map { min($0, withheld ?? .max) } ?? withheld
   }
 
@@ -163,21 +141,6 @@ extension Broadcasts {
       || now < streams[place].lastActive + StreamTable.retention
   }
 
-  /// Announces again the messages that the other end has not confirmed in time, and asks it to confirm.
-  mutating func resend(_ slot: Int, now: Instant) {
-    states[slot].resendAt = .never
-    guard hasUnsettled(slot) else { return streams.releaseStarts(of: slot) }
-    resendUnsettled(slot, now: now)
-    states[slot].resends.fail()
-  }
-
-  /// Announces at once all that the other end has not confirmed.
-  func resendUnsettled(_ slot: Int, now: Instant) {
-    digests.retryUnsettled(on: slot, below: streams.placesUsed)
-    states[slot].asks = true
-    hasten(slot, to: now)
-  }
-
   /// Handles a neighbour's digest of the system lane, whose streams have no start.
   mutating func onDigest(
     asking: Bool, from slot: Int, entries cursor: inout Cursor, _ links: borrowing Links, now: Instant,
@@ -203,7 +166,7 @@ extension Broadcasts {
     }
     if asking {
       streams.answers.add(record, for: slot)
-      hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
+      digests.hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
     }
     return nil
   }
@@ -224,7 +187,7 @@ extension Broadcasts {
     if hasRisen {
       if store.canArchiveLog { passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor) }
       raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
-      if place == 0 { states[slot].confirmedAt = max(states[slot].confirmedAt, now) }
+      if place == 0 { digests.didConfirmOwn(on: slot, now: now) }
     }
     reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, links)
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
@@ -237,14 +200,8 @@ extension Broadcasts {
     if !isOwn, entry.age > 0 {
       store.didLearnAge(of: entry.low, in: place, sentAt: CoarseTime(now, age: entry.age))
     }
-    if streams[place, on: slot].floor >= streams[place].floor {
-      digests.remove(place, .unsettled, on: slot)
-    } else {
-      markDirty(place, on: slot)
-      // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.
-      hasten(slot, to: now + pace.usual)
-    }
-    if asking { tell(place, slot, links, now: now) }
+    digests.didRead(place, from: slot, streams, now: now)
+    if asking { digests.tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
       becomeIncomplete(place, seenBy: slot, links, now: now)
     }

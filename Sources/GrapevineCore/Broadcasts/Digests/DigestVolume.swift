@@ -40,12 +40,3 @@ struct DigestVolume: BitwiseCopyable {
     return now.since(begunAt)
   }
 }
-
-extension Broadcasts {
-  /// Sends digests at once, because a portion of the log has filled. A portion that fills quickly is a flood.
-  @inline(never)
-  mutating func announcePortion(_ links: borrowing Links, now: Instant) {
-    if volume.begin(store.log, now: now) < 2 * pace.usual { pace.didFlood(now: now) }
-    for slot in links.up where states[slot].digestAt != .never { hasten(slot, to: now) }
-  }
-}

@@ -1,0 +1,257 @@
+// Decides when each neighbour gets a digest, and about which streams.
+//
+// A change of a stream makes it *dirty* on all links. The digest waits for further changes, for as long as `DigestPace` says, unless
+// somebody needs it sooner. An announced stream is *unsettled* until the neighbour's floor has reached ours.
+//
+// Invariants:
+// - Only reliable streams are announced.
+// - A link with a dirty stream has a digest scheduled, and changes delay that digest no further than `digestBy`.
+// - An unsettled stream is announced again, with a backoff. `resendAt` is the earliest such time of all links.
+
+/// The timers and the pending streams of all links' digests.
+struct DigestSchedule: ~Copyable {
+  struct Link: BitwiseCopyable {
+    /// When the digest is due; `never` while nothing changed.
+    var digestAt: Instant = .never
+    /// When it is due at the latest, however many messages arrive until then.
+    var digestBy: Instant = .never
+    /// When to repeat announcements that the other end has not confirmed.
+    var resendAt: Instant = .never
+    /// Whether the next digest asks for one in return.
+    var asks: Bool = false
+    var resends = Retry()
+    /// How long the other end may delay its digest.
+    var confirmationDelay: Nanoseconds = 0
+    /// When the other end last confirmed a message of our own; `never` once its silence was reported.
+    var confirmedAt = Instant()
+  }
+
+  private let inPlace = InPlace()
+  private(set) var pace: DigestPace
+  private(set) var volume: DigestVolume
+  /// Cached, so that an idle step visits no link.
+  private(set) var resendAt: Instant = .never
+  private let states: FixedTable<Link>
+  private let sets: StreamSets
+  /// The stream that is pending in all digests since `markedAt`; -1 when another step is needed for that.
+  private var marked: Int = -1
+  private var markedAt = Instant()
+
+  init(_ configuration: Configuration) {
+    let delay: Nanoseconds = max(configuration.digestDelay.asNanoseconds, configuration.rumourSettling / 4)
+    pace = DigestPace(usual: delay, mayHasten: configuration.rumourRules == nil)
+    volume = DigestVolume(configuration)
+    states = FixedTable(count: configuration.linkSlots)
+    sets = StreamSets(streams: configuration.streamCapacity, links: configuration.linkSlots)
+  }
+
+  static func bytes(_ configuration: Configuration) -> Int {
+    configuration.linkSlots
+      * (MemoryLayout<Link>.stride + StreamSets.bytes(streams: configuration.streamCapacity, links: 1))
+  }
+
+  /// Schedules a digest of all streams, which asks for the neighbour's digest.
+  mutating func linkUp(_ slot: Int, _ streams: borrowing StreamTable, now: Instant) {
+    marked = -1
+    states[slot] = Link(
+      digestAt: now, digestBy: now, asks: true, confirmationDelay: pace.usual, confirmedAt: now)
+    sets.removeAll(on: slot, below: streams.placesUsed)
+    for place in 0..<streams.placesUsed where streams[place].level == .reliable {
+      if streams[place].floor > 0 || streams[place].ahead > 0 { sets.insert(place, .dirty, on: slot) }
+    }
+  }
+
+  mutating func linkDown(_ slot: Int, others: SlotSet) {
+    states[slot] = Link()
+    resendAt = firstResend(on: others)
+  }
+
+  mutating func forget(_ place: Int) {
+    marked = -1
+    sets.remove(place)
+  }
+}
+
+// When a digest is due.
+extension DigestSchedule {
+  @inline(__always)
+  func dueAt(_ slot: Int) -> Instant { states[slot].digestAt }
+
+  /// Whether half of the longest delay of a digest is over.
+  @inline(__always)
+  func isHalfDue(_ slot: Int, now: Instant) -> Bool {
+    let end = states[slot].digestBy
+    return end != .never && end <= now + pace.delays(now: now).all / 2
+  }
+
+  /// Schedules a digest of a changed stream for every neighbour. Each change delays that digest again, up to `digestBy`.
+  @inline(__always)
+  mutating func announce(
+    _ place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links, now: Instant
+  ) {
+    guard marked != place || markedAt != now, streams[place].level == .reliable else { return }
+    (marked, markedAt) = (place, now)
+    let delays = pace.delays(now: now)
+    for slot in links.up {
+      sets.insert(place, .dirty, on: slot)
+      states[slot].digestBy = min(states[slot].digestBy, now + delays.all)
+      states[slot].digestAt = min(states[slot].digestBy, now + delays.next)
+      (states[slot].confirmationDelay, states[slot].resends) = (delays.all, Retry())
+    }
+  }
+
+  /// Schedules a link's digest for an instant at the latest, whatever arrives until then.
+  func hasten(_ slot: Int, to instant: Instant) {
+    states[slot].digestBy = min(states[slot].digestBy, instant)
+    states[slot].digestAt = min(states[slot].digestAt, instant)
+  }
+
+  /// Schedules a digest of one stream for one neighbour.
+  func tell(_ place: Int, _ slot: Int, _ links: borrowing Links, now: Instant) {
+    sets.insert(place, .dirty, on: slot)
+    hasten(slot, to: now + links.configuration.reorderGrace.asNanoseconds)
+  }
+
+  /// Asks a neighbour to confirm the messages of a stream now; by default our own.
+  func ask(_ slot: Int, of place: Int = 0, now: Instant) {
+    states[slot].asks = true
+    sets.insert(place, .dirty, on: slot)
+    hasten(slot, to: now)
+  }
+
+  /// Announces a stream to all neighbours at once.
+  func confirm(_ place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links, now: Instant) {
+    for slot in links.up {
+      if streams[place].level == .reliable { sets.insert(place, .dirty, on: slot) }
+      hasten(slot, to: now)
+    }
+  }
+
+  /// Sends the waiting digests at once when a portion of the log has filled. A portion that fills quickly is a flood.
+  @inline(__always)
+  mutating func didGrow(_ store: borrowing MessageStore, _ links: borrowing Links, now: Instant) {
+    if volume.isFull(store.log) { endPortion(store, links, now: now) }
+  }
+
+  @inline(never)
+  private mutating func endPortion(_ store: borrowing MessageStore, _ links: borrowing Links, now: Instant) {
+    if volume.begin(store.log, now: now) < 2 * pace.usual { pace.didFlood(now: now) }
+    for slot in links.up where states[slot].digestAt != .never { hasten(slot, to: now) }
+  }
+
+  /// The events from which `DigestPace` derives the delays.
+  @inline(__always)
+  mutating func didLog(now: Instant) { pace.didTake(now: now) }
+  mutating func didMiss(losesFrames: Bool, now: Instant) { pace.didMiss(losesFrames: losesFrames, now: now) }
+  mutating func didComeLate(now: Instant) { pace.didComeLate(now: now) }
+}
+
+// What a digest is about.
+extension DigestSchedule {
+  /// Whether the next digest asks for a digest in return.
+  func asks(_ slot: Int) -> Bool { states[slot].asks }
+
+  func nextChanged(on slot: Int, from place: Int, _ streams: borrowing StreamTable) -> Int? {
+    sets.first(.dirty, on: slot, from: place, below: streams.placesUsed)
+  }
+
+  /// Whether a stream is to be announced on a link, or is not confirmed there.
+  func isOpen(_ place: Int, on slot: Int) -> Bool {
+    sets.contains(place, .dirty, on: slot) || sets.contains(place, .unsettled, on: slot)
+  }
+
+  func didAnnounce(_ place: Int, on slot: Int, awaitsConfirmation: Bool) {
+    sets.remove(place, .dirty, on: slot)
+    if awaitsConfirmation { sets.insert(place, .unsettled, on: slot) }
+  }
+
+  /// Whether a digest of new messages of a stream is still pending. New links are sent all streams, also those
+  /// that have long been idle.
+  func isUntold(_ place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links, now: Instant)
+    -> Bool
+  {
+    guard now < streams[place].lastActive + 2 * DigestPace.longest else { return false }
+    return links.up.contains { sets.contains(place, .dirty, on: $0) }
+  }
+
+  mutating func didWrite(
+    _ slot: Int, isComplete: Bool, _ path: Path, _ streams: inout StreamTable, now: Instant
+  ) {
+    marked = -1
+    guard isComplete else {
+      hasten(slot, to: now)
+      return
+    }
+    states[slot].asks = false
+    (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
+    if states[slot].resendAt == .never {
+      guard hasUnsettled(slot, streams) else { return streams.releaseStarts(of: slot) }
+      let delay = states[slot].confirmationDelay
+      let timeout = delay + max(delay, path.roundTrip.timeout)
+      states[slot].resendAt = now + states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
+      resendAt = min(resendAt, states[slot].resendAt)
+    }
+  }
+}
+
+// Confirmations and retransmissions.
+extension DigestSchedule {
+  /// Handles a neighbour's floor of a stream, which either confirms the stream or calls for an answer.
+  func didRead(_ place: Int, from slot: Int, _ streams: borrowing StreamTable, now: Instant) {
+    guard streams[place, on: slot].floor < streams[place].floor else {
+      return sets.remove(place, .unsettled, on: slot)
+    }
+    sets.insert(place, .dirty, on: slot)
+    // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.
+    hasten(slot, to: now + pace.usual)
+  }
+
+  func didConfirmOwn(on slot: Int, now: Instant) {
+    states[slot].confirmedAt = max(states[slot].confirmedAt, now)
+  }
+
+  /// Returns, once for each link, that the neighbour has confirmed none of our messages for a time.
+  func takeSilence(of slot: Int, lasting time: Nanoseconds, now: Instant) -> Bool {
+    guard now.since(states[slot].confirmedAt) >= time else { return false }
+    states[slot].confirmedAt = .never
+    return true
+  }
+
+  /// Handles the timeouts of some links, and returns the links that had one.
+  mutating func resendDue(on slots: SlotSet, _ streams: inout StreamTable, now: Instant) -> SlotSet {
+    var due: SlotSet = []
+    for slot in slots where now >= states[slot].resendAt {
+      resend(slot, &streams, now: now)
+      due.insert(slot)
+    }
+    resendAt = firstResend(on: slots)
+    return due
+  }
+
+  /// Announces again the messages that the other end has not confirmed in time, and asks it to confirm.
+  private mutating func resend(_ slot: Int, _ streams: inout StreamTable, now: Instant) {
+    states[slot].resendAt = .never
+    guard hasUnsettled(slot, streams) else { return streams.releaseStarts(of: slot) }
+    resendUnsettled(slot, streams, now: now)
+    states[slot].resends.fail()
+  }
+
+  /// Announces at once all that the other end has not confirmed.
+  func resendUnsettled(_ slot: Int, _ streams: borrowing StreamTable, now: Instant) {
+    sets.retryUnsettled(on: slot, below: streams.placesUsed)
+    states[slot].asks = true
+    hasten(slot, to: now)
+  }
+
+  private func hasUnsettled(_ slot: Int, _ streams: borrowing StreamTable) -> Bool {
+    sets.first(.unsettled, on: slot, below: streams.placesUsed) != nil
+      || streams.dropped.hasUnconfirmed(on: slot)
+  }
+
+  /// Returns the earliest time to resend a digest on some links.
+  func firstResend(on slots: SlotSet) -> Instant {
+    var first = Instant.never
+    for slot in slots { first = min(first, states[slot].resendAt) }
+    return first
+  }
+}
