@@ -7,7 +7,7 @@ extension Node {
   public mutating func flush(now: Instant, into effects: inout Effects) -> Bool {
     guard lifecycle != .destroyed else { return false }
     let first = takeTurn()
-    if !broadcasts.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
+    if !broadcasts.pushes.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
     guard !limits.isOn else { return flushByKind(from: first, now: now, into: &effects) }
     guard !flushLinks(from: first, now: now, into: &effects) else { return true }
     membership.didFlush(links.up, now: now)
@@ -35,9 +35,9 @@ extension Node {
         if limits.isOn { payFrame(slot, agenda, now: now) }
         // An empty frame may result from requests for messages that have left the log. The next requested ones may still be
         // there.
-        guard hasWritten || agenda.has(.records) && !broadcasts.repairs.isEmpty(slot) else { break }
+        guard hasWritten || agenda.has(.records) && broadcasts.pushes.hasRepairs(slot) else { break }
         inVain = hasWritten ? 0 : inVain + 1
-        if inVain == Self.lookupsInVain { broadcasts.repairs.removeAll(on: slot) }
+        if inVain == Self.lookupsInVain { broadcasts.pushes.dropRepairs(on: slot) }
       }
     }
     return false
@@ -94,7 +94,7 @@ extension Node {
     let repaired = broadcasts.writeRepairs(slot, to: &writer, links, now: now, counters: &counters)
     var count = repaired.count
     if let name = repaired.unsliced, writeAnnouncement(of: name, on: slot, to: &writer, now: now) {
-      broadcasts.didRepair(on: slot)
+      broadcasts.pushes.didRepair(on: slot)
       count += 1
     }
     count += broadcasts.writeRumours(

@@ -65,7 +65,7 @@ extension Node {
   package var backlog: Backlog {
     var backlog = Backlog()
     for slot in links.targets {
-      let behind = broadcasts.store.log.head &- broadcasts.states[slot].cursor
+      let behind = broadcasts.store.log.head &- broadcasts.pushes.cursor(slot)
       backlog.forNeighbours = max(backlog.forNeighbours, Int(clamping: behind))
     }
     if direct.isEnabled { backlog.unconfirmed = direct.outgoing.count - direct.freeSlots }

@@ -7,7 +7,6 @@
 extension Node {
   /// Fills the rest of a frame behind which more messages wait.
   mutating func pad(_ slot: Int, _ writer: inout Writer) {
-    broadcasts.states[slot].isFilling = false
     let rest: Int = writer.remaining
     guard 1..<Broadcasts.leastCut ~= rest else { return }
     writer.skip(rest).initializeMemory(as: UInt8.self, repeating: MessageKind.padding, count: rest)

@@ -373,7 +373,7 @@ extension Node {
     }
     guard writer.count > Frame.linkHeader else { return false }
     if elicits { hasProbe = hasProbe || addProbe(slot, isRequest: isRequest, to: &writer, now: now) }
-    if broadcasts.states[slot].isFilling { pad(slot, &writer) }
+    if broadcasts.pushes.takePadding(on: slot) { pad(slot, &writer) }
     if isBulky { compression.compress(slot, &writer, counters: &counters) }
     finishFrame(slot, &writer, eliciting: elicits, hasProbe: hasProbe, now: now, into: &effects)
     return true

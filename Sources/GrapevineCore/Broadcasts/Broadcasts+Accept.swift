@@ -193,7 +193,7 @@ extension Broadcasts {
     if payload.count > links.configuration.payloadLimit { run.volume = Self.datagrams(payload.count, links) }
     if run.isUrgent {
       streams[place].knownHigh = max(streams[place].knownHigh, streams[place].floor)
-      passOnUrgent(from: run.slot, links, now: now, counters: &counters)
+      pushes.passOnUrgent(from: run.slot, &store, links, now: now, counters: &counters)
     }
     if strategy == .rumour { didHear(run, isNew: true, links, now: now) }
   }

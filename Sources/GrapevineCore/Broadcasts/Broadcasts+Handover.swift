@@ -19,7 +19,7 @@ extension Broadcasts {
   /// that senders wait for.
   func isHandedOver(to slots: SlotSet) -> Bool {
     for slot in slots & waits.awaited {
-      if states[slot].cursor < store.log.head || streams[0, on: slot].floor < streams[0].floor {
+      if pushes.cursor(slot) < store.log.head || streams[0, on: slot].floor < streams[0].floor {
         return false
       }
     }
@@ -53,7 +53,7 @@ extension Broadcasts {
       let last = streams[place].floor
       let first = max(store[place].evictedHigh &+ 1, last &- min(last, Self.handoverCount) &+ 1)
       guard first <= last, place == 0 || now < streams[place].lastActive + Self.handoverAge else { continue }
-      queueRepair(Repair(stream: UInt32(place), next: first, last: last), on: slot)
+      pushes.queueRepair(Repair(stream: UInt32(place), next: first, last: last), on: slot)
     }
   }
 }

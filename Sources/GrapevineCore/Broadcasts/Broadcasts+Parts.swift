@@ -48,3 +48,10 @@ extension Broadcasts {
     digests.resendUnsettled(slot, streams, now: now)
   }
 }
+
+// `PushQueues`.
+extension Broadcasts {
+  mutating func didPush(_ count: Int = 1, on slot: Int) {
+    pushes.didPush(count, on: slot, store)
+  }
+}

@@ -157,16 +157,6 @@ extension Broadcasts {
     var repair = wanted
     repair.next = store.skippingGap(from: max(wanted.next, low &+ 1), of: place)
     repair.last = min(wanted.last, streams[place].floor &+ streams.windows.width)
-    if repair.next <= repair.last { queueRepair(repair, on: slot) }
-  }
-
-  /// Queues requested messages, unless an earlier request covers them. They go before later messages of their stream: the
-  /// neighbour's floor waits for them. History goes last.
-  func queueRepair(_ repair: Repair, on slot: Int) {
-    guard !repairs.contains(on: slot, where: { $0.covers(repair) }) else { return }
-    repairs.insert(repair, on: slot) { other in
-      other.isHistory == repair.isHistory
-        ? other.stream == repair.stream && other.next > repair.last : other.isHistory
-    }
+    if repair.next <= repair.last { pushes.queueRepair(repair, on: slot) }
   }
 }

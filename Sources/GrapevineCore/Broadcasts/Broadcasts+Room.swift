@@ -136,7 +136,7 @@ extension Broadcasts {
     until message: (length: Int, place: Int, part: LogPart)?, _ links: borrowing Links, now: Instant
   ) -> Bool {
     // Pushes keep their order, so they move only when all entries do. Urgent messages are known by their indices.
-    let movesPushes: Bool = message == nil && urgent.isEmpty
+    let movesPushes: Bool = message == nil && pushes.urgent.isEmpty
     guard now >= searchRoomAt, store.log.needed < store.log.head,
       movesPushes || isPushedToAll(store.log.needed, links)
     else {
@@ -154,7 +154,7 @@ extension Broadcasts {
         mayRelease || isStranded(store.log.needed, links, now: now)
       else { break }
       var pending: SlotSet = []
-      for slot in links.up where isPending(store.log.needed, on: slot) { pending.insert(slot) }
+      for slot in links.up where pushes.isPending(store.log.needed, on: slot, store) { pending.insert(slot) }
       (hasMoved, share) = (true, LogShare())
       store.moveToEnd(targets: pending, streams)
     }
@@ -164,7 +164,7 @@ extension Broadcasts {
   }
 
   private func isPushedToAll(_ index: UInt64, _ links: borrowing Links) -> Bool {
-    (links.up & waits.awaited).allSatisfy { !isPending(index, on: $0) }
+    (links.up & waits.awaited).allSatisfy { !pushes.isPending(index, on: $0, store) }
   }
 
   /// Whether an entry is behind a message that has long been missing here. When its sender has crashed, no neighbour's floor passes it
@@ -213,7 +213,8 @@ extension Broadcasts {
     let isReliable = streams[place].level == .reliable
     return links.up.allSatisfy { slot in
       !isWaitedFor(slot, in: place) || index < states[slot].logBase
-        || !isPending(index, on: slot) && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
+        || !pushes.isPending(index, on: slot, store)
+          && (!isReliable || streams[place, on: slot].floor >= entry.sequence)
     }
   }
 
@@ -239,7 +240,7 @@ extension Broadcasts {
     (pushedUntil, streams[place].heldThrough) = (store.log.head, releasable(of: place))
     let isReliable = streams[place].level == .reliable
     for slot in waits.awaited {
-      pushedUntil = min(pushedUntil, states[slot].cursor)
+      pushedUntil = min(pushedUntil, pushes.cursor(slot))
       guard isReliable, isWaitedFor(slot, in: place) else { continue }
       streams[place].heldThrough = min(
         streams[place].heldThrough, streams[place, on: slot].floor)
@@ -262,7 +263,7 @@ extension Broadcasts {
     for slot in links.up {
       guard isWaitedFor(slot, in: place), !isPassed(index, on: slot) else { continue }
       let isHeld = !isReliable || streams[place, on: slot].floor >= entry.sequence
-      guard !isHeld || isPending(index, on: slot) else { continue }
+      guard !isHeld || pushes.isPending(index, on: slot, store) else { continue }
       if now.map({ waitFor(slot, hops: entry.hops, links, now: $0) }) ?? true { isFree = false }
     }
     if isFree { findHeld(place, links) }

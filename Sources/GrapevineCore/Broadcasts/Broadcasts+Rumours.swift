@@ -174,7 +174,7 @@ extension Broadcasts {
     for slot in links.up {
       let first = max(streams[0, on: slot].floor, store[0].evictedHigh) &+ 1
       guard first <= streams[0].floor else { continue }
-      queueRepair(Repair(stream: 0, next: first, last: streams[0].floor), on: slot)
+      pushes.queueRepair(Repair(stream: 0, next: first, last: streams[0].floor), on: slot)
     }
   }
 }

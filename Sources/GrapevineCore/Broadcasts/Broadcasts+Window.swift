@@ -30,7 +30,7 @@ extension Broadcasts {
 
   /// Whether an urgent message may exceed the window: all before it were sent, so only confirmations are pending.
   mutating func isAllPushed(_ links: borrowing Links) -> Bool {
-    for slot in links.up where hasPush(slot, links) || states[slot].cursor < store.log.head { return false }
+    for slot in links.up where hasPush(slot, links) || pushes.cursor(slot) < store.log.head { return false }
     return true
   }
 

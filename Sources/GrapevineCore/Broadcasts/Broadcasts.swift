@@ -7,19 +7,8 @@
 
 /// The state of one link's dissemination.
 struct LinkState: BitwiseCopyable {
-  /// The index of the log entry to look at next for pushing.
-  var cursor: UInt64 = 0
-  /// The index up to which a PRUNE has cancelled pushes.
-  var cancelledUntil: UInt64 = 0
-  /// The entry that was pushed in slices last, and how many of its bytes.
-  var slicedIndex: UInt64 = 0
-  var slicedBytes: Int = 0
-  /// Whether the frame that is being written is to be padded.
-  var isFilling: Bool = false
   /// The index that the next entry of the log had when the link was established.
   var logBase: UInt64 = 0
-  /// Limits the messages of the other end that are forwarded as urgent.
-  var urgentPaid = LeakyBucket()
   /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
   /// When a PRUNE was last sent or received, and when we last sent a request.
@@ -29,24 +18,6 @@ struct LinkState: BitwiseCopyable {
   var graftedAt: Instant = Instant()
 
   init() {}
-}
-
-/// Consecutive messages that a neighbour asked for, or some bytes of a long one.
-struct Repair: BitwiseCopyable {
-  var stream: UInt32
-  var next: UInt64
-  var last: UInt64
-  /// The bytes of `next` that are still to be sent, if it is a long message.
-  var offset: UInt32 = 0
-  var end: UInt32 = .max
-  /// Whether they are history for the neighbour, so that new messages go first.
-  var isHistory: Bool = false
-
-  /// Whether it includes all of another repair.
-  func covers(_ other: Repair) -> Bool {
-    stream == other.stream && (next, offset) <= (other.next, other.offset)
-      && (last, end) >= (other.last, other.end)
-  }
 }
 
 /// Why a message cannot be broadcast now.
@@ -74,13 +45,13 @@ struct Broadcasts: ~Copyable {
   var refused = RefusedSenders()
   var store: MessageStore
   var digests: DigestSchedule
+  var pushes: PushQueues
   var partials: PartialMessages
   var recalled = RecalledRanges()
   /// The messages of our own that found no room.
   private(set) var refusals: UInt64 = 0
   private(set) var hasHadNeighbours = false
   let states: FixedTable<LinkState>
-  let repairs: RequestRing<Repair>
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
   /// The links of the tree.
@@ -105,17 +76,8 @@ struct Broadcasts: ~Copyable {
   var searchRoomAt = Instant()
   /// Recognises old messages.
   var past = MemberPast()
-  var urgent = UrgentMessages()
-  var unsent: UnsentMessages = UnsentMessages()
   var uplink: Uplink = Uplink()
   var waits: NeighbourWaits
-
-  /// Repairs remembered for one link; more are asked for again. Chosen here: the ranges of one stream's requests, and no
-  /// more than there are streams.
-  static func repairsPerLink(_ configuration: Configuration) -> Int {
-    let holes = configuration.slicedLimit > 0 ? SlicesWanted.rangesLimit : 0
-    return min(Int(DigestEntry.rangesLimit) + holes, configuration.streamCapacity)
-  }
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
     strategy = Strategy(configuration.broadcast)
@@ -131,7 +93,7 @@ struct Broadcasts: ~Copyable {
     partials = PartialMessages(bytes: configuration.partialBytes)
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
-    repairs = RequestRing(links: slots, capacity: Self.repairsPerLink(configuration))
+    pushes = PushQueues(configuration)
     digests = DigestSchedule(configuration)
     _ = streams.add(identity.value, .reliable, now: Instant())
     _ = streams.add(identity.value, .bestEffort, now: Instant())
@@ -141,11 +103,10 @@ struct Broadcasts: ~Copyable {
   static func bytes(_ configuration: Configuration) -> Int {
     let link =
       MemoryLayout<LinkState>.stride + NeighbourWaits.linkBytes
-      + RequestRing<Repair>.bytes(links: 1, capacity: repairsPerLink(configuration))
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageStore.bytes(configuration) + DigestSchedule.bytes(configuration)
       + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
-      + UrgentMessages.bytes
+      + PushQueues.bytes(configuration)
   }
 
   /// This run, which is the origin of the first stream.
@@ -172,7 +133,7 @@ extension Broadcasts {
   mutating func pending(on slot: Int, _ links: borrowing Links) -> Agenda {
     let hasControl = tree.owes(slot) || waits.hasWaitingDue(slot) || owesRumourControl(slot)
     var agenda = hasControl ? Agenda.control : .none
-    if !repairs.isEmpty(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .applicationMessages }
+    if pushes.hasRepairs(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .applicationMessages }
     return agenda
   }
 }
@@ -188,10 +149,10 @@ extension Broadcasts {
     (windowEnd, hasHadNeighbours) = (0, true)
     forgetHeld()
     var state = LinkState()
-    (state.cursor, state.logBase) = (store.log.head, store.log.head)
+    state.logBase = store.log.head
     waits.linkUp(slot, ownFloor: streams[0].floor, logHead: store.log.head, links, now: now)
     states[slot] = state
-    repairs.removeAll(on: slot)
+    pushes.linkUp(slot, store)
     digests.linkUp(slot, streams, now: now)
   }
 
@@ -205,9 +166,8 @@ extension Broadcasts {
     waits.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now)
     past.linkDown(slot)
     uplink.set(slot, isUnserved: false)
-    unsent.didCancel(slot)
     digests.linkDown(slot, others: others)
-    repairs.removeAll(on: slot)
+    pushes.linkDown(slot)
     streams.forget(slot)
     for position in 0..<streams.incompleteCount {
       let place = Int(streams.incomplete[position])
@@ -277,7 +237,7 @@ extension Broadcasts {
       stream: place, sequence: sequence, targets: targets, hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
       payload: payload, rest: long)
-    if store.log[store.log.head &- 1].targets.isEmpty { unsent.didPush(store.log[store.log.head &- 1]) }
+    pushes.didBroadcast(store)
     streams[place].didSend(sequence)
     counters.broadcasts &+= 1
     if level == .reliable {
@@ -287,7 +247,7 @@ extension Broadcasts {
     digests.announce(place, streams, links, now: now)
     digests.didGrow(store, links, now: now)
     if strategy == .rumour, level == .reliable { startRumour(sequence, links, now: now) }
-    if isUrgent { hurry(except: [], links, counters: &counters) }
+    if isUrgent { pushes.hurry(except: [], &store, links, counters: &counters) }
     return sequence
   }
 

@@ -51,7 +51,8 @@ extension Node {
     let confirmed = links.up.reduce(0) {
       $0 &+ broadcasts.streams[0, on: $1].floor &+ lane.broadcasts.streams[0, on: $1].floor
     }
-    return confirmed &+ broadcasts.unsent.slices &+ transfers.handoverProgress &+ history.uploads.progress
+    return confirmed &+ broadcasts.pushes.unsent.slices &+ transfers.handoverProgress
+      &+ history.uploads.progress
       &+ inheritedProgress
   }
 

@@ -261,24 +261,13 @@ extension Broadcasts {
     }
     states[slot].prunedAt = now
     tree.onPrune(slot)
-    cancelPushes(slot)
+    pushes.cancel(slot, &store, streams)
   }
 
   mutating func prune(_ slot: Int, now: Instant) {
     states[slot].prunedAt = now
     tree.prune(slot)
-    cancelPushes(slot)
-  }
-
-  /// Removes a link that has left the tree from the targets of pending reliable messages. Each entry is visited once,
-  /// however many PRUNEs arrive.
-  private mutating func cancelPushes(_ slot: Int) {
-    defer { states[slot].cancelledUntil = store.log.head }
-    unsent.didCancel(slot)
-    for index in max(states[slot].cursor, store.log.tail, states[slot].cancelledUntil)..<store.log.head
-    where streams[Int(store.log[index].stream)].level == .reliable && !depends(store.log[index], on: slot) {
-      store.removeTargets(SlotSet(slot), at: index)
-    }
+    pushes.cancel(slot, &store, streams)
   }
 
   /// Replaces a stream's parent by a lazy neighbour that announces a message with far fewer hops (SRDS 2007 §3.8).

@@ -71,11 +71,11 @@ extension Broadcasts {
   private mutating func pruneForUplink(_ links: borrowing Links, now: Instant) {
     var kept: Int?
     for slot in tree.eager {
-      guard hasPush(slot, links), store.log[states[slot].cursor].stream == 0,
-        store.log[states[slot].cursor].sentAt.age(at: now) >= Uplink.longWait + 4
+      guard hasPush(slot, links), store.log[pushes.cursor(slot)].stream == 0,
+        store.log[pushes.cursor(slot)].sentAt.age(at: now) >= Uplink.longWait + 4
           * links[slot].path.roundTrip.least
       else { return }
-      if states[slot].cursor >= kept.map({ states[$0].cursor }) ?? 0 { kept = slot }
+      if pushes.cursor(slot) >= kept.map({ pushes.cursor($0) }) ?? 0 { kept = slot }
     }
     guard let kept, !uplink.isOnTrial(now: now) else { return }
     if tree.eager.count == 1, !uplink.isThin(now: now) || Uplink.isSilent(links[kept], now: now),
@@ -91,7 +91,8 @@ extension Broadcasts {
 
   /// Grafts the neighbours that have not got as far as we had sent a while ago.
   private mutating func graftUnserved(_ links: borrowing Links, now: Instant) {
-    guard let sent = uplink.check(sent: unsent.first - 1, period: Uplink.period(links), now: now) else {
+    guard let sent = uplink.check(sent: pushes.unsent.first - 1, period: Uplink.period(links), now: now)
+    else {
       return
     }
     for slot in links.up - tree.eager

@@ -23,7 +23,7 @@ extension Node {
     _ = limits.settle(counters, now: now)
     for slot in links.up { payUncounted(slot, now: now) }
     limits.begin(now: now)
-    for slot in broadcasts.urgent.slots & links.up
+    for slot in broadcasts.pushes.urgent.slots & links.up
     where !hasRoom(slot, ahead: SendingLimits.slack, now: now) {
       limits.heldControl.insert(slot)
     }

@@ -43,8 +43,8 @@ struct PatienceTests {
     let sender = try world.cluster(2)[0]
     let slot = try #require(sender.node.links.up.first)
     _ = sender.node.waitFor(slot, now: world.now)
-    sender.node.broadcasts.queueRepair(Repair(stream: 0, next: 1, last: 1), on: slot)
-    if !isQueued { sender.node.broadcasts.didRepair(on: slot) }
+    sender.node.broadcasts.pushes.queueRepair(Repair(stream: 0, next: 1, last: 1), on: slot)
+    if !isQueued { sender.node.broadcasts.pushes.didRepair(on: slot) }
     let stillWaits = sender.node.waitFor(slot, now: world.now + seconds * World.second)
     #expect(stillWaits == waits)
   }

@@ -70,7 +70,7 @@ struct WithholdingTests {
     }
     stage.send(0, body: bytes(of: ranges))
     let slot = try #require(stage.member.node.links.up.first)
-    let isEmpty = stage.member.node.broadcasts.repairs.isEmpty(slot)
+    let isEmpty = !stage.member.node.broadcasts.pushes.hasRepairs(slot)
     #expect(isEmpty, "what was asked for in vain is forgotten")
   }
 

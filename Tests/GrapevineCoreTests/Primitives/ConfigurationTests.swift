@@ -121,7 +121,8 @@ struct ConfigurationTests {
     bytes += capacity * slots * MemoryLayout<LinkProgress>.stride
     bytes += member.node.broadcasts.states.count * MemoryLayout<LinkState>.stride
     bytes += slots * MemoryLayout<DigestSchedule.Link>.stride
-    bytes += RequestRing<Repair>.bytes(links: slots, capacity: Broadcasts.repairsPerLink(configuration))
+    bytes += slots * MemoryLayout<PushQueues.Link>.stride
+    bytes += RequestRing<Repair>.bytes(links: slots, capacity: PushQueues.repairsPerLink(configuration))
     bytes += 2 * slots * ((capacity + 63) / 64) * 8
     bytes += capacity * 4
     // Those that it hides: windows, the index of streams with at most half of its places used, and the log.

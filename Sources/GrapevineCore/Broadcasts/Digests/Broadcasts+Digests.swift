@@ -57,24 +57,10 @@ extension Broadcasts {
   /// Messages behind one that the other end has no room for do not count: they may wait long, so they can be requested.
   private mutating func firstPending(of place: Int, on slot: Int, _ links: borrowing Links) -> UInt64? {
     let isMoving = hasPush(slot, links)
-    guard states[slot].cursor < store.log.head else { return nil }
-    let next = store.log[states[slot].cursor]
-    return Int(next.stream) == place ? next.sequence : isMoving ? searchPending(of: place, on: slot) : nil
-  }
-
-  /// Finds the first pending message of a stream by bisection.
-  private func searchPending(of place: Int, on slot: Int) -> UInt64? {
-    var (sent, pending) = (streams[place, on: slot].floor, streams[place].floor)
-    guard sent < pending, isPending(pending, of: place, on: slot) else { return nil }
-    while pending - sent > 1 {
-      let middle = sent + (pending - sent) / 2
-      if isPending(middle, of: place, on: slot) { pending = middle } else { sent = middle }
-    }
-    return pending
-  }
-
-  func isPending(_ sequence: UInt64, of place: Int, on slot: Int) -> Bool {
-    store.log.find(stream: place, sequence: sequence).map { isPending($0, on: slot) } ?? false
+    guard pushes.cursor(slot) < store.log.head else { return nil }
+    let next = store.log[pushes.cursor(slot)]
+    return Int(next.stream) == place
+      ? next.sequence : isMoving ? pushes.searchPending(of: place, on: slot, store, streams) : nil
   }
 
   /// Writes the entry of a stream, without the messages that the other end is not to request yet.

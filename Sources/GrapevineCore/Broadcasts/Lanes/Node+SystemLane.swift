@@ -40,7 +40,7 @@ extension Node {
     if writer.count == start { writer.truncate(to: start - 1) }
     guard writer.count > Frame.linkHeader else {
       // The requested messages have left the log.
-      if agenda.has(.systemMessages) { lane.broadcasts.repairs.removeAll(on: slot) }
+      if agenda.has(.systemMessages) { lane.broadcasts.pushes.dropRepairs(on: slot) }
       return false
     }
     let elicits = isRequest || hasMessages

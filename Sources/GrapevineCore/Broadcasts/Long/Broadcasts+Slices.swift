@@ -228,7 +228,7 @@ extension Broadcasts {
     Self.write(age: age, to: &writer)
     Slice.write(range, of: message.payload, header, to: &writer)
     if entry.length > links.configuration.payloadLimit { counters.fragmentsSent &+= 1 }
-    if entry.stream == 0 { unsent.slices &+= 1 }
+    if entry.stream == 0 { pushes.didSendOwnSlice() }
     if range.upperBound == entry.length { counters.copiesSent &+= 1 }
     return range.upperBound
   }

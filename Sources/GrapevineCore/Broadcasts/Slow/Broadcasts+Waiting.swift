@@ -68,7 +68,7 @@ extension Broadcasts {
       hops == 0
       ? longest + 6 * links[slot].path.roundTrip.least : longest - longest / 8 * UInt64(min(hops, 4))
     return waits.holdsUp(
-      slot, isOwn: hops == 0, stallLimit: limit, isHeldBack: !repairs.isEmpty(slot), now: now)
+      slot, isOwn: hops == 0, stallLimit: limit, isHeldBack: pushes.hasRepairs(slot), now: now)
   }
 }
 

@@ -34,15 +34,15 @@ extension Node {
   /// - Returns: Whether more waits because the buffer is full.
   mutating func flushUrgent(now: Instant, into effects: inout Effects) -> Bool {
     if limits.isOn { _ = limits.settle(counters, now: now) }
-    for slot in broadcasts.urgent.slots & links.up {
-      while broadcasts.urgent.slots.contains(slot), links[slot].mayHurry,
+    for slot in broadcasts.pushes.urgent.slots & links.up {
+      while broadcasts.pushes.urgent.slots.contains(slot), links[slot].mayHurry,
         !limits.isOn || hasRoom(slot, ahead: SendingLimits.slack, now: now)
       {
         guard effects.datagrams.hasRoom else { return true }
         writeUrgentFrame(slot, now: now, into: &effects)
       }
     }
-    broadcasts.settleUrgent(links)
+    broadcasts.pushes.settleUrgent(links)
     return false
   }
 
@@ -51,7 +51,7 @@ extension Node {
     Frame.begin(Frame.link, in: &writer)
     writer.write(links[slot].sent.nextNumber)
     guard broadcasts.writeUrgent(slot, to: &writer, links, now: now, counters: &counters) > 0 else {
-      broadcasts.urgent.slots.remove(slot)
+      broadcasts.pushes.didSendUrgent(on: slot)
       return
     }
     let hasProbe = addProbe(slot, to: &writer, now: now)

@@ -36,35 +36,6 @@ struct UrgentMessages {
 }
 
 extension Broadcasts {
-  /// Messages of a neighbour that are passed on as urgent: so many at once, then one in each interval; more travel like
-  /// others. Chosen here.
-  private static var urgentBurst: UInt64 { 64 }
-  private static var urgentInterval: Nanoseconds { 50_000_000 }
-
-  /// Forwards the newest message in the log, which was received as urgent, as urgent too.
-  mutating func passOnUrgent(from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters)
-  {
-    let mayHurry = states[slot].urgentPaid.pay(
-      interval: Self.urgentInterval, burst: Self.urgentBurst, now: now)
-    if mayHurry {
-      hurry(except: SlotSet(slot), links, counters: &counters)
-    } else {
-      counters.urgentCrowded &+= 1
-    }
-  }
-
-  /// Marks the newest message in the log as urgent, on all links but those that it was received on.
-  mutating func hurry(except source: SlotSet, _ links: borrowing Links, counters: inout Counters) {
-    let index = store.log.head &- 1
-    var targets = store.log[index].targets
-    for slot in links.up - source where links[slot].extensions.contains(.urgency) { targets.insert(slot) }
-    if urgent.add(index, to: targets) {
-      store.addTargets(targets, at: index)
-    } else {
-      counters.urgentCrowded &+= 1
-    }
-  }
-
   /// Writes the urgent messages that a link has yet to send, as many as fit.
   ///
   /// - Returns: The number of messages written.
@@ -72,8 +43,8 @@ extension Broadcasts {
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int {
     var written = 0
-    for index in urgent.indices
-    where index >= max(store.log.tail, states[slot].cursor) && store.log[index].targets.contains(slot) {
+    for index in pushes.urgent.indices
+    where index >= max(store.log.tail, pushes.cursor(slot)) && store.log[index].targets.contains(slot) {
       let start = writer.count
       // The number leaves room for the mark in what is reserved for a header.
       if links[slot].extensions.contains(.urgency), store.log[index].sequence < 1 << 42 {
@@ -90,13 +61,8 @@ extension Broadcasts {
       store.removeTargets(SlotSet(slot), at: index)
       written += 1
     }
-    urgent.slots.remove(slot)
+    pushes.didSendUrgent(on: slot)
     counters.copiesSent &+= UInt64(written)
     return written
-  }
-
-  /// Forgets urgent messages that no link has to send any more.
-  mutating func settleUrgent(_ links: borrowing Links) {
-    if (urgent.slots & links.up).isEmpty { urgent.removeAll() }
   }
 }

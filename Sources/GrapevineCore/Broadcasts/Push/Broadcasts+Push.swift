@@ -11,29 +11,20 @@ struct WrittenMessages {
 extension Broadcasts {
   /// Whether the link has something to push now; moves its cursor past messages that need no push.
   @inline(__always)
-  mutating func hasPush(_ slot: Int, _ links: borrowing Links) -> Bool {
-    states[slot].cursor < store.log.head && findPush(slot, links)
+  func hasPush(_ slot: Int, _ links: borrowing Links) -> Bool {
+    pushes.cursor(slot) < store.log.head && findPush(slot, links)
   }
 
-  private mutating func findPush(_ slot: Int, _ links: borrowing Links) -> Bool {
-    var cursor = max(states[slot].cursor, store.log.tail)
-    defer { states[slot].cursor = cursor }
-    while cursor < store.log.head {
-      switch judgePush(store.log[cursor], on: slot, links) {
-      case .wanted: return true
-      case .blocked: return false
-      case .unwanted: cursor &+= 1
-      }
-    }
-    return false
+  private func findPush(_ slot: Int, _ links: borrowing Links) -> Bool {
+    pushes.advance(slot, store) { judgePush($0, on: slot, links) }
   }
-
-  private enum PushVerdict { case wanted, unwanted, blocked }
 
   /// Whether an entry is to be sent on a link: not when its other end has it or is its origin, not yet when it lies beyond
   /// the window that the other end can accept.
   @inline(__always)
-  private func judgePush(_ entry: MessageLog.Entry, on slot: Int, _ links: borrowing Links) -> PushVerdict {
+  private func judgePush(_ entry: MessageLog.Entry, on slot: Int, _ links: borrowing Links)
+    -> PushQueues.Verdict
+  {
     guard entry.targets.contains(slot) else { return .unwanted }
     let place = Int(entry.stream)
     guard streams[place].origin != links[slot].peer else { return .unwanted }
@@ -54,11 +45,11 @@ extension Broadcasts {
   ) -> WrittenMessages {
     var written = WrittenMessages()
     while written.count < limit, hasPush(slot, links) {
-      let index = states[slot].cursor
+      let index = pushes.cursor(slot)
       switch form(of: store.log[index], on: slot, links) {
-      case .whole where isCut(index, on: slot), .sliced:
+      case .whole where pushes.isCut(index, on: slot, store), .sliced:
         guard pushSlice(slot, to: &writer, links, now: now, counters: &counters) else {
-          states[slot].isFilling = fills && links[slot].sendsTrains
+          pushes.didFillFrame(on: slot, needsPadding: fills && links[slot].sendsTrains)
           return written
         }
         written.count += 1
@@ -68,7 +59,7 @@ extension Broadcasts {
           if fills, fill(slot, to: &writer, links, now: now, counters: &counters) { written.count += 1 }
           return written
         }
-        didPush(count, on: slot)
+        pushes.didPush(count, on: slot, store)
         written.count += count
         counters.copiesSent &+= UInt64(count)
       case .announced:
@@ -82,26 +73,20 @@ extension Broadcasts {
   /// The least room for which a short message is cut. Chosen here: three times what its two slices cost.
   static var leastCut: Int { 96 }
 
-  /// Whether the beginning of a short entry has left as a slice.
-  @inline(__always)
-  private func isCut(_ index: UInt64, on slot: Int) -> Bool {
-    states[slot].slicedIndex == index && states[slot].slicedBytes < Int(store.log[index].length)
-  }
-
   /// Ends a frame that the next short message does not fit into, so that it is as long as the others of a train.
   ///
   /// - Returns: Whether it wrote the beginning of that message.
   private mutating func fill(
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Bool {
-    let index: UInt64 = states[slot].cursor
+    let index: UInt64 = pushes.cursor(slot)
     // Messages of one length give equal frames by themselves. Chosen here: eight rarely agree by chance.
     guard links[slot].sendsTrains,
       (max(store.log.tail &+ 8, index) &- 8..<index).contains(where: {
         store.log[$0].length != store.log[index].length
       })
     else { return false }
-    states[slot].isFilling = true
+    pushes.didFillFrame(on: slot, needsPadding: true)
     return writer.remaining >= Self.leastCut && store.log[index].length <= links[slot].slicedLimit
       && streams[Int(store.log[index].stream)].level == .reliable
       && pushSlice(slot, to: &writer, links, now: now, counters: &counters)
@@ -121,26 +106,19 @@ extension Broadcasts {
   private mutating func pushSlice(
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Bool {
-    let index = states[slot].cursor
-    let offset = states[slot].slicedIndex == index ? states[slot].slicedBytes : 0
+    let index = pushes.cursor(slot)
+    let offset = pushes.sliceOffset(on: slot)
     let length = Int(store.log[index].length)
     guard
       let end = writeSlice(
         of: store[logged: index], from: offset, to: length, on: slot, to: &writer, links, now: now,
         counters: &counters)
     else { return false }
-    (states[slot].slicedIndex, states[slot].slicedBytes) = (index, end)
+    pushes.didPushSlice(endingAt: end, on: slot)
     // On a slow link one message takes longer than `stallLimit`, and the window admits a slice only after progress.
     waits.restartStall(slot)
-    if end == length { didPush(on: slot) }
+    if end == length { pushes.didPush(on: slot, store) }
     return true
-  }
-
-  /// Moves a link's cursor past the entries that were sent.
-  @inline(__always)
-  mutating func didPush(_ count: Int = 1, on slot: Int) {
-    states[slot].cursor &+= UInt64(count)
-    unsent.didPush(store.log[states[slot].cursor &- 1])
   }
 
   /// Writes the longest run that begins at an entry and fits.
@@ -196,10 +174,10 @@ extension Broadcasts {
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> WrittenMessages {
     var (written, looked) = (WrittenMessages(), 0)
-    while !repairs.isEmpty(slot), written.count < links.configuration.messagesPerDatagram,
+    while pushes.hasRepairs(slot), written.count < links.configuration.messagesPerDatagram,
       looked < Self.lookupsPerDatagram
     {
-      let repair = repairs[first: slot]
+      let repair = pushes.firstRepair(on: slot)
       if repair.isHistory,
         !Int(truncatingIfNeeded: links[slot].sent.nextNumber).isMultiple(of: Self.historyTurn),
         hasPush(slot, links)
@@ -210,7 +188,7 @@ extension Broadcasts {
       guard let message = message(for: repair, on: slot, links),
         repair.offset < message.entry.length || form(of: message.entry, on: slot, links) != .sliced
       else {
-        didRepair(on: slot)
+        pushes.didRepair(on: slot)
         continue
       }
       guard form(of: message.entry, on: slot, links) != .announced else {
@@ -232,7 +210,7 @@ extension Broadcasts {
     guard let index = store.log.find(stream: Int(repair.stream), sequence: repair.next) else {
       return store.fetchArchived(repair.next, of: Int(repair.stream), streams)
     }
-    return isPending(index, on: slot) && hasPush(slot, links) ? nil : store[logged: index]
+    return pushes.isPending(index, on: slot, store) && hasPush(slot, links) ? nil : store[logged: index]
   }
 
   /// Writes the message that a link's first repair is at, or its next slice; returns whether that fitted.
@@ -240,7 +218,7 @@ extension Broadcasts {
     _ message: LoggedMessage, on slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) -> Bool {
-    let (repair, entry) = (repairs[first: slot], message.entry)
+    let (repair, entry) = (pushes.firstRepair(on: slot), message.entry)
     if form(of: entry, on: slot, links) == .whole {
       guard writeSingle(message, on: slot, to: &writer, links, now: now) else { return false }
       counters.copiesSent &+= 1
@@ -252,26 +230,12 @@ extension Broadcasts {
           counters: &counters)
       else { return false }
       counters.fragmentsRepaired &+= 1
-      repairs[first: slot].offset = UInt32(truncatingIfNeeded: next)
+      pushes.didRepairSlice(endingAt: next, on: slot)
       guard next == end else { return true }
     }
     counters.repairs &+= 1
-    didRepair(on: slot)
+    pushes.didRepair(on: slot)
     return true
-  }
-
-  /// Moves a link's first repair on to its next message.
-  func didRepair(on slot: Int) {
-    let repair = repairs[first: slot]
-    guard repair.next < repair.last else { return repairs.removeFirst(on: slot) }
-    repairs[first: slot] = Repair(
-      stream: repair.stream, next: repair.next &+ 1, last: repair.last, isHistory: repair.isHistory)
-  }
-
-  /// Whether an entry is still to be pushed on a link.
-  @inline(__always)
-  func isPending(_ index: UInt64, on slot: Int) -> Bool {
-    index >= states[slot].cursor && store.log[index].targets.contains(slot)
   }
 
   /// Messages looked up for one datagram at most, found or not. This bounds the work that a request can cause.
