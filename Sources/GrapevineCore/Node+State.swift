@@ -81,7 +81,7 @@ extension Node {
   }
 
   /// The number of times that a broadcast of the application's lane found no room.
-  package var refusedBroadcasts: UInt64 { broadcasts.refusals }
+  package var refusedBroadcasts: UInt64 { broadcasts.window.refusals }
 
   /// The entries of tables that are in use now.
   package var tableUse: TableUse {

@@ -20,7 +20,7 @@ extension Node {
     advanceDirect(now: now, into: &effects)
     if now >= transfers.nextDeadline { advanceTransfers(now: now, into: &effects) }
     if now >= broadcasts.nextDeadline { advanceBroadcasts(now: now, into: &effects) }
-    if now >= broadcasts.waits.deadline { checkSlowNeighbours(now: now, into: &effects) }
+    if now >= broadcasts.window.waits.deadline { checkSlowNeighbours(now: now, into: &effects) }
     if now >= history.deadline { advanceHistory(now: now, into: &effects) }
     if meetings.isActive { advanceMeetings(now: now) }
     if lane.isAwake { advanceLane(now: now, into: &effects) }
@@ -40,7 +40,7 @@ extension Node {
     deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, min(min(phaseDeadline, heirs.askAt), lane.isAwake ? lane.nextDeadline : .never))
-    deadline = min(deadline, min(min(history.deadline, meetings.deadline), broadcasts.waits.deadline))
+    deadline = min(deadline, min(min(history.deadline, meetings.deadline), broadcasts.window.waits.deadline))
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {

@@ -161,7 +161,7 @@ extension Node {
       for slot in changes.down {
         known.remove(slot)
         if known.isEmpty, links.fellSilent.contains(slot) {
-          broadcasts.waits.awaitLink(for: configuration.stallLimit.asNanoseconds, now: now)
+          broadcasts.window.awaitLink(for: configuration.stallLimit.asNanoseconds, now: now)
         }
         broadcasts.linkDown(slot, others: known, links, now: now)
         heirs.linkDown(slot)
@@ -216,12 +216,12 @@ extension Node {
     case MessageKind.window, MessageKind.padding:
       try onFlowControl(kind, slot, from: &cursor)
     case MessageKind.digest, MessageKind.digestAsking:
-      if broadcasts.waits.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
+      if broadcasts.window.waits.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       try onDigest(
         asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now, into: &effects)
     case MessageKind.request, MessageKind.requestEarlier, MessageKind.lowestWanted, MessageKind.lowest,
       MessageKind.prune, MessageKind.graft:
-      if broadcasts.waits.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
+      if broadcasts.window.waits.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       return try broadcasts.onControl(
         kind, from: slot, &cursor, isCopying: history.isFetching, links, now: now, counters: &counters)
     case MessageKind.lane:
@@ -239,7 +239,7 @@ extension Node {
       try onHistory(kind, from: slot, &cursor, now: now)
       return true
     case MessageKind.waiting:
-      broadcasts.waits.onWaiting(slot, now: now)
+      broadcasts.window.onWaiting(slot, now: now)
     case MessageKind.slicesWanted:
       try broadcasts.onSlicesWanted(from: slot, cursor: &cursor, links, now: now, counters: &counters)
       return true
@@ -396,7 +396,7 @@ extension Node {
     // For the probe, which follows messages that may fill the rest.
     writer.reserve(MemoryLayout<UInt8>.size)
     broadcasts.tree.write(slot, to: &writer, counters: &counters)
-    broadcasts.waits.writeWaiting(slot, to: &writer)
+    broadcasts.window.writeWaiting(slot, to: &writer)
     heirs.write(slot, isLeaving: lifecycle == .leaving, to: &writer)
     broadcasts.writeRumourControl(slot, to: &writer, counters: &counters)
     if direct.receipts.owesControl(slot) { direct.receipts.write(slot, to: &writer) }

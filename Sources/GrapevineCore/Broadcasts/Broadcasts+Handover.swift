@@ -18,7 +18,7 @@ extension Broadcasts {
   /// Whether some neighbours were pushed and have confirmed all that we hold of our own reliable stream. Only those count
   /// that senders wait for.
   func isHandedOver(to slots: SlotSet) -> Bool {
-    for slot in slots & waits.awaited {
+    for slot in slots & window.waits.awaited {
       if pushes.cursor(slot) < store.log.head || streams[0, on: slot].floor < streams[0].floor {
         return false
       }

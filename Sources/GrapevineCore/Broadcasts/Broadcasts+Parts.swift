@@ -55,3 +55,18 @@ extension Broadcasts {
     pushes.didPush(count, on: slot, store)
   }
 }
+
+// `SendWindow`.
+extension Broadcasts {
+  func ownFloor(on slot: Int) -> UInt64 {
+    window.ownFloor(on: slot, streams)
+  }
+
+  mutating func releaseWithheld(_ links: borrowing Links, now: Instant) {
+    window.advance(store, streams, digests, links, now: now)
+  }
+
+  func isWaitedFor(_ slot: Int, in place: Int) -> Bool {
+    window.isWaitedFor(slot, in: place, streams)
+  }
+}

@@ -95,7 +95,9 @@ extension Broadcasts {
   ) -> GivenUpMessages? {
     let supply: Supply = supply(of: place, links)
     if supply.holders.isEmpty { streams[place].isNextDeferred = false }
-    if supply.holders.isEmpty, !supply.forgetful.isEmpty { releaseConfirmed(links) }
+    if supply.holders.isEmpty, !supply.forgetful.isEmpty {
+      window.releaseConfirmed(&store, streams, pushes, links)
+    }
     let asked = Int(streams[place].requestSlot)
     // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.
     if streams[place].lastRequest.isCut, links.up.contains(asked) {

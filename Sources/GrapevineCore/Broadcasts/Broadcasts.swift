@@ -7,8 +7,6 @@
 
 /// The state of one link's dissemination.
 struct LinkState: BitwiseCopyable {
-  /// The index that the next entry of the log had when the link was established.
-  var logBase: UInt64 = 0
   /// The hops that the other end last announced a message with: how far it is from their origins.
   var hops = GossipHeader.hopsLimit
   /// When a PRUNE was last sent or received, and when we last sent a request.
@@ -46,10 +44,9 @@ struct Broadcasts: ~Copyable {
   var store: MessageStore
   var digests: DigestSchedule
   var pushes: PushQueues
+  var window: SendWindow
   var partials: PartialMessages
   var recalled = RecalledRanges()
-  /// The messages of our own that found no room.
-  private(set) var refusals: UInt64 = 0
   private(set) var hasHadNeighbours = false
   let states: FixedTable<LinkState>
   /// The earliest time at which a stream with something missing wants attention.
@@ -59,25 +56,12 @@ struct Broadcasts: ~Copyable {
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
   var rumours: RumourMongering
   var cycleAt = Instant.never
-  /// Our reliable messages up to this number may be sent without looking at the neighbours again.
-  var windowEnd: UInt64 = 0
-  var senders = SenderVolumes()
-  var slowStart = SlowStart()
   /// Whether a neighbour has messages of this run that the node has not sent.
   var isOvertaken: Bool = false
-  /// When to confirm withheld messages at the latest; `never` while none are.
-  var releaseAt = Instant.never
-  /// The room that was found in the log for the next messages of a stream.
-  var share = LogShare()
-  /// Entries of the log below this index were pushed on all links.
-  var pushedUntil: UInt64 = 0
   var generator: Generator
-  /// When to look again behind the oldest message for others that can be evicted.
-  var searchRoomAt = Instant()
   /// Recognises old messages.
   var past = MemberPast()
   var uplink: Uplink = Uplink()
-  var waits: NeighbourWaits
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
     strategy = Strategy(configuration.broadcast)
@@ -89,7 +73,7 @@ struct Broadcasts: ~Copyable {
       capacity: capacity, window: configuration.sequenceWindow, slots: configuration.linkSlots,
       seed: generator.next())
     store = MessageStore(configuration)
-    waits = NeighbourWaits(configuration)
+    window = SendWindow(configuration)
     partials = PartialMessages(bytes: configuration.partialBytes)
     let slots = configuration.linkSlots
     states = FixedTable(count: slots)
@@ -102,11 +86,11 @@ struct Broadcasts: ~Copyable {
   /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
     let link =
-      MemoryLayout<LinkState>.stride + NeighbourWaits.linkBytes
+      MemoryLayout<LinkState>.stride
     return StreamTable.bytes(configuration) + configuration.linkSlots * link
       + MessageStore.bytes(configuration) + DigestSchedule.bytes(configuration)
       + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
-      + PushQueues.bytes(configuration)
+      + PushQueues.bytes(configuration) + SendWindow.bytes(configuration)
   }
 
   /// This run, which is the origin of the first stream.
@@ -125,13 +109,13 @@ extension Broadcasts {
   var nextDeadline: Instant {
     guard refused.unreported == 0 else { return Instant() }
     return min(
-      min(min(repairAt, cycleAt), digests.resendAt), min(min(slowStart.until, releaseAt), store.expiresAt))
+      min(min(repairAt, cycleAt), digests.resendAt), min(window.deadline, store.expiresAt))
   }
 
   /// Returns the kinds of messages to send on a link at once. The digest waits for its schedule.
   @inline(__always)
   mutating func pending(on slot: Int, _ links: borrowing Links) -> Agenda {
-    let hasControl = tree.owes(slot) || waits.hasWaitingDue(slot) || owesRumourControl(slot)
+    let hasControl = tree.owes(slot) || window.waits.hasWaitingDue(slot) || owesRumourControl(slot)
     var agenda = hasControl ? Agenda.control : .none
     if pushes.hasRepairs(slot) || hasPush(slot, links) || hasRumours(slot) { agenda |= .applicationMessages }
     return agenda
@@ -146,12 +130,9 @@ extension Broadcasts {
       slot, isShaped: hasMessages && !links.surroundings.bridges.contains(slot),
       mayGraft: !links.configuration.ablations.contains(.grafts))
     if strategy == .rumour { rumours.forget(partner: slot) }
-    (windowEnd, hasHadNeighbours) = (0, true)
-    forgetHeld()
-    var state = LinkState()
-    state.logBase = store.log.head
-    waits.linkUp(slot, ownFloor: streams[0].floor, logHead: store.log.head, links, now: now)
-    states[slot] = state
+    hasHadNeighbours = true
+    window.linkUp(slot, &store, streams, links, now: now)
+    states[slot] = LinkState()
     pushes.linkUp(slot, store)
     digests.linkUp(slot, streams, now: now)
   }
@@ -163,7 +144,7 @@ extension Broadcasts {
     loseFromTree(slot, others: others, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
     states[slot] = LinkState()
-    waits.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now)
+    window.linkDown(slot, links, now: now)
     past.linkDown(slot)
     uplink.set(slot, isUnserved: false)
     digests.linkDown(slot, others: others)
@@ -185,7 +166,7 @@ extension Broadcasts {
     _ count: UInt64, from first: UInt64, of place: Int, isUrgent: Bool, _ links: borrowing Links, now: Instant
   ) {
     digests.didLog(now: now)
-    senders.add(count, to: place, now: now)
+    window.didLog(count, of: place, now: now)
     if !isUrgent {
       tree.shaper.didLog((streams[place].origin, first), roundTrip: links.longestRoundTrip, now: now)
     }
@@ -225,11 +206,11 @@ extension Broadcasts {
     let place = Self.ownPlace(level)
     let sequence = streams[place].floor &+ 1
     guard
-      level == .bestEffort || hasWindow(for: length, links, now: now)
+      level == .bestEffort || window.isOpen(for: length, store, streams, pushes, digests, links, now: now)
         || isUrgent && isAllPushed(links),
       makeRoom(for: length, sequence, of: place, isUrgent: isUrgent, links, now: now)
     else {
-      refusals &+= 1
+      window.didRefuse()
       throw .wouldBlock
     }
     let targets: SlotSet = ownTargets(level: level, links, now: now)
@@ -303,7 +284,7 @@ extension Broadcasts {
     guard let place else { return nil }
     // A neighbour that lacks messages for that long reports them as lost.
     let isOld = now >= streams[place].lastActive + StreamTable.retention
-    return clearLog(of: place, isForced: isOld, links) ? place : nil
+    return window.clearLog(of: place, isForced: isOld, &store, streams, pushes, links) ? place : nil
   }
 
   private mutating func forget(_ place: Int, _ links: borrowing Links, now: Instant) {
@@ -312,6 +293,7 @@ extension Broadcasts {
     store.forget(place)
     streams.polls.end(place)
     digests.forget(place)
+    window.forget(place)
     streams.remove(place)
   }
 }

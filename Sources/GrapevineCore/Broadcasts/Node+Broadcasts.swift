@@ -75,7 +75,6 @@ extension Node {
     for slot in broadcasts.resendDigests(on: links.up, now: now, into: &effects) {
       effects.add(Notice(.messagesRefused, member: MemberID(links[slot].peer)))
     }
-    broadcasts.slowStart.advance(now: now)
     broadcasts.releaseWithheld(links, now: now)
     broadcasts.expireKept(now: now)
     broadcasts.advanceRumours(links, now: now, counters: &counters)

@@ -67,7 +67,7 @@ extension Broadcasts {
   mutating func resendDigests(on slots: SlotSet, now: Instant, into effects: inout Effects) -> SlotSet {
     var ignoring: SlotSet = []
     for slot in digests.resendDue(on: slots, &streams, now: now)
-    where hasWaited(from: ownFloor(on: slot) &+ 1, now: now) {
+    where hasWaited(from: window.ownFloor(on: slot, streams) &+ 1, now: now) {
       if digests.takeSilence(of: slot, lasting: RefusedSenders.patience, now: now) { ignoring.insert(slot) }
     }
     if refused.unreported != 0 {

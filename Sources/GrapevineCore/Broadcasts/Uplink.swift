@@ -79,7 +79,7 @@ extension Broadcasts {
     }
     guard let kept, !uplink.isOnTrial(now: now) else { return }
     if tree.eager.count == 1, !uplink.isThin(now: now) || Uplink.isSilent(links[kept], now: now),
-      let other = nearest(of: waits.awaited - tree.eager - tree.quiet)
+      let other = nearest(of: window.waits.awaited - tree.eager - tree.quiet)
     {
       uplink.beginTrial(until: now + Uplink.period(links))
       return tree.graft(other)
@@ -96,7 +96,7 @@ extension Broadcasts {
       return
     }
     for slot in links.up - tree.eager
-    where streams[0, on: slot].high < sent && isWaitedFor(slot, in: 0) {
+    where streams[0, on: slot].high < sent && window.isWaitedFor(slot, in: 0, streams) {
       uplink.set(slot, isUnserved: true)
       tree.graft(slot)
     }

@@ -77,8 +77,8 @@ extension Node {
   private mutating func hold(_ slot: Int, _ agenda: Agenda) {
     if agenda.has(.payload) { limits.held.insert(slot) }
     guard agenda.has(.records) else { return }
-    broadcasts.waits.restartStall(slot)
-    lane.broadcasts.waits.restartStall(slot)
+    broadcasts.window.didProgress(slot)
+    lane.broadcasts.window.didProgress(slot)
   }
 
   func hasRoom(_ slot: Int, ahead slack: Nanoseconds, now: Instant) -> Bool {

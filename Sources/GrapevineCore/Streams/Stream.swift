@@ -28,8 +28,6 @@ struct Stream: BitwiseCopyable {
   var knownHigh: UInt64 = 0
   /// The highest number that an earlier run of this node received. It needs no neighbour to vouch for it.
   var recalledHigh: UInt64 = 0
-  /// Every neighbour has the messages up to this number.
-  var heldThrough: UInt64 = 0
   /// The value of `knownHigh` when lags were last checked.
   var checkedHigh: UInt64 = 0
   var lastRequest: LastRequest = LastRequest()

@@ -107,7 +107,7 @@ extension Node {
     @inline(__always) get {
       Routes(
         links, eager: broadcasts.strategy == .plumtree ? broadcasts.tree.eager : .all,
-        leftBehind: broadcasts.waits.leftBehind)
+        leftBehind: broadcasts.window.waits.leftBehind)
     }
   }
 

@@ -76,7 +76,7 @@ struct LeftBehindTests {
     #expect(world.run(60_000) { sick.deliveries.count == members[1].deliveries.count })
     #expect(members.allSatisfy { $0.gaps.isEmpty } && sick.deliveries.count > 20)
     world.run(20_000)
-    #expect(sender.node.broadcasts.waits.awaited == sender.node.links.up)
+    #expect(sender.node.broadcasts.window.waits.awaited == sender.node.links.up)
   }
 
   @Test func `a sender whose only link of the tree leads to a slow member finds another`() throws {
@@ -107,7 +107,7 @@ struct LeftBehindTests {
       world.takeDeliveries(sick)
       sick.node.resumeDelivery(now: world.now)
     }
-    #expect(members.dropLast().allSatisfy { $0.node.broadcasts.waits.leftBehind.count == 1 })
+    #expect(members.dropLast().allSatisfy { $0.node.broadcasts.window.waits.leftBehind.count == 1 })
     #expect(members.map { isNamed($0, at: members[0]) } == members.map { $0 === sick })
   }
 

@@ -47,7 +47,7 @@ struct ManySendersTests {
   func slowStart() throws {
     let world = World()
     let members = try world.cluster(9)
-    for member in members { member.node.broadcasts.slowStart.members = 9 }
+    for member in members { member.node.broadcasts.window.expect(senders: 9) }
     #expect(flood(world, count: 500) < 2_000)
     #expect(members.allSatisfy { $0.counters.deferred == 0 })
   }
@@ -60,7 +60,7 @@ struct ManySendersTests {
     let members = try world.cluster(4)
     try world.broadcast("shapes the tree, and leaves room in the window", from: members[0])
     world.run(2_000)
-    members[0].node.broadcasts.slowStart.members = 4
+    members[0].node.broadcasts.window.expect(senders: 4)
     if hasFailure { world.crash(members[3]) }
     var sent = send(200, from: members[0], in: world)
     #expect(sent == 64 && members[0].node.broadcasts.nextDeadline <= world.now + 250 * World.millisecond)

@@ -52,6 +52,6 @@ struct PatienceTests {
 
 extension Node {
   fileprivate mutating func waitFor(_ slot: Int, now: Instant) -> Bool {
-    broadcasts.waitFor(slot, hops: 0, links, now: now)
+    broadcasts.window.waitFor(slot, hops: 0, broadcasts.pushes, links, now: now)
   }
 }

@@ -102,7 +102,7 @@ struct SlowMemberTests {
     #expect(
       slow.counters.deliveries + slow.counters.messagesLost == members[0].node.broadcasts.streams[0].floor)
     #expect(members[0].node.slowMembers(now: world.now).isEmpty)
-    #expect(members[count - 2].node.broadcasts.waits.awaited == members[count - 2].node.links.up)
+    #expect(members[count - 2].node.broadcasts.window.waits.awaited == members[count - 2].node.links.up)
   }
 
   @Test(arguments: [2, 4])

@@ -238,5 +238,8 @@ extension Node {
     _ = broadcasts.skipHistory(through: last, of: place, links, now: now)
   }
 
-  fileprivate mutating func dropOwnMessages() { _ = broadcasts.clearLog(of: 0, isForced: true, links) }
+  fileprivate mutating func dropOwnMessages() {
+    _ = broadcasts.window.clearLog(
+      of: 0, isForced: true, &broadcasts.store, broadcasts.streams, broadcasts.pushes, links)
+  }
 }

@@ -122,6 +122,7 @@ struct ConfigurationTests {
     bytes += member.node.broadcasts.states.count * MemoryLayout<LinkState>.stride
     bytes += slots * MemoryLayout<DigestSchedule.Link>.stride
     bytes += slots * MemoryLayout<PushQueues.Link>.stride
+    bytes += (slots + capacity) * 8
     bytes += RequestRing<Repair>.bytes(links: slots, capacity: PushQueues.repairsPerLink(configuration))
     bytes += 2 * slots * ((capacity + 63) / 64) * 8
     bytes += capacity * 4

@@ -47,8 +47,10 @@ extension Broadcasts {
   private mutating func firstUnannounced(of place: Int, on slot: Int, _ links: borrowing Links, now: Instant)
     -> UInt64?
   {
-    let withheld = place == 0 ? firstUnsent(links) : firstWithheld(of: place, links, now: now)
-    if withheld != nil, place != 0 { releaseAt = digests.pace.floodUntil }
+    let withheld =
+      place == 0
+      ? firstUnsent(links) : window.firstWithheld(of: place, store, streams, digests, links, now: now)
+    if withheld != nil, place != 0 { window.didWithhold(until: digests.pace.floodUntil) }
     return firstPending(of: place, on: slot, links).map { min($0, withheld ?? .max) } ?? withheld
   }
 
@@ -169,13 +171,15 @@ extension Broadcasts {
     if place == 0, entry.floor > streams[0].floor { isOvertaken = true }
     let hasRisen = entry.floor > streams[place, on: slot].floor
     // Behind a hole, progress shows only in the highest number.
-    if hasRisen || high > streams[place, on: slot].high { waits.restartStall(slot) }
+    if hasRisen || high > streams[place, on: slot].high { window.didProgress(slot) }
     if hasRisen {
-      if store.canArchiveLog { passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor) }
-      raiseFloor(of: place, on: slot, to: entry.floor, links, now: now)
+      if store.canArchiveLog {
+        window.passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor, store, streams)
+      }
+      window.raiseFloor(of: place, on: slot, to: entry.floor, store, streams, digests, links, now: now)
       if place == 0 { digests.didConfirmOwn(on: slot, now: now) }
     }
-    reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, links)
+    window.reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, &store, streams, links)
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
     streams[place, on: slot].low = entry.low + 1
     streams[place, on: slot].isSkipped = entry.isSkipped

@@ -25,7 +25,7 @@ extension Broadcasts {
   /// here: a third leaves time for the poll.
   private func timeout(of place: Int, _ supply: Supply, _ links: borrowing Links) -> Nanoseconds {
     let usual: Nanoseconds = isOverdue(place) ? 0 : links.configuration.gapPatience.asNanoseconds
-    return supply.forgetful.isEmpty || hasRoomBehindHole(in: place)
+    return supply.forgetful.isEmpty || store.hasRoomBehindHole(in: place)
       ? usual : min(usual, links.configuration.stallLimit.asNanoseconds / 3)
   }
 
@@ -135,7 +135,7 @@ extension Broadcasts {
   /// After a gap it skips at once, unless a neighbour expects the message, and must be waited for. In a flood, it would otherwise never
   /// reach the oldest message.
   func awaitsGap(in place: Int, _ links: borrowing Links) -> Bool {
-    guard streams[place].isIncomplete, hasRoomBehindHole(in: place),
+    guard streams[place].isIncomplete, store.hasRoomBehindHole(in: place),
       streams[place].skips == 0
         || links.up.contains(where: {
           streams.polls.received(for: place, on: $0)?.answer.lacked == streams[place].floor

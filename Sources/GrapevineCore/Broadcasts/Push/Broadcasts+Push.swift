@@ -32,7 +32,7 @@ extension Broadcasts {
     let floor = streams[place, on: slot].floor
     if entry.sequence <= floor || isHidden(place, from: slot) { return .unwanted }
     guard floor != 0, entry.sequence &- floor > streams.windows.width else { return .wanted }
-    return isWaitedFor(slot, in: place) ? .blocked : .unwanted
+    return window.isWaitedFor(slot, in: place, streams) ? .blocked : .unwanted
   }
 
   /// Writes as many messages to push as fit into the datagram, and slices of long ones.
@@ -116,7 +116,7 @@ extension Broadcasts {
     else { return false }
     pushes.didPushSlice(endingAt: end, on: slot)
     // On a slow link one message takes longer than `stallLimit`, and the window admits a slice only after progress.
-    waits.restartStall(slot)
+    window.didProgress(slot)
     if end == length { pushes.didPush(on: slot, store) }
     return true
   }
@@ -291,5 +291,13 @@ extension Broadcasts {
     guard age > 0 else { return }
     writer.write(MessageKind.age)
     writer.writeVariable(UInt64(age))
+  }
+}
+
+extension Broadcasts {
+  /// Whether an urgent message may exceed the window: all before it were sent, so only confirmations are pending.
+  mutating func isAllPushed(_ links: borrowing Links) -> Bool {
+    for slot in links.up where hasPush(slot, links) || pushes.cursor(slot) < store.log.head { return false }
+    return true
   }
 }

@@ -60,6 +60,6 @@ extension Broadcasts {
     // A pause, so that a series of PRUNEs and GRAFTs costs bounded work.
     let first: UInt64? = pushes.extend(
       to: tree.eager & links.up, pausingUntil: now + digests.pace.usual / 8, &store)
-    if let first { pushedUntil = min(pushedUntil, first) }
+    if let first { window.didRequeue(from: first) }
   }
 }

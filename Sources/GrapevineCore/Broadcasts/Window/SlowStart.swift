@@ -48,5 +48,7 @@ struct SlowStart {
 extension Node {
   /// Starts bursts slowly, by the present number of members. For drivers whose callers wait for room: others would get
   /// `wouldBlock` sooner than they expect.
-  package mutating func startBurstsSlowly() { broadcasts.slowStart.members = membership.table.livingCount }
+  package mutating func startBurstsSlowly() {
+    broadcasts.window.expect(senders: membership.table.livingCount)
+  }
 }

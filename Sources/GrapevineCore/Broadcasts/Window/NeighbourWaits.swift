@@ -144,7 +144,7 @@ extension NeighbourWaits {
 
   /// Restarts the time without progress: something has arrived there, or this node holds the messages back.
   @inline(__always)
-  func restartStall(_ slot: Int) { records[slot].blockingSince = Instant() }
+  mutating func restartStall(_ slot: Int) { records[slot].blockingSince = Instant() }
 
   /// Records that one of a neighbour's floors has risen.
   @inline(__always)
@@ -161,7 +161,7 @@ extension NeighbourWaits {
   /// Lets more entries pass a neighbour that catches up.
   ///
   /// - Parameter ownFloor: Our last message, if the entries are our own.
-  func pass(_ count: UInt64, on slot: Int, logHead: UInt64, ownFloor: UInt64?) {
+  mutating func pass(_ count: UInt64, on slot: Int, logHead: UInt64, ownFloor: UInt64?) {
     records[slot].passedUntil = min(logHead, records[slot].passedUntil &+ count)
     if let ownFloor { records[slot].ownBase = min(ownFloor, records[slot].ownBase &+ count) }
   }
@@ -169,7 +169,7 @@ extension NeighbourWaits {
 
 // WAITING.
 extension NeighbourWaits {
-  func onWaiting(_ slot: Int, now: Instant) { records[slot].waitsUntil = now + Self.waitingTime }
+  mutating func onWaiting(_ slot: Int, now: Instant) { records[slot].waitsUntil = now + Self.waitingTime }
 
   @inline(__always)
   func hasWaitingDue(_ slot: Int) -> Bool { waitingDue.contains(slot) }
@@ -217,7 +217,7 @@ extension NeighbourWaits {
   }
 
   /// Records that this node needs long for large messages itself. Chosen here: that counts for two seconds, which bridges its waits for memory.
-  func excuse(_ slot: Int, now: Instant) {
+  mutating func excuse(_ slot: Int, now: Instant) {
     if !leftBehind.contains(slot) { records[slot].excusedUntil = now + 10 * Self.period }
   }
 

@@ -75,28 +75,27 @@ extension Node {
       guard !isQueueing, !Uplink.isSilent(links[slot], now: now) else { continue }
       isQueueing = broadcasts.hasPush(slot, links) || transfers.hasFragments(slot)
     }
-    let (awaited, leftBehind): (SlotSet, SlotSet) = (broadcasts.waits.awaited, broadcasts.waits.leftBehind)
-    let isBehind: Bool = broadcasts.lacksBacklog
-    let slow: SlotSet = broadcasts.waits.judge(isBehind: isBehind, isQueueing: isQueueing, links, now: now)
-    if !(broadcasts.waits.awaited - awaited).isEmpty { broadcasts.forgetHeld() }
-    if !(broadcasts.waits.leftBehind - leftBehind).isEmpty { transfers.leaveBehind(routes, now: now) }
+    let leftBehind: SlotSet = broadcasts.window.waits.leftBehind
+    let slow: SlotSet = broadcasts.window.judge(
+      isBehind: broadcasts.lacksBacklog, isQueueing: isQueueing, &broadcasts.store, broadcasts.streams, links,
+      now: now)
+    if !(broadcasts.window.waits.leftBehind - leftBehind).isEmpty { transfers.leaveBehind(routes, now: now) }
     report(slow, now: now, into: &effects)
   }
 
   private mutating func measureWait(for slot: Int, now: Instant) {
     let isConfirmed: Bool =
-      broadcasts.waits.mark(of: slot).map {
+      broadcasts.window.waits.mark(of: slot).map {
         !broadcasts.lacks($0, on: slot, links, now: now) && !transfers.lacks($0, on: slot, routes)
       } ?? true
     let arrears: Arrears? =
       transfers.arrears(of: slot, routes) ?? broadcasts.arrears(of: slot, links, now: now)
-    broadcasts.waits.measure(slot, isConfirmed: isConfirmed, arrears, links, now: now)
     let time: Nanoseconds = NeighbourWaits.period + 4 * links[slot].path.roundTrip.least
-    if transfers.isReceiving(for: time, besides: links[slot].peer, now: now) {
-      broadcasts.waits.excuse(slot, now: now)
-    }
+    let isExcused: Bool = transfers.isReceiving(for: time, besides: links[slot].peer, now: now)
+    broadcasts.window.measure(slot, isConfirmed: isConfirmed, isExcused: isExcused, arrears, links, now: now)
     // A neighbour that is left behind has to confirm quickly, so it is asked to.
-    guard broadcasts.waits.leftBehind.contains(slot), let mark = broadcasts.waits.mark(of: slot) else {
+    guard broadcasts.window.waits.leftBehind.contains(slot), let mark = broadcasts.window.waits.mark(of: slot)
+    else {
       return
     }
     if let place = broadcasts.streams.place(of: mark.origin, .reliable) {
@@ -108,7 +107,7 @@ extension Node {
   private mutating func report(_ slow: SlotSet, now: Instant, into effects: inout Effects) {
     for slot in slow {
       let member = SlowMember(
-        run: MemberID(links[slot].peer), isLeftBehind: broadcasts.waits.leftBehind.contains(slot))
+        run: MemberID(links[slot].peer), isLeftBehind: broadcasts.window.waits.leftBehind.contains(slot))
       guard !hasEnded(member.run), slowReports.lacks(member, now: now) else { continue }
       record(member, age: 0, now: now, into: &effects)
       withUnsafeTemporaryAllocation(byteCount: SystemMessage.header + 9, alignment: 8) { bytes in

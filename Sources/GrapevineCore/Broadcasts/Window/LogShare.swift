@@ -19,7 +19,7 @@ struct LogShare: BitwiseCopyable {
   ///   - needed: The messages of the stream that the log needs already.
   ///   - neededBytes: Their bytes.
   init(
-    of place: Int, _ part: Broadcasts.LogPart, in log: borrowing MessageLog, needed: UInt32,
+    of place: Int, _ part: LogPart, in log: borrowing MessageLog, needed: UInt32,
     _ neededBytes: UInt32
   ) {
     self.place = place
@@ -30,7 +30,7 @@ struct LogShare: BitwiseCopyable {
   }
 
   /// Returns the messages, or bytes, that may be added. Each reduces the free space, and so makes the stream's part smaller.
-  private static func room(_ part: Broadcasts.LogPart, free: UInt64, of all: Int, used: UInt32) -> Int {
+  private static func room(_ part: LogPart, free: UInt64, of all: Int, used: UInt32) -> Int {
     let (reserve, limit) = (part.reserve &* UInt64(all) / 8 + 1, part.halves &* free)
     guard free > reserve, limit > 2 * UInt64(used) else { return 0 }
     return Int(min(free - reserve, (limit - 2 * UInt64(used)) / (part.halves + 2)))
@@ -48,4 +48,38 @@ struct LogShare: BitwiseCopyable {
     messages &-= 1
     bytes &-= length
   }
+}
+
+/// The part of the log that a message may use.
+struct LogPart {
+  /// How many halves of what is free its stream may have there already.
+  var halves: UInt64
+  /// Eighths of the log that stay free for others.
+  var reserve: UInt64
+
+  /// The part for our own messages, for the next one of others, and for those behind a missing one.
+  static var own: LogPart { LogPart(halves: 1, reserve: 2) }
+  static var others: LogPart { LogPart(halves: 4, reserve: 1) }
+  static var behindHole: LogPart { LogPart(halves: 2, reserve: 2) }
+}
+
+extension MessageStore {
+  @inline(__always)
+  func hasRoom(for length: Int, of place: Int, _ part: LogPart) -> Bool {
+    log.hasRoom(for: length) && hasShare(of: place, part)
+  }
+
+  @inline(__always)
+  func hasShare(of place: Int, _ part: LogPart) -> Bool {
+    guard part.reserve > 0 else { return true }
+    let free = log.free
+    guard free.messages &* 8 >= part.reserve &* UInt64(log.messageCount),
+      free.bytes &* 8 >= part.reserve &* UInt64(log.byteCount)
+    else { return false }
+    return UInt64(self[place].needed) &* 2 <= part.halves &* free.messages
+      && UInt64(self[place].neededBytes) &* 2 <= part.halves &* free.bytes
+  }
+
+  /// Whether the log accepts messages behind a stream's first missing one.
+  func hasRoomBehindHole(in place: Int) -> Bool { hasShare(of: place, .behindHole) }
 }
