@@ -50,7 +50,7 @@ extension Node {
       try require(links.up.contains(slot) == (links[slot].phase == .up), "a link's phase matches `up`")
     }
     let down = ~links.up
-    let tree = broadcasts.tree
+    let tree = broadcasts.tree.sets
     try require(((tree.eager | tree.owesPrune | tree.owesGraft) & down).isEmpty, "tree links are up")
     try require(((links.arcs.outgoing | links.arcs.incoming) & down).isEmpty, "arcs are up")
     try require((membership.table.ways.up & down).isEmpty, "the links of members are up")

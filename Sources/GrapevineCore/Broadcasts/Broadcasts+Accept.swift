@@ -53,11 +53,11 @@ struct GossipRun: ~Copyable {
   @inline(__always)
   init(
     _ header: GossipHeader, from slot: Int, place: Int, isUrgent: Bool, _ arrival: Arrival,
-    stream: borrowing Stream
+    parent: UInt8, stream: borrowing Stream
   ) {
     (self.isUrgent, self.arrival) = (isUrgent, arrival)
     (self.header, self.slot, self.place) = (header, slot, place)
-    (parent, floorBefore) = (stream.parent, stream.floor)
+    (self.parent, floorBefore) = (parent, stream.floor)
     hops = min(header.hops &+ 1, GossipHeader.hopsLimit)
     sequence = header.first
     last = header.last
@@ -92,7 +92,7 @@ extension Broadcasts {
     return GossipRun(
       header, from: slot, place: place, isUrgent: prefix.isUrgent,
       Arrival(sentAt: CoarseTime(now, age: prefix.age)),
-      stream: streams[place])
+      parent: tree.parent(of: place), stream: streams[place])
   }
 
   /// Records that a neighbour has these messages of a stream.
@@ -204,8 +204,7 @@ extension Broadcasts {
     // An urgent one is sent on all links.
     guard !run.isUrgent else { return }
     if run.hasNew {
-      tree.queue.didBring(sentAt: run.arrival.sentAt, on: run.slot, now: now)
-      didBringFirst(run.slot, run.place, links, now: now)
+      tree.didBringFirst(run.slot, run.place, sentAt: run.arrival.sentAt, streams, links, now: now)
     } else {
       didBringDuplicate(run.slot, run.header, parent: run.parent, links, now: now)
     }

@@ -70,3 +70,10 @@ extension Broadcasts {
     window.isWaitedFor(slot, in: place, streams)
   }
 }
+
+// `Plumtree`.
+extension Broadcasts {
+  mutating func didSurvey(newBridges: SlotSet, known: SlotSet, _ links: borrowing Links) {
+    tree.didSurvey(newBridges: newBridges, known: known, streams, &generator, links)
+  }
+}

@@ -119,7 +119,9 @@ extension Broadcasts {
       }
       if !supply.holders.isEmpty { endSilentQueue(place, links, now: now) }
       let suppliers: SlotSet = suppliers(of: place, supply, links, now: now)
-      let end = treeEnd(place, suppliers, hopefuls: supply.hopefuls, links, now: now)
+      let end = tree.deadline(
+        suppliers, hopefuls: supply.hopefuls, missingSince: streams[place].missingSince,
+        queueEnd: queueEnd(place, links), digests, links, now: now)
       if now < end {
         // It looks again before that: a near neighbour may have it by then.
         streams[place].requestAt = min(end, now + links.configuration.graftTimeout.asNanoseconds)
@@ -210,7 +212,7 @@ extension Broadcasts {
     _ suppliers: SlotSet, _ place: Int, isTreeAlive: Bool, _ links: borrowing Links, now: Instant
   ) {
     // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
-    var choices = (suppliers - far(links)).isEmpty ? suppliers : suppliers - far(links)
+    var choices = (suppliers - tree.far(links)).isEmpty ? suppliers : suppliers - tree.far(links)
     let last = Int(streams[place].requestSlot)
     if streams[place].requests.count > 0, isQueued(place, links, now: now),
       (choices & tree.eager).contains(last)
@@ -220,22 +222,16 @@ extension Broadcasts {
     } else if streams[place].requests.count > 0 {
       // A neighbour that did not answer is not asked twice in a row, and its announcements count for less.
       if !(choices - SlotSet(last)).isEmpty { choices.remove(last) }
-      states[last].hops = GossipHeader.hopsLimit
+      tree.didTimeOut(on: last)
     } else if strategy == .plumtree, !(choices & tree.eager).isEmpty {
       choices &= tree.eager
     }
     let isFirst = strategy == .plumtree && streams[place].requests.count == 0
-    guard let slot = isFirst ? nearest(of: choices) : generator.slot(of: choices) else { return }
-    // No neighbour that pushes to us has it: the tree is broken here. An eager neighbour that has it and did not push
-    // it may never have got our GRAFT, so it is sent again. A thin uplink and a slow port have no room for a second copy.
-    let onlyRepairs: Bool = isSparing(slot, place, links) || tree.queue.isAtOwnPort(now: now)
-    if strategy == .plumtree, !isTreeAlive || !onlyRepairs,
-      !links.configuration.ablations.contains(.grafts)
-    {
-      if !tree.isEager(slot), !isTreeAlive { states[slot].graftedAt = now }
-      tree.graft(slot)
+    guard let slot = isFirst ? tree.nearest(of: choices, &generator) : generator.slot(of: choices) else {
+      return
     }
-    didMiss(on: slot, links, now: now)
+    tree.willRepair(place, from: slot, isTreeAlive: isTreeAlive, streams, links, now: now)
+    tree.didMiss(on: slot, &digests, links, now: now)
     let timeout = digests.pace.answerTime(slot, links, now: now)
     let wait = streams[place].requests.next(timeout: timeout, limit: Self.longestWait(timeout))
     request(place, from: slot, timeout: wait, links, now: now)
@@ -252,7 +248,7 @@ extension Broadcasts {
     streams[place].isRequestDue = true
     expectFirst(of: place, within: timeout, links, now: now)
     digests.hasten(slot, to: now)
-    states[slot].askedAt = now
+    tree.didRequest(on: slot, now: now)
   }
 
   /// Asks at once for all that is missing: the application has room again.

@@ -16,7 +16,7 @@ extension Broadcasts {
       guard writer.remaining >= Self.requestRoom else { break }
       streams[place].isRequestDue = false
       let room = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
-      let limit = min(room, requestLimit(place, links))
+      let limit = min(room, tree.requestLimit(place, store, streams, links))
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
       let after = streams[place].lastRequest.resumesAfter
       let repeated: UInt64? = streams[place].lastRequest.takeHoles(above: streams[place].floor)
@@ -111,8 +111,8 @@ extension Broadcasts {
     case MessageKind.lowest where links[slot].level >= .release6:
       onAnswer(try PollAnswer(from: &cursor), from: slot, links, now: now)
       return true
-    case MessageKind.prune: onPrune(slot, now: now)
-    case MessageKind.graft: onGraft(slot, now: now)
+    case MessageKind.prune: cancelPushes(on: tree.onPrune(slot, isLastWayOut: isLastWayOut(slot), now: now))
+    case MessageKind.graft: cancelPushes(on: tree.onGraft(slot, now: now))
     default: throw .unknownKind
     }
     return false
@@ -140,7 +140,7 @@ extension Broadcasts {
   mutating func requestedStream(
     _ origin: UInt64, from slot: Int, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
-    didMiss(on: slot, links, now: now)
+    tree.didMiss(on: slot, &digests, links, now: now)
     if let place = streams.find(origin, .reliable) { return place }
     guard origin != identity, streams.record(of: origin) != nil else { return nil }
     return place(origin, .reliable, links, now: now, counters: &counters)

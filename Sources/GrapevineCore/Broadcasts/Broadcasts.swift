@@ -5,19 +5,6 @@
 // digests, and a member asks one of them for a message it lacks: anti-entropy (same paper, §1.3). A message stays in
 // the log until every neighbour has it, so that a slow or lossy link slows its senders and loses nothing.
 
-/// The state of one link's dissemination.
-struct LinkState: BitwiseCopyable {
-  /// The hops that the other end last announced a message with: how far it is from their origins.
-  var hops = GossipHeader.hopsLimit
-  /// When a PRUNE was last sent or received, and when we last sent a request.
-  var prunedAt = Instant()
-  var askedAt = Instant()
-  /// When a GRAFT of either end last made it eager.
-  var graftedAt: Instant = Instant()
-
-  init() {}
-}
-
 /// Why a message cannot be broadcast now.
 public enum BroadcastError: Error, Equatable, Sendable {
   /// The outbox is full: neighbours have not received the earlier messages. Try again later.
@@ -45,14 +32,12 @@ struct Broadcasts: ~Copyable {
   var digests: DigestSchedule
   var pushes: PushQueues
   var window: SendWindow
+  var tree: Plumtree
   var partials: PartialMessages
   var recalled = RecalledRanges()
   private(set) var hasHadNeighbours = false
-  let states: FixedTable<LinkState>
   /// The earliest time at which a stream with something missing wants attention.
   var repairAt = Instant.never
-  /// The links of the tree.
-  var tree = Plumtree()
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
   var rumours: RumourMongering
   var cycleAt = Instant.never
@@ -61,7 +46,6 @@ struct Broadcasts: ~Copyable {
   var generator: Generator
   /// Recognises old messages.
   var past = MemberPast()
-  var uplink: Uplink = Uplink()
 
   init(identity: MemberID, configuration: Configuration, seed: UInt64) {
     strategy = Strategy(configuration.broadcast)
@@ -75,8 +59,7 @@ struct Broadcasts: ~Copyable {
     store = MessageStore(configuration)
     window = SendWindow(configuration)
     partials = PartialMessages(bytes: configuration.partialBytes)
-    let slots = configuration.linkSlots
-    states = FixedTable(count: slots)
+    tree = Plumtree(configuration)
     pushes = PushQueues(configuration)
     digests = DigestSchedule(configuration)
     _ = streams.add(identity.value, .reliable, now: Instant())
@@ -85,9 +68,7 @@ struct Broadcasts: ~Copyable {
 
   /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
-    let link =
-      MemoryLayout<LinkState>.stride
-    return StreamTable.bytes(configuration) + configuration.linkSlots * link
+    StreamTable.bytes(configuration) + Plumtree.bytes(configuration)
       + MessageStore.bytes(configuration) + DigestSchedule.bytes(configuration)
       + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
       + PushQueues.bytes(configuration) + SendWindow.bytes(configuration)
@@ -126,13 +107,10 @@ extension Broadcasts {
 extension Broadcasts {
   /// Handles a new link: schedules a digest of all streams.
   mutating func linkUp(_ slot: Int, _ links: borrowing Links, now: Instant) {
-    tree.linkUp(
-      slot, isShaped: hasMessages && !links.surroundings.bridges.contains(slot),
-      mayGraft: !links.configuration.ablations.contains(.grafts))
+    tree.linkUp(slot, streams, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
     hasHadNeighbours = true
     window.linkUp(slot, &store, streams, links, now: now)
-    states[slot] = LinkState()
     pushes.linkUp(slot, store)
     digests.linkUp(slot, streams, now: now)
   }
@@ -141,12 +119,10 @@ extension Broadcasts {
   ///
   /// - Parameter others: The remaining links, of which one may replace it in the tree.
   mutating func linkDown(_ slot: Int, others: SlotSet, _ links: borrowing Links, now: Instant) {
-    loseFromTree(slot, others: others, links)
+    tree.linkDown(slot, others: others, streams, &generator, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
-    states[slot] = LinkState()
     window.linkDown(slot, links, now: now)
     past.linkDown(slot)
-    uplink.set(slot, isUnserved: false)
     digests.linkDown(slot, others: others)
     pushes.linkDown(slot)
     streams.forget(slot)
@@ -168,22 +144,8 @@ extension Broadcasts {
     digests.didLog(now: now)
     window.didLog(count, of: place, now: now)
     if !isUrgent {
-      tree.shaper.didLog((streams[place].origin, first), roundTrip: links.longestRoundTrip, now: now)
+      tree.didLog((streams[place].origin, first), links, now: now)
     }
-  }
-
-  /// The neighbours that a new message is pushed to, of those in `eligible`.
-  @inline(__always)
-  mutating func chooseTargets(_ eligible: SlotSet, _ links: borrowing Links) -> SlotSet {
-    eligible.count <= links.configuration.fanout ? eligible : drawTargets(eligible, links)
-  }
-
-  private mutating func drawTargets(_ eligible: SlotSet, _ links: borrowing Links) -> SlotSet {
-    var chosen = eligible
-    for _ in 0..<eligible.count - links.configuration.fanout {
-      if let slot = generator.slot(of: chosen) { chosen.remove(slot) }
-    }
-    return chosen
   }
 }
 
@@ -250,7 +212,10 @@ extension Broadcasts {
   ) -> Int? {
     // Numbers of ours that we do not know are a forgery or of a former run with our id; both are refused.
     guard origin != identity, !past.awaitsMeeting || level == .bestEffort else { return nil }
-    streams.growIfAllActive(now: now, own: identity)
+    if streams.mayGrow {
+      let oldest: Int? = streams.forgettable(now: now, own: identity, source: { tree.parent(of: $0) })
+      streams.grow(insteadOfEvicting: oldest, now: now)
+    }
     if streams.isFull {
       guard let victim = forgettableStream(links, now: now) else {
         counters.droppedStreams &+= 1
@@ -277,7 +242,9 @@ extension Broadcasts {
 
   /// The stream to forget for a new one; nil while neighbours may need something of each.
   private mutating func forgettableStream(_ links: borrowing Links, now: Instant) -> Int? {
-    let place = streams.forgettable(now: now, own: identity) { place in
+    let place = streams.forgettable(now: now, own: identity) {
+      tree.parent(of: $0)
+    } isInUse: { place in
       digests.isUntold(place, streams, links, now: now)
         || links.configuration.ablations.contains(.streamRelease) && store[place].logged > 0
     }
@@ -294,6 +261,7 @@ extension Broadcasts {
     streams.polls.end(place)
     digests.forget(place)
     window.forget(place)
+    tree.forget(place)
     streams.remove(place)
   }
 }

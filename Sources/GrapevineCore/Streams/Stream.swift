@@ -16,8 +16,6 @@ struct Stream: BitwiseCopyable {
   /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones
   /// would use it up each time, and neighbours would stop waiting for a member whose floor stands still.
   var isNextDeferred = false
-  /// The slot on which the last new message was received.
-  var parent: UInt8 = MessageLog.ownSource
   /// The slot to which the last request was sent, and the number of consecutive failed requests.
   var requestSlot: UInt8 = 0
   var requests = Retry()
@@ -28,8 +26,6 @@ struct Stream: BitwiseCopyable {
   var knownHigh: UInt64 = 0
   /// The highest number that an earlier run of this node received. It needs no neighbour to vouch for it.
   var recalledHigh: UInt64 = 0
-  /// The value of `knownHigh` when lags were last checked.
-  var checkedHigh: UInt64 = 0
   var lastRequest: LastRequest = LastRequest()
   /// Since when the first missing message is missing.
   var missingSince = Instant()

@@ -186,10 +186,10 @@ struct StreamTable: ~Copyable {
   @inline(__always)
   mutating func reserve(members: Int) { limit = min(streams.count, max(limit, 2 * members)) }
 
-  /// Makes room for more streams, unless one has been idle for `retention` or the capacity is reached.
-  mutating func growIfAllActive(now: Instant, own: UInt64) {
-    guard isFull, limit < streams.count else { return }
-    let oldest = forgettable(now: now, own: own)
+  var mayGrow: Bool { isFull && limit < streams.count }
+
+  /// Makes room for more streams, unless the stream that would be evicted has been idle for `retention`.
+  mutating func grow(insteadOfEvicting oldest: Int?, now: Instant) {
     guard oldest.map({ now < streams[$0].lastActive + Self.retention }) ?? true else { return }
     limit = min(streams.count, limit + limit / 8)
   }
@@ -224,8 +224,12 @@ struct StreamTable: ~Copyable {
   /// That is the longest idle one, if it has been idle for `retention`. Otherwise it is the longest idle one
   /// of the link with the most streams, so a peer that names many origins displaces its own.
   ///
-  /// - Parameter isInUse: Whether something still depends on the stream at an index.
-  func forgettable(now: Instant, own: UInt64, isInUse: (Int) -> Bool = { _ in false }) -> Int? {
+  /// - Parameters:
+  ///   - source: The link that brings the stream at an index.
+  ///   - isInUse: Whether something still depends on that stream.
+  func forgettable(now: Instant, own: UInt64, source: (Int) -> UInt8, isInUse: (Int) -> Bool = { _ in false })
+    -> Int?
+  {
     func isCandidate(_ place: Int) -> Bool {
       streams[place].origin != 0 && streams[place].origin != own && !streams[place].isIncomplete
         && !isInUse(place)
@@ -235,7 +239,7 @@ struct StreamTable: ~Copyable {
     withUnsafeTemporaryAllocation(of: UInt32.self, capacity: 256) { counts in
       counts.initialize(repeating: 0)
       for place in 0..<placesUsed where streams[place].origin != 0 {
-        let parent = streams[place].parent
+        let parent = source(place)
         counts[Int(parent)] += 1
         if counts[Int(parent)] > counts[Int(crowded)] { crowded = parent }
         if isCandidate(place), isIdleLonger(place, than: oldest) { oldest = place }
@@ -244,7 +248,7 @@ struct StreamTable: ~Copyable {
     guard let first = oldest, now < streams[first].lastActive + Self.retention else { return oldest }
     oldest = nil
     for place in 0..<placesUsed
-    where streams[place].parent == crowded && isCandidate(place) && isIdleLonger(place, than: oldest) {
+    where source(place) == crowded && isCandidate(place) && isIdleLonger(place, than: oldest) {
       oldest = place
     }
     return oldest

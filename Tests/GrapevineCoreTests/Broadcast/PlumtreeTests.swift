@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Plumtree: which links are of the tree")
 struct PlumtreeStateTests {
-  private func written(_ tree: inout Plumtree, _ slot: Int, room: Int = 64) -> [UInt8] {
+  private func written(_ tree: inout TreeLinks, _ slot: Int, room: Int = 64) -> [UInt8] {
     var counters = Counters()
     var copy = tree
     defer { tree = copy }
@@ -17,7 +17,7 @@ struct PlumtreeStateTests {
 
   @Test("links begin eager, and what a former link in the slot owed is forgotten")
   func fresh() {
-    var tree = Plumtree()
+    var tree = TreeLinks()
     #expect(!tree.isEager(3))
     tree.linkUp(3, isShaped: false)
     #expect(tree.isEager(3) && !tree.isEager(2) && !tree.isEager(64) && !tree.isEager(255))
@@ -30,7 +30,7 @@ struct PlumtreeStateTests {
 
   @Test("a prune makes lazy and is told once; a graft makes eager and is told once")
   func telling() {
-    var tree = Plumtree()
+    var tree = TreeLinks()
     tree.linkUp(0, isShaped: false)
     tree.linkUp(63, isShaped: false)
     tree.prune(63)
@@ -46,7 +46,7 @@ struct PlumtreeStateTests {
 
   @Test("the last word counts: of a prune and a graft before anything was told, one is told")
   func lastWord() {
-    var tree = Plumtree()
+    var tree = TreeLinks()
     tree.linkUp(1, isShaped: false)
     tree.prune(1)
     tree.graft(1)
@@ -58,7 +58,7 @@ struct PlumtreeStateTests {
 
   @Test("what the other end says is not said back, and ends what would contradict it")
   func told() {
-    var tree = Plumtree()
+    var tree = TreeLinks()
     tree.linkUp(1, isShaped: false)
     tree.onPrune(1)
     #expect(!tree.isEager(1) && !tree.owes(1))
@@ -74,7 +74,7 @@ struct PlumtreeStateTests {
 
   @Test("without room nothing is told, and it is owed still")
   func noRoom() {
-    var tree = Plumtree()
+    var tree = TreeLinks()
     tree.linkUp(1, isShaped: false)
     tree.prune(1)
     #expect(written(&tree, 1, room: 0) == [] && tree.owes(1))
@@ -278,7 +278,7 @@ struct PlumtreeTests {
   /// The member that pushes the first member's messages to another.
   private func parent(of member: Member, in members: [Member]) throws -> Member {
     let place = member.node.broadcasts.streams.find(members[0].id.value, .reliable)
-    let slot = Int(member.node.broadcasts.streams[try #require(place)].parent)
+    let slot = Int(member.node.broadcasts.tree.parent(of: try #require(place)))
     let endpoint = member.node.links[slot].endpoint
     return try #require(members.first { $0.endpoint == endpoint })
   }

@@ -81,7 +81,7 @@ struct SlowMemberTests {
     for member in order.dropFirst() {
       let found = member.node.broadcasts.streams.find(members[0].id.value, .reliable)
       let place = try #require(found)
-      let parent = member.node.links[Int(member.node.broadcasts.streams[place].parent)].peer
+      let parent = member.node.links[Int(member.node.broadcasts.tree.parent(of: place))].peer
       #expect(parent != slow.id.value)
     }
     #expect(order.dropFirst().dropLast().allSatisfy { $0.deliveries.count == 700 })

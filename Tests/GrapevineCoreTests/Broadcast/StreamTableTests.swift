@@ -71,14 +71,14 @@ struct StreamTableTests {
     let incomplete = try add(4, .reliable, now: long, to: &table)
     let inUse = try add(3, .reliable, now: long, to: &table)
     table[incomplete].isIncomplete = true
-    let nothing = table.forgettable(now: now, own: 1) { $0 == inUse }
+    let nothing = table.forgettable(now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse })
     #expect(nothing == nil)
     let later = try add(5, .reliable, now: Instant(nanoseconds: 3), to: &table)
     let earlier = try add(6, .bestEffort, now: Instant(nanoseconds: 2), to: &table)
-    let first = table.forgettable(now: now, own: 1) { $0 == inUse }
+    let first = table.forgettable(now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse })
     #expect(first == earlier)
     table.remove(earlier)
-    let second = table.forgettable(now: now, own: 1) { $0 == inUse }
+    let second = table.forgettable(now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse })
     #expect(second == later)
   }
 
@@ -87,10 +87,9 @@ struct StreamTableTests {
     let now = Instant(nanoseconds: 1_000_000_000)
     var table = StreamTable(capacity: 8, seed: 1)
     for origin in 1...6 as ClosedRange<UInt64> {
-      let place = try add(origin, .reliable, now: Instant(nanoseconds: origin), to: &table)
-      table[place].parent = origin < 3 ? 0 : 1
+      _ = try add(origin, .reliable, now: Instant(nanoseconds: origin), to: &table)
     }
-    let chosen = table.forgettable(now: now, own: 99)
+    let chosen = table.forgettable(now: now, own: 99, source: { table[$0].origin < 3 ? 0 : 1 })
     let origin = chosen.map { table[$0].origin }
     #expect(origin == 3)
   }
@@ -121,9 +120,9 @@ struct ForgottenStreamTests {
   func growth() {
     var table = StreamTable(capacity: 32_768, seed: 1)
     for origin in 1...8_192 { _ = table.add(UInt64(origin), .reliable, now: Instant()) }
-    table.growIfAllActive(now: Instant() + StreamTable.retention, own: 0)
+    table.grow(insteadOfEvicting: 0, now: Instant() + StreamTable.retention)
     var limits = [table.limit]
-    table.growIfAllActive(now: Instant() + 1, own: 0)
+    table.grow(insteadOfEvicting: 0, now: Instant() + 1)
     limits.append(table.limit)
     for members in [10_000, 100_000] {
       table.reserve(members: members)

@@ -217,9 +217,9 @@ extension Node {
   fileprivate mutating func makeLinksEager(except other: MemberID) {
     for slot in links.up {
       if links[slot].peer == other.value {
-        broadcasts.tree.onPrune(slot)
+        _ = broadcasts.tree.onPrune(slot, isLastWayOut: false, now: Instant())
       } else {
-        broadcasts.tree.onGraft(slot)
+        _ = broadcasts.tree.onGraft(slot, now: Instant())
       }
     }
   }

@@ -119,7 +119,7 @@ struct ConfigurationTests {
     bytes += capacity * MemoryLayout<Stream>.stride
     bytes += capacity * MemoryLayout<MessageStore.Share>.stride
     bytes += capacity * slots * MemoryLayout<LinkProgress>.stride
-    bytes += member.node.broadcasts.states.count * MemoryLayout<LinkState>.stride
+    bytes += slots * MemoryLayout<Plumtree.Link>.stride + capacity * MemoryLayout<Plumtree.Source>.stride
     bytes += slots * MemoryLayout<DigestSchedule.Link>.stride
     bytes += slots * MemoryLayout<PushQueues.Link>.stride
     bytes += (slots + capacity) * 8

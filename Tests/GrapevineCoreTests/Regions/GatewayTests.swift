@@ -21,7 +21,7 @@ struct GatewayTests {
 
   @Test("a quiet link announces and never joins the tree, whatever its other end says")
   func quiet() {
-    var tree = Plumtree()
+    var tree = TreeLinks()
     tree.linkUp(1, isShaped: false)
     tree.linkUp(2, isShaped: false)
     tree.setQuiet([1])

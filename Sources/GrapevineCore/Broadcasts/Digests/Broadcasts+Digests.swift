@@ -75,7 +75,7 @@ extension Broadcasts {
     let low = min(
       max(store.keptLow(of: place, for: slot, streams, links), store[place].departed.gapHigh), floor)
     // Others are asked first for the messages of a sender with a thin uplink.
-    let isSpared: Bool = place == 0 && uplink.spares(slot, now: now) && !tree.isEager(slot)
+    let isSpared: Bool = place == 0 && tree.uplink.spares(slot, now: now) && !tree.isEager(slot)
     var entry: DigestEntry = DigestEntry(
       origin: stream.origin, floor: floor, available: floor - low,
       hops: isSpared ? GossipHeader.hopsLimit : hops(of: floor, place), ranges: 0)
@@ -183,8 +183,7 @@ extension Broadcasts {
     streams[place, on: slot].high = max(streams[place, on: slot].high, high)
     streams[place, on: slot].low = entry.low + 1
     streams[place, on: slot].isSkipped = entry.isSkipped
-    states[slot].hops = entry.hops
-    considerShorterWay(slot, place, floor: entry.floor, hops: entry.hops, links, now: now)
+    cancelPushes(on: tree.didRead(entry, of: place, from: slot, store, links, now: now))
     let isOwn = place < 2
     if !isOwn { streams[place].show(high) }
     if !isOwn, entry.age > 0 {

@@ -62,7 +62,7 @@ extension Broadcasts {
       return nil
     }
     let isNew = partials.store(slice.bytes, at: slice.offset, in: index, now: now)
-    if isNew { tree.queue.didBringSlice(now: now) }
+    if isNew { tree.didBringSlice(now: now) }
     if !isNew, slice.length > links.configuration.payloadLimit { counters.fragmentsDuplicate &+= 1 }
     if partials.encoded(index) == nil {
       expect(after: slice, isNew: isNew, of: place, from: slot, links, now: now)
@@ -144,7 +144,7 @@ extension Broadcasts {
     if let index = store.log.find(stream: place, sequence: slice.header.first) {
       store.removeTargets(SlotSet(slot), at: index)
     }
-    didBringDuplicate(slot, slice.header, parent: streams[place].parent, links, now: now)
+    didBringDuplicate(slot, slice.header, parent: tree.parent(of: place), links, now: now)
   }
 }
 

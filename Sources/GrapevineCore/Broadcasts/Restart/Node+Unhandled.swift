@@ -33,7 +33,7 @@ extension Node {
     broadcasts.streams[place].show(record.sequence)
     var run = GossipRun(
       header, from: slot, place: place, isUrgent: false, Arrival(sentAt: record.sentAt),
-      stream: broadcasts.streams[place])
+      parent: broadcasts.tree.parent(of: place), stream: broadcasts.streams[place])
     findMarks(&run, units: record.sentAt.leastUnits(until: now), now: now, into: &effects)
     run.mark()
     guard broadcasts.isNew(payload, run, links, now: now, counters: &counters),

@@ -1,0 +1,49 @@
+// The rules of `Plumtree`, without a node.
+
+import Testing
+
+@testable import GrapevineCore
+
+final class TreeRuleTests {
+  private let parts = Parts()
+  private let digests: DigestSchedule
+  private var tree: Plumtree
+
+  /// Links 0 and 1 are eager, and link 0 has brought a message.
+  init() {
+    digests = DigestSchedule(parts.configuration)
+    tree = Plumtree(parts.configuration)
+    for slot in parts.links.up { tree.linkUp(slot, parts.streams, parts.links) }
+    tree.graft(1)
+    parts.log(1)
+    tree.didBringFirst(0, 2, sentAt: CoarseTime(parts.now), parts.streams, parts.links, now: parts.now)
+  }
+
+  private func duplicate(on slot: Int) -> SlotSet {
+    let header = GossipHeader(
+      origin: Parts.origin, level: .reliable, isTagged: false, hops: 1, first: 1, count: 1)
+    return tree.didBringDuplicate(
+      slot, header, parent: tree.parent(of: 2), digests, parts.links, now: parts.now)
+  }
+
+  @Test func `a duplicate prunes its link, unless that is the parent or was just asked`() {
+    tree.didRequest(on: 1, now: parts.now)
+    #expect([duplicate(on: 0), duplicate(on: 1)] == [[], []])
+    parts.pass(milliseconds: 60_000)
+    expect(duplicate(on: 1) == SlotSet(1) && tree.eager == SlotSet(0))
+  }
+
+  @Test func `a lazy link replaces a closed eager link`() {
+    tree.linkDown(0, others: parts.links.up - SlotSet(0), parts.streams, &parts.generator, parts.links)
+    expect(tree.eager == SlotSet(1) | SlotSet(2) && tree.owes(2))
+  }
+
+  @Test func `a parent is left that lacks at one check what another neighbour had at the check before`() {
+    parts.streams[2].show(9)
+    parts.streams[2, on: 2].raise(to: 9)
+    let pruned = (0..<2).map { _ in
+      tree.leaveLateParent(of: 2, parts.streams, &parts.generator, parts.links, now: parts.now)
+    }
+    expect(pruned == [[], SlotSet(0)] && tree.parent(of: 2) == 2)
+  }
+}
