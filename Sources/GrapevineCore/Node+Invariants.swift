@@ -64,7 +64,7 @@ extension Node {
       let stream = broadcasts.streams[place]
       logged += UInt64(broadcasts.store[place].logged)
       needed += UInt64(broadcasts.store[place].needed)
-      if stream.isIncomplete { incomplete += 1 }
+      if broadcasts.recovery[place].isIncomplete { incomplete += 1 }
       if stream.origin != 0 { count += 1 }
     }
     try require(
@@ -72,7 +72,7 @@ extension Node {
     try require(
       needed == broadcasts.store.log.head - broadcasts.store.log.needed,
       "the log needs the sum of the streams")
-    try require(incomplete == broadcasts.streams.incompleteCount, "all incomplete streams are listed")
+    try require(incomplete == broadcasts.recovery.incompleteCount, "all incomplete streams are listed")
     try require(count == broadcasts.streams.count, "all streams are counted")
     try require(counters.linksUp - counters.linksDown == links.up.count, "the counters of links match `up`")
   }

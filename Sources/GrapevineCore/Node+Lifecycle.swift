@@ -121,8 +121,8 @@ extension Node {
 
   /// Notifies the node that the application accepts deliveries again after `Effects.deliveries` was full.
   public mutating func resumeDelivery(now: Instant) {
-    broadcasts.resumeRequests(now: now)
-    lane.broadcasts.resumeRequests(now: now)
+    broadcasts.recovery.resumeRequests(now: now)
+    lane.broadcasts.recovery.resumeRequests(now: now)
     order.resume(now: now)
     transfers.resumeDelivery(now: now)
   }

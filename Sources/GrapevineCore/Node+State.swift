@@ -86,7 +86,7 @@ extension Node {
   /// The entries of tables that are in use now.
   package var tableUse: TableUse {
     let streams = (0..<broadcasts.streams.placesUsed).count { place in
-      broadcasts.streams[place].isIncomplete
+      broadcasts.recovery[place].isIncomplete
         || links.up.contains {
           broadcasts.digests.isOpen(place, on: $0)
         }

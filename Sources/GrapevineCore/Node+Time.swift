@@ -25,7 +25,9 @@ extension Node {
     if meetings.isActive { advanceMeetings(now: now) }
     if lane.isAwake { advanceLane(now: now, into: &effects) }
     if order.isAwake(now: now) {
-      order.advance(broadcasts.streams, now: now, counters: &counters, into: &effects)
+      order.advance(
+        broadcasts.streams, incomplete: broadcasts.recovery.places, now: now, counters: &counters,
+        into: &effects)
     }
     settleLarge(into: &effects, now: now)
     advanceLifecycle(now: now, into: &effects)

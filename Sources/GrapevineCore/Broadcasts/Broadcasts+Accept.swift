@@ -111,7 +111,7 @@ extension Broadcasts {
     counters.copiesReceived &+= 1
     switch streams.windows.judge(run.sequence, in: streams[run.place], at: run.place) {
     case .new:
-      if !streams[run.place].isNextDeferred || isInTurn(run),
+      if !recovery[run.place].isNextDeferred || recovery.isInTurn(run, streams),
         payload.count <= links.configuration.payloadLimit || acceptsLong(payload, run, links),
         makeRoom(for: payload.count, run.sequence, of: run.place, links, now: now)
       {
@@ -120,7 +120,7 @@ extension Broadcasts {
       counters.deferred &+= 1
     case .duplicate:
       counters.duplicates &+= 1
-      if run.sequence <= streams[run.place].lastRequest.through { noteLate(run, links, now: now) }
+      if run.sequence <= recovery[run.place].lastRequest.through { noteLate(run, links, now: now) }
       if strategy == .rumour { didHear(run, isNew: false, links, now: now) }
       if run.header.level == .reliable, let index = store.log.find(stream: run.place, sequence: run.sequence)
       {
@@ -132,22 +132,9 @@ extension Broadcasts {
     return false
   }
 
-  /// Records that the application had no room for the next message of a run.
-  func didDefer(_ run: borrowing GossipRun) {
-    guard run.header.level == .reliable, run.sequence == streams[run.place].floor &+ 1 else { return }
-    (streams[run.place].isNextDeferred, streams[run.place].skips) = (true, min(1, streams[run.place].skips))
-  }
-
-  /// Whether a message may use the room that is kept for its stream's first missing one.
-  @inline(never)
-  private func isInTurn(_ run: borrowing GossipRun) -> Bool {
-    if run.sequence == streams[run.place].floor &+ 1 { streams[run.place].isNextDeferred = false }
-    return run.isUrgent || !streams[run.place].isNextDeferred
-  }
-
   /// Records that messages are late, when a requested one is received from the tree, too.
   private mutating func noteLate(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
-    guard tree.isEager(run.slot), Int(streams[run.place].requestSlot) != run.slot,
+    guard tree.isEager(run.slot), Int(recovery[run.place].requestSlot) != run.slot,
       !links[run.slot].sent.losesFrames
     else { return }
     digests.didComeLate(now: now)
@@ -219,53 +206,16 @@ extension Broadcasts {
   /// Ends a run, also one that was cut short: schedules digests, and requests for missing messages.
   @inline(always)
   mutating func settle(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
-    let (place, slot) = (run.place, run.slot)
+    let place = run.place
     guard streams[place].level == .reliable else { return }
     if run.hasNew {
       didLog(run.volume, from: run.header.first, of: place, isUrgent: run.isUrgent, links, now: now)
     }
     digests.announce(place, streams, links, now: now)
     digests.didGrow(store, links, now: now)
-    guard streams[place].floor < streams[place].knownHigh else { return }
-    if !streams[place].isIncomplete {
-      becomeIncomplete(place, seenBy: slot, links, now: now)
-      return
+    if streams[place].floor < streams[place].knownHigh {
+      recovery.didReceive(run, streams, digests, links, now: now)
     }
-    let (through, isFirst) = (streams[place].lastRequest.through, streams[place].floor > run.floorBefore)
-    guard isFirst || run.hasNew && run.header.first <= through else { return }
-    let isAnswered = max(streams[place].floor, run.header.first <= through ? run.last : 0) >= through
-    didProgress(
-      place, passing: isFirst ? nil : run.header.first, isAnswered: isAnswered, from: slot, links, now: now)
-  }
-
-  /// Postpones the next request, because requested messages arrive. They are sent in order, so after the last of them, the
-  /// rest is requested at once. So are the holes that a long answer leaves.
-  ///
-  /// - Parameter passing: The number of the first that arrived; nil when the first missing message is among them.
-  mutating func didProgress(
-    _ place: Int, passing: UInt64?, isAnswered: Bool, from slot: Int, _ links: borrowing Links, now: Instant
-  ) {
-    let timeout: Nanoseconds = digests.pace.answerTime(slot, links, now: now)
-    if passing == nil {
-      streams[place].requests.reset()
-      streams[place].skips = 0
-      (streams[place].unsuppliedSince, streams[place].missingSince) = (Instant(), now)
-      expectFirst(of: place, within: timeout, links, now: now)
-    }
-    let hasHoles: Bool = streams[place].lastRequest.didArrive(passing: isAnswered ? nil : passing, now: now)
-    guard !streams[place].lastRequest.isCut else { return }
-    scheduleRequest(place, at: now + (hasHoles ? 0 : isAnswered ? requestGrace(slot, links) : timeout))
-  }
-
-  /// Sets when a stream's first missing message is requested again, although the answer still arrives.
-  ///
-  /// Neighbours stop waiting for a member whose floor stands still for `stallLimit`. Chosen here: a fifth of that leaves
-  /// room for several attempts, and short answers end before it.
-  mutating func expectFirst(
-    of place: Int, within timeout: Nanoseconds, _ links: borrowing Links, now: Instant
-  ) {
-    streams[place].lastRequest.expectFirst(
-      by: now + max(timeout, links.configuration.stallLimit.asNanoseconds / 5))
   }
 
   /// Skips messages that are not accepted, and counts those that are there.
@@ -285,26 +235,5 @@ extension Broadcasts {
         didHearOwn(header, header.first &+ step, from: slot)
       }
     }
-  }
-
-  /// Puts the stream on the list of those with something missing.
-  mutating func becomeIncomplete(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
-    guard !streams[place].isIncomplete, streams.incompleteCount < capacity else { return }
-    streams[place].isIncomplete = true
-    streams[place].skips = 0
-    streams[place].lastRequest.dropRest()
-    streams[place].requests.reset()
-    streams[place].unsuppliedSince = Instant()
-    streams[place].missingSince = now
-    expectFirst(of: place, within: 0, links, now: now)
-    streams.incomplete[streams.incompleteCount] = UInt32(truncatingIfNeeded: place)
-    streams.incompleteCount += 1
-    scheduleRequest(place, at: now + requestGrace(slot, links))
-  }
-
-  mutating func scheduleRequest(_ place: Int, at instant: Instant) {
-    streams[place].isRequestDue = false
-    streams[place].requestAt = instant
-    repairAt = min(repairAt, instant)
   }
 }

@@ -77,3 +77,10 @@ extension Broadcasts {
     tree.didSurvey(newBridges: newBridges, known: known, streams, &generator, links)
   }
 }
+
+// `Recovery`.
+extension Broadcasts {
+  func didDefer(_ run: borrowing GossipRun) {
+    recovery.didDefer(run, streams)
+  }
+}

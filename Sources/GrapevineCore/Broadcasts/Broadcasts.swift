@@ -33,11 +33,9 @@ struct Broadcasts: ~Copyable {
   var pushes: PushQueues
   var window: SendWindow
   var tree: Plumtree
+  var recovery: Recovery
   var partials: PartialMessages
-  var recalled = RecalledRanges()
   private(set) var hasHadNeighbours = false
-  /// The earliest time at which a stream with something missing wants attention.
-  var repairAt = Instant.never
   /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
   var rumours: RumourMongering
   var cycleAt = Instant.never
@@ -60,6 +58,7 @@ struct Broadcasts: ~Copyable {
     window = SendWindow(configuration)
     partials = PartialMessages(bytes: configuration.partialBytes)
     tree = Plumtree(configuration)
+    recovery = Recovery(configuration)
     pushes = PushQueues(configuration)
     digests = DigestSchedule(configuration)
     _ = streams.add(identity.value, .reliable, now: Instant())
@@ -68,7 +67,7 @@ struct Broadcasts: ~Copyable {
 
   /// Returns the bytes that the tables use when all are full.
   static func bytes(_ configuration: Configuration) -> Int {
-    StreamTable.bytes(configuration) + Plumtree.bytes(configuration)
+    StreamTable.bytes(configuration) + Plumtree.bytes(configuration) + Recovery.bytes(configuration)
       + MessageStore.bytes(configuration) + DigestSchedule.bytes(configuration)
       + PartialMessages.memory(bytes: configuration.partialBytes) + configuration.rumourBytes
       + PushQueues.bytes(configuration) + SendWindow.bytes(configuration)
@@ -76,9 +75,6 @@ struct Broadcasts: ~Copyable {
 
   /// This run, which is the origin of the first stream.
   var identity: UInt64 { streams[0].origin }
-
-  /// The most streams.
-  var capacity: Int { streams.streams.count }
 
   /// Returns the index of our own stream of a level: the first two are ours for good.
   static func ownPlace(_ level: DeliveryLevel) -> Int { level == .reliable ? 0 : 1 }
@@ -90,7 +86,7 @@ extension Broadcasts {
   var nextDeadline: Instant {
     guard refused.unreported == 0 else { return Instant() }
     return min(
-      min(min(repairAt, cycleAt), digests.resendAt), min(window.deadline, store.expiresAt))
+      min(min(recovery.deadline, cycleAt), digests.resendAt), min(window.deadline, store.expiresAt))
   }
 
   /// Returns the kinds of messages to send on a link at once. The digest waits for its schedule.
@@ -126,10 +122,7 @@ extension Broadcasts {
     digests.linkDown(slot, others: others)
     pushes.linkDown(slot)
     streams.forget(slot)
-    for position in 0..<streams.incompleteCount {
-      let place = Int(streams.incomplete[position])
-      if Int(streams[place].requestSlot) == slot { scheduleRequest(place, at: now) }
-    }
+    recovery.linkDown(slot, now: now)
   }
 
   /// Records new reliable messages of a stream, for the pace of digests, the window and the tree.
@@ -213,7 +206,8 @@ extension Broadcasts {
     // Numbers of ours that we do not know are a forgery or of a former run with our id; both are refused.
     guard origin != identity, !past.awaitsMeeting || level == .bestEffort else { return nil }
     if streams.mayGrow {
-      let oldest: Int? = streams.forgettable(now: now, own: identity, source: { tree.parent(of: $0) })
+      let oldest: Int? = streams.forgettable(
+        now: now, own: identity, source: { tree.parent(of: $0) }, isInUse: { recovery[$0].isIncomplete })
       streams.grow(insteadOfEvicting: oldest, now: now)
     }
     if streams.isFull {
@@ -245,7 +239,7 @@ extension Broadcasts {
     let place = streams.forgettable(now: now, own: identity) {
       tree.parent(of: $0)
     } isInUse: { place in
-      digests.isUntold(place, streams, links, now: now)
+      recovery[place].isIncomplete || digests.isUntold(place, streams, links, now: now)
         || links.configuration.ablations.contains(.streamRelease) && store[place].logged > 0
     }
     guard let place else { return nil }
@@ -256,9 +250,9 @@ extension Broadcasts {
 
   private mutating func forget(_ place: Int, _ links: borrowing Links, now: Instant) {
     dropFloor(of: place, links, now: now)
-    recalled.remove(streams[place].origin)
+    streams.recalled.remove(streams[place].origin)
     store.forget(place)
-    streams.polls.end(place)
+    recovery.forget(place)
     digests.forget(place)
     window.forget(place)
     tree.forget(place)

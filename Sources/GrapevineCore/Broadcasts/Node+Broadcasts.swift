@@ -78,17 +78,18 @@ extension Node {
     broadcasts.releaseWithheld(links, now: now)
     broadcasts.expireKept(now: now)
     broadcasts.advanceRumours(links, now: now, counters: &counters)
-    if now >= broadcasts.repairAt { repair(now: now, into: &effects) }
+    if now >= broadcasts.recovery.deadline { repair(now: now, into: &effects) }
   }
 
   /// Requests missing messages. Ordered messages no longer wait for those that are skipped.
   private mutating func repair(now: Instant, into effects: inout Effects) {
-    broadcasts.repairAt = .never
+    broadcasts.recovery.beginChecks()
     var position = 0
-    while position < broadcasts.streams.incompleteCount {
+    while position < broadcasts.recovery.incompleteCount {
       guard let lost = broadcasts.repair(&position, links, now: now, into: &effects.events) else { continue }
       if !lost.isHistory { counters.messagesLost &+= lost.missing }
-      order.didGiveUp(lost, broadcasts.streams, counters: &counters, into: &effects)
+      order.didGiveUp(
+        lost, broadcasts.streams, incomplete: broadcasts.recovery.places, counters: &counters, into: &effects)
     }
   }
 }

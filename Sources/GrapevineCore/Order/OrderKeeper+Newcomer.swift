@@ -36,20 +36,18 @@ extension OrderKeeper {
   /// Records messages of a stream as history. Messages that depend on them wait for all that neighbours have
   /// advertised so far.
   mutating func didForget(
-    _ range: ClosedRange<UInt64>, at place: Int, _ streams: borrowing StreamTable
+    _ range: ClosedRange<UInt64>, at place: Int, _ streams: borrowing StreamTable, incomplete: StreamPlaces
   ) {
     history.add(range, at: place)
-    for position in 0..<streams.incompleteCount {
-      let other = Int(streams.incomplete[position])
+    for other in incomplete.lazy.map(Int.init) {
       claim(other, for: streams[other].origin)
       history.shown[other] = streams[other].knownHigh
     }
   }
 
   /// Whether a message that neighbours had advertised is still missing.
-  private mutating func isBehind(_ streams: borrowing StreamTable) -> Bool {
-    for position in 0..<streams.incompleteCount {
-      let place = Int(streams.incomplete[position])
+  private mutating func isBehind(_ streams: borrowing StreamTable, incomplete: StreamPlaces) -> Bool {
+    for place in incomplete.lazy.map(Int.init) {
       claim(place, for: streams[place].origin)
       if streams[place].floor < min(history.shown[place], streams[place].knownHigh) { return true }
     }
@@ -59,10 +57,11 @@ extension OrderKeeper {
   /// Releases messages that depend on history, once all that neighbours had advertised is received, or when
   /// the newcomer period ends. That end also releases messages that wait for ones that no neighbour has.
   mutating func advanceHistory(
-    _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ streams: borrowing StreamTable, incomplete: StreamPlaces, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     let isEnding = history.isNewcomer && now >= history.newcomerUntil
-    if history.isCatchingUp, isEnding || !isBehind(streams) {
+    if history.isCatchingUp, isEnding || !isBehind(streams, incomplete: incomplete) {
       endCatchUp(streams, counters: &counters, into: &effects)
     }
     guard isEnding, retryAt == .never else { return }

@@ -13,14 +13,15 @@ extension OrderKeeper {
 
   /// Releases the waiters for a stream's missing messages, which were abandoned.
   mutating func didGiveUp(
-    _ lost: GivenUpMessages, _ streams: borrowing StreamTable, counters: inout Counters,
+    _ lost: GivenUpMessages, _ streams: borrowing StreamTable, incomplete: StreamPlaces,
+    counters: inout Counters,
     into effects: inout Effects
   ) {
     let origin = streams[lost.place].origin
     claim(lost.place, for: origin)
     givenUp[lost.place] = max(givenUp[lost.place], lost.range.upperBound)
     if lost.isHistory {
-      didForget(lost.range, at: lost.place, streams)
+      didForget(lost.range, at: lost.place, streams, incomplete: incomplete)
     } else {
       let first = losses[lost.place].first
       (hasLost, losses[lost.place]) = (true, StreamLosses(first: first > 0 ? first : lost.range.lowerBound))

@@ -161,11 +161,12 @@ extension OrderKeeper {
 
   /// Handles the retries and timeouts of held-back messages.
   mutating func advance(
-    _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ streams: borrowing StreamTable, incomplete: StreamPlaces, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     looksBefore = looks
     if now >= limits.shrinkAt, held.ready == nil { shrink(now: now) }
-    advanceHistory(streams, now: now, counters: &counters, into: &effects)
+    advanceHistory(streams, incomplete: incomplete, now: now, counters: &counters, into: &effects)
     guard held.count > 0 else { return }
     if held.ready != nil || retryAt != .never {
       guard retryAt == .never || now >= retryAt || effects.deliveries.count == 0 else { return }

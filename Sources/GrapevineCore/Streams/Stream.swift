@@ -5,20 +5,8 @@ struct Stream: BitwiseCopyable {
   /// The member that sent these messages; 0 when the entry is free.
   var origin: UInt64 = 0
   var level: DeliveryLevel = .reliable
-  /// Whether the stream is in the list of those with missing messages.
-  var isIncomplete = false
-  /// Whether a request for missing messages is pending.
-  var isRequestDue = false
-  /// The gaps by which the floor rose since its next message last arrived.
-  var skips: UInt8 = 0
   /// Whether an earlier run of this node received messages of it that lie beyond the window; see `RecalledRanges`.
   var hasRecalled = false
-  /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones
-  /// would use it up each time, and neighbours would stop waiting for a member whose floor stands still.
-  var isNextDeferred = false
-  /// The slot to which the last request was sent, and the number of consecutive failed requests.
-  var requestSlot: UInt8 = 0
-  var requests = Retry()
 
   /// The numbers that are delivered, reported or history.
   var settled: StreamFloor = StreamFloor()
@@ -26,14 +14,6 @@ struct Stream: BitwiseCopyable {
   var knownHigh: UInt64 = 0
   /// The highest number that an earlier run of this node received. It needs no neighbour to vouch for it.
   var recalledHigh: UInt64 = 0
-  var lastRequest: LastRequest = LastRequest()
-  /// Since when the first missing message is missing.
-  var missingSince = Instant()
-  /// When the next request is due.
-  var requestAt = Instant()
-  /// Since when nobody offers the first missing message; zero when somebody does.
-  var unsuppliedSince = Instant()
-  var waits: EndedWaits = EndedWaits()
 
   var lastActive = Instant()
 
@@ -116,6 +96,9 @@ struct LinkProgress: BitwiseCopyable {
     if first <= floor &+ 1 { raise(to: last) } else if high < last { high = last }
   }
 }
+
+/// The indices of some streams.
+typealias StreamPlaces = UnsafeBufferPointer<UInt32>
 
 /// A message, by its origin and number.
 typealias MessageName = (origin: UInt64, sequence: UInt64)

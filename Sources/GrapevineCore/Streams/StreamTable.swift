@@ -29,9 +29,6 @@ struct StreamTable: ~Copyable {
   /// The messages that each neighbour has. The entries of a stream are adjacent, so that few streams use little memory.
   private let progress: FixedTable<LinkProgress>
   private let slots: Int
-  /// The indexes of streams with missing messages.
-  let incomplete: FixedTable<UInt32>
-  var incompleteCount = 0
   private(set) var count = 0
   /// Indexes from this one on were never used.
   private(set) var placesUsed = 0
@@ -46,7 +43,7 @@ struct StreamTable: ~Copyable {
   private(set) var startChanges: UInt64 = 0
   var dropped: DroppedFloors = DroppedFloors()
   var answers: FloorAnswers = FloorAnswers()
-  var polls: GapPolls = GapPolls()
+  var recalled = RecalledRanges()
 
   /// The initial `limit`, unless a quarter of the capacity is more. Chosen here: 2 MiB of idle streams.
   private static var firstLimit: Int { 8_192 }
@@ -59,7 +56,6 @@ struct StreamTable: ~Copyable {
     windows = SequenceWindows(streams: capacity, width: window)
     progress = FixedTable(count: capacity * slots)
     self.slots = slots
-    incomplete = FixedTable(count: capacity)
     index = PlaceIndex(growingTo: capacity)
     memories = FixedTable(count: Self.memoryCount(capacity: capacity))
     self.seed = seed | 1
@@ -70,7 +66,7 @@ struct StreamTable: ~Copyable {
   static func bytes(_ configuration: Configuration) -> Int {
     let capacity = configuration.streamCapacity
     let stream =
-      MemoryLayout<Stream>.stride + configuration.sequenceWindow / 8 + MemoryLayout<UInt32>.stride
+      MemoryLayout<Stream>.stride + configuration.sequenceWindow / 8
       + configuration.linkSlots * MemoryLayout<LinkProgress>.stride
     return capacity * stream + PlaceIndex.bytes(capacity: capacity)
       + memoryCount(capacity: capacity) * MemoryLayout<ForgottenStream>.stride
@@ -93,7 +89,6 @@ struct StreamTable: ~Copyable {
     starts.release(slot)
     dropped.linkDown(slot)
     answers.linkDown(slot)
-    polls.linkDown(slot)
     for place in 0..<placesUsed { self[place, on: slot] = LinkProgress() }
   }
 
@@ -231,8 +226,7 @@ struct StreamTable: ~Copyable {
     -> Int?
   {
     func isCandidate(_ place: Int) -> Bool {
-      streams[place].origin != 0 && streams[place].origin != own && !streams[place].isIncomplete
-        && !isInUse(place)
+      streams[place].origin != 0 && streams[place].origin != own && !isInUse(place)
     }
     var crowded: UInt8 = 0
     var oldest: Int?

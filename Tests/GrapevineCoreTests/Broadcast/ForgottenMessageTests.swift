@@ -30,7 +30,7 @@ struct ForgottenMessageTests {
     world.run(60_000)
     let before = world.sent.count
     world.run(30_000)
-    for member in founders + newcomers { #expect(member.node.broadcasts.streams.incompleteCount == 0) }
+    for member in founders + newcomers { #expect(member.node.broadcasts.recovery.incompleteCount == 0) }
     #expect(Double(world.sent.count - before) / 30 / 6 < 3)
   }
 }

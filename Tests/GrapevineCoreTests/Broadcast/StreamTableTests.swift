@@ -70,15 +70,17 @@ struct StreamTableTests {
     _ = try add(1, .reliable, now: long, to: &table)
     let incomplete = try add(4, .reliable, now: long, to: &table)
     let inUse = try add(3, .reliable, now: long, to: &table)
-    table[incomplete].isIncomplete = true
-    let nothing = table.forgettable(now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse })
+    let nothing = table.forgettable(
+      now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse || $0 == incomplete })
     #expect(nothing == nil)
     let later = try add(5, .reliable, now: Instant(nanoseconds: 3), to: &table)
     let earlier = try add(6, .bestEffort, now: Instant(nanoseconds: 2), to: &table)
-    let first = table.forgettable(now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse })
+    let first = table.forgettable(
+      now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse || $0 == incomplete })
     #expect(first == earlier)
     table.remove(earlier)
-    let second = table.forgettable(now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse })
+    let second = table.forgettable(
+      now: now, own: 1, source: { _ in 0 }, isInUse: { $0 == inUse || $0 == incomplete })
     #expect(second == later)
   }
 

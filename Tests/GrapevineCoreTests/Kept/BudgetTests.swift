@@ -92,7 +92,7 @@ struct BudgetTests {
       for member in members[1...] { member.node.makeLinksEager(except: members[0].id) }
       return members[1...].allSatisfy { $0.deliveries.count == 1_001 }
     }
-    #expect(isCurrent && members[1...].contains { $0.node.broadcasts.streams[2].waits.isUnqueued(after: 0) })
+    #expect(isCurrent && members[1...].contains { $0.node.broadcasts.recovery[2].waits.isUnqueued(after: 0) })
   }
 
   @Test func `a full budget drops the oldest messages, and the gap names only those`() throws {

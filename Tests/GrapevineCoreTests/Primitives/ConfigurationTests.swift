@@ -125,7 +125,7 @@ struct ConfigurationTests {
     bytes += (slots + capacity) * 8
     bytes += RequestRing<Repair>.bytes(links: slots, capacity: PushQueues.repairsPerLink(configuration))
     bytes += 2 * slots * ((capacity + 63) / 64) * 8
-    bytes += capacity * 4
+    bytes += capacity * (4 + MemoryLayout<Recovery.Search>.stride)
     // Those that it hides: windows, the index of streams with at most half of its places used, and the log.
     bytes += capacity * configuration.sequenceWindow / 8
     var index = 1

@@ -32,7 +32,7 @@ extension Broadcasts {
       count += 1
     }
     if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
-    let hasRest: Bool = next != nil || streams.answers.has(for: slot) || streams.polls.pending.contains(slot)
+    let hasRest: Bool = next != nil || streams.answers.has(for: slot) || recovery.polls.pending.contains(slot)
     digests.didWrite(slot, isComplete: !hasRest, links[slot].path, &streams, now: now)
   }
 
@@ -90,7 +90,8 @@ extension Broadcasts {
       {
         entry.history = store.cut(of: place)
       }
-      entry.isUnsupplied = links[slot].level >= .release5 && awaitsGap(in: place, links)
+      entry.isUnsupplied =
+        links[slot].level >= .release5 && recovery.awaitsGap(in: place, store, streams, links)
     }
     entry.write(to: &writer)
     let rangesAt = writer.count - 1
@@ -192,11 +193,11 @@ extension Broadcasts {
     digests.didRead(place, from: slot, streams, now: now)
     if asking { digests.tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
-      becomeIncomplete(place, seenBy: slot, links, now: now)
+      recovery.didMiss(place, seenBy: slot, links, now: now)
     }
     // The search began before this neighbour had named its messages.
-    if hasRisen, streams[place].floor < streams[place].recalledHigh, streams[place].requests.count == 0 {
-      scheduleRequest(place, at: now)
+    if hasRisen, streams[place].floor < streams[place].recalledHigh, recovery[place].requests.count == 0 {
+      recovery.scheduleRequest(place, at: now)
     }
     return place
   }

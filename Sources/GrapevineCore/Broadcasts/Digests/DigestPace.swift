@@ -100,16 +100,6 @@ struct DigestPace: BitwiseCopyable {
   static var longestAcknowledgeDelay: Nanoseconds { longest / 2 }
 }
 
-// Asking for what is missing.
-extension Broadcasts {
-  /// Returns the time to wait for a message that seems missing on a link, before it is requested.
-  func requestGrace(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
-    max(
-      links.configuration.reorderGrace.asNanoseconds, links.configuration.rumourSettling,
-      links[slot].path.roundTrip.reordering)
-  }
-}
-
 // The timeouts of requests.
 extension DigestPace {
   /// How long a neighbour has to answer a request, before another is asked.

@@ -56,7 +56,7 @@ extension Broadcasts {
     guard min(last, streams[place].settled.start) > streams[place].floor else { return nil }
     var gaps: [Event] = []
     let skipped: GivenUpMessages = skip(through: last, of: place, links, now: now, into: &gaps)
-    if streams[place].isIncomplete { scheduleRequest(place, at: now) }
+    if recovery[place].isIncomplete { recovery.scheduleRequest(place, at: now) }
     return skipped
   }
 

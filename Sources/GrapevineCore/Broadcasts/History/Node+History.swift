@@ -23,7 +23,9 @@ extension Node {
     if isCopied, configuration.deliversHistory, !broadcasts.past.isReturning {
       history.replay.didSkip(skipped.range, of: entry.origin)
     }
-    order.didGiveUp(skipped, broadcasts.streams, counters: &counters, into: &effects)
+    order.didGiveUp(
+      skipped, broadcasts.streams, incomplete: broadcasts.recovery.places, counters: &counters, into: &effects
+    )
   }
 
   /// Schedules a copy of the history if a neighbour's digest shows older messages than are kept here.

@@ -133,16 +133,16 @@ extension Node {
     if now >= lane.broadcasts.nextDeadline {
       _ = lane.broadcasts.resendDigests(on: links.up, now: now, into: &effects)
       lane.broadcasts.releaseWithheld(links, now: now)
-      if now >= lane.broadcasts.repairAt { repairLane(now: now) }
+      if now >= lane.broadcasts.recovery.deadline { repairLane(now: now) }
     }
     lane.rest(links)
   }
 
   private mutating func repairLane(now: Instant) {
-    lane.broadcasts.repairAt = .never
+    lane.broadcasts.recovery.beginChecks()
     // The loss of these messages is no gap, and a node that has just joined does not wait for them.
     var (position, gaps): (Int, [Event]) = (0, [])
-    while position < lane.broadcasts.streams.incompleteCount {
+    while position < lane.broadcasts.recovery.incompleteCount {
       let lost = lane.broadcasts.repair(
         &position, isHasty: isJustConnected(now: now), links, now: now, into: &gaps)
       if lost != nil, tuples.isEnabled { tuples.askOthers(except: nil, up: links.up, now: now) }

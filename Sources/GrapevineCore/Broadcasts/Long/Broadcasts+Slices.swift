@@ -58,14 +58,14 @@ extension Broadcasts {
     }
     guard verdict == .new, let index = partial(name, length: slice.length, links, now: now) else {
       if slice.isLast { counters.deferred &+= 1 }
-      expect(after: slice, isNew: false, of: place, from: slot, links, now: now)
+      recovery.expect(after: slice, isNew: false, of: place, from: slot, streams, digests, links, now: now)
       return nil
     }
     let isNew = partials.store(slice.bytes, at: slice.offset, in: index, now: now)
     if isNew { tree.didBringSlice(now: now) }
     if !isNew, slice.length > links.configuration.payloadLimit { counters.fragmentsDuplicate &+= 1 }
     if partials.encoded(index) == nil {
-      expect(after: slice, isNew: isNew, of: place, from: slot, links, now: now)
+      recovery.expect(after: slice, isNew: isNew, of: place, from: slot, streams, digests, links, now: now)
     }
     return isNew ? index : nil
   }
@@ -109,25 +109,6 @@ extension Broadcasts {
 
   private static func need(of name: MessageName, _ streams: borrowing StreamTable) -> PartialMessages.Need {
     streams.hasTaken(name) ? .none : name.sequence == streams.floor(of: name.origin) &+ 1 ? .next : .later
-  }
-
-  /// Schedules requests after a slice that left its message incomplete.
-  ///
-  /// The message counts as missing only after its last slice. New bytes of the first missing message are progress, as a
-  /// new message is: on a slow link they take longer than any timeout.
-  @inline(__always)
-  private mutating func expect(
-    after slice: Slice, isNew: Bool, of place: Int, from slot: Int, _ links: borrowing Links, now: Instant
-  ) {
-    let sequence = slice.header.first
-    streams[place].show(slice.isLast ? sequence : sequence &- 1)
-    guard streams[place].floor < streams[place].knownHigh else { return }
-    if !streams[place].isIncomplete {
-      becomeIncomplete(place, seenBy: slot, links, now: now)
-    } else if isNew, sequence == streams[place].floor &+ 1 {
-      let isAnswered = slice.isLast && sequence >= streams[place].lastRequest.through
-      didProgress(place, passing: nil, isAnswered: isAnswered, from: slot, links, now: now)
-    }
   }
 
   /// Handles a slice of a message that is here. The first one prunes its link: the two ends may stop sending the message to

@@ -137,7 +137,7 @@ extension Broadcasts {
       ranges.append(range.first...range.last)
       position = range.last
     }
-    return ranges + recalled.ranges(of: stream.origin)
+    return ranges + streams.recalled.ranges(of: stream.origin)
   }
 
   /// Restores the floors of an earlier run.
@@ -158,7 +158,7 @@ extension Broadcasts {
       let high: UInt64 = max(origin.floor, origin.ranges.last?.upperBound ?? 0)
       streams[place].show(high)
       store.didPass(through: high, of: place, sentAt: recordedAt)
-      recalled.add(origin.ranges, of: record.origin)
+      streams.recalled.add(origin.ranges, of: record.origin)
       absorbRecalled(place)
     }
   }
@@ -179,7 +179,7 @@ extension Broadcasts {
   /// Begins to look for the messages that an earlier run received and left unhandled. Neighbours may know nothing of them.
   mutating func seekUnhandled(on slot: Int, _ links: borrowing Links, now: Instant) {
     for place in 2..<streams.placesUsed where streams[place].floor < streams[place].recalledHigh {
-      becomeIncomplete(place, seenBy: slot, links, now: now)
+      recovery.didMiss(place, seenBy: slot, links, now: now)
     }
   }
 
@@ -187,46 +187,17 @@ extension Broadcasts {
   @inline(never)
   mutating func absorbRecalled(_ place: Int) {
     let origin = streams[place].origin
-    while let range = recalled.removeFirst(of: origin, through: streams[place].floor &+ streams.windows.width)
+    while let range = streams.recalled.removeFirst(
+      of: origin, through: streams[place].floor &+ streams.windows.width)
     {
       // A range that the floor has reached counts as a whole, however long it is.
       let isContinued: Bool =
-        range.lowerBound <= streams[place].floor &+ 1 && recalled.first(of: origin) == range.upperBound &+ 1
+        range.lowerBound <= streams[place].floor &+ 1
+        && streams.recalled.first(of: origin) == range.upperBound &+ 1
       let last: UInt64 =
-        (isContinued ? recalled.removeFirst(of: origin) : nil)?.upperBound ?? range.upperBound
+        (isContinued ? streams.recalled.removeFirst(of: origin) : nil)?.upperBound ?? range.upperBound
       streams[place].settled.didDeliver(earlier: range.lowerBound...last, streams.windows, at: place)
     }
-    streams[place].hasRecalled = recalled.first(of: origin) != nil
+    streams[place].hasRecalled = streams.recalled.first(of: origin) != nil
   }
-}
-
-/// Messages that an earlier run received, and that lie beyond the windows of their streams.
-///
-/// A run may have received any number of messages after one that it did not deliver. The next run's floor is below that one.
-struct RecalledRanges {
-  /// By origin, the last range first.
-  private var ranges: [UInt64: [ClosedRange<UInt64>]] = [:]
-
-  /// Adds an origin's ranges, which ascend.
-  mutating func add(_ new: [ClosedRange<UInt64>], of origin: UInt64) {
-    if !new.isEmpty { ranges[origin] = new.reversed() }
-  }
-
-  /// Returns an origin's ranges, ascending.
-  func ranges(of origin: UInt64) -> [ClosedRange<UInt64>] { ranges[origin]?.reversed() ?? [] }
-
-  /// Returns an origin's first number.
-  func first(of origin: UInt64) -> UInt64? { ranges[origin]?.last?.lowerBound }
-
-  /// Removes and returns an origin's first range, or its part up to a number.
-  mutating func removeFirst(of origin: UInt64, through end: UInt64 = .max) -> ClosedRange<UInt64>? {
-    guard let first = ranges[origin]?.last, first.lowerBound <= end else { return nil }
-    ranges[origin]?.removeLast()
-    if first.upperBound > end { ranges[origin]?.append(end + 1...first.upperBound) }
-    if ranges[origin]?.isEmpty == true { remove(origin) }
-    return first.lowerBound...min(end, first.upperBound)
-  }
-
-  /// Removes all of an origin.
-  mutating func remove(_ origin: UInt64) { if !ranges.isEmpty { ranges[origin] = nil } }
 }

@@ -45,9 +45,9 @@ extension Broadcasts {
 
   mutating func leaveLateParents(_ links: borrowing Links, now: Instant) {
     guard tree.beginCheck(now: now) else { return }
-    for position in 0..<streams.incompleteCount {
+    for position in 0..<recovery.incompleteCount {
       cancelPushes(
-        on: tree.leaveLateParent(of: Int(streams.incomplete[position]), streams, &generator, links, now: now))
+        on: tree.leaveLateParent(of: recovery.place(at: position), streams, &generator, links, now: now))
     }
   }
 

@@ -32,8 +32,8 @@ extension Broadcasts {
   /// Whether this node lacks a backlog that its neighbours have announced.
   var lacksBacklog: Bool {
     var missing: UInt64 = 0
-    for position in 0..<streams.incompleteCount {
-      let place: Int = Int(streams.incomplete[position])
+    for position in 0..<recovery.incompleteCount {
+      let place: Int = recovery.place(at: position)
       missing &+= min(streams[place].knownHigh &- streams[place].floor, UInt64(store.log.messageCount))
     }
     return missing &* max(store.log.meanSize, entryShare) >= drainedBacklog

@@ -62,7 +62,7 @@ extension Broadcasts {
     let room = min(
       room(free.messages, of: messages, used: stream.needed),
       room(free.bytes, of: bytes, used: stream.neededBytes) / size)
-    return max(1, room / UInt64(max(1, streams.incompleteCount)))
+    return max(1, room / UInt64(max(1, recovery.incompleteCount)))
   }
 
   /// Moves the first needed messages to the end of the log, to reach those behind them.
@@ -114,8 +114,8 @@ extension Broadcasts {
   /// for a minute.
   private func isStranded(_ index: UInt64, _ links: borrowing Links, now: Instant) -> Bool {
     let place: Int = Int(store.log[index].stream)
-    return streams[place].isIncomplete && store.log[index].sequence > streams[place].floor
-      && now.since(streams[place].missingSince) >= links.configuration.stallLimit.asNanoseconds / 5
+    return recovery[place].isIncomplete && store.log[index].sequence > streams[place].floor
+      && now.since(recovery[place].missingSince) >= links.configuration.stallLimit.asNanoseconds / 5
   }
 
   /// Makes one step towards room: evicts a message that every neighbour has, or finds the next one of these.

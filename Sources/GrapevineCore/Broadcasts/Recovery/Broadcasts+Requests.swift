@@ -9,17 +9,16 @@ extension Broadcasts {
     _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Bool {
     let start = writer.count
-    if streams.polls.pending.contains(slot) { writePolls(slot, to: &writer) }
-    for position in 0..<streams.incompleteCount {
-      let place = Int(streams.incomplete[position])
-      guard streams[place].isRequestDue, Int(streams[place].requestSlot) == slot else { continue }
+    if recovery.polls.pending.contains(slot) { writePolls(slot, to: &writer) }
+    for position in 0..<recovery.incompleteCount {
+      let place = recovery.place(at: position)
+      guard recovery[place].isRequestDue, Int(recovery[place].requestSlot) == slot else { continue }
       guard writer.remaining >= Self.requestRoom else { break }
-      streams[place].isRequestDue = false
-      let room = hasHolder(place, links) ? roomForMissing(of: place, links, now: now) : .max
+      let (after, repeated): (UInt64, UInt64?) = recovery.takeRequest(place, streams)
+      let room =
+        recovery.hasHolder(place, store, streams, links) ? roomForMissing(of: place, links, now: now) : .max
       let limit = min(room, tree.requestLimit(place, store, streams, links))
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
-      let after = streams[place].lastRequest.resumesAfter
-      let repeated: UInt64? = streams[place].lastRequest.takeHoles(above: streams[place].floor)
       let end: UInt64 = repeated ?? streams[place].knownHigh
       let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: end, to: &writer) : 0
       let start: UInt64 = streams[place].settled.start
@@ -34,8 +33,7 @@ extension Broadcasts {
         omitsPartials: asksBytes, to: &writer)
       counters.requestsSent &+= 1
       guard repeated == nil else { continue }
-      streams[place].lastRequest.didWrite(through: max(holesThrough, through), isCut: isCut)
-      if isCut { scheduleRequest(place, at: now + requestGrace(slot, links)) }
+      recovery.didWriteRequest(place, through: max(holesThrough, through), isCut: isCut, links, now: now)
     }
     return writer.count > start
   }
@@ -109,7 +107,7 @@ extension Broadcasts {
       try onQuestion(from: slot, &cursor, isCopying: isCopying, links, now: now)
       return true
     case MessageKind.lowest where links[slot].level >= .release6:
-      onAnswer(try PollAnswer(from: &cursor), from: slot, links, now: now)
+      recovery.onAnswer(try PollAnswer(from: &cursor), from: slot, store, streams, digests, links, now: now)
       return true
     case MessageKind.prune: cancelPushes(on: tree.onPrune(slot, isLastWayOut: isLastWayOut(slot), now: now))
     case MessageKind.graft: cancelPushes(on: tree.onGraft(slot, now: now))

@@ -2,18 +2,10 @@
 
 // Asking.
 extension Broadcasts {
-  /// Asks neighbours which of a stream's missing messages they have.
-  mutating func poll(_ slots: SlotSet, about place: Int, now: Instant) {
-    for slot in slots {
-      streams.polls.ask(slot, about: streams[place].origin, at: place)
-      digests.hasten(slot, to: now)
-    }
-  }
-
   /// Writes the questions and answers that wait for a link, as many as fit.
   @inline(never)
   mutating func writePolls(_ slot: Int, to writer: inout Writer) {
-    while writer.remaining >= Self.requestRoom, let message = streams.polls.take(for: slot) {
+    while writer.remaining >= Self.requestRoom, let message = recovery.takePoll(for: slot) {
       switch message {
       case .answer(let answer): answer.write(to: &writer)
       case .question(let origin):
@@ -43,21 +35,6 @@ extension Broadcasts {
     }
     writer.overwrite(at: countAt, with: ranges)
   }
-
-  /// Handles LOWEST.
-  mutating func onAnswer(_ answer: PollAnswer, from slot: Int, _ links: borrowing Links, now: Instant) {
-    guard answer.origin != 0, let place = streams.find(answer.origin, .reliable), streams[place].isIncomplete
-    else { return }
-    let hadHolder: Bool = hasHolder(place, links)
-    guard streams.polls.record(answer, for: place, from: slot, now: now) else { return }
-    let supply: Supply = supply(of: place, links)
-    if !hadHolder, !supply.holders.isEmpty {
-      streams[place].requests.reset()
-    } else if !supply.holders.isEmpty || !hadHolder && !isLost(place, supply, links, now: now) {
-      return
-    }
-    scheduleRequest(place, at: now)
-  }
 }
 
 // Answering.
@@ -82,7 +59,7 @@ extension Broadcasts {
         found = PollAnswer(origin: head.origin, lacked: expected - 1)
       }
     }
-    streams.polls.send(.answer(found ?? PollAnswer(origin: head.origin, lacked: position)), on: slot)
+    recovery.reply(found ?? PollAnswer(origin: head.origin, lacked: position), on: slot)
     digests.hasten(slot, to: now)
   }
 
@@ -93,8 +70,8 @@ extension Broadcasts {
     let stream: Stream = streams[place]
     // A member that has stalled holds nobody up. Chosen here: time for a gap of its own, and as long for the messages behind that.
     let isFetching: Bool =
-      stream.isIncomplete
-      && now.since(stream.missingSince) < 2 * links.configuration.gapPatience.asNanoseconds
+      recovery[place].isIncomplete
+      && now.since(recovery[place].missingSince) < 2 * links.configuration.gapPatience.asNanoseconds
     var first: UInt64?
     for slot in links.up {
       let theirs: LinkProgress = streams[place, on: slot]

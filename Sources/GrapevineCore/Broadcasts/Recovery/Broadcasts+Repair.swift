@@ -1,0 +1,54 @@
+// Runs the timers of `Recovery`, and skips the messages that it gives up.
+
+extension Broadcasts {
+  /// Checks a stream with something missing: when it is due, chooses a neighbour to ask, or skips lost messages.
+  ///
+  /// - Parameters:
+  ///   - position: Its index among these streams; updated to that of the next one.
+  ///   - isHasty: Whether messages that neighbours have forgotten are skipped without waiting for others.
+  ///   - events: Receives the gap.
+  /// - Returns: The messages that were skipped.
+  mutating func repair(
+    _ position: inout Int, isHasty: Bool = false, _ links: borrowing Links, now: Instant,
+    into events: inout [Event]
+  ) -> GivenUpMessages? {
+    guard let place = recovery.check(at: position, streams) else { return nil }
+    var lost: GivenUpMessages?
+    if now >= recovery[place].requestAt {
+      // Whether a gap can wait depends on the room in the log.
+      if recovery.supply(of: place, store, streams, links).isForgotten {
+        window.releaseConfirmed(&store, streams, pushes, links)
+      }
+      if let last = recovery.seek(
+        place, recovery.supply(of: place, store, streams, links), isHasty: isHasty, streams, &tree, &digests,
+        &generator, links, now: now)
+      {
+        lost = skip(through: last, of: place, links, now: now, into: &events)
+        recovery.didSkip(place, recovery.supply(of: place, store, streams, links))
+      }
+    }
+    // After a gap, the stream's next hole is checked at once.
+    if let lost, lost.range.upperBound <= streams[place].floor { return lost }
+    position += 1
+    recovery.didCheck(place, streams, now: now)
+    return lost
+  }
+
+  /// Skips the missing messages of a stream up to a number above its floor, and reports those that are no history.
+  mutating func skip(
+    through last: UInt64, of place: Int, _ links: borrowing Links, now: Instant,
+    into events: inout [Event]
+  ) -> GivenUpMessages {
+    let origin: UInt64 = streams[place].origin
+    // Only skipped history can have received messages in it.
+    let mayPassHeld: Bool = streams[place].floor < streams[place].settled.start
+    let held: [ClosedRange<UInt64>] = mayPassHeld ? ranges(of: streams[place], at: place) : []
+    let lost: GivenUpMessages = streams[place].settled.skip(
+      through: last, of: origin, streams.windows, at: place, reportingTo: &events)
+    let sentAt: CoarseTime = CoarseTime(lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now)
+    store.didSkip(lost.range, except: held, of: place, sentAt: sentAt)
+    if streams[place].hasRecalled { absorbRecalled(place) }
+    digests.announce(place, streams, links, now: now)
+    return lost
+  }
+}

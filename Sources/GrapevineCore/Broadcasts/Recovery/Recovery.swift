@@ -1,0 +1,604 @@
+// Loss recovery: decides when and from whom missing messages are requested, and when they are given up.
+//
+// A stream is *incomplete* while somebody is known to have a message above its floor. Its first missing message decides all waits.
+//
+// Invariants:
+// - Each incomplete stream is listed once, and has one timer. `deadline` is no later than any of these timers.
+// - A message that a neighbour offers is requested again and again, with a backoff.
+// - This type moves no floor. It names the numbers to skip, and `StreamFloor` reports them as a gap.
+
+/// The searches for missing messages.
+struct Recovery: ~Copyable {
+  /// The search of one stream.
+  struct Search: BitwiseCopyable {
+    var isIncomplete: Bool = false
+    /// Whether a request waits for a frame.
+    var isRequestDue: Bool = false
+    /// The gaps by which the floor rose since its next message last arrived.
+    var skips: UInt8 = 0
+    /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones
+    /// would use it up each time, and neighbours would stop waiting for a member whose floor stands still.
+    var isNextDeferred: Bool = false
+    /// The slot to which the last request was sent, and the number of consecutive failed requests.
+    var requestSlot: UInt8 = 0
+    var requests = Retry()
+    var lastRequest = LastRequest()
+    /// Since when the first missing message is missing.
+    var missingSince = Instant()
+    /// When the next request is due.
+    var requestAt = Instant()
+    /// Since when nobody offers the first missing message; zero when somebody does.
+    var unsuppliedSince = Instant()
+    var waits = EndedWaits()
+  }
+
+  private let inPlace = InPlace()
+  private(set) var deadline: Instant = .never
+  private(set) var incompleteCount: Int = 0
+  private(set) var polls = GapPolls()
+  private let searches: FixedTable<Search>
+  /// The indices of the incomplete streams.
+  private let incomplete: FixedTable<UInt32>
+
+  init(_ configuration: Configuration) {
+    searches = FixedTable(count: configuration.streamCapacity)
+    incomplete = FixedTable(count: configuration.streamCapacity)
+  }
+
+  static func bytes(_ configuration: Configuration) -> Int {
+    configuration.streamCapacity * (MemoryLayout<Search>.stride + MemoryLayout<UInt32>.stride)
+  }
+
+  subscript(place: Int) -> Search { @inline(__always) _read { yield searches[place] } }
+
+  /// The incomplete streams, until the next change.
+  var places: StreamPlaces { StreamPlaces(start: incomplete.pointer(at: 0), count: incompleteCount) }
+
+  /// Returns the incomplete stream at a position below `incompleteCount`.
+  func place(at position: Int) -> Int { Int(incomplete[position]) }
+
+  /// Sends the requests of a closed link to other neighbours.
+  mutating func linkDown(_ slot: Int, now: Instant) {
+    polls.linkDown(slot)
+    for position in 0..<incompleteCount where Int(searches[place(at: position)].requestSlot) == slot {
+      scheduleRequest(place(at: position), at: now)
+    }
+  }
+
+  /// Forgets a complete stream.
+  mutating func forget(_ place: Int) {
+    polls.end(place)
+    searches[place] = Search()
+  }
+}
+
+// Messages that arrive, and messages that turn out to be missing.
+extension Recovery {
+  /// Puts the stream on the list of those with something missing.
+  mutating func didMiss(_ place: Int, seenBy slot: Int, _ links: borrowing Links, now: Instant) {
+    guard !searches[place].isIncomplete, incompleteCount < incomplete.count else { return }
+    searches[place].isIncomplete = true
+    searches[place].skips = 0
+    searches[place].lastRequest.dropRest()
+    searches[place].requests.reset()
+    searches[place].unsuppliedSince = Instant()
+    searches[place].missingSince = now
+    expectFirst(of: place, within: 0, links, now: now)
+    incomplete[incompleteCount] = UInt32(truncatingIfNeeded: place)
+    incompleteCount += 1
+    scheduleRequest(place, at: now + requestGrace(slot, links))
+  }
+
+  /// Handles a run after which messages of its stream are missing.
+  mutating func didReceive(
+    _ run: borrowing GossipRun, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
+    _ links: borrowing Links, now: Instant
+  ) {
+    let (place, slot): (Int, Int) = (run.place, run.slot)
+    guard searches[place].isIncomplete else { return didMiss(place, seenBy: slot, links, now: now) }
+    let (through, isFirst) = (searches[place].lastRequest.through, streams[place].floor > run.floorBefore)
+    guard isFirst || run.hasNew && run.header.first <= through else { return }
+    let isAnswered = max(streams[place].floor, run.header.first <= through ? run.last : 0) >= through
+    didProgress(
+      place, passing: isFirst ? nil : run.header.first, isAnswered: isAnswered, from: slot, digests, links,
+      now: now)
+  }
+
+  /// Schedules requests after a slice that left its message incomplete.
+  ///
+  /// The message counts as missing only after its last slice. New bytes of the first missing message are progress, as a
+  /// new message is: on a slow link they take longer than any timeout.
+  @inline(__always)
+  mutating func expect(
+    after slice: Slice, isNew: Bool, of place: Int, from slot: Int, _ streams: borrowing StreamTable,
+    _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
+  ) {
+    let sequence = slice.header.first
+    streams[place].show(slice.isLast ? sequence : sequence &- 1)
+    guard streams[place].floor < streams[place].knownHigh else { return }
+    if !searches[place].isIncomplete {
+      didMiss(place, seenBy: slot, links, now: now)
+    } else if isNew, sequence == streams[place].floor &+ 1 {
+      let isAnswered = slice.isLast && sequence >= searches[place].lastRequest.through
+      didProgress(place, passing: nil, isAnswered: isAnswered, from: slot, digests, links, now: now)
+    }
+  }
+
+  /// Postpones the next request, because requested messages arrive. They are sent in order, so after the last of them, the
+  /// rest is requested at once. So are the holes that a long answer leaves.
+  ///
+  /// - Parameter passing: The number of the first that arrived; nil when the first missing message is among them.
+  private mutating func didProgress(
+    _ place: Int, passing: UInt64?, isAnswered: Bool, from slot: Int, _ digests: borrowing DigestSchedule,
+    _ links: borrowing Links, now: Instant
+  ) {
+    let timeout: Nanoseconds = digests.pace.answerTime(slot, links, now: now)
+    if passing == nil {
+      searches[place].requests.reset()
+      searches[place].skips = 0
+      (searches[place].unsuppliedSince, searches[place].missingSince) = (Instant(), now)
+      expectFirst(of: place, within: timeout, links, now: now)
+    }
+    let hasHoles: Bool = searches[place].lastRequest.didArrive(passing: isAnswered ? nil : passing, now: now)
+    guard !searches[place].lastRequest.isCut else { return }
+    scheduleRequest(place, at: now + (hasHoles ? 0 : isAnswered ? requestGrace(slot, links) : timeout))
+  }
+
+  /// Sets when a stream's first missing message is requested again, although the answer still arrives.
+  ///
+  /// Neighbours stop waiting for a member whose floor stands still for `stallLimit`. Chosen here: a fifth of that leaves
+  /// room for several attempts, and short answers end before it.
+  private mutating func expectFirst(
+    of place: Int, within timeout: Nanoseconds, _ links: borrowing Links, now: Instant
+  ) {
+    searches[place].lastRequest.expectFirst(
+      by: now + max(timeout, links.configuration.stallLimit.asNanoseconds / 5))
+  }
+
+  /// Returns the time to wait for a message that seems missing on a link, before it is requested.
+  private func requestGrace(_ slot: Int, _ links: borrowing Links) -> Nanoseconds {
+    max(
+      links.configuration.reorderGrace.asNanoseconds, links.configuration.rumourSettling,
+      links[slot].path.roundTrip.reordering)
+  }
+
+  /// Records that the application had no room for the next message of a run.
+  func didDefer(_ run: borrowing GossipRun, _ streams: borrowing StreamTable) {
+    guard run.header.level == .reliable, run.sequence == streams[run.place].floor &+ 1 else { return }
+    (searches[run.place].isNextDeferred, searches[run.place].skips) = (
+      true, min(1, searches[run.place].skips)
+    )
+  }
+
+  /// Whether a message may use the room that is kept for its stream's first missing one.
+  @inline(never)
+  func isInTurn(_ run: borrowing GossipRun, _ streams: borrowing StreamTable) -> Bool {
+    if run.sequence == streams[run.place].floor &+ 1 { searches[run.place].isNextDeferred = false }
+    return run.isUrgent || !searches[run.place].isNextDeferred
+  }
+}
+
+// Timers.
+extension Recovery {
+  mutating func scheduleRequest(_ place: Int, at instant: Instant) {
+    searches[place].isRequestDue = false
+    searches[place].requestAt = instant
+    deadline = min(deadline, instant)
+  }
+
+  /// Asks at once for all that is missing: the application has room again.
+  mutating func resumeRequests(now: Instant) {
+    for position in 0..<incompleteCount {
+      scheduleRequest(place(at: position), at: now)
+    }
+  }
+
+  /// Begins a pass over the incomplete streams, which finds the next `deadline`.
+  mutating func beginChecks() { deadline = .never }
+
+  /// Returns the stream at a position. A complete stream is removed instead, and the last stream takes its position.
+  mutating func check(at position: Int, _ streams: borrowing StreamTable) -> Int? {
+    let place: Int = place(at: position)
+    guard streams[place].floor >= streams[place].knownHigh else { return place }
+    searches[place].isIncomplete = false
+    polls.end(place)
+    incompleteCount -= 1
+    incomplete[position] = incomplete[incompleteCount]
+    return nil
+  }
+
+  mutating func didCheck(_ place: Int, _ streams: borrowing StreamTable, now: Instant) {
+    deadline = min(
+      deadline, streams[place].floor < streams[place].knownHigh ? searches[place].requestAt : now)
+  }
+}
+
+// Requests and their repetitions.
+extension Recovery {
+  /// Requests in a row without success after which hope for a mere chance ends.
+  private static var fruitlessLimit: UInt8 { 4 }
+
+  /// Handles a stream's timeout: waits for the tree, requests the missing messages for the first time or again, or gives them up.
+  ///
+  /// - Returns: The last number to skip.
+  mutating func seek(
+    _ place: Int, _ supply: Supply, isHasty: Bool, _ streams: borrowing StreamTable, _ tree: inout Plumtree,
+    _ digests: inout DigestSchedule, _ generator: inout Generator, _ links: borrowing Links, now: Instant
+  ) -> UInt64? {
+    if supply.holders.isEmpty { searches[place].isNextDeferred = false }
+    let asked = Int(searches[place].requestSlot)
+    // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.
+    if searches[place].lastRequest.isCut, links.up.contains(asked) {
+      let timeout: Nanoseconds = digests.pace.answerTime(asked, links, now: now)
+      let wait: Nanoseconds = searches[place].requests.last(
+        timeout: timeout, limit: Self.longestWait(timeout))
+      request(place, from: asked, timeout: wait, tree, digests, links, now: now)
+      return nil
+    }
+    searches[place].lastRequest.dropRest()
+    // The neighbour may have dropped the messages that it offered.
+    if searches[place].requests.count > 0 { poll(supply.offering, about: place, streams, digests, now: now) }
+    let hasHope: Bool =
+      !supply.hopefuls.isEmpty && searches[place].requests.count < Self.fruitlessLimit
+      && (supply.forgetful.isEmpty || !searches[place].waits.isOverdue(after: streams[place].floor))
+    if !supply.holders.isEmpty || hasHope {
+      searches[place].unsuppliedSince = Instant()
+      if supply.isForgotten, !isHasty {
+        poll(
+          unanswered(about: place, since: Instant(), supply, streams, links), about: place, streams, digests,
+          now: now)
+      }
+      if !supply.holders.isEmpty { endSilentQueue(place, streams, tree, digests, links, now: now) }
+      let suppliers: SlotSet = suppliers(of: place, supply, streams, tree, links, now: now)
+      let end = tree.deadline(
+        suppliers, hopefuls: supply.hopefuls, missingSince: searches[place].missingSince,
+        queueEnd: queueEnd(place, streams, links), digests, links, now: now)
+      if now < end {
+        // It looks again before that: a near neighbour may have it by then.
+        searches[place].requestAt = min(end, now + links.configuration.graftTimeout.asNanoseconds)
+      } else {
+        ask(
+          suppliers, place, isTreeAlive: !(supply.hopefuls & tree.eager).isEmpty, streams, &tree, &digests,
+          &generator, links, now: now)
+      }
+      return nil
+    }
+    if supply.isUnsent || supply.forgetful.isEmpty && supply.hopefuls.isEmpty, streams[place].ahead == 0 {
+      // The origin contradicts the neighbour that showed more, or that one has disconnected. The floor stays, and whoever has
+      // passed it announces that again.
+      streams[place].knownHigh = max(streams[place].floor, streams[place].recalledHigh)
+      if streams[place].knownHigh == streams[place].floor { return nil }
+    }
+    return awaitGap(place, supply, isHasty: isHasty, streams, &tree, &digests, &generator, links, now: now)
+  }
+
+  /// Returns the neighbours to ask. While messages wait in the tree, only its neighbours know which of them are still to come.
+  private func suppliers(
+    of place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ tree: borrowing Plumtree,
+    _ links: borrowing Links, now: Instant
+  ) -> SlotSet {
+    if supply.isForgotten { return supply.hopefuls }
+    let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.eager
+    guard parents.isEmpty || !isQueued(place, streams, tree, links, now: now) else { return parents }
+    return supply.holders.isEmpty ? supply.hopefuls : supply.holders
+  }
+
+  /// Whether a stream's missing messages may wait in the tree.
+  private func isQueued(
+    _ place: Int, _ streams: borrowing StreamTable, _ tree: borrowing Plumtree, _ links: borrowing Links,
+    now: Instant
+  ) -> Bool {
+    tree.queue.lasts(now: now) && now < queueEnd(place, streams, links)
+  }
+
+  /// Returns until when a stream waits for the tree's queue: no longer than neighbours wait for a member.
+  private func queueEnd(_ place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> Instant {
+    let isUnqueued: Bool = searches[place].waits.isUnqueued(after: streams[place].floor)
+    return searches[place].missingSince + (isUnqueued ? 0 : links.configuration.stallLimit.asNanoseconds)
+  }
+
+  /// Ends a stream's wait for the tree's queue when its parents have sent nothing on several requests.
+  ///
+  /// The messages of an absence are old without any queue. Members that return together would otherwise wait for each other.
+  private mutating func endSilentQueue(
+    _ place: Int, _ streams: borrowing StreamTable, _ tree: borrowing Plumtree,
+    _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
+  ) {
+    let asked: Int = Int(searches[place].requestSlot)
+    // Chosen here: about the wait after the last of those requests.
+    guard searches[place].requests.count >= Self.fruitlessLimit, links.up.contains(asked),
+      now.since(tree.queue.activeAt) >= 8 * digests.pace.answerTime(asked, links, now: now)
+    else { return }
+    let high: UInt64 = streams[place].knownHigh
+    searches[place].waits.didEndQueue(knownHigh: high)
+  }
+
+  /// Schedules a request to one of `suppliers`; another than the last time when that was fruitless.
+  ///
+  /// - Parameter isTreeAlive: Whether later messages have arrived by the tree.
+  private mutating func ask(
+    _ suppliers: SlotSet, _ place: Int, isTreeAlive: Bool, _ streams: borrowing StreamTable,
+    _ tree: inout Plumtree, _ digests: inout DigestSchedule, _ generator: inout Generator,
+    _ links: borrowing Links, now: Instant
+  ) {
+    // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
+    var choices = (suppliers - tree.far(links)).isEmpty ? suppliers : suppliers - tree.far(links)
+    let last = Int(searches[place].requestSlot)
+    if searches[place].requests.count > 0, isQueued(place, streams, tree, links, now: now),
+      (choices & tree.eager).contains(last)
+    {
+      // The message may wait behind others on that link. A second neighbour would send it too.
+      choices = SlotSet(last)
+    } else if searches[place].requests.count > 0 {
+      // A neighbour that did not answer is not asked twice in a row, and its announcements count for less.
+      if !(choices - SlotSet(last)).isEmpty { choices.remove(last) }
+      tree.didTimeOut(on: last)
+    } else if tree.isUsed, !(choices & tree.eager).isEmpty {
+      choices &= tree.eager
+    }
+    let isFirst = tree.isUsed && searches[place].requests.count == 0
+    guard let slot = isFirst ? tree.nearest(of: choices, &generator) : generator.slot(of: choices) else {
+      return
+    }
+    tree.willRepair(place, from: slot, isTreeAlive: isTreeAlive, streams, links, now: now)
+    tree.didMiss(on: slot, &digests, links, now: now)
+    let timeout = digests.pace.answerTime(slot, links, now: now)
+    let wait = searches[place].requests.next(timeout: timeout, limit: Self.longestWait(timeout))
+    request(place, from: slot, timeout: wait, tree, digests, links, now: now)
+  }
+
+  private static func longestWait(_ timeout: Nanoseconds) -> Nanoseconds {
+    min(16 * timeout, Path.longestWait)
+  }
+
+  private mutating func request(
+    _ place: Int, from slot: Int, timeout: Nanoseconds, _ tree: borrowing Plumtree,
+    _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
+  ) {
+    (searches[place].requestSlot, searches[place].requestAt) = (UInt8(slot), now + timeout)
+    searches[place].isRequestDue = true
+    expectFirst(of: place, within: timeout, links, now: now)
+    digests.hasten(slot, to: now)
+    tree.didRequest(on: slot, now: now)
+  }
+
+  /// Returns the number after which a due request begins, and its end if it only repeats holes.
+  mutating func takeRequest(_ place: Int, _ streams: borrowing StreamTable) -> (
+    after: UInt64, repeated: UInt64?
+  ) {
+    searches[place].isRequestDue = false
+    return (
+      searches[place].lastRequest.resumesAfter,
+      searches[place].lastRequest.takeHoles(above: streams[place].floor)
+    )
+  }
+
+  mutating func didWriteRequest(
+    _ place: Int, through: UInt64, isCut: Bool, _ links: borrowing Links, now: Instant
+  ) {
+    searches[place].lastRequest.didWrite(through: through, isCut: isCut)
+    if isCut { scheduleRequest(place, at: now + requestGrace(Int(searches[place].requestSlot), links)) }
+  }
+}
+
+// Polls.
+extension Recovery {
+  /// Asks neighbours which of a stream's missing messages they have.
+  private mutating func poll(
+    _ slots: SlotSet, about place: Int, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
+    now: Instant
+  ) {
+    for slot in slots {
+      polls.ask(slot, about: streams[place].origin, at: place)
+      digests.hasten(slot, to: now)
+    }
+  }
+
+  /// Handles LOWEST.
+  mutating func onAnswer(
+    _ answer: PollAnswer, from slot: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable,
+    _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
+  ) {
+    guard answer.origin != 0, let place = streams.place(of: answer.origin, .reliable),
+      searches[place].isIncomplete
+    else { return }
+    let hadHolder: Bool = hasHolder(place, store, streams, links)
+    guard polls.record(answer, for: place, from: slot, now: now) else { return }
+    let supply: Supply = supply(of: place, store, streams, links)
+    if !hadHolder, !supply.holders.isEmpty {
+      searches[place].requests.reset()
+    } else if !supply.holders.isEmpty
+      || !hadHolder && !isLost(place, supply, streams, digests, links, now: now)
+    {
+      return
+    }
+    scheduleRequest(place, at: now)
+  }
+
+  mutating func reply(_ answer: PollAnswer, on slot: Int) { polls.send(.answer(answer), on: slot) }
+  mutating func takePoll(for slot: Int) -> GapPolls.Message? { polls.take(for: slot) }
+
+  /// Returns the neighbours whose answers decide a gap. After a gap, a digest stands for the answer if its sender has no gap itself:
+  /// logs move on in a flood, so the next request must not wait for a poll.
+  private func polled(
+    about place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ links: borrowing Links
+  ) -> SlotSet {
+    var slots: SlotSet = []
+    for slot in links.up where links[slot].level >= .release6 { slots.insert(slot) }
+    return isOverdue(place, streams) ? slots - supply.gapless : slots
+  }
+
+  /// Returns the neighbours that have not said since a time that they lack a stream's first missing message.
+  private func unanswered(
+    about place: Int, since: Instant, _ supply: Supply, _ streams: borrowing StreamTable,
+    _ links: borrowing Links
+  ) -> SlotSet {
+    var slots: SlotSet = polled(about: place, supply, streams, links)
+    for slot in slots {
+      guard let (answer, time) = polls.received(for: place, on: slot) else { continue }
+      if time >= since, answer.lacked > streams[place].floor { slots.remove(slot) }
+    }
+    return slots
+  }
+}
+
+// Giving messages up. A timeout gives messages that are on their way time to reach a neighbour. After that, the neighbours' answers
+// decide: a gap ends at the first message that one of them keeps or expects.
+extension Recovery {
+  /// Gaps in a row after which a member continues at the latest message: the oldest ones leave the logs before its requests
+  /// arrive. Chosen here: the digests of more than a second in a steady flow.
+  private static var skipLimit: UInt8 { 32 }
+
+  /// The times of `gapPatience` after which a gap waits no longer for a neighbour's answer. Chosen here: a copy of the history
+  /// takes about that long at 1 Mbit/s.
+  private static var answerLimit: Nanoseconds { 6 }
+
+  /// Fetches later messages and polls the neighbours while none offers a stream's first missing message, or skips it.
+  private mutating func awaitGap(
+    _ place: Int, _ supply: Supply, isHasty: Bool, _ streams: borrowing StreamTable, _ tree: inout Plumtree,
+    _ digests: inout DigestSchedule, _ generator: inout Generator, _ links: borrowing Links, now: Instant
+  ) -> UInt64? {
+    let isDoomed: Bool = supply.isPassed && !supply.isUnsent
+    if !isDoomed || searches[place].unsuppliedSince == Instant() {
+      searches[place].unsuppliedSince = isDoomed ? now : Instant()
+    }
+    searches[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
+    // A hasty member only waits while digests may be on their way.
+    let waited: Nanoseconds = now.since(searches[place].unsuppliedSince)
+    let isOver: Bool =
+      isHasty
+      ? isDoomed
+        && (links.up - supply.forgetful).allSatisfy { waited >= digests.pace.answerTime($0, links, now: now) }
+      : isLost(place, supply, streams, digests, links, now: now)
+    if isOver, let last = giveUp(place, supply, streams, links, now: now) { return last }
+    let end: Instant = gapTime(place, supply, streams, digests, links, now: now)
+    let silent: SlotSet =
+      isHasty ? [] : unanswered(about: place, since: now < end ? Instant() : end, supply, streams, links)
+    if isDoomed || now >= end { poll(silent, about: place, streams, digests, now: now) }
+    guard now < end || silent.isEmpty else {
+      // Chosen here: a neighbour that expects the message is asked less and less often.
+      let timeout: Nanoseconds = silent.reduce(0) { max($0, digests.pace.answerTime($1, links, now: now)) }
+      searches[place].requestAt = now + max(timeout, now.since(end) / 4)
+      return nil
+    }
+    let others: SlotSet = isDoomed ? supply.others : supply.others | supply.hopefuls
+    if !others.isEmpty {
+      ask(others, place, isTreeAlive: false, streams, &tree, &digests, &generator, links, now: now)
+    }
+    if now < end { searches[place].requestAt = min(searches[place].requestAt, end) }
+    return nil
+  }
+
+  /// Whether the timeout of a stream's first missing message has ended, and all neighbours have said since that they lack it.
+  private func isLost(
+    _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
+    _ links: borrowing Links, now: Instant
+  ) -> Bool {
+    let end: Instant = gapTime(place, supply, streams, digests, links, now: now)
+    return now >= end
+      && (unanswered(about: place, since: end, supply, streams, links).isEmpty
+        || now >= end + Self.answerLimit * links.configuration.gapPatience.asNanoseconds)
+  }
+
+  /// Returns when the timeout ends for a stream's first missing message, which no neighbour offers.
+  ///
+  /// Any neighbour that has passed its number is believed, unless the origin contradicts it.
+  private func gapTime(
+    _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
+    _ links: borrowing Links, now: Instant
+  ) -> Instant {
+    guard !supply.isUnsent, !links.up.isEmpty else { return .never }
+    guard supply.isPassed else {
+      // All neighbours lack it too. It may still arrive from the other side of a partition, or its sender has crashed.
+      let linkedSince: Instant = links.up.reduce(.never) { min($0, links[$1].upSince) }
+      return max(linkedSince, searches[place].missingSince) + StreamTable.retention
+    }
+    let since: Instant = searches[place].unsuppliedSince
+    guard since != Instant() else { return .never }
+    var end: Instant = since + timeout(of: place, supply, streams, links)
+    // Released members answer no polls, and their digests may be on their way.
+    for slot in links.up - supply.forgetful where links[slot].level < .release6 {
+      end = max(end, max(since, links[slot].upSince) + digests.pace.answerTime(slot, links, now: now))
+    }
+    return end
+  }
+
+  /// Returns how long a stream's first missing message is waited for.
+  ///
+  /// Without room for the later messages here, the neighbours must keep those, and they do so for half of `stallLimit` at least. Chosen
+  /// here: a third leaves time for the poll.
+  private func timeout(
+    of place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ links: borrowing Links
+  ) -> Nanoseconds {
+    let usual: Nanoseconds = isOverdue(place, streams) ? 0 : links.configuration.gapPatience.asNanoseconds
+    return supply.forgetful.isEmpty || supply.hasRoomBehindHole
+      ? usual : min(usual, links.configuration.stallLimit.asNanoseconds / 3)
+  }
+
+  /// Whether a stream's first missing message needs no timeout of its own: it is history, or follows a gap.
+  private func isOverdue(_ place: Int, _ streams: borrowing StreamTable) -> Bool {
+    searches[place].skips > 0
+      || streams[place].floor < streams[place].settled.start
+      || searches[place].waits.isOverdue(after: streams[place].floor)
+  }
+
+  /// Gives a stream's first missing messages up, as far as none is here or on offer, and returns the last number.
+  private mutating func giveUp(
+    _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ links: borrowing Links, now: Instant
+  ) -> UInt64? {
+    let stream: Stream = streams[place]
+    let held: SequenceRange? = streams.windows.nextRange(
+      held: true, after: stream.floor, through: stream.knownHigh, in: stream, at: place)
+    let offered: UInt64 =
+      searches[place].skips < Self.skipLimit
+      ? firstOffered(of: place, supply, streams, links) : stream.knownHigh &+ 1
+    let resume: UInt64 = min(held?.first ?? .max, offered, streams.recalled.first(of: stream.origin) ?? .max)
+    // A neighbour that is far ahead says in its next digest where its log begins.
+    guard resume != .max || !supply.isFarAhead else { return nil }
+    // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
+    searches[place].requestAt = now
+    searches[place].skips = held == nil ? min(searches[place].skips + 1, Self.skipLimit) : 1
+    if stream.floor >= stream.settled.start {
+      searches[place].waits.didReportGap(knownHigh: stream.knownHigh)
+    }
+    return min(resume &- 1, stream.knownHigh)
+  }
+
+  /// Returns the lowest missing number that a neighbour may still supply; `max` for none.
+  private func firstOffered(
+    of place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ links: borrowing Links
+  ) -> UInt64 {
+    let polled: SlotSet = polled(about: place, supply, streams, links)
+    var first: UInt64 = .max
+    for slot in links.up {
+      if supply.forgetful.contains(slot) { first = min(first, streams[place, on: slot].low) }
+      guard polled.contains(slot), let lacked = polls.received(for: place, on: slot)?.answer.lacked,
+        lacked > streams[place].floor
+      else { continue }
+      first = min(first, lacked &+ 1)
+    }
+    return first
+  }
+
+  /// Records that messages were skipped, and what is on offer after them.
+  mutating func didSkip(_ place: Int, _ supply: Supply) {
+    if !supply.offering.isEmpty { searches[place].requests.reset() }
+  }
+
+  /// Whether neighbours have forgotten a stream's first missing message, and this node fetches later ones before it reports that.
+  /// Their logs do not wait for it meanwhile.
+  ///
+  /// After a gap it skips at once, unless a neighbour expects the message, and must be waited for. In a flood, it would otherwise never
+  /// reach the oldest message.
+  func awaitsGap(
+    in place: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable, _ links: borrowing Links
+  ) -> Bool {
+    guard searches[place].isIncomplete, store.hasRoomBehindHole(in: place),
+      searches[place].skips == 0
+        || links.up.contains(where: {
+          polls.received(for: place, on: $0)?.answer.lacked == streams[place].floor
+        })
+    else { return false }
+    return supply(of: place, store, streams, links).isForgotten
+  }
+}
