@@ -31,7 +31,8 @@ extension Node {
       try require(links[slot].handshake.nextAttempt >= now, "no handshake is overdue")
     }
     try require(links.watchAt >= now, "no check of a neighbour is overdue")
-    try require(min(broadcasts.cycleAt, broadcasts.digests.resendAt) > now, "no cycle or resend is overdue")
+    try require(
+      min(broadcasts.rumours.cycleAt, broadcasts.digests.resendAt) > now, "no cycle or resend is overdue")
     try require(
       broadcasts.digests.resendAt == broadcasts.digests.firstResend(on: links.up), "the first resend is known"
     )

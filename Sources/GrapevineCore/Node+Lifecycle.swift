@@ -149,7 +149,7 @@ extension Node {
   mutating func becomeConnected(now: Instant, into effects: inout Effects) {
     phaseDeadline = .never
     beginStreams(now: now)
-    if broadcasts.hasHadNeighbours, !isJustConnected(now: now) { broadcasts.past.isReturning = true }
+    if broadcasts.past.hasHadNeighbours, !isJustConnected(now: now) { broadcasts.past.isReturning = true }
     if membership.isEnabled, !membership.sync.isNewcomer { tuples.found(now: now) }
     if links.up.isEmpty { tuples.becomeReady(now: now) }
     order.history.begin(until: now + Self.newcomerPeriod)

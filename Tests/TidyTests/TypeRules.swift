@@ -3,7 +3,7 @@
 let storedFieldsMax = 25
 
 /// Types that have more open fields, and how many. A number here may only fall.
-private let largerTypes = ["Broadcasts": 31, "Node": 26, "Transfer": 33, "TupleMap": 28]
+private let largerTypes = ["Node": 26, "Transfer": 33, "TupleMap": 28]
 
 /// A type, and the number of its stored properties that other files can write.
 struct TypeShape {

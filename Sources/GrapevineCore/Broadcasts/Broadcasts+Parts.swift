@@ -84,3 +84,14 @@ extension Broadcasts {
     recovery.didDefer(run, streams)
   }
 }
+
+// `RumourMongering`.
+extension Broadcasts {
+  mutating func scheduleCycle(_ links: borrowing Links, now: Instant) {
+    rumours.scheduleCycle(&generator, links, now: now)
+  }
+
+  mutating func advanceRumours(_ links: borrowing Links, now: Instant, counters: inout Counters) {
+    rumours.advance(&generator, links, now: now, counters: &counters)
+  }
+}

@@ -21,7 +21,7 @@ public enum BroadcastError: Error, Equatable, Sendable {
   case topicTooLong
 }
 
-/// The streams, the log, and every link's position in both.
+/// Composes the seven parts of the dissemination, and reads and writes their frames. Docs/architecture.md draws the parts.
 struct Broadcasts: ~Copyable {
   private let inPlace = InPlace()
   let strategy: Strategy
@@ -34,13 +34,8 @@ struct Broadcasts: ~Copyable {
   var window: SendWindow
   var tree: Plumtree
   var recovery: Recovery
-  var partials: PartialMessages
-  private(set) var hasHadNeighbours = false
-  /// Rumours, and when their next cycle begins; `never` while there is nothing to do.
   var rumours: RumourMongering
-  var cycleAt = Instant.never
-  /// Whether a neighbour has messages of this run that the node has not sent.
-  var isOvertaken: Bool = false
+  var partials: PartialMessages
   var generator: Generator
   /// Recognises old messages.
   var past = MemberPast()
@@ -86,7 +81,7 @@ extension Broadcasts {
   var nextDeadline: Instant {
     guard refused.unreported == 0 else { return Instant() }
     return min(
-      min(min(recovery.deadline, cycleAt), digests.resendAt), min(window.deadline, store.expiresAt))
+      min(min(recovery.deadline, rumours.cycleAt), digests.resendAt), min(window.deadline, store.expiresAt))
   }
 
   /// Returns the kinds of messages to send on a link at once. The digest waits for its schedule.
@@ -105,7 +100,7 @@ extension Broadcasts {
   mutating func linkUp(_ slot: Int, _ links: borrowing Links, now: Instant) {
     tree.linkUp(slot, streams, links)
     if strategy == .rumour { rumours.forget(partner: slot) }
-    hasHadNeighbours = true
+    past.didGainNeighbour()
     window.linkUp(slot, &store, streams, links, now: now)
     pushes.linkUp(slot, store)
     digests.linkUp(slot, streams, now: now)

@@ -18,6 +18,9 @@ struct MemberPast {
   var awaitsMeeting: Bool = false
   /// The links whose other end has not confirmed a meeting yet.
   var unaware: SlotSet = []
+  private(set) var hasHadNeighbours: Bool = false
+  /// Whether a neighbour has messages of this run that the node has not sent.
+  private(set) var isOvertaken: Bool = false
   /// Whether the node has reported that its run went back in time.
   var hasGoneBack: Bool = false
   /// Whether the member had joined before it did so last: in an earlier run, or earlier in this one.
@@ -37,6 +40,9 @@ struct MemberPast {
     joinedAt = min(joinedAt, now)
     if isNewcomer { membership = (0, now) }
   }
+
+  mutating func didGainNeighbour() { hasHadNeighbours = true }
+  mutating func didMeetOwnFuture() { isOvertaken = true }
 
   /// Records a link that this node has opened.
   mutating func didLink(_ slot: Int) { if isNewcomer { firstLinks.insert(slot) } }

@@ -5,7 +5,9 @@
 extension Node {
   /// Reports once that neighbours have messages of this run that the node has not sent.
   mutating func reportOvertaking(into effects: inout Effects) {
-    guard broadcasts.isOvertaken || lane.broadcasts.isOvertaken, !broadcasts.past.hasGoneBack else { return }
+    guard broadcasts.past.isOvertaken || lane.broadcasts.past.isOvertaken, !broadcasts.past.hasGoneBack else {
+      return
+    }
     broadcasts.past.hasGoneBack = true
     effects.add(Notice(.wentBack))
   }

@@ -87,7 +87,7 @@ extension Node {
     let silent: [Endpoint] = links.contacts.named.filter {
       !membership.hasMember(at: $0) && !isMember(at: $0)
     }
-    return !roll.awaited(of: silent).isEmpty || roll.hasUnknown && !broadcasts.hasHadNeighbours
+    return !roll.awaited(of: silent).isEmpty || roll.hasUnknown && !broadcasts.past.hasHadNeighbours
   }
 
   private func isMember(at contact: Endpoint) -> Bool {

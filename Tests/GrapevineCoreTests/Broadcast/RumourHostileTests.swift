@@ -28,15 +28,15 @@ struct RumourHostileTests {
       if number % 7 == 0 { engine.beginCycle(with: Int(number % 4)) }
       if number % 11 == 0 { _ = engine.said(to: Int(number % 4)) }
     }
-    #expect(engine.hotCount <= 16 && engine.table.count <= 16)
+    #expect(engine.hotCount <= 16 && engine.knownCount <= 16)
     #expect(engine.counts.displaced > 0)
     // It keeps the newest ones.
-    let newest = engine.table.find(5_000 &* 0x1_0001 | 1, 5_000)
+    let newest = engine.position(5_000 &* 0x1_0001 | 1, 5_000)
     #expect(newest != nil)
     // Everything owed can still be said, and then nothing is owed.
     for partner in 0..<4 {
       for _ in 0..<4 { _ = engine.said(to: partner) }
-      let rest = engine.partners[partner].owed
+      let rest = engine[partner: partner].owed
       #expect(rest == 0)
     }
   }
@@ -58,7 +58,7 @@ struct RumourHostileTests {
       }
       try engine.hear(bytes, from: generator.below(4))
     }
-    #expect(engine.hotCount == 1 && engine.table.count == 1)
+    #expect(engine.hotCount == 1 && engine.knownCount == 1)
   }
 
   @Test("a partner makes us look up no more than twice the table in a cycle, and scan it twice")
@@ -75,11 +75,11 @@ struct RumourHostileTests {
         for _ in 0..<2 { RumourVerdict(run: run, isNeeded: true).write(to: &writer) }
         needless.write(to: &writer)
       }, from: 0)
-    let left = engine.partners[0].lookups
-    let isHeard = engine.table[0].wasNeedless
+    let left = engine[partner: 0].lookups
+    let isHeard = engine[0].wasNeedless
     #expect(left == 0 && !isHeard)
     for _ in 0..<5 { try engine.hear([MessageKind.rumourPull, 0], from: 1) }
-    let questions = engine.partners[1].questions
+    let questions = engine[partner: 1].questions
     #expect(questions == 0)
     _ = engine.said(to: 1)
     try engine.hear([MessageKind.rumourPull, 0], from: 1)
@@ -236,7 +236,7 @@ struct RumourHostileTests {
       if round % 50 == 0 { engine.beginCycle(with: round / 50 % 4) }
       _ = engine.said(to: generator.below(4))
     }
-    #expect(engine.table.count <= 16)
+    #expect(engine.knownCount <= 16)
   }
 
   private func failure(_ body: () throws -> Void) -> DecodeError? {

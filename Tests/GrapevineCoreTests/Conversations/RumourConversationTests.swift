@@ -141,7 +141,7 @@ struct RumourConversationTests {
     }
     #expect(world.run(20_000) { members[1...].allSatisfy { $0.deliveries.count == 300 } })
     #expect(members.contains { $0.counters.rumoursDisplaced > 0 })
-    #expect(members.allSatisfy { $0.node.broadcasts.rumours.table.count <= 64 && $0.gaps.isEmpty })
+    #expect(members.allSatisfy { $0.node.broadcasts.rumours.knownCount <= 64 && $0.gaps.isEmpty })
   }
 
   @Test("verdicts and questions are not understood where messages do not travel as rumours")

@@ -169,7 +169,7 @@ extension Broadcasts {
       let place = place(
         of: entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
     else { return nil }
-    if place == 0, entry.floor > streams[0].floor { isOvertaken = true }
+    if place == 0, entry.floor > streams[0].floor { past.didMeetOwnFuture() }
     let hasRisen = entry.floor > streams[place, on: slot].floor
     // Behind a hole, progress shows only in the highest number.
     if hasRisen || high > streams[place, on: slot].high { window.didProgress(slot) }

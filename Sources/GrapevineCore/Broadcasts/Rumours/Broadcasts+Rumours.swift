@@ -56,30 +56,10 @@ extension RumourMongering {
 
 // Cycles.
 extension Broadcasts {
-  private var cycle: Nanoseconds { rumours.rules.cycle.asNanoseconds }
-
-  /// Schedules the next cycle, if it has work.
-  mutating func scheduleCycle(_ links: borrowing Links, now: Instant) {
-    guard strategy == .rumour, cycleAt == .never, !links.targets.isEmpty, rumours.hasWork else { return }
-    // Not all at once: members that hear of a rumour at the same time do not spread it at the same time.
-    cycleAt = now + 1 + UInt64(generator.below(Int(truncatingIfNeeded: cycle)))
-  }
-
-  /// Begins a cycle when it is time.
-  mutating func advanceRumours(_ links: borrowing Links, now: Instant, counters: inout Counters) {
-    guard now >= cycleAt else { return }
-    let due = cycleAt + cycle
-    cycleAt = .never
-    guard let partner = generator.slot(of: links.targets) else { return }
-    rumours.beginCycle(with: partner)
-    counters.rumoursDisplaced = rumours.counts.displaced
-    if rumours.hasWork { cycleAt = due > now ? due : now + cycle }
-  }
-
   /// A message of our own is a rumour from now on.
   mutating func startRumour(_ sequence: UInt64, _ links: borrowing Links, now: Instant) {
     rumours.start(origin: identity, sequence: sequence)
-    scheduleCycle(links, now: now)
+    rumours.scheduleCycle(&generator, links, now: now)
   }
 }
 
@@ -90,7 +70,7 @@ extension Broadcasts {
     guard run.header.level == .reliable else { return }
     rumours.heard(
       origin: run.header.origin, sequence: run.sequence, hops: run.header.hops, isNew: isNew, from: run.slot)
-    scheduleCycle(links, now: now)
+    rumours.scheduleCycle(&generator, links, now: now)
   }
 
   /// Records that a message of our own was sent back to us.

@@ -67,7 +67,7 @@ extension Node {
   /// Adds a notice if no member that stays is known to hold some messages.
   func reportUnsafeMessages(now: Instant, into effects: inout Effects) {
     let mayRemain: Bool = mayHaveHeirs(now: now) || membership.table.counts.failed > 0
-    guard mayRemain || broadcasts.hasHadNeighbours else { return }
+    guard mayRemain || broadcasts.past.hasHadNeighbours else { return }
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
     let heirs: SlotSet? = mayRemain ? heirLinks : nil
     let large = transfers.unsafe(heirs: heirs)
