@@ -9,7 +9,7 @@ import { ago, clock, count, duration, moment, names, number, quoted, roundTrip, 
 const COUNTERS = {
   receiveDrops: "[datagram was|datagrams were] dropped because this machine reads too slowly: raise net.core.rmem_max",
   deferred: "[time|times] a neighbour or a program here did not keep up",
-  messagesLost: "[message was|messages were] given up: no neighbour had [it|them] any more; raise --keep",
+  messagesLost: "[message was|messages were] given up: no neighbour had [it|them] any more; the agent's log names the sender",
   missed: "[message was|messages were] missed by a program that reads too slowly",
   unread: "[message was|messages were] never read by the program here",
   orderGaps: "ordered [message|messages] went on without an earlier one",

@@ -101,6 +101,12 @@ extension GossipNode {
     try client.driver.node.setLimits(rules)
   }
 
+  /// See `Node.cause(ofGapFrom:)`; nil for other events.
+  package func cause(ofGap event: Event) -> (sender: String?, wasEvicted: Bool)? {
+    guard case .gap(let origin, _, _, _) = event else { return nil }
+    return client.driver.node.cause(ofGapFrom: origin)
+  }
+
   /// The messages that the node keeps for absent members, and the absence that they cover.
   package var kept: (bytes: Int, budget: Int?, seconds: Int) {
     let seconds: Nanoseconds = client.driver.node.coveredTime(now: MonotonicClock.now()) / 1_000_000_000

@@ -150,7 +150,7 @@ enum Report {
     }
   }
 
-  static func event(_ event: Event, _ output: inout JSONWriter) {
+  static func event(_ event: Event, cause: GapCause?, _ output: inout JSONWriter) {
     output.object { object in
       switch event {
       case .lifecycle(let state):
@@ -176,7 +176,7 @@ enum Report {
         object.field("first", first)
         object.field("last", last)
         object.field("missing", missing)
-        object.field("remedy", gapRemedy)
+        object.field("remedy", remedy(for: cause))
       case .orderGap(let origin, let sequence, let missing, let missingSequence):
         object.field("event", "orderGap")
         object.field("sender", origin.description)
@@ -200,11 +200,16 @@ enum Report {
   /// Returns the event as text for people; nil when the error on exit reports the same.
   ///
   /// - Parameter name: Finds a member's name; nil for one without a name, or with a name that is not known yet.
-  static func text(_ event: Event, name: (MemberID) -> String?) -> String? {
-    if case .gap = event { return "\(event.text(name: name)); \(gapRemedy)" }
-    return event == .joinFailed ? nil : event.text(name: name)
+  static func text(_ event: Event, cause: GapCause?, name: (MemberID) -> String?) -> String? {
+    guard let cause else { return event == .joinFailed ? nil : event.text(name: name) }
+    return "\(event.text { name($0) ?? cause.sender.map(Terminal.printable) }); \(remedy(for: cause))"
   }
 
-  private static let gapRemedy: String =
-    "to cover absences of up to five minutes, raise --keep at the other members"
+  typealias GapCause = (sender: String?, wasEvicted: Bool)
+
+  private static func remedy(for cause: GapCause?) -> String {
+    cause?.wasEvicted == true
+      ? "to cover absences of up to five minutes, raise --keep at the other members"
+      : "look for a crash or a cut of \(cause?.sender.map(Terminal.printable) ?? "the sender"), or for members that have restarted without --data; a large message may exceed --message-limit or --memory"
+  }
 }

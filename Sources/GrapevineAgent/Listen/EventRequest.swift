@@ -19,7 +19,7 @@ extension ControlRequest {
       let (events, notices) = (await listeners.node.events(), listeners.node.notices)
       try await end(answer) { _ in }
       try await withThrowingTaskGroup(of: Void.self) { group in
-        group.addTask { for await event in events { try await tell(event, level, listeners.names, answer) } }
+        group.addTask { for await event in events { try await tell(event, level, listeners, answer) } }
         group.addTask {
           for await notice in notices where level >= .warning {
             try await answer.send { line(.warning, notice.description, &$0) }
@@ -34,11 +34,14 @@ extension ControlRequest {
   }
 
   private static func tell(
-    _ event: Event, _ level: LogLevel, _ names: MemberNames, _ answer: ControlAnswer
+    _ event: Event, _ level: LogLevel, _ listeners: Listeners, _ answer: ControlAnswer
   ) async throws {
     guard event.level <= level else { return }
+    let (names, cause): (MemberNames, Report.GapCause?) = (
+      listeners.names, await listeners.node.cause(ofGap: event)
+    )
     for run in event.runs { _ = await names.label(of: run) }
-    guard let text = Report.text(event, name: { names.known($0)?.name }) else { return }
+    guard let text = Report.text(event, cause: cause, name: { names.known($0)?.name }) else { return }
     try await answer.send { line(event.level, text, &$0) }
   }
 

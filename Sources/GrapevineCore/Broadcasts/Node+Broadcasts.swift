@@ -81,12 +81,20 @@ extension Node {
     if now >= broadcasts.recovery.deadline { repair(now: now, into: &effects) }
   }
 
+  /// Returns the name of a gap's sender, and whether a larger budget at the neighbours could have prevented its latest gap.
+  package func cause(ofGapFrom origin: MemberID) -> (sender: String?, wasEvicted: Bool) {
+    (membership.member(ofAnyRun: origin.value)?.name, broadcasts.wasEvicted(from: origin.value))
+  }
+
   /// Requests missing messages. Ordered messages no longer wait for those that are skipped.
   private mutating func repair(now: Instant, into effects: inout Effects) {
     broadcasts.recovery.beginChecks()
     var position = 0
     while position < broadcasts.recovery.incompleteCount {
-      guard let lost = broadcasts.repair(&position, links, now: now, into: &effects.events) else { continue }
+      guard
+        let lost = broadcasts.repair(
+          &position, links, now: now, into: &effects.events, sender: { membership.status(ofRun: $0) })
+      else { continue }
       if !lost.isHistory { counters.messagesLost &+= lost.missing }
       order.didGiveUp(
         lost, broadcasts.streams, incomplete: broadcasts.recovery.places, counters: &counters, into: &effects)

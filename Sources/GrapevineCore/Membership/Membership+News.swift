@@ -197,6 +197,7 @@ extension Membership {
       return false
     }
     let change = change(of: entry, by: alive, place, &counters)
+    if entry.run != alive.run { replaced.add((entry.run, id, now)) }
     table.update(place) {
       if !entry.isAlive || change != nil { $0.since = now }
       if entry.run != alive.run { $0.listedAt = now }

@@ -48,6 +48,7 @@ struct Membership: ~Copyable {
   var suspects: SuspectList
   var reconnects: Reconnects = Reconnects()
   var leads: MemberLeads = MemberLeads()
+  var replaced = ReplacedRuns()
 
   var isOpen: Bool { standing.isOpen }
   var isAnnounced: Bool { standing.isAnnounced }

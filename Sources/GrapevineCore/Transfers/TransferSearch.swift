@@ -11,6 +11,19 @@ struct TransferSearch {
   /// The address of the last such neighbour, until it is asked for a new link.
   private var lostSource: Endpoint?
 
+  var patience = Recovery.Patience()
+  /// When the neighbours were last polled before giving the message up, and which of them have since said that they lack it.
+  private(set) var polledAt: Instant?
+  private(set) var lacking: SlotSet = []
+
+  mutating func beginPoll(now: Instant) { (polledAt, lacking) = (now, []) }
+
+  /// Records an answer, and returns whether a poll has waited for it.
+  mutating func didHearLack(from slot: Int) -> Bool {
+    defer { lacking.insert(slot) }
+    return polledAt != nil && !lacking.contains(slot)
+  }
+
   mutating func didLoseSource(at endpoint: Endpoint) { (hasLostSource, lostSource) = (true, endpoint) }
 
   /// Returns the former neighbour to link to, once, when asking the present ones has brought nothing.

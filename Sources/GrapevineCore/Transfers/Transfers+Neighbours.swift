@@ -1,4 +1,4 @@
-// What neighbours have of a large message: whom it is kept for, and when nobody has it.
+// What neighbours have of a large message, and whom it is kept for.
 //
 // A member keeps a message while a neighbour still fetches it. Its table then fills, announcements wait, and in the end the
 // sender does. A neighbour that reports no progress, also in the log before it, for `TransferRules.patience` is no longer waited for.
@@ -77,30 +77,6 @@ extension Transfers {
       guard let transfer, transfer.head.origin == identity, transfer.phase == .complete else { return nil }
       let isInherited = heirs.map { !(transfer.satisfied & $0).isEmpty } ?? true
       return transfer.wasConfirmed && isInherited ? nil : transfer.id?.sequence
-    }
-  }
-}
-
-// Messages that nobody has.
-extension Transfers {
-  /// Turns without a fragment after which a neighbour that has not answered counts as lacking the message. Chosen here.
-  private static var unansweredTurns: Int { 4 }
-
-  /// Whether every neighbour has dropped a message, and no former one is known to have it.
-  func isGoneEverywhere(_ transfer: Transfer, _ routes: Routes) -> Bool {
-    !transfer.search.hasLostSource && !routes.up.isEmpty && (routes.up - transfer.gone).isEmpty
-  }
-
-  /// Whether half of the neighbours have dropped a message that was announced late, and the others have none of it either.
-  /// Members that returned at the same time would wait for each other.
-  func isHopeless(_ transfer: Transfer, _ routes: Routes) -> Bool {
-    let others = routes.up - transfer.gone
-    guard transfer.isLate, transfer.received == 0, !transfer.search.hasLostSource, others != routes.up,
-      2 * others.count <= routes.up.count
-    else { return false }
-    return others.allSatisfy { slot in
-      transfer.links[slot].held == 0
-        && (transfer.answered.contains(slot) || transfer.search.turns.count >= Self.unansweredTurns)
     }
   }
 }

@@ -301,12 +301,15 @@ extension Transfers {
       oweHave(transfer, bit, routes)
     }
     transfer.answered.insert(slot)
+    if Int(held) <= transfer.received, flags & TransferHave.isExpected == 0,
+      transfer.search.didHearLack(from: slot)
+    {
+      schedule(transfer, at: now)
+    }
     if flags & TransferHave.isGone != 0 {
       if transfer.fetchers.contains(slot) { didProgress(slot, with: transfer, now: now) }
       transfer.gone.insert(slot)
-      if transfer.isAwaited, isGoneEverywhere(transfer, routes) {
-        return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
-      }
+      if transfer.isAwaited, isGoneEverywhere(transfer, routes) { schedule(transfer, at: now) }
       if transfer.parent == slot, transfer.phase == .receiving {
         transfer.parent = nil
         transfer.askAt = now

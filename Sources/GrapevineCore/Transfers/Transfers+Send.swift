@@ -8,6 +8,8 @@ enum TransferHave {
   static let isGone: UInt8 = 2
   /// The sender has pushed all of it on this link.
   static let isPushed: UInt8 = 4
+  /// Another neighbour of the sender has all of it, and the sender is fetching it.
+  static let isExpected: UInt8 = 8
   /// The bytes of a HAVE.
   static let byteCount = 1 + TransferHead.byteCount + 4 + 1
 }
@@ -47,11 +49,14 @@ extension Transfers {
         let isAnnounced = transfer.announcement != nil
         let most = isAnnounced ? transfer.count : transfer.count - 1
         writer.write(UInt32(truncatingIfNeeded: min(transfer.received, most)))
+        let expected: UInt8 =
+          transfer.isAwaited && !(transfer.satisfied - transfer.gone - SlotSet(slot)).isEmpty
+          ? TransferHave.isExpected : 0
         let isPushed = Int(transfer.links[slot].cursor) == transfer.count && transfer.phase == .complete
         writer.write(
           (asks ? TransferHave.asks : 0)
             | (transfer.phase == .ended && !transfer.wasUnannounced ? TransferHave.isGone : 0)
-            | (isPushed ? TransferHave.isPushed : 0))
+            | (isPushed ? TransferHave.isPushed : 0) | expected)
       }
       if transfer.control.wants.contains(slot) {
         guard writer.remaining >= 1 + TransferHead.byteCount + 1 + 10 else { break }

@@ -28,8 +28,12 @@ extension Transfers {
   }
 
   /// Does the work that is due.
-  mutating func advance(_ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects)
-  {
+  ///
+  /// - Parameter didLose: Told the origin of each message that fails, and whether neighbours had evicted it.
+  mutating func advance(
+    _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects,
+    patience: (UInt64) -> Recovery.Patience, didLose: (UInt64, Bool) -> Void
+  ) {
     admitWaiting(routes, now: now, counters: &counters, into: &effects)
     guard now >= nextCheck else { return }
     nextCheck = .never
@@ -37,7 +41,10 @@ extension Transfers {
       guard let transfer = places[place] else { continue }
       if now >= transfer.checkAt {
         transfer.checkAt = .never
+        let (wasAwaited, isEvicted): (Bool, Bool) = (transfer.isAwaited, transfer.isEvicted)
+        if wasAwaited { transfer.search.patience = patience(transfer.head.origin) }
         check(transfer, place, routes, now: now, counters: &counters, into: &effects)
+        if wasAwaited, transfer.phase == .ended { didLose(transfer.head.origin, isEvicted) }
       }
       if places[place] === transfer { nextCheck = min(nextCheck, transfer.checkAt) }
     }
@@ -49,7 +56,9 @@ extension Transfers {
   ) {
     switch transfer.phase {
     case .waiting:
-      if allocate(transfer) {
+      if transfer.isAwaited, isGoneEverywhere(transfer, routes), isLost(transfer, routes, now: now) {
+        fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
+      } else if allocate(transfer) {
         begin(transfer, routes, now: now)
         seek(transfer, routes, now: now)
       } else if now >= max(transfer.lastNew, progressAt) + patience {
@@ -97,25 +106,24 @@ extension Transfers {
   ) {
     let isComplete = transfer.received == transfer.count
     if transfer.announcement != nil { noteQueue(before: transfer) }
-    let giveUpAt: Instant = giveUpTime(transfer, routes)
-    guard now < giveUpAt else {
+    guard !isLost(transfer, routes, now: now) else {
       transfer.wasUnannounced = transfer.announcement == nil
       return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
     }
+    let giveUpAt: Instant = nextVerdict(on: transfer, routes, now: now)
     guard !isComplete else { return schedule(transfer, at: giveUpAt) }
     let stallAt = transfer.lastNew + stallTime(transfer, routes)
     let hasLostParent = transfer.parent == nil && transfer.received > 0
     if now >= stallAt || hasLostParent && now >= transfer.askAt {
-      if transfer.isAwaited, now >= stallAt, isHopeless(transfer, routes) {
-        return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
-      }
       seek(transfer, routes, now: now)
       // A WANT is a question too, but members of 0.3.0 and before answer none about a message that they have dropped.
       let asked = transfer.search.turns.count > 1 ? [] : transfer.control.wants
       if transfer.isAwaited {
         ask(routes.up - transfer.gone - transfer.satisfied - asked, about: transfer, routes)
       }
-      return schedule(transfer, at: max(now + stallTime(transfer, routes), transfer.askAt))
+      // Without a budget, a turn that has begun has its time.
+      let turnEnd: Instant = max(now + stallTime(transfer, routes), transfer.askAt)
+      return schedule(transfer, at: transfer.search.patience.hasBudget ? min(giveUpAt, turnEnd) : turnEnd)
     }
     var next = min(stallAt, giveUpAt)
     // Fragments of a block do not count as missing while its parity may still arrive.
@@ -136,22 +144,6 @@ extension Transfers {
       next = min(next, quietAt)
     }
     schedule(transfer, at: max(next, now + 1_000_000))
-  }
-
-  /// Returns when a transfer fails unless a fragment arrives.
-  private func giveUpTime(_ transfer: Transfer, _ routes: Routes) -> Instant {
-    let progress: Instant = max(transfer.lastNew, transfer.queuedAt)
-    // A message that nobody announces is not held for long.
-    guard transfer.announcement != nil else { return progress + min(patience, 10_000_000_000) }
-    // Members with a budget keep the message for minutes. Chosen here: the timeout then outlasts a minute's cut or pause.
-    let timeout: Instant = progress + (retired == nil ? patience : 4 * patience)
-    var end: Instant = timeout
-    // A new neighbour may have it. Chosen here: several turns of `stallTime`.
-    for slot in routes.up - transfer.gone
-    where !transfer.answered.contains(slot) || Int(transfer.links[slot].held) > transfer.received {
-      end = max(end, routes.upSince(slot) + patience / 4)
-    }
-    return min(end, timeout + patience)
   }
 
   /// Restarts the timeout of a transfer when others that it may be queued behind have received fragments.

@@ -190,7 +190,7 @@ extension RedisServer {
     close(
       subscribers,
       because:
-        "this agent has missed messages. It was away or too slow, or they exceed its --message-limit or --memory"
+        "this agent has missed messages. The gap in its log names their sender and the remedy"
     )
   }
 

@@ -126,7 +126,9 @@ struct TransferVectorTests {
       into: &effects)
     _ = words(&receiver)
     now = now + 2_000_000_000
-    receiver.advance(routes, now: now, counters: &counters, into: &effects)
+    receiver.advance(
+      routes, now: now, counters: &counters, into: &effects, patience: { _ in Recovery.Patience() },
+      didLose: { _, _ in })
     #expect(words(&receiver) == Self.documented["want"])
     try hear("want", &receiver)
     try hear("have", &receiver)

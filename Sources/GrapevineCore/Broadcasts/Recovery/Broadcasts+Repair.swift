@@ -7,14 +7,16 @@ extension Broadcasts {
   ///   - position: Its index among these streams; updated to that of the next one.
   ///   - isHasty: Whether messages that neighbours have forgotten are skipped without waiting for others.
   ///   - events: Receives the gap.
+  ///   - sender: Looks up a run in the list of members.
   /// - Returns: The messages that were skipped.
   mutating func repair(
     _ position: inout Int, isHasty: Bool = false, _ links: borrowing Links, now: Instant,
-    into events: inout [Event]
+    into events: inout [Event], sender: (UInt64) -> RunStatus = { _ in RunStatus() }
   ) -> GivenUpMessages? {
     guard let place = recovery.check(at: position, streams) else { return nil }
     var lost: GivenUpMessages?
     if now >= recovery[place].requestAt {
+      recovery.didLookUp(patience(for: sender(streams[place].origin)), of: place)
       // Whether a gap can wait depends on the room in the log.
       if recovery.supply(of: place, store, streams, links).isForgotten {
         window.releaseConfirmed(&store, streams, pushes, links)
@@ -32,6 +34,20 @@ extension Broadcasts {
     position += 1
     recovery.didCheck(place, streams, now: now)
     return lost
+  }
+
+  func patience(for sender: RunStatus) -> Recovery.Patience {
+    Recovery.Patience(hasBudget: store.budget != nil, sender: sender)
+  }
+
+  /// Records why a large message is lost.
+  mutating func didLose(from origin: UInt64, toEviction: Bool) {
+    if let place = streams.find(origin, .reliable) { recovery.didLose(in: place, toEviction: toEviction) }
+  }
+
+  /// Whether neighbours had evicted the messages of an origin's latest gap.
+  func wasEvicted(from origin: UInt64) -> Bool {
+    streams.place(of: origin, .reliable).map { recovery[$0].wasEvicted } ?? false
   }
 
   /// Skips the missing messages of a stream up to a number above its floor, and reports those that are no history.

@@ -23,6 +23,9 @@ extension Recovery {
     /// Whether a neighbour has passed the message, and none offers it.
     var isForgotten: Bool { holders.isEmpty && !forgetful.isEmpty }
 
+    /// Whether a neighbour has received the message and evicted it, or is more than a window ahead.
+    var isEvicted: Bool { !gapless.isEmpty || isFarAhead }
+
     /// Whether a neighbour is beyond the message.
     var isPassed: Bool { !forgetful.isEmpty || isFarAhead }
   }

@@ -30,6 +30,8 @@ struct Recovery: ~Copyable {
     /// Since when nobody offers the first missing message; zero when somebody does.
     var unsuppliedSince = Instant()
     var waits = EndedWaits()
+    var patience = Patience()
+    var wasEvicted: Bool = false
   }
 
   private let inPlace = InPlace()
@@ -445,6 +447,54 @@ extension Recovery {
 // Giving messages up. A timeout gives messages that are on their way time to reach a neighbour. After that, the neighbours' answers
 // decide: a gap ends at the first message that one of them keeps or expects.
 extension Recovery {
+  /// The rule for a message that no neighbour offers, whether it is short or large.
+  struct Patience: BitwiseCopyable {
+    /// Whether members keep messages for minutes, so that a long wait can succeed.
+    var hasBudget: Bool = false
+    var sender = RunStatus()
+
+    /// Returns from when the neighbours' answers may end the wait.
+    ///
+    /// A member waits while the sender's run may return. Neighbours that have passed the message without receiving it, as newcomers
+    /// do, cannot speak for that run. A run that has returned gets `gapPatience` to offer the message, and the successor of an ended
+    /// run, which has just linked, two fifths of that; the share is chosen here.
+    ///
+    /// - Parameters:
+    ///   - stalledAt: Since when nothing has arrived.
+    ///   - passedAt: When the wait would end on the word of such neighbours; `never` without them.
+    ///   - unbudgeted: The longest wait of a node without a budget.
+    func deadline(stalledAt: Instant, passedAt: Instant, unbudgeted: Nanoseconds, _ times: Times) -> Instant {
+      guard hasBudget else { return passedAt != .never ? passedAt : stalledAt + unbudgeted }
+      let end: Instant =
+        switch sender.kind {
+        case .absent: .never
+        case .unknown: passedAt
+        case .present: max(passedAt, sender.since + times.gap)
+        case .ended:
+          max(passedAt != .never ? passedAt : stalledAt + times.gap, sender.since + times.gap / 5 * 2)
+        }
+      return min(end, max(stalledAt + times.absence, passedAt != .never ? passedAt : stalledAt))
+    }
+  }
+
+  /// The times of that rule.
+  struct Times {
+    let gap: Nanoseconds
+    /// Chosen here: two minutes by default, which outlast a minute's cut or pause.
+    let absence: Nanoseconds
+
+    init(_ configuration: borrowing Configuration) {
+      gap = configuration.gapPatience.asNanoseconds
+      absence = 4 * (configuration.transfers ?? TransferRules()).patience.asNanoseconds
+    }
+  }
+
+  /// Records what is known about a stream's sender, before `seek`.
+  mutating func didLookUp(_ patience: Patience, of place: Int) { searches[place].patience = patience }
+
+  /// Records whether a larger budget at the neighbours could have prevented a stream's latest loss.
+  mutating func didLose(in place: Int, toEviction: Bool) { searches[place].wasEvicted = toEviction }
+
   /// Gaps in a row after which a member continues at the latest message: the oldest ones leave the logs before its requests
   /// arrive. Chosen here: the digests of more than a second in a steady flow.
   private static var skipLimit: UInt8 { 32 }
@@ -501,18 +551,30 @@ extension Recovery {
   }
 
   /// Returns when the timeout ends for a stream's first missing message, which no neighbour offers.
-  ///
-  /// Any neighbour that has passed its number is believed, unless the origin contradicts it.
   private func gapTime(
     _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
     _ links: borrowing Links, now: Instant
   ) -> Instant {
     guard !supply.isUnsent, !links.up.isEmpty else { return .never }
-    guard supply.isPassed else {
-      // All neighbours lack it too. It may still arrive from the other side of a partition, or its sender has crashed.
-      let linkedSince: Instant = links.up.reduce(.never) { min($0, links[$1].upSince) }
-      return max(linkedSince, searches[place].missingSince) + StreamTable.retention
+    let passedAt: Instant =
+      supply.isPassed ? passedTime(place, supply, streams, digests, links, now: now) : .never
+    // The sender has evicted what its receivers have. History is not owed, and a full log cannot wait.
+    if supply.isPassed,
+      passedAt == .never || supply.isEvicted || !supply.hasRoomBehindHole || isOverdue(place, streams)
+    {
+      return passedAt
     }
+    let linkedSince: Instant = links.up.reduce(.never) { min($0, links[$1].upSince) }
+    return searches[place].patience.deadline(
+      stalledAt: max(linkedSince, searches[place].missingSince), passedAt: passedAt,
+      unbudgeted: StreamTable.retention, Times(links.configuration))
+  }
+
+  /// Returns when the wait would end on the word of the neighbours that have passed the message.
+  private func passedTime(
+    _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
+    _ links: borrowing Links, now: Instant
+  ) -> Instant {
     let since: Instant = searches[place].unsuppliedSince
     guard since != Instant() else { return .never }
     var end: Instant = since + timeout(of: place, supply, streams, links)
@@ -555,6 +617,7 @@ extension Recovery {
     let resume: UInt64 = min(held?.first ?? .max, offered, streams.recalled.first(of: stream.origin) ?? .max)
     // A neighbour that is far ahead says in its next digest where its log begins.
     guard resume != .max || !supply.isFarAhead else { return nil }
+    didLose(in: place, toEviction: supply.isEvicted)
     // The next hole is as old as this one: when nobody can fill it either, it need not wait again.
     searches[place].requestAt = now
     searches[place].skips = held == nil ? min(searches[place].skips + 1, Self.skipLimit) : 1

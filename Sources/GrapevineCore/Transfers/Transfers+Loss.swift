@@ -1,0 +1,76 @@
+// Gathers what neighbours say about a stalled large message, for the rule of `Recovery.Patience`.
+
+extension Transfer {
+  /// Whether a neighbour had dropped the message before this node heard of it.
+  var isEvicted: Bool { isLate && received == 0 && !gone.isEmpty }
+}
+
+extension Transfers {
+  /// Turns without a fragment after which a neighbour that has not answered counts as lacking the message. Chosen here.
+  private static var unansweredTurns: Int { 4 }
+
+  /// Whether every neighbour has dropped a message, and no former one is known to have it.
+  func isGoneEverywhere(_ transfer: Transfer, _ routes: Routes) -> Bool {
+    !transfer.search.hasLostSource && !routes.up.isEmpty && (routes.up - transfer.gone).isEmpty
+  }
+
+  /// Whether half of the neighbours have dropped a message that was announced late, and the others have none of it either.
+  /// Members that returned at the same time would wait for each other.
+  private func isHopeless(_ transfer: Transfer, _ routes: Routes) -> Bool {
+    let others = routes.up - transfer.gone
+    guard transfer.isLate, transfer.received == 0, !transfer.search.hasLostSource, others != routes.up,
+      2 * others.count <= routes.up.count
+    else { return false }
+    return others.allSatisfy { slot in
+      transfer.links[slot].held == 0
+        && (transfer.answered.contains(slot) || transfer.search.turns.count >= Self.unansweredTurns)
+    }
+  }
+
+  /// Returns whether to give a message up. At the rule's deadline it polls the neighbours, and their answers decide.
+  func isLost(_ transfer: Transfer, _ routes: Routes, now: Instant) -> Bool {
+    guard now < limit(of: transfer, routes) else { return true }
+    guard transfer.isAwaited, !routes.up.isEmpty else { return false }
+    let isGone: Bool = isGoneEverywhere(transfer, routes)
+    if transfer.isEvicted,
+      isGone || now >= transfer.lastNew + stallTime(transfer, routes) && isHopeless(transfer, routes)
+    {
+      return true
+    }
+    guard case let end = deadline(of: transfer, routes), now >= end else { return false }
+    if !isGone, transfer.search.polledAt ?? Instant() < end {
+      transfer.search.beginPoll(now: now)
+      ask(routes.up - transfer.gone, about: transfer, routes)
+    }
+    return (routes.up - transfer.gone - (transfer.search.lacking & transfer.answered - transfer.satisfied))
+      .isEmpty
+  }
+
+  /// Returns when `isLost` may change without a word from a neighbour.
+  func nextVerdict(on transfer: Transfer, _ routes: Routes, now: Instant) -> Instant {
+    let end: Instant = deadline(of: transfer, routes)
+    return min(now < end ? end : .never, limit(of: transfer, routes))
+  }
+
+  private func deadline(of transfer: Transfer, _ routes: Routes) -> Instant {
+    transfer.search.patience.deadline(
+      stalledAt: max(transfer.lastNew, transfer.queuedAt),
+      passedAt: isGoneEverywhere(transfer, routes) ? transfer.lastNew : .never,
+      unbudgeted: patience, times)
+  }
+
+  /// Returns when a transfer fails without a new fragment, also when neighbours are silent or claim to have more.
+  private func limit(of transfer: Transfer, _ routes: Routes) -> Instant {
+    let progress: Instant = max(transfer.lastNew, transfer.queuedAt)
+    // A message that nobody announces is not held for long.
+    guard transfer.announcement != nil else { return progress + min(patience, 10_000_000_000) }
+    let timeout: Instant = progress + (transfer.search.patience.hasBudget ? times.absence : patience)
+    var end: Instant = timeout
+    // A new neighbour may have it. Chosen here: several turns of `stallTime`.
+    for slot in routes.up - transfer.gone
+    where !transfer.answered.contains(slot) || Int(transfer.links[slot].held) > transfer.received {
+      end = max(end, routes.upSince(slot) + patience / 4)
+    }
+    return min(end, timeout + patience)
+  }
+}
