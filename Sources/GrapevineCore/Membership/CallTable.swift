@@ -14,6 +14,8 @@ struct Call: BitwiseCopyable {
     case stranger
     /// The target may have failed together with many others; see `Membership+Witnesses.swift`.
     case witness
+    /// A helper has reached the target; see `Membership+Firewall.swift`.
+    case direct
   }
 
   var reason = Reason.free
@@ -22,11 +24,11 @@ struct Call: BitwiseCopyable {
   var run: UInt64 = 0
   var deadline = Instant()
   /// Relay: the requesting member, and the number of its request. Rival: the address that was probed, and its
-  /// incarnation. Witness: the incarnation.
+  /// incarnation. Witness: the incarnation. Direct: the helper, and the pings that are left.
   var requester = Endpoint.zero
   var requesterRun: UInt64 = 0
   var requesterNumber: UInt32 = 0
-  /// Relay: whether a NACK was sent to the requester. Witness: whether neighbours were asked to probe.
+  /// Relay: whether a NACK was sent to the requester. Witness and direct: whether others were asked to probe.
   var hasTimedOut: Bool = false
 
   init() {}
@@ -67,7 +69,7 @@ struct CallTable: ~Copyable {
   mutating func take(_ number: UInt32, run: UInt64) -> Call? {
     for place in 0..<calls.count
     where calls[place].number == number && calls[place].reason != .free
-      && (calls[place].run == run || calls[place].reason == .witness)
+      && (calls[place].run == run || calls[place].reason == .witness || calls[place].reason == .direct)
     {
       defer { calls[place] = Call() }
       return calls[place]

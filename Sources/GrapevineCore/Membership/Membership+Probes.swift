@@ -6,6 +6,7 @@ extension Membership {
     while var call = calls.takeOverdue(now: now) {
       if call.reason == .rival { outbid(call, now: now, counters: &counters) }
       if call.reason == .witness { witnessDidTimeOut(call, now: now, counters: &counters, into: &effects) }
+      if call.reason == .direct { directPingDidTimeOut(call, now: now, counters: &counters, into: &effects) }
       guard call.reason == .relay, !call.hasTimedOut else { continue }
       // The requester waits until its period ends, so a late ACK is still forwarded.
       call.hasTimedOut = true
@@ -169,6 +170,7 @@ extension Membership {
       prober.probe.isActive = false
       let helper = sender.run == prober.probe.run ? 0 : table.find(sender.id) ?? 0
       table.note(prober.probe.place) { $0.helper = UInt32(truncatingIfNeeded: helper) }
+      if helper != 0 { checkDirectWay(to: prober.probe.place, helper: sender, now: now) }
       doubt.change(by: -1)
       return
     }
@@ -180,6 +182,7 @@ extension Membership {
       return
     }
     if call.reason == .witness { doubt.change(by: -1) }
+    if call.reason == .direct { return endDirectCheck(call, answeredBy: sender, now: now, into: &effects) }
     if call.reason == .stranger { return judgeStranger(sender, now: now) }
     if call.reason == .rival {
       if sender.id == own.id {

@@ -30,6 +30,8 @@ struct Prober: ~Copyable {
   private var pace: Pace
   /// The earliest time for the next probe.
   private var dueAt: Instant = Instant()
+  /// The earliest time for the next check whether only helpers reach a member.
+  private var directCheckAt = Instant()
   /// A neighbour that answered no probes on its link.
   private var silentRun: UInt64 = 0
   /// The last acknowledged probe, until `takeAnswer` returns it.
@@ -69,6 +71,14 @@ struct Prober: ~Copyable {
     resetBackoff(now: now)
     if !probe.isActive, periodAt != .never { periodAt = min(periodAt, now) }
   }
+
+  mutating func takeDirectCheck(pause: Nanoseconds, now: Instant) -> Bool {
+    guard now >= directCheckAt else { return false }
+    directCheckAt = now + pause
+    return true
+  }
+
+  mutating func pauseDirectChecks(until end: Instant) { directCheckAt = end }
 
   mutating func didFallSilent(run: UInt64) { silentRun = run }
 
