@@ -197,6 +197,12 @@ extension Membership {
       return false
     }
     let change = change(of: entry, by: alive, place, &counters)
+    // A missing NACK may be a dead helper's. A refutation proves that this node alone has not heard a living member.
+    if entry.isSuspect, entry.isAccusedHere, entry.confirmations == 0, entry.run == alive.run, !isPlain,
+      refutations.takeBlame(period: period, now: now)
+    {
+      doubt.change(by: 1)
+    }
     if entry.run != alive.run { replaced.add((entry.run, id, now)) }
     table.update(place) {
       if !entry.isAlive || change != nil { $0.since = now }

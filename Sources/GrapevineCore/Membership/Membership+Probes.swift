@@ -171,7 +171,8 @@ extension Membership {
       let helper = sender.run == prober.probe.run ? 0 : table.find(sender.id) ?? 0
       table.note(prober.probe.place) { $0.helper = UInt32(truncatingIfNeeded: helper) }
       if helper != 0 { checkDirectWay(to: prober.probe.place, helper: sender, now: now) }
-      doubt.change(by: -1)
+      // With three helpers, three of four probes succeed even at a loss of 70 %. Only a direct ACK shows health.
+      if helper == 0 || isPlain { doubt.change(by: -1) }
       return
     }
     if onClaimAnswer(number, from: sender) || prober.roll.onAnswer(number, from: sender.run, now: now) {
@@ -181,7 +182,6 @@ extension Membership {
       counters.droppedUnproven &+= 1
       return
     }
-    if call.reason == .witness { doubt.change(by: -1) }
     if call.reason == .direct { return endDirectCheck(call, answeredBy: sender, now: now, into: &effects) }
     if call.reason == .stranger { return judgeStranger(sender, now: now) }
     if call.reason == .rival {
