@@ -1,0 +1,67 @@
+// How long a member waits for a message that only its sender has.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct GivingUpTests {
+  private let world = World()
+
+  private func start(_ number: Int, run: UInt64? = nil, keptBytes: Int? = 8 << 20) throws -> Member {
+    var configuration = World.tuples.keeping(keptBytes)
+    configuration.membership?.name = "m\(number)"
+    let member = try world.add(number, id: run, configuration: configuration)
+    world.join(member, number == 1 ? [] : [World.endpoint(1)])
+    try #require(world.run(20_000) { member.node.lifecycle == .connected })
+    return member
+  }
+
+  /// Cuts the second member off when the others know of a message, and lack its content.
+  private func interrupt(_ length: Int, members count: Int = 3, keptBytes: Int? = 8 << 20) throws -> [Member]
+  {
+    let members = try (1...count).map { try start($0, keptBytes: keptBytes) }
+    world.run(10_000)
+    world.isLost = { $0.source == members[1].endpoint && $0.bytes.count > 500 }
+    try world.send(2, of: [length, 20], from: members[1], every: 20)
+    world.isolate(members[1])
+    try #require(members[0].deliveries.count == 1)
+    return members
+  }
+
+  @Test(arguments: [900, 20_000], [false, true])
+  func `a message arrives after a cut of 90 s, also when a newcomer has lacked it meanwhile`(
+    length: Int, hasNewcomer: Bool
+  ) throws {
+    let members = try interrupt(length, members: hasNewcomer ? 2 : 3)
+    world.run(10_000)
+    if hasNewcomer { _ = try start(9) }
+    world.run(80_000)
+    world.isLost = { _ in false }
+    world.run(25_000)
+    #expect(members[0].deliveries.count == 2 && members[0].gaps == [])
+  }
+
+  @Test(arguments: [900, 20_000]) func `the wait ends when the sender's successor lacks the message`(
+    length: Int
+  ) throws {
+    let members = try interrupt(length)
+    world.crash(members[1])
+    world.run(20_000)
+    try #require(members[0].gaps == [])
+    world.isLost = { _ in false }
+    _ = try start(2, run: 1_000)
+    #expect(world.run(4_000) { members[0].gaps.count == 1 && members[2].gaps.count == 1 })
+    expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
+  }
+
+  @Test(
+    arguments: [(900, true, 120), (20_000, true, 120), (900, false, 60), (20_000, false, 30)]
+      as [(Int, Bool, UInt64)])
+  func `the wait for a sender that stays away has its limit`(length: Int, hasBudget: Bool, seconds: UInt64)
+    throws
+  {
+    let members = try interrupt(length, keptBytes: hasBudget ? 8 << 20 : nil)
+    #expect(!world.run(seconds * 1_000 - 1_000) { !members[0].gaps.isEmpty })
+    #expect(world.run(3_000) { members[0].gaps.count == 1 })
+  }
+}
