@@ -10,6 +10,8 @@ final class PostgresConnection {
   private let opening: [Query]
   /// Whether a commit has stopped waiting for its synchronous standby.
   private var isUnreplicated: Bool = false
+  /// Whether all callers have given up a statement.
+  private(set) var hangs: Bool = false
 
   /// The server stops waiting for a lock before the callers give up, and releases its locks when the store is gone. Commits are durable,
   /// warnings arrive, and lookups use an index while a new table has no statistics, whatever the server's default is
@@ -103,6 +105,7 @@ final class PostgresConnection {
         guard PQconsumeInput(handle) == 1 else { throw fault }
         activeAt = .now
       } else if case let silence = activeAt.duration(to: .now), givesUp(silence) {
+        hangs = true
         throw PostgresFault(
           "PostgreSQL was silent for \(silence.components.seconds) s: pg_stat_activity shows a wait for a standby or a disk",
           .reconnect)

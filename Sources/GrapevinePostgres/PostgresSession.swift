@@ -34,6 +34,7 @@ struct PostgresSession {
       return batch.allSatisfy(\.isOver) ? nil : PostgresFault(PostgresFault.lockText, .retry)
     } catch {
       if error.remedy == .reconnect {
+        if connection != nil, !isAdmitted || connection?.hangs == true { address.avoidHost() }
         if !isAdmitted { address.didMissPrimary() }
         (connection, isAdmitted) = (nil, false)
       }

@@ -9,8 +9,9 @@ struct ServerAddress {
   private typealias Parameter = (name: String, value: String)
 
   private let text: String
-  /// The lists `host`, `hostaddr` and `port` in another order than the text has.
+  /// The lists `host`, `hostaddr` and `port` in the order for the next attempt, and with the latest host last.
   private var lists: [Parameter] = []
+  private var otherLists: [Parameter] = []
   /// Whether libpq skips the servers that greet as read-only. PgBouncer repeats its first greeting after a failover, so only every
   /// second attempt believes the greetings.
   private(set) var skipsStandbys: Bool = true
@@ -33,18 +34,22 @@ struct ServerAddress {
     [PQPING_REJECT, PQPING_NO_RESPONSE].contains(withParameters { PQpingParams($0, $1, 1) })
   }
 
-  /// Makes one attempt, and returns libpq's handle. The next attempt tries this connection's host last, since that will have failed.
+  /// Makes one attempt, and returns libpq's handle. The next attempt tries this connection's host first: an old primary may have
+  /// returned, and accept writes.
   mutating func connect() -> OpaquePointer? {
     let handle: OpaquePointer? = withParameters { PQconnectdbParams($0, $1, 1) }
-    if let handle, PQstatus(handle) == CONNECTION_OK { moveHostToEnd(of: handle) }
+    if let handle, PQstatus(handle) == CONNECTION_OK { orderHosts(after: handle) }
     return handle
   }
 
   mutating func didFindPrimary() { skipsStandbys = true }
   mutating func didMissPrimary() { skipsStandbys.toggle() }
 
+  /// Tries the latest host last. It accepts connections, so libpq would not pass it, but it hangs or cannot write.
+  mutating func avoidHost() { lists = otherLists }
+
   /// `PQconninfo` also has the values from variables and from a service file.
-  private mutating func moveHostToEnd(of handle: OpaquePointer) {
+  private mutating func orderHosts(after handle: OpaquePointer) {
     guard let options = PQconninfo(handle) else { return }
     defer { PQconninfoFree(options) }
     let used: [String: String] = [
@@ -64,15 +69,19 @@ struct ServerAddress {
       found.allSatisfy { $0.items[index].isEmpty || $0.items[index] == used[$0.name] }
     }
     guard let position else { return }
-    lists = found.map { name, items in
-      (name, (items[..<position] + items[(position + 1)...] + [items[position]]).joined(separator: ","))
+    (lists, otherLists) = ([], [])
+    for (name, var items) in found {
+      let item: String = items.remove(at: position)
+      lists.append((name, ([item] + items).joined(separator: ",")))
+      otherLists.append((name, (items + [item]).joined(separator: ",")))
     }
   }
 
   /// The text overrides the parameters before `dbname`, and not those after it; an empty value is none (`PQconnectdbParams`).
   ///
   /// The times are chosen here. TCP gives up a machine that acknowledges nothing for 3 s, also while it connects (tcp(7)), so two further
-  /// hosts fit into `RoleRules.storeTimeout`. A slow server's kernel still answers. TLS and a password take about seven round trips.
+  /// hosts fit into `RoleRules.storeTimeout`. A slow server's kernel still answers, unless a large save has filled its buffer; that save
+  /// is repeated. TLS and a password take about seven round trips.
   private func withParameters<Result>(_ body: (Strings, Strings) -> Result) -> Result {
     let parameters: [Parameter] = [
       ("tcp_user_timeout", "3000"), ("keepalives_idle", "1"), ("keepalives_interval", "1"),

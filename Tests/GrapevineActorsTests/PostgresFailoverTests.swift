@@ -92,6 +92,16 @@ import Testing
       try await store.checkConformance()
     }
 
+    @Test func `a lost connection returns to its host, although another host accepts writes`() async throws {
+      try primary.set("synchronous_standby_names", "")
+      try standby.query("SELECT pg_promote()")
+      let store = try PostgresStateStore(primary.address + " host=\(primary.host),\(standby.host)")
+      let claim = try await store.claim(key, as: Int.self).claim
+      try primary.query(
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'grapevine'")
+      #expect(try await store.save(1, at: key, claim: claim))
+    }
+
     @Test func `the store finds the promoted standby although both PgBouncers greet as before`() async throws
     {
       let bouncers = try [primary, standby].map { try $0.startBouncer() }
