@@ -1,10 +1,9 @@
 // Alarms that follow their values.
 
-import Grapevine
-import GrapevineStore
 import TestSupport
 import Testing
 
+@testable import Grapevine
 @testable import GrapevineActors
 
 struct Letters: AlarmValue {
@@ -162,6 +161,17 @@ struct AlarmValueTests {
         try await system.node.runAsOwner(of: "job", storing: [Letters](), in: store) { _ in }
       }
     }
+  }
+
+  @Test func `a rebuilt set is no change, and another element or field is`() {
+    func content(_ sets: [String: Set<Int>]) -> StateContent<[String: Set<Int>]> {
+      StateContent(sets, initial: [:])
+    }
+    let first = content(["a": Set(0..<50), "b": []])
+    #expect(first.hasValue(of: content(["a": Set(0..<900).subtracting(50..<900), "b": []])))
+    #expect(
+      !first.hasValue(of: content(["a": Set(1...50), "b": []]))
+        && !first.hasValue(of: content(["a": [], "b": Set(0..<50)])))
   }
 
   @Test func `a container is due with its earliest element, and an initial value is never due`() {

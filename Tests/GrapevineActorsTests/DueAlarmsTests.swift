@@ -36,6 +36,9 @@ struct DueAlarmsTests {
     #expect(alarms.didFail("a", leaving: AlarmTime(milliseconds: 2), now: now) == .seconds(1))
     alarms.didList("a", at: AlarmTime(milliseconds: 1), now: now)
     #expect(pass(["a"], at: 2) == [])
+    now += .seconds(1)
+    #expect(pass(["a"], at: 2) == ["a"])
+    #expect(alarms.didFail("a", leaving: AlarmTime(milliseconds: 3), now: now) == .seconds(2))
   }
 
   @Test mutating func `a new alarm passes a backlog that hangs, within the limit, and all alarms count`() {

@@ -62,14 +62,37 @@ package struct StateContent<Value: Sendable>: Sendable {
 }
 
 extension StateContent where Value: Encodable {
-  /// Compares two values by their deterministic encoding. Values that have none count as different.
+  /// Compares two values by their encoding. Values that have none count as different.
   func hasValue(of other: StateContent) -> Bool {
-    (try? BinaryCoding.encode(value) == BinaryCoding.encode(other.value)) == true
+    (try? fingerprint() == other.fingerprint()) == true
+  }
+
+  private func fingerprint() throws -> Int {
+    try BinaryCoding.encode(value).withUnsafeBytes { CBORView(bytes: $0).unorderedHash(at: 0).hash }
   }
 
   /// Returns the request that saves this content.
   package func request(claim: Int64, for store: any RowStore) throws -> RowRequest {
     .save(
       StateRow(claim: claim, value: exists ? try store.encode(value) : nil, alarm: alarm), keepsAlarm: false)
+  }
+}
+
+extension CBORView {
+  /// Hashes an item without the order of its arrays: equal sets, and dictionaries with other keys than texts, are encoded in any order.
+  fileprivate func unorderedHash(at start: Int) -> (hash: Int, end: Int) {
+    var hasher = Hasher()
+    guard let head = content(at: start), head.major == .map || head.major == .array else {
+      hasher.combine(bytes: slice(at: start, count: end(of: start) - start))
+      return (hasher.finalize(), end(of: start))
+    }
+    var (sum, offset): (Int, Int) = (0, head.next)
+    for _ in 0..<head.count * (head.major == .map ? 2 : 1) {
+      let item: (hash: Int, end: Int) = unorderedHash(at: offset)
+      if head.major == .map { hasher.combine(item.hash) } else { sum &+= item.hash }
+      offset = item.end
+    }
+    hasher.combine(sum)
+    return (hasher.finalize(), offset)
   }
 }

@@ -141,11 +141,12 @@ extension StoredState: HostedState {
   private var isHandler: Bool { AlarmHandler.state == ObjectIdentifier(self) }
 
   /// Saves the value's `dueAt` if the store has another time, as after a save by an older host.
-  package func correctAlarm() async throws {
+  ///
+  /// - Parameter loaded: The alarm before any update of this instance.
+  package func correctAlarm(loaded: AlarmTime?) async throws {
     let found: Content = saved.withLock { $0 }
-    guard found.alarm != found.dueAt else { return }
-    try await apply(isRead: true) { $0.correctAlarm() }
-    if let old = found.alarm, alarm.map({ $0 > max(old, .now) }) ?? true {
+    if found.alarm != found.dueAt { try await apply(isRead: true) { $0.correctAlarm() } }
+    if found.followsValue, let old = loaded, alarm.map({ $0 > max(old, .now) }) ?? true {
       store.report(.alarmCorrected, about: name)
     }
   }

@@ -77,7 +77,9 @@ struct AlarmRinger {
     let state: (any HostedState)? = host.storedState(of: key)
     let due: AlarmTime? = state?.dueAlarm
     return host.dueAlarms.withLock { alarms in
-      if state == nil || due != nil { return alarms.didFail(key, leaving: due, now: .now) }
+      if state == nil || due != nil {
+        return alarms.didFail(key, leaving: due, followsValue: state?.followsValue == true, now: .now)
+      }
       alarms.didRing(key, stillDue: nil)
       return nil
     }

@@ -96,7 +96,7 @@ struct DueAlarms {
     return nil
   }
 
-  /// Ends a ring. A key that is still due takes its turn behind the other keys.
+  /// Ends a ring. A key that is still due becomes the newest in the queue.
   mutating func didRing(_ key: String, stillDue time: AlarmTime?) {
     if alarms.removeValue(forKey: ExactKey(key))?.phase == .ringing(isRetry: true) { runningRetries -= 1 }
     if let time { queue(key, at: time) }
@@ -104,11 +104,17 @@ struct DueAlarms {
 
   /// Ends a ring whose alarm is still due, and returns the pause before the retry.
   ///
-  /// - Parameter time: The alarm after the ring, if that is known.
-  mutating func didFail(_ key: String, leaving time: AlarmTime?, now: ContinuousClock.Instant) -> Duration? {
+  /// - Parameters:
+  ///   - time: The alarm after the ring, if that is known.
+  ///   - followsValue: Whether another time shows progress. A handler that sets its alarm to the present has a new time with each error.
+  mutating func didFail(
+    _ key: String, leaving time: AlarmTime?, followsValue: Bool = false, now: ContinuousClock.Instant
+  ) -> Duration? {
     guard var alarm = alarms[ExactKey(key)] else { return nil }
     didRing(key, stillDue: nil)
-    if let time, time != alarm.time { alarm = Alarm(time: time, pass: pass) }
+    if let time, exchange(&alarm.time, with: time) != time, followsValue {
+      alarm = Alarm(time: time, pass: pass)
+    }
     let pause: Duration = alarm.backoff.pause(afterStartAt: now)
     (alarm.phase, alarm.pass) = (.failed(until: now + pause), pass)
     alarms[ExactKey(key)] = alarm

@@ -132,8 +132,9 @@ extension GossipActorSystem {
         throw error
       }
       // `make` comes first, since it may copy the stored alarm into the value.
+      let loaded: AlarmTime? = state.alarm
       let actor: Act = try await make(key, state)
-      try await state.correctAlarm()
+      try await state.correctAlarm(loaded: loaded)
       return EntityInstance(actor, state: state)
     }
   }
