@@ -107,7 +107,7 @@ final class PostgresConnection {
       } else if case let silence = activeAt.duration(to: .now), givesUp(silence) {
         hangs = true
         throw PostgresFault(
-          "PostgreSQL was silent for \(silence.components.seconds) s: pg_stat_activity shows a wait for a standby or a disk",
+          "PostgreSQL was silent for \(silence.components.seconds) s: look for a wait in pg_stat_activity, or for a proxy that hangs",
           .reconnect)
       }
     }

@@ -38,7 +38,12 @@ struct ServerAddress {
   /// returned, and accept writes.
   mutating func connect() -> OpaquePointer? {
     let handle: OpaquePointer? = withParameters { PQconnectdbParams($0, $1, 1) }
-    if let handle, PQstatus(handle) == CONNECTION_OK { orderHosts(after: handle) }
+    if let handle, PQstatus(handle) == CONNECTION_OK {
+      orderHosts(after: handle)
+    } else if !skipsStandbys {
+      // libpq stops at a host that refuses the login, so another order than the user's may never reach the primary.
+      lists = []
+    }
     return handle
   }
 
