@@ -157,6 +157,12 @@ struct AlarmValueTests {
           throw Plain()
         }
       }
+      struct Office: StoredValue { var letters: Letters? }
+      await #expect(throws: ConfigurationError.self) {
+        try await system.entities(Postman.self, as: "nested", storing: Office(), in: store) { _, _ in
+          throw Plain()
+        }
+      }
       await #expect(throws: ConfigurationError.self) {
         try await system.node.runAsOwner(of: "job", storing: [Letters](), in: store) { _ in }
       }

@@ -12,7 +12,8 @@ import GrapevineCore
 /// ```
 ///
 /// Each save stores that time, and the handler runs for as long as the saved value is due. An optional, array, set or dictionary of such
-/// values is due with its earliest element. A struct that contains such values must conform itself.
+/// values is due with its earliest element. A struct that contains such values must conform itself. An initial
+/// value is not saved, and so rings only after the first update.
 public protocol AlarmValue: StoredValue {
   /// When the handler is to run; nil for never. Compute it from the stored fields alone, and not from the clock.
   var dueAt: AlarmTime? { get }
@@ -28,6 +29,22 @@ package enum AlarmValues {
   static func dueAt(of value: Any) -> AlarmTime? {
     if let value = value as? any AlarmValue { return value.dueAt }
     return (value as? any ValueContainer)?.elements.compactMap(dueAt).min()
+  }
+
+  /// Refuses a struct that is no `AlarmValue`, and has one in a field.
+  package static func refuseFields(of value: Any) throws(ConfigurationError) {
+    guard !includes(type(of: value)), case let mirror = Mirror(reflecting: value),
+      mirror.displayStyle == .struct
+    else { return }
+    for (name, field) in mirror.children {
+      guard !includes(type(of: field)) else {
+        throw ConfigurationError(
+          description:
+            "the field \(name ?? "") of \(type(of: value)) would never ring: conform the stored type to AlarmValue, and return the earliest dueAt of its fields"
+        )
+      }
+      try refuseFields(of: field)
+    }
   }
 
   /// Refuses the type for a job or an entity without a handler.

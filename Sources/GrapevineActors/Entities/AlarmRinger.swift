@@ -121,6 +121,6 @@ extension Notice.Kind {
     "ringing the alarms of \(notice.quotedName) has failed with \(notice.subject ?? ""), and is "
       + (notice.amount == nil
         ? "not repeated, since an update has cleared or postponed the alarm"
-        : "tried again in \(notice.timeText)")
+        : "tried again in \(notice.timeText), or when an update sets a new time")
   }
 }

@@ -115,7 +115,7 @@ extension GossipActorSystem {
     let (store, hasAlarm): (RoleStore, Bool) = (
       RoleStore(store, of: entities.role, rules), type is any AlarmEntity.Type
     )
-    if !hasAlarm { try AlarmValues.refuse(Value.self) }
+    if hasAlarm { try AlarmValues.refuseFields(of: initial) } else { try AlarmValues.refuse(Value.self) }
     guard store.hasRows || !hasAlarm else {
       throw ConfigurationError(
         description:
