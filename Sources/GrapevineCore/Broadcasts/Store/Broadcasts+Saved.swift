@@ -52,6 +52,7 @@ extension Broadcasts {
       let isTaken: Bool = restored[record.name.origin]?.wanted.contains(record.name.sequence) ?? false
       switch record.kind {
       case .end:
+        if !links.up.isEmpty { addPresent(to: &restored) }
         for (origin, numbers) in restored.sorted(by: { $0.key < $1.key }) {
           updateGaps(after: numbers, of: origin)
         }
@@ -96,6 +97,22 @@ extension Broadcasts {
     if low < dropped { store.reopen(after: low, of: place, sentAt: sentAt) }
     digests.announce(place, streams, links, now: now)
     return RestoredNumbers(wanted: low + 1..<end + 1, reopened: low + 1..<max(low, dropped) + 1)
+  }
+
+  /// Counts the reopened messages that a neighbour's copy lacks, and that are still here.
+  ///
+  /// The log is not in the order of numbers. The eviction of one message ends the offer of all earlier ones, although some stay.
+  private func addPresent(to restored: inout [UInt64: RestoredNumbers]) {
+    guard restored.values.contains(where: { !RangeSet($0.reopened).isSubset(of: $0.found) }) else { return }
+    func add(_ sequence: UInt64, of origin: UInt64) -> Bool {
+      if restored[origin]?.reopened.contains(sequence) == true { restored[origin]?.didRead(sequence) }
+      return true
+    }
+    _ = store.forEachArchived { record, _ in add(record.sequence, of: record.origin) }
+    for index in store.log.tail..<store.log.head {
+      let stream: Stream = streams[Int(store.log[index].stream)]
+      if stream.level == .reliable { _ = add(store.log[index].sequence, of: stream.origin) }
+    }
   }
 
   /// Records the gaps of a restored stream: the numbers without a message that this node will not request.
