@@ -68,7 +68,7 @@ def killed(cluster, pod, seconds):
         return all(other.ask("info")["waiting"]["largeMessages"] > 0 for other in cluster.agents[:-1])
 
     time.sleep(0.3)
-    # The rule may drop the announcement too.
+    # After a cut, all may list the pod as alive a second before it has a neighbour again.
     until(all_wait)
     pod.stop()
     time.sleep(seconds)
