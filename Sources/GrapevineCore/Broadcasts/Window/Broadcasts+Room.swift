@@ -19,7 +19,7 @@ extension Broadcasts {
     for length: Int, _ sequence: UInt64, of place: Int, isUrgent: Bool, _ links: borrowing Links, now: Instant
   ) -> Bool {
     window.forgetRoom()
-    let part = part(sequence, of: place, isUrgent: isUrgent)
+    let part = part(sequence, length: length, of: place, isUrgent: isUrgent)
     while !store.hasRoom(for: length, of: place, part) {
       guard
         makeSomeRoom(for: length, links, now: now) || rotate(until: (length, place, part), links, now: now)
@@ -36,10 +36,15 @@ extension Broadcasts {
   /// and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", IEEE/ACM ToN 1998. Messages behind a
   /// missing one have less, and those of our own a third of the log at most: others still have to receive them.
   @inline(__always)
-  private func part(_ sequence: UInt64, of place: Int, isUrgent: Bool) -> LogPart {
+  private func part(_ sequence: UInt64, length: Int, of place: Int, isUrgent: Bool) -> LogPart {
     // An urgent message need not wait until our own ones use less of the log.
     if place < 2 { return isUrgent ? .others : .own }
-    if sequence != streams[place].floor &+ 1 { return .behindHole }
+    guard sequence == streams[place].floor &+ 1 else {
+      // A message that has only overtaken a few others needs room when far later messages have filled their part. Each reordering
+      // would otherwise cost a request. Chosen here: a thirty-second of the log is 3 ms at 300 Mbit/s.
+      let near = UInt64(min(store.log.messageCount, store.log.byteCount / max(1, length)) / 32)
+      return sequence &- streams[place].floor <= near ? .others : .behindHole
+    }
     // Whether all that the log has of the stream are later ones.
     let isAwaited = store[place].needed <= streams[place].ahead
     return isAwaited ? LogPart(halves: .max, reserve: 0) : .others
