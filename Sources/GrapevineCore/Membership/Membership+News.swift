@@ -203,7 +203,10 @@ extension Membership {
     {
       doubt.change(by: 1)
     }
-    if entry.run != alive.run { replaced.add((entry.run, id, now)) }
+    if entry.run != alive.run {
+      replaced.add(
+        (entry.run, id, RunStatus(kind: entry.isGone && !entry.hasFailed ? .left : .replaced, since: now)))
+    }
     table.update(place) {
       if !entry.isAlive || change != nil { $0.since = now }
       if entry.run != alive.run { $0.listedAt = now }

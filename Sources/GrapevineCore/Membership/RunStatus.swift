@@ -8,8 +8,10 @@ struct RunStatus: BitwiseCopyable {
     case present
     /// Suspected or failed. The run may only be paused or cut off.
     case absent
-    /// It has left, or a later run of its member has replaced it.
-    case ended
+    /// It has announced its leave, which it does before it hands its messages over.
+    case left
+    /// It has crashed, and a later run of its member has replaced it.
+    case replaced
   }
 
   var kind: Kind = .unknown
@@ -19,7 +21,7 @@ struct RunStatus: BitwiseCopyable {
 
 /// The latest runs that were replaced. The list of members has only their successors.
 struct ReplacedRuns {
-  typealias Record = (run: UInt64, id: UInt64, at: Instant)
+  typealias Record = (run: UInt64, id: UInt64, status: RunStatus)
 
   private var records: [Record] = []
 
@@ -37,11 +39,11 @@ struct ReplacedRuns {
 extension Membership {
   func status(ofRun run: UInt64) -> RunStatus {
     guard isEnabled, let place = table.place(ofAnyRun: run) else {
-      return replaced.find(run).map { RunStatus(kind: .ended, since: $0.at) } ?? RunStatus()
+      return replaced.find(run)?.status ?? RunStatus()
     }
     let entry: MemberEntry = table[place]
     return RunStatus(
-      kind: entry.isAlive ? .present : entry.isSuspect || entry.hasFailed ? .absent : .ended,
+      kind: entry.isAlive ? .present : entry.isSuspect || entry.hasFailed ? .absent : .left,
       since: entry.since)
   }
 

@@ -26,7 +26,7 @@ public struct TransferRules: Sendable, Equatable {
 
   /// Time without any new fragment after which a message is dropped and reported as failed. It starts again with
   /// each fragment of a message that this one may be queued behind. A neighbour that makes no progress for so long is no longer
-  /// waited for. With `Configuration.keptBytes`, a message fails after four times as long, or soon after its sender's run has ended.
+  /// waited for. With `Configuration.keptBytes`, a message fails after four times as long, or sooner when its sender's run has ended.
   /// That time then applies to short messages too.
   ///
   /// Default: 30 s, chosen here: as long as neighbours without that budget keep a message.

@@ -456,8 +456,9 @@ extension Recovery {
     /// Returns from when the neighbours' answers may end the wait.
     ///
     /// A member waits while the sender's run may return. Neighbours that have passed the message without receiving it, as newcomers
-    /// do, cannot speak for that run. A run that has returned gets `gapPatience` to offer the message, and the successor of an ended
-    /// run, which has just linked, two fifths of that; the share is chosen here.
+    /// do, cannot speak for that run. A run that has returned gets `gapPatience` to offer the message, and the successor of a crashed
+    /// run, which has just linked, two fifths of that. A run that leaves may be handing the message over, several hops away, and gets
+    /// half of the longest wait. The shares are chosen here.
     ///
     /// - Parameters:
     ///   - stalledAt: Since when nothing has arrived.
@@ -470,7 +471,8 @@ extension Recovery {
         case .absent: .never
         case .unknown: passedAt
         case .present: max(passedAt, sender.since + times.gap)
-        case .ended:
+        case .left: passedAt != .never ? passedAt : stalledAt + times.absence / 2
+        case .replaced:
           max(passedAt != .never ? passedAt : stalledAt + times.gap, sender.since + times.gap / 5 * 2)
         }
       return min(end, max(stalledAt + times.absence, passedAt != .never ? passedAt : stalledAt))
