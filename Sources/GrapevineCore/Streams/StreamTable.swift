@@ -18,6 +18,7 @@ struct ForgottenStream: BitwiseCopyable {
 /// Streams have stable indexes. An open-addressed hash table finds them. Its seed is secret, since peers
 /// choose the origins.
 struct StreamTable: ~Copyable {
+  private let inPlace = InPlace()
   let streams: FixedTable<Stream>
   /// Floors of evicted streams, in buckets by the hash of origin and level. A bucket keeps the latest ones.
   private let memories: FixedTable<ForgottenStream>
