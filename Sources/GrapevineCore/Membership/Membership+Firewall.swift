@@ -11,7 +11,7 @@ extension Notice.Kind {
 }
 
 extension Membership {
-  /// The pings of a check, four in a period. Chosen here: a loss of 70 % passes for a firewall once in 5,000 checks.
+  /// The pings of a check, four in a period. Chosen here: a one-way loss of 70 % passes for a firewall once in 5,000 checks.
   private static var directPings: UInt32 { 24 }
   /// The pauses after the start of a check, and after a notice. Chosen here.
   private static var checkPauses: (start: Nanoseconds, notice: Nanoseconds) {

@@ -19,9 +19,9 @@ struct TransferSearch {
   mutating func beginPoll(now: Instant) { (polledAt, lacking) = (now, []) }
 
   /// Records an answer, and returns whether a poll has waited for it.
-  mutating func didHearLack(from slot: Int) -> Bool {
-    defer { lacking.insert(slot) }
-    return polledAt != nil && !lacking.contains(slot)
+  mutating func didHear(from slot: Int, lacks: Bool) -> Bool {
+    defer { if lacks { lacking.insert(slot) } else { lacking.remove(slot) } }
+    return lacks && polledAt != nil && !lacking.contains(slot)
   }
 
   mutating func didLoseSource(at endpoint: Endpoint) { (hasLostSource, lostSource) = (true, endpoint) }

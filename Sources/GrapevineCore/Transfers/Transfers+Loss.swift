@@ -2,7 +2,13 @@
 
 extension Transfer {
   /// Whether a neighbour had dropped the message before this node heard of it.
-  var isEvicted: Bool { isLate && received == 0 && !gone.isEmpty }
+  ///
+  /// A newcomer gives the same answer. While the sender may return, that counts only for a message that was 5 s old; chosen here.
+  var isEvicted: Bool {
+    guard isLate, received == 0, !gone.isEmpty, let age = announcement?.arrival.sentAt.age(at: startedAt)
+    else { return false }
+    return age >= 5_000_000_000 || !search.patience.hasBudget || search.patience.sender.kind != .absent
+  }
 }
 
 extension Transfers {

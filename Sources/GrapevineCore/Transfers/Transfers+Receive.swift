@@ -301,9 +301,8 @@ extension Transfers {
       oweHave(transfer, bit, routes)
     }
     transfer.answered.insert(slot)
-    if Int(held) <= transfer.received, flags & TransferHave.isExpected == 0,
-      transfer.search.didHearLack(from: slot)
-    {
+    let lacks: Bool = Int(held) <= transfer.received && flags & TransferHave.isExpected == 0
+    if transfer.search.didHear(from: slot, lacks: lacks) {
       schedule(transfer, at: now)
     }
     if flags & TransferHave.isGone != 0 {

@@ -471,7 +471,7 @@ extension Recovery {
         case .absent: .never
         case .unknown: passedAt
         case .present: max(passedAt, sender.since + times.gap)
-        case .left: passedAt != .never ? passedAt : stalledAt + times.absence / 2
+        case .left: passedAt != .never ? passedAt : max(stalledAt, sender.since) + times.absence / 2
         case .replaced:
           max(passedAt != .never ? passedAt : stalledAt + times.gap, sender.since + times.gap / 5 * 2)
         }

@@ -5,7 +5,7 @@
 // little beyond its slowest neighbour, so that a slow member slows the sender over any number of hops.
 //
 // Invariants:
-// - An entry is released only when each neighbour that is waited for has confirmed it, or can fetch it from the archive. The one
+// - A reliable entry is released only when each neighbour that is waited for has confirmed it, or can fetch it from the archive. The one
 //   exception is `clearLog`, for a full table of streams.
 // - `pushedUntil`, `heldThrough` and `room` are caches. They count no longer when a further neighbour is waited for.
 // - Confirmations are withheld only in a flood, and are sent at its end.
