@@ -64,10 +64,7 @@ final class RecoveryTests {
     #expect(run(seconds: 10, lacking: [4, 5, 2]) == 2)
   }
 
-  @Test
-  func
-    `the wait for a message that nobody has depends on its sender, and a newcomer speaks for no absent sender`()
-  {
+  @Test func `a sender's status decides the wait, and a newcomer speaks for no absent sender`() {
     func seconds(passedAt: Instant) -> [UInt64] {
       [RunStatus.Kind.absent, .present, .unknown, .left, .replaced].map {
         Recovery.Patience(hasBudget: true, sender: RunStatus(kind: $0))
