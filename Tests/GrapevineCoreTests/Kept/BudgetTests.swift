@@ -173,7 +173,7 @@ struct BudgetTests {
     #expect((5 << 20...8 << 20).contains(node.node.keptUse.bytes) && node.node.freeMemory ?? 0 > 7 << 20)
     let large = try world.send(1, of: [5 << 20], from: members[0], every: 5_000)
     #expect(node.payloads.isSuperset(of: large) && node.node.keptUse.bytes < 8 << 20)
-    #expect(node.node.keptUse.bytes > node.node.broadcasts.store.log.usedBytes)
+    #expect(node.node.keptUse.payloadBytes > node.node.broadcasts.store.log.payloadBytes)
     node.node.reserveMemory(2 << 20, now: world.now)
     #expect(node.node.broadcasts.store.hasArchive == false)
   }
