@@ -24,6 +24,9 @@ APPLE = "sys/event sys/param sys/sysctl sys/ucred libproc mach/mach mach/mach_ti
 FOUNDATION = """
 @_exported import Dispatch
 public typealias Data = ContiguousArray<UInt8>
+public struct Decimal { public var isNaN: Bool { fatalError() } }
+public struct URL {}
+public struct UUID {}
 public class JSONEncoder {
   public init() {}
   public func encode<T: Encodable>(_ value: T) throws -> Data { fatalError() }
