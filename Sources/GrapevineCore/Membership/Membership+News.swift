@@ -198,9 +198,7 @@ extension Membership {
     }
     let change = change(of: entry, by: alive, place, &counters)
     // A missing NACK may be a dead helper's. A refutation proves that this node alone has not heard a living member.
-    if entry.isSuspect, entry.isAccusedHere, entry.confirmations == 0, entry.run == alive.run, !isPlain,
-      refutations.takeBlame(period: period, now: now)
-    {
+    if entry.isSuspect, entry.isAccusedHere, entry.confirmations == 0, entry.run == alive.run, !isPlain {
       doubt.change(by: 1)
     }
     if entry.run != alive.run {
