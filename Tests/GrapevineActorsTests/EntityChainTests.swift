@@ -72,18 +72,21 @@ distributed actor Relay {
   distributed func reference() -> Relay { self }
 }
 
-/// Calls the room when its first instance stops, after the entry "go".
+/// Calls the room when the first greeted instance stops, after the entry "go".
+///
+/// A call that has waited for a host's first takeover starts an instance, and is then repeated. That instance may become idle meanwhile.
 distributed actor Guest: StoppingEntity {
   typealias ActorSystem = GossipActorSystem
 
   private let log: Log
+  private var isGreeted = false
 
   init(_ system: GossipActorSystem, _ log: Log) { (actorSystem, self.log) = (system, log) }
 
-  distributed func greet() {}
+  distributed func greet() { isGreeted = true }
 
   func entityWillStop() async {
-    guard !log.entries.contains("stopping") else { return }
+    guard isGreeted, !log.entries.contains("stopping") else { return }
     log.add("stopping")
     _ = await log.gets("go")
     if (try? await actorSystem.entities(Relay.self)["room"].pass([])) != nil { log.add("told") }
