@@ -59,9 +59,12 @@ extension Transfers {
   }
 
   private func deadline(of transfer: Transfer, _ routes: Routes) -> Instant {
-    transfer.search.patience.deadline(
+    let rule: Recovery.Patience = transfer.search.patience
+    // A sender that has just been killed is still listed, so the neighbours' word counts no sooner than for a short message.
+    let grace: Nanoseconds = rule.hasBudget && rule.sender.kind == .present ? times.gap : 0
+    return rule.deadline(
       stalledAt: max(transfer.lastNew, transfer.queuedAt),
-      passedAt: isGoneEverywhere(transfer, routes) ? transfer.lastNew : .never,
+      passedAt: isGoneEverywhere(transfer, routes) ? transfer.lastNew + grace : .never,
       unbudgeted: patience, times)
   }
 

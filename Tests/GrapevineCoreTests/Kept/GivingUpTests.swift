@@ -28,14 +28,14 @@ struct GivingUpTests {
     return members
   }
 
-  @Test(arguments: [900, 20_000], [false, true])
+  @Test(arguments: [900, 20_000], [nil, 0, 10_000] as [UInt64?])
   func `a message arrives after a cut of 90 s, also when a newcomer has lacked it meanwhile`(
-    length: Int, hasNewcomer: Bool
+    length: Int, newcomerAt: UInt64?
   ) throws {
-    let members = try interrupt(length, members: hasNewcomer ? 2 : 3)
-    world.run(10_000)
-    if hasNewcomer { _ = try start(9) }
-    world.run(80_000)
+    let members = try interrupt(length, members: newcomerAt != nil ? 2 : 3)
+    world.run(newcomerAt ?? 0)
+    if newcomerAt != nil { _ = try start(9) }
+    world.run(90_000 - (newcomerAt ?? 0))
     world.isLost = { _ in false }
     world.run(25_000)
     #expect(members[0].deliveries.count == 2 && members[0].gaps == [])
