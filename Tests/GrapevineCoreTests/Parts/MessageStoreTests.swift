@@ -9,9 +9,12 @@ struct MessageStoreTests {
     (1...parts.streams[2].floor).compactMap { parts.store.message($0, of: 2, parts.streams)?.payload.first }
   }
 
-  @Test func `without a budget, the oldest messages are dropped`() {
-    let parts = Parts()
+  @Test(arguments: [nil, 0]) func `without a budget, the oldest messages are dropped and never copied`(
+    budget: Int?
+  ) {
+    let parts = Parts(keptBytes: budget)
     parts.log(100)
+    expect(parts.store.usesOnlyLog)
     #expect(supplied(by: parts) == Array(37...100))
     expect(parts.store[2].droppedHigh == 36 && parts.store[2].logged == 64)
   }

@@ -51,8 +51,11 @@ struct KeptMessages {
 
   var isEmpty: Bool { archive.isEmpty && contents.all.isEmpty }
 
-  /// Whether messages that leave the log enter the archive.
-  var isUsed: Bool { @inline(__always) get { budget != nil || !archive.isEmpty } }
+  /// Whether messages that leave the log enter the archive. A budget that the log uses up has no room for them.
+  @inline(__always)
+  func isUsed(beside log: borrowing MessageLog) -> Bool {
+    budget.map { $0 > log.usedBytes } == true || !archive.isEmpty
+  }
 
   /// Whether the archive can take a whole log while a neighbour fetches two older ones.
   func canTakeOver(_ log: borrowing MessageLog) -> Bool {

@@ -141,7 +141,7 @@ extension MessageStore {
     let entry: MessageLog.Entry = log[log.tail]
     let place: Int = Int(entry.stream)
     shares[place].logged &-= 1
-    guard !kept.isUsed else { return archiveOldest(streams) }
+    guard !kept.isUsed(beside: log) else { return archiveOldest(streams) }
     shares[place].departed.didDrop(through: entry.sequence, sentAt: entry.sentAt)
     log.evict()
   }
