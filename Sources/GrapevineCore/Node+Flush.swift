@@ -108,6 +108,7 @@ extension Node {
       broadcasts.didPush(on: slot)
       count += 1
     }
+    if pushed.count > 0 { broadcasts.digests.didPush(on: slot, now: now) }
     return count + pushed.count
   }
 

@@ -61,6 +61,7 @@ extension Node {
     do throws(DecodeError) {
       _ = try cursor.readBytes(UInt64(Frame.openHeader))
       let number = try cursor.read(UInt16.self)
+      if links[slot].received.leavesHole(number) { reportHole(slot, now: now) }
       links[slot].didReceive(number: number, now: now)
       links[slot].load.add(bytes: datagram.byteCount)
       var prefix = GossipPrefix()
@@ -88,6 +89,15 @@ extension Node {
     applyViewChanges(now: now, into: &effects)
   }
 
+  /// Acknowledges the frame behind a hole at once, as QUIC does (RFC 9000 §13.2.1). The other end answers with a digest.
+  @inline(never)
+  private mutating func reportHole(_ slot: Int, now: Instant) {
+    let isDueOnLane: Bool = lane.links.contains(slot) && lane.broadcasts.digests.takeHole(on: slot, now: now)
+    if broadcasts.digests.takeHole(on: slot, now: now) || isDueOnLane {
+      links[slot].received.acknowledgeProbe(now: now)
+    }
+  }
+
   @inline(__always)
   mutating func onAcknowledge(
     _ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects
@@ -98,6 +108,10 @@ extension Node {
     let findings = links[slot].onAcknowledge(highest: highest, count: count, sharers: sharers, now: now)
     tuples.follow(links[slot].path, on: slot)
     if findings.isMeasured { didMeasure(slot, now: now) }
+    if findings.hasHole {
+      broadcasts.didLoseFrame(on: slot, now: now)
+      if lane.isAwake, lane.links.contains(slot) { lane.broadcasts.didLoseFrame(on: slot, now: now) }
+    }
     // After long frames of one host, the link returns to datagrams by itself.
     if let length = findings.tooLong, length <= configuration.datagramLimit {
       var notice = Notice(.datagramsTooLong, endpoint: links[slot].endpoint)

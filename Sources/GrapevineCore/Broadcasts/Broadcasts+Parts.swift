@@ -44,6 +44,8 @@ extension Broadcasts {
     digests.announce(place, streams, links, now: now)
   }
 
+  mutating func didLoseFrame(on slot: Int, now: Instant) { digests.didLoseFrame(on: slot, streams, now: now) }
+
   func resendUnsettled(_ slot: Int, now: Instant) {
     digests.resendUnsettled(slot, streams, now: now)
   }

@@ -54,7 +54,7 @@ final class DigestScheduleTests {
       #expect(write() == [2])
       if round == 2 {
         parts.streams[2, on: 0].raise(to: 1)
-        digests.didRead(2, from: 0, parts.streams, now: parts.now)
+        digests.didRead(2, from: 0, parts.store, parts.streams, now: parts.now)
       }
       waits.append(digests.resendAt.since(parts.now))
       parts.now = digests.resendAt

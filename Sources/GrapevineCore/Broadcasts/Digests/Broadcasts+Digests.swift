@@ -190,7 +190,7 @@ extension Broadcasts {
     if !isOwn, entry.age > 0 {
       store.didLearnAge(of: entry.low, in: place, sentAt: CoarseTime(now, age: entry.age))
     }
-    digests.didRead(place, from: slot, streams, now: now)
+    digests.didRead(place, from: slot, store, streams, now: now)
     if asking { digests.tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
       recovery.didMiss(place, seenBy: slot, links, now: now)

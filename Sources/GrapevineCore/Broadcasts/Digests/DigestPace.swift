@@ -2,7 +2,8 @@
 //
 // A lone message is announced to all neighbours after the digest delay, so that its loss is found soon. Where messages
 // keep arriving and none gets lost, the next one shows a loss as well as a digest does. Then about ten of them share a
-// digest, and several share an acknowledgement: otherwise these would be most of all datagrams.
+// digest, and several share an acknowledgement: otherwise these would be most of all datagrams. While such traffic is light, the node is
+// *calm*: digests wait longer still, and a lost frame asks for a digest.
 
 /// The rhythm of messages, and whether any were lost of late.
 struct DigestPace: BitwiseCopyable {
@@ -14,12 +15,18 @@ struct DigestPace: BitwiseCopyable {
   private var missedAt: Instant?
   /// When a message last arrived by the tree although it had been requested.
   private var lateAt: Instant?
+  /// Until when a hole in the frames of some link explains a missing message.
+  private var holeUntil = Instant()
   /// Until when a flood counts as lasting. Its senders wait for digests.
   private(set) var floodUntil = Instant()
+  /// Until when the traffic counts as heavy. Senders may then need digests for room in their windows.
+  private var heavyUntil = Instant()
 
   /// Messages that share a digest, and the longest time that one waits for them. Chosen here.
   private static var messages: UInt64 { 10 }
   static var longest: Nanoseconds { 1_000_000_000 }
+  /// The usual delays that a calm node's digest waits. Chosen here: a broken link of the tree is still replaced within half a second.
+  private static var calmDelays: UInt64 { 6 }
   /// The longest pause between messages that counts as a rhythm. Chosen here: the end of a series is announced within half a
   /// second.
   private static var rhythm: Nanoseconds { 200_000_000 }
@@ -49,14 +56,25 @@ struct DigestPace: BitwiseCopyable {
     lastMessage = now
   }
 
-  /// Records that a message was missing, here or at a neighbour. It only counts as lost where frames get lost, or none
-  /// was late.
+  /// Records a hole in the frames of a link, in either direction.
+  mutating func didSeeHole(now: Instant) { holeUntil = now + Self.longest }
+
+  /// Records that a message was missing, here or at a neighbour. It only counts as lost where frames get lost, or it is not late.
   mutating func didMiss(losesFrames: Bool, now: Instant) {
     if losesFrames || !isLate(now: now) { missedAt = now }
   }
 
-  /// Records that messages fill the log faster than the digest delay confirms them.
-  mutating func didFlood(now: Instant) { floodUntil = now + Self.floodTime }
+  /// Records the time in which a portion of the log has filled. A flood fills it faster than the digest delay confirms it.
+  mutating func didFillPortion(in time: Nanoseconds, now: Instant) {
+    if time < 2 * usual { floodUntil = now + Self.floodTime }
+    if time < Self.longest { heavyUntil = now + Self.longest }
+  }
+
+  /// Whether there were messages of late, and too few to fill a window.
+  func isLight(now: Instant) -> Bool { now >= heavyUntil && now.since(lastMessage) <= Self.longest }
+
+  /// Whether digests are slowed. Rumours leave some members to the digests, so they never are.
+  func isCalm(now: Instant) -> Bool { haste > 1 && isLight(now: now) && isSteady(now: now) }
 
   /// Whether a flood lasts, or has just ended.
   func isFlooded(now: Instant) -> Bool { now < floodUntil }
@@ -65,8 +83,11 @@ struct DigestPace: BitwiseCopyable {
   mutating func didComeLate(now: Instant) { (missedAt, lateAt) = (nil, now) }
 
   /// Whether messages are late, and none gets lost.
+  ///
+  /// A calm node learns of a loss from its hole. Without a hole, a member has paused, or later messages have taken a new branch of the tree.
   private func isLate(now: Instant) -> Bool {
-    !isLossy(now: now) && lateAt.map { now.since($0) <= Self.caution } ?? false
+    if isCalm(now: now), now >= holeUntil { return true }
+    return !isLossy(now: now) && lateAt.map { now.since($0) <= Self.caution } ?? false
   }
 
   /// Whether messages keep arriving and none gets lost.
@@ -81,8 +102,13 @@ struct DigestPace: BitwiseCopyable {
   /// How long a digest waits for another message, and for all that follow.
   func delays(now: Instant) -> (next: Nanoseconds, all: Nanoseconds) {
     let (next, all) = usualDelays(now: now)
-    return (isFlooded(now: now) ? min(next, Self.floodPause) : next, all)
+    guard !isFlooded(now: now) else { return (min(next, Self.floodPause), all) }
+    return (next, isCalm(now: now) ? max(all, min(Self.longest, Self.calmDelays * usual)) : all)
   }
+
+  /// The pause after which a calm series counts as ended. No later frame shows the loss of its last push, so a digest must, as a tail
+  /// loss probe does (RFC 8985 §7).
+  func tailDelay(now: Instant) -> Nanoseconds { isCalm(now: now) ? usualDelays(now: now).all / 2 : .max }
 
   @inline(__always)
   private func usualDelays(now: Instant) -> (next: Nanoseconds, all: Nanoseconds) {
@@ -93,8 +119,8 @@ struct DigestPace: BitwiseCopyable {
     return (usual + 2 * pause, max(usual, min(Self.longest, Self.messages * pause)))
   }
 
-  /// How long an acknowledgement waits. Chosen here: half as long as a digest.
-  func acknowledgeDelay(now: Instant) -> Nanoseconds { max(usual, delays(now: now).all / 2) }
+  /// How long an acknowledgement waits. Chosen here: half as long as a digest that is not slowed.
+  func acknowledgeDelay(now: Instant) -> Nanoseconds { max(usual, usualDelays(now: now).all / 2) }
 
   /// The longest of these delays, which senders wait for.
   static var longestAcknowledgeDelay: Nanoseconds { longest / 2 }

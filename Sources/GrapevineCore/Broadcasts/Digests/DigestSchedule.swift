@@ -24,6 +24,8 @@ struct DigestSchedule: ~Copyable {
     var confirmationDelay: Nanoseconds = 0
     /// When the other end last confirmed a message of our own; `never` once its silence was reported.
     var confirmedAt = Instant()
+    /// When a hole in the other end's frames may next be reported at once.
+    var holeAt = Instant()
   }
 
   private let inPlace = InPlace()
@@ -100,6 +102,12 @@ extension DigestSchedule {
     }
   }
 
+  /// Schedules the digest that follows pushes on a link, in case they are the last of a series.
+  func didPush(on slot: Int, now: Instant) {
+    guard states[slot].digestAt != .never, pace.isCalm(now: now) else { return }
+    states[slot].digestAt = min(states[slot].digestAt, now + pace.tailDelay(now: now))
+  }
+
   /// Schedules a link's digest for an instant at the latest, whatever arrives until then.
   func hasten(_ slot: Int, to instant: Instant) {
     states[slot].digestBy = min(states[slot].digestBy, instant)
@@ -135,7 +143,7 @@ extension DigestSchedule {
 
   @inline(never)
   private mutating func endPortion(_ store: borrowing MessageStore, _ links: borrowing Links, now: Instant) {
-    if volume.begin(store.log, now: now) < 2 * pace.usual { pace.didFlood(now: now) }
+    pace.didFillPortion(in: volume.begin(store.log, now: now), now: now)
     for slot in links.up where states[slot].digestAt != .never { hasten(slot, to: now) }
   }
 
@@ -186,7 +194,10 @@ extension DigestSchedule {
     (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
     if states[slot].resendAt == .never {
       guard hasUnsettled(slot, streams) else { return streams.releaseStarts(of: slot) }
-      let delay = states[slot].confirmationDelay
+      var delay: Nanoseconds = states[slot].confirmationDelay
+      // After the end of a series, no message delays the answer.
+      let tail: Nanoseconds = pace.tailDelay(now: now)
+      if now.since(pace.lastMessage) >= tail { delay = min(delay, 2 * tail) }
       let timeout = delay + max(delay, path.roundTrip.timeout)
       states[slot].resendAt = now + states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
       resendAt = min(resendAt, states[slot].resendAt)
@@ -197,13 +208,38 @@ extension DigestSchedule {
 // Confirmations and retransmissions.
 extension DigestSchedule {
   /// Handles a neighbour's floor of a stream, which either confirms the stream or calls for an answer.
-  func didRead(_ place: Int, from slot: Int, _ streams: borrowing StreamTable, now: Instant) {
-    guard streams[place, on: slot].floor < streams[place].floor else {
-      return sets.remove(place, .unsettled, on: slot)
-    }
+  func didRead(
+    _ place: Int, from slot: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable,
+    now: Instant
+  ) {
+    let floor: UInt64 = streams[place, on: slot].floor
+    guard floor < streams[place].floor else { return sets.remove(place, .unsettled, on: slot) }
     sets.insert(place, .dirty, on: slot)
+    // A message that was only just sent is probably on its way there, so the scheduled digest is soon enough.
+    if states[slot].digestAt != .never, pace.isCalm(now: now),
+      let index = store.log.find(stream: place, sequence: floor &+ 1),
+      store.log[index].sentAt.units(until: now) <= 1
+    {
+      return
+    }
     // Where the rhythm of messages ends too early, the other end may have lost its way in the tree.
     hasten(slot, to: now + pace.usual)
+  }
+
+  /// Returns whether a hole in a neighbour's frames is acknowledged at once, since that neighbour may be calm.
+  ///
+  /// A path that reorders has holes all the time, so one in each usual delay counts.
+  mutating func takeHole(on slot: Int, now: Instant) -> Bool {
+    pace.didSeeHole(now: now)
+    guard pace.isLight(now: now), now >= states[slot].holeAt else { return false }
+    states[slot].holeAt = now + pace.usual
+    return true
+  }
+
+  /// Answers a neighbour's report of a lost frame with the digest that a calm node delays.
+  mutating func didLoseFrame(on slot: Int, _ streams: borrowing StreamTable, now: Instant) {
+    pace.didSeeHole(now: now)
+    if pace.isCalm(now: now) { resendUnsettled(slot, streams, now: now) }
   }
 
   func didConfirmOwn(on slot: Int, now: Instant) {

@@ -55,6 +55,7 @@ extension Node {
     let limit = configuration.messagesPerDatagram - repaired
     let pushed = lane.broadcasts.writePushes(
       slot, limit: limit, to: &writer, links, now: now, counters: &counters)
+    if pushed.count > 0 { lane.broadcasts.digests.didPush(on: slot, now: now) }
     return repaired + pushed.count > 0
   }
 }

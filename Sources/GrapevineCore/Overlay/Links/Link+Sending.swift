@@ -22,6 +22,8 @@ struct ReportWatch: BitwiseCopyable {
 struct LinkFindings {
   /// Whether the round trip was measured.
   var isMeasured: Bool = false
+  /// Whether the other end lacks a frame.
+  var hasHole: Bool = false
   /// A length of datagrams that the path drops.
   var tooLong: Int?
 }
@@ -125,6 +127,7 @@ extension Link {
     }
     path.didResolve(report.outcome, sharers: sharers, now: now)
     if report.frames > 0 { watch.since = now }
+    findings.hasHole = report.missing > 0
     findings.tooLong = sizes.onReport(missing: report.missing, isLast: !sent.isWaiting)
     return findings
   }

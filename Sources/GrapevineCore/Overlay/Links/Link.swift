@@ -99,6 +99,9 @@ struct ReceivedFrames: BitwiseCopyable {
   /// the numbers have 16 bits, and a report is understood only within half of them.
   var needsAcknowledgement: Bool { eliciting > 0 || unreported >= 256 }
 
+  /// Whether frames are missing between the highest number and a new frame.
+  func leavesHole(_ number: UInt16) -> Bool { Int16(bitPattern: number &- highest) > 1 }
+
   /// Records a received frame.
   mutating func add(_ number: UInt16) {
     if count == 0 || Int16(bitPattern: number &- highest) > 0 { highest = number }
