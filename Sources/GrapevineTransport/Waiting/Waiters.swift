@@ -15,7 +15,8 @@ package typealias Waiters = _Waiters
 public struct _Waiters<Handed: Sendable>: ~Copyable {
   @usableFromInline
   var line: [(id: UInt64, mark: UInt64, continuation: UnsafeContinuation<Handed, Never>)] = []
-  private var lastID: UInt64 = 0
+  @usableFromInline
+  var lastID: UInt64 = 0
 
   /// Creates an empty queue.
   package init() {}
@@ -38,28 +39,32 @@ public struct _Waiters<Handed: Sendable>: ~Copyable {
     return line.filter { $0.mark <= mark }.map { $0.continuation }
   }
 
-  fileprivate mutating func newID() -> UInt64 {
+  @inlinable
+  mutating func newID() -> UInt64 {
     lastID += 1
     return lastID
   }
 
-  fileprivate mutating func append(
+  @inlinable
+  mutating func append(
     _ id: UInt64, _ mark: UInt64, _ continuation: UnsafeContinuation<Handed, Never>
   ) {
     line.append((id, mark, continuation))
   }
 
-  fileprivate mutating func take(_ id: UInt64) -> UnsafeContinuation<Handed, Never>? {
+  @inlinable
+  mutating func take(_ id: UInt64) -> UnsafeContinuation<Handed, Never>? {
     line.firstIndex { $0.id == id }.map { line.remove(at: $0).continuation }
   }
 }
 
 /// State under a lock, with tasks that wait for a part of it.
+@usableFromInline
 package protocol WaitedFor: ~Copyable, SendableMetatype {
   /// The element that waiting tasks receive.
   associatedtype Handed: Sendable
   /// The waiting tasks.
-  var waiters: Waiters<Handed> { get set }
+  var waiters: _Waiters<Handed> { get set }
 }
 
 extension Mutex where Value: WaitedFor & ~Copyable {
@@ -70,6 +75,7 @@ extension Mutex where Value: WaitedFor & ~Copyable {
   ///   - mark: The mark for `takeAll(upTo:)`.
   ///   - ready: Called under the lock; returns the element when there is one already, or nil to wait.
   /// - Returns: The result of `ready`, or the element from the other thread.
+  @inlinable
   package nonisolated(nonsending) borrowing func wait(
     cancelled: Value.Handed, mark: UInt64 = 0, unless ready: (inout sending Value) -> Value.Handed?
   ) async -> Value.Handed {
