@@ -1,4 +1,6 @@
 // A server between sockets and a node, on a thread of its own: clients never hold up the node's thread.
+//
+// While that thread sleeps, the node's thread stands in for a few short messages. A delivery then wakes one thread, not two.
 
 import Grapevine
 import GrapevineCore
@@ -34,7 +36,10 @@ package final class RedisService: @unchecked Sendable {
     loop = try EventLoop(name: "redis")
     sockets = try RedisSockets(listeners: listeners)
     counts = SubscriberCounts(node, on: loop)
-    tap = try await node.tapTopics(filter) { [loop] in loop.wake() }
+    tap = try await node.tapTopics(filter) { [loop] count in
+      guard count <= RedisServer.briefTurn else { return loop.wake() }
+      loop.standIn { ($0 as? RedisService)?.deliverBriefly() == true }
+    }
     try loop.watch(sockets.descriptor)
     loop.attach(self)
   }
@@ -89,7 +94,11 @@ extension RedisService: EventLoopClient {
     let server: RedisServer = server
     server.now = MonotonicClock.now()
     let end: Int = server.work + 8 * RedisServer.turn
-    let hasMore: Bool = tap.read(while: { server.work < end }, { Self.pass($0, to: server) })
+    let hasMore: Bool = tap.read { item in
+      guard server.work < end else { return false }
+      Self.pass(item, to: server)
+      return true
+    }
     if readable { sockets.poll(for: server, report: report) }
     counts.advance(now: server.now).forEach(server.didCount)
     server.advance()
@@ -98,6 +107,19 @@ extension RedisService: EventLoopClient {
     if server.clients.outputBytes > rules.memory / 2 { node.reserveMemory(rules.memory / 4) }
     return EventLoopWait(
       deadline: hasMore ? Instant() : min(server.nextDeadline, sockets.nextDeadline, counts.deadline))
+  }
+
+  /// Delivers the messages that fit into a brief turn, and returns whether no step is needed.
+  private func deliverBriefly() -> Bool {
+    let server: RedisServer = server
+    server.now = MonotonicClock.now()
+    let end: Int = server.work + RedisServer.briefTurn
+    return server.clients.writeBriefly {
+      !tap.read { item in
+        guard case .message(let payload, let topic, let sentBy) = item else { return false }
+        return server.deliver(payload, topic: topic, sentBy: sentBy, within: end - server.work)
+      }
+    }
   }
 
   private static func pass(_ item: TopicTap.Item, to server: RedisServer) {

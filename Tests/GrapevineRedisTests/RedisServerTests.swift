@@ -67,6 +67,18 @@ private final class Bench: RedisHost {
     return String(decoding: bytes.filter { $0 != 13 }.map { $0 == 10 ? 32 : $0 }, as: UTF8.self)
   }
 
+  /// Delivers as the node's thread does. Returns whether the server needs no turn, and the number of clients with unread bytes.
+  func deliverBriefly(_ payload: String, in topic: String) -> (isDone: Bool, written: Int) {
+    let isDone = Array(payload.utf8).withUnsafeBytes { payload in
+      Array(topic.utf8).withUnsafeBytes { topic in
+        server.clients.writeBriefly {
+          server.deliver(payload, topic: topic, sentBy: at(100), within: RedisServer.briefTurn)
+        }
+      }
+    }
+    return (isDone, outputs.count)
+  }
+
   func deliver(_ payload: String, in topic: String, sentAt second: UInt64 = 100) {
     Array(payload.utf8).withUnsafeBytes { payload in
       Array(topic.utf8).withUnsafeBytes {
@@ -77,6 +89,48 @@ private final class Bench: RedisHost {
 }
 
 private func at(_ second: UInt64) -> Instant { Instant(nanoseconds: second * 1_000_000_000) }
+
+struct BriefTurnTests {
+  @Test func `a short message for few subscribers is written at once`() throws {
+    let bench = Bench()
+    let (exact, pattern) = (try bench.connect("subscribe c"), try bench.connect("psubscribe c*"))
+    #expect(bench.deliverBriefly("m", in: "c") == (true, 2))
+    #expect(
+      bench.read(exact) == "*3 $7 message $1 c $1 m "
+        && bench.read(pattern) == "*4 $8 pmessage $2 c* $1 c $1 m ")
+  }
+
+  @Test(arguments: ["crowd", "length", "patterns", "behind"])
+  func `a dear message is left whole to the server's own thread`(cause: String) throws {
+    let bench = Bench()
+    let clients = try (0..<(cause == "crowd" ? 16 : 2)).map { _ in try bench.connect("subscribe c") }
+    if cause == "patterns" {
+      _ = try bench.connect("psubscribe " + (0..<20).map { "[\($0)]" }.joined(separator: " "))
+    }
+    if cause == "behind" {
+      bench.stuck = [clients[1]]
+      bench.deliver("m", in: "c")
+      _ = bench.read(clients[0])
+    }
+    #expect(
+      bench.deliverBriefly(String(repeating: "m", count: cause == "length" ? 9_000 : 1), in: "c") == (
+        false, 0
+      ))
+    #expect(bench.read(clients[0]) == "")
+  }
+
+  @Test func `full memory asks for a turn, which closes the slow subscriber`() throws {
+    let bench = Bench(memory: 1 << 20)
+    let client = try bench.connect("subscribe c")
+    bench.buffering = [client]
+    let count = (0..<1_000).prefix { _ in
+      bench.deliverBriefly(String(repeating: "m", count: 10_000), in: "c").isDone
+    }.count
+    #expect(50..<100 ~= count && bench.closed == [])
+    bench.server.advance()
+    #expect(bench.closed == [client])
+  }
+}
 
 struct RedisServerTests {
   @Test(arguments: [1, 2, 7, 1_000])

@@ -73,6 +73,37 @@ struct EventLoopTests {
     loop.stop()
   }
 
+  @Test func `a stand-in saves a sleeping loop's step, and never waits for a busy loop`() async throws {
+    let loop = try EventLoop()
+    let isHeld = Atomic(true)
+    let client = Client(loop) { _, _, _ in
+      while isHeld.load(ordering: .relaxed) { usleep(1_000) }
+      return EventLoopWait()
+    }
+    var runs = 0
+    func standIn(isDone: Bool) {
+      loop.standIn { _ in
+        runs += 1
+        return isDone
+      }
+    }
+    func sleeps(afterSteps steps: Int) -> Bool {
+      client.steps.load(ordering: .acquiring) == steps
+        && loop.state.wakeState.load(ordering: .acquiring) == WakeState.asleep
+    }
+    #expect(await eventually { sleeps(afterSteps: 0) })
+    loop.attach(client)
+    #expect(await eventually { client.steps.load(ordering: .relaxed) == 1 })
+    standIn(isDone: true)
+    isHeld.store(false, ordering: .relaxed)
+    #expect(await eventually { sleeps(afterSteps: 2) && runs == 0 })
+    standIn(isDone: true)
+    #expect(sleeps(afterSteps: 2) && runs == 1)
+    standIn(isDone: false)
+    #expect(await eventually { sleeps(afterSteps: 3) && runs == 2 })
+    loop.stop()
+  }
+
   @Test("a task prefers the loop")
   func taskExecutor() async throws {
     let loop = try EventLoop()

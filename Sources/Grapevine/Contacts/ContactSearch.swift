@@ -38,20 +38,20 @@ final class ContactSearch: @unchecked Sendable {
   }
 
   private let fixed: [Endpoint]
-  private var names: [Name]
+  @exclusivity(unchecked) private var names: [Name]
   private let local: LocalFinder?
   private let lookUp: LookUp
   private let wake: @Sendable () -> Void
   private var standing = Standing.joining
   private var contacts: [Endpoint] = []
   /// The addresses of each name; none until it is resolved.
-  private(set) var addresses: [[Endpoint]]
+  @exclusivity(unchecked) private(set) var addresses: [[Endpoint]]
   /// When the search began.
   private var startedAt: Instant?
   /// Whether an answer has come that `contacts` does not have, or the search begins.
   private var hasAnswers = true
   /// Errors of names without an address that were not reported yet.
-  private var untold: [AddressError] = []
+  @exclusivity(unchecked) private var untold: [AddressError] = []
 
   /// Creates a search.
   ///

@@ -40,8 +40,8 @@ final class ClientOutput {
 
   private let meter: OutputMeter
   /// The block that is being sent, the parts behind it, and the number of the last part.
-  private var front: OutputBlock?
-  private var parts: FrontQueue<Part> = FrontQueue()
+  @exclusivity(unchecked) private var front: OutputBlock?
+  @exclusivity(unchecked) private var parts: FrontQueue<Part> = FrontQueue()
   private var last: Int = 0
   /// The bytes of the shared pages that its parts keep alive.
   private(set) var pageBytes: Int = 0

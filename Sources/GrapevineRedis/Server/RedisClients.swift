@@ -11,8 +11,8 @@ final class RedisClients {
   @exclusivity(unchecked) private var all: [Int: RedisClient] = [:]
   private var lastID: Int = 0
   /// Clients with new output or a new phase, and closed ones that still have their subscriptions.
-  private var touched: [RedisClient] = []
-  private var closed: [RedisClient] = []
+  @exclusivity(unchecked) private var touched: [RedisClient] = []
+  @exclusivity(unchecked) private var closed: [RedisClient] = []
   private var deadlines: [Int: Instant] = [:]
   /// No deadline is earlier.
   private(set) var nextDeadline: Instant = .never
@@ -24,6 +24,8 @@ final class RedisClients {
   /// The most that the system's buffers of all connections can hold; `measureSockets` finds what they do hold.
   @exclusivity(unchecked) private var socketBytes: Int = 0
   private(set) var closedSlow: Int = 0
+  /// Whether `writeBriefly` runs.
+  @exclusivity(unchecked) private var isBrief: Bool = false
 
   /// The least time between two scans of the deadlines. Chosen here.
   private static let tick: Nanoseconds = 100_000_000
@@ -140,13 +142,27 @@ extension RedisClients {
 
   /// Sends what the clients have been given, and updates what the host watches.
   func flush() {
-    while !touched.isEmpty {
-      for client in exchange(&touched, with: []) {
-        client.isTouched = false
-        if client.watched.writing { watch(client) } else { send(client) }
-        if memory > rules.memory { makeRoom(for: 0) }
-      }
+    if memory > rules.memory { makeRoom(for: 0) }
+    var next: Int = 0
+    while next < touched.count {
+      let client: RedisClient = touched[next]
+      (client.isTouched, next) = (false, next + 1)
+      if client.watched.writing { watch(client) } else { send(client) }
+      if memory > rules.memory { makeRoom(for: 0) }
     }
+    touched.removeAll(keepingCapacity: true)
+  }
+
+  /// Sends the output of `body`, and leaves the work that grows with all clients or subscriptions to the next turn.
+  ///
+  /// - Returns: False when `body` does, or when such work is due.
+  func writeBriefly(_ body: () -> Bool) -> Bool {
+    guard touched.isEmpty else { return false }
+    isBrief = true
+    defer { isBrief = false }
+    let isDone: Bool = body()
+    flush()
+    return isDone && closed.isEmpty && memory <= rules.memory
   }
 
   /// Sends as much of a client's output as its connection accepts, up to its share of the memory.
@@ -182,7 +198,7 @@ extension RedisClients {
 
   /// Sends the output that empty connections accept, and then closes the clients that hold the most until some bytes fit.
   private func makeRoom(for bytes: Int) {
-    guard memory + bytes > rules.memory else { return }
+    guard memory + bytes > rules.memory, !isBrief else { return }
     measureSockets()
     for client in values where client.unread > 0 && client.socketCharge == 0 {
       send(client)

@@ -84,6 +84,31 @@ extension RedisServer {
     _ = deliver(message, sentBy: sentBy)
   }
 
+  /// Sends a broadcast only if that takes no more than some work, and returns whether it did.
+  ///
+  /// A subscriber that is behind may have to be closed, which costs more.
+  func deliver(
+    _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, sentBy: Instant, within limit: Int
+  ) -> Bool {
+    guard payload.count / 1_024 < limit, let message = ChannelTopics.unwrap(payload, topic: topic) else {
+      return false
+    }
+    defer { publishing.found.removeAll(keepingCapacity: true) }
+    let search: Int = 1 + table.find(message.name, message.kind, into: &publishing.found, within: limit)
+    let cost: Int = publishing.found.reduce(search) {
+      $0 + $1.members.count * (1 + (payload.count + $1.name.count) / 1_024)
+    }
+    guard cost <= limit,
+      publishing.found.allSatisfy({
+        $0.members.allSatisfy { !$0.client.isBehind && $0.client.unread < ClientOutput.blockBytes }
+      })
+    else { return false }
+    work += search
+    var shared: SharedRecords?
+    for audience in publishing.found { _ = deliver(message, nil, &shared, to: audience, sentBy: sentBy) }
+    return true
+  }
+
   /// Returns the number of subscribers.
   private func deliver(_ message: ChannelTopics.Unwrapped, sentBy: Instant) -> Int {
     let (channel, kind, payload): (UnsafeRawBufferPointer, SubscriptionKind, UnsafeRawBufferPointer) = message

@@ -32,6 +32,8 @@ final class RedisServer {
 
   /// The work after which others have their turn. Chosen here: a few milliseconds.
   static let turn: Int = 8_192
+  /// The work that the node's thread does at most for one batch of messages. Chosen here: so many writes take about as long as a wake-up.
+  static let briefTurn: Int = 16
   /// The most bytes that are read at once. Chosen here: as much as a socket usually has.
   static let readLimit: Int = 64 << 10
 

@@ -33,17 +33,22 @@ struct PatternIndex {
     shapes.shrink()
   }
 
-  /// Appends the patterns that match a channel, and returns the work that it took, in commands.
-  mutating func find(_ channel: UnsafeRawBufferPointer, into found: inout [Subscribers]) -> Int {
+  /// Appends the patterns that match a channel, and returns the work that it took, in commands. It gives up beyond `limit`.
+  mutating func find(
+    _ channel: UnsafeRawBufferPointer, into found: inout [Subscribers], within limit: Int = .max
+  ) -> Int {
     var work: Int = shapes.count
+    guard work <= limit else { return work }
     search += 1
     for shape in shapes.keys where shape.prefix + shape.inner + shape.suffix <= channel.count {
       let (end, last): (Int, Int) = (channel.count - shape.suffix, channel.count - shape.suffix - shape.inner)
       work += shape.inner == 0 ? 0 : (last - shape.prefix) / 8
+      guard work <= limit else { return work }
       for start in shape.prefix...(shape.inner == 0 ? shape.prefix : last) {
         setKey(channel, 0..<shape.prefix, start..<start + shape.inner, end..<channel.count)
         for pattern in groups[key] ?? [] where exchange(&pattern.search, with: search) != search {
           work += 1 + pattern.name.count * channel.count / 256
+          guard work <= limit else { return work }
           if pattern.name.withUnsafeBytes({ GlobPattern(bytes: $0).matches(channel) }) {
             found.append(pattern)
           }

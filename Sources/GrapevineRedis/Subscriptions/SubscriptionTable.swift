@@ -113,14 +113,15 @@ struct SubscriptionTable {
     return recent
   }
 
-  /// Appends the audiences of a channel's messages, and returns the work that it took.
+  /// Appends the audiences of a channel's messages, and returns the work that it took. Beyond `limit`, some are missing.
   mutating func find(
-    _ channel: UnsafeRawBufferPointer, _ kind: SubscriptionKind, into found: inout [Subscribers]
+    _ channel: UnsafeRawBufferPointer, _ kind: SubscriptionKind, into found: inout [Subscribers],
+    within limit: Int = .max
   )
     -> Int
   {
     if let exact = audience(channel, kind) { found.append(exact) }
-    return kind == .channel && !patterns.isEmpty ? patterns.find(channel, into: &found) : 0
+    return kind == .channel && !patterns.isEmpty ? patterns.find(channel, into: &found, within: limit) : 0
   }
 
   /// Returns the subscribers of a topic's channel, without those of patterns.

@@ -41,6 +41,8 @@ final class LoopState: @unchecked Sendable {
   let queue = Mutex(Queue())
   let owner = Atomic<UInt>(0)
   let wakeState = Atomic<UInt8>(WakeState.awake)
+  /// Held during each turn, and by a thread that stands in for the loop's.
+  let working = Mutex<Void>(())
 
   init(name: String, stackBytes: Int) throws(TransportError) {
     self.name = name
@@ -91,7 +93,7 @@ final class LoopThread: @unchecked Sendable {
   func run() {
     state.owner.store(currentThread(), ordering: .relaxed)
     var ready = Poller.Ready()
-    while turn(ready) { ready = sleep() }
+    while state.working.withLock({ _ in turn(ready) }) { ready = sleep() }
   }
 
   /// Runs the jobs and steps the client; false when the loop has ended.

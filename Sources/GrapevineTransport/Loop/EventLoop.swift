@@ -112,6 +112,16 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   /// Schedules a step of the client. From any thread, cheap, and many calls make one step.
   public func wake() { state.wake() }
 
+  /// Does a little of the client's work on the caller's thread, which saves a sleeping loop's wake-up. It never waits for a turn.
+  ///
+  /// - Parameter body: Runs between two turns, or not at all. The client is stepped unless it returns true.
+  package func standIn(_ body: (any EventLoopClient) -> Bool) {
+    guard state.wakeState.load(ordering: .relaxed) == WakeState.asleep,
+      let client = state.queue.withLock({ $0.client }),
+      state.working.withLockIfAvailable({ _ in body(client) }) == true
+    else { return state.wake() }
+  }
+
   /// Ends the loop after its current turn and releases its thread and descriptors. From any thread, also
   /// the loop's own; returns at once, and calling it again does nothing.
   public func stop() { state.requestStop() }

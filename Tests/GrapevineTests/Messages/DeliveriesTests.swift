@@ -86,7 +86,7 @@ struct DeliveriesTests {
   @Test func `a server is woken only for its topics, and not for what it has served`() async throws {
     let (filter, wakes) = (TopicFilter(), Counter())
     Array("mine".utf8).withUnsafeBytes { filter.count($0, 1) }
-    let tap = try await node.tapTopics(filter) { wakes.add() }
+    let tap = try await node.tapTopics(filter) { _ in wakes.add() }
     let all = node.deliveries(includesOwn: true)
     try await node.broadcast(served: [1], topic: Array("mine".utf8))
     try await send(2, in: "other", from: cluster.founder)
@@ -95,8 +95,12 @@ struct DeliveriesTests {
     try await send(3, in: "mine", from: cluster.founder)
     #expect(await first(1, of: all) == ["3"])
     var lengths: [Int] = []
-    _ = tap.read(
-      while: { true }, { if case .message(let payload, _, _) = $0 { lengths.append(payload.count) } })
+    let keepsDeclined = tap.read { _ in false }
+    let hasMore = tap.read {
+      if case .message(let payload, _, _) = $0 { lengths.append(payload.count) }
+      return true
+    }
+    #expect(keepsDeclined && !hasMore)
     #expect(wakes.count == 1 && lengths == [3])
   }
 

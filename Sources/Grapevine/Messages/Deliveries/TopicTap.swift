@@ -42,20 +42,20 @@ package final class TopicTap: @unchecked Sendable {
   private let queued: Mutex<Items> = Mutex(Items())
   private let totals: ClaimTotals
   private let filter: TopicFilter
-  private let wake: @Sendable () -> Void
+  private let wake: @Sendable (Int) -> Void
   /// The reader's items, and its position in them.
   @exclusivity(unchecked) private var taken: Items = Items()
   @exclusivity(unchecked) private var position: (entry: Int, byte: Int) = (0, 0)
 
-  init(totals: ClaimTotals, filter: TopicFilter, wake: @escaping @Sendable () -> Void) {
+  init(totals: ClaimTotals, filter: TopicFilter, wake: @escaping @Sendable (Int) -> Void) {
     (self.totals, self.filter, self.wake) = (totals, filter, wake)
   }
 
-  /// Passes items to `body` while a condition holds, and returns whether more may be left.
-  package func read(while condition: () -> Bool, _ body: (Item) -> Void) -> Bool {
+  /// Passes items to `body` until it returns false, which leaves that item in the queue. Returns whether more may be left.
+  package func read(_ body: (Item) -> Bool) -> Bool {
     if position.entry == taken.entries.count { refill() }
     let first: Int = position.entry
-    while position.entry < taken.entries.count, condition() { readNext(body) }
+    while position.entry < taken.entries.count, readNext(body) {}
     totals.countTapped(first - position.entry)
     return position.entry < taken.entries.count || queued.withLock { !$0.entries.isEmpty }
   }
@@ -70,39 +70,40 @@ package final class TopicTap: @unchecked Sendable {
     totals.wakeNode()
   }
 
-  private func readNext(_ body: (Item) -> Void) {
+  private func readNext(_ body: (Item) -> Bool) -> Bool {
     let entry: Entry = taken.entries[position.entry]
     let start: Int = position.byte + entry.topicLength
-    position = (position.entry + 1, start + entry.length)
     let large: Payload? = entry.kind == .large ? taken.larges.popFirst() : nil
-    taken.bytes.withUnsafeBytes { bytes in
-      let topic: UnsafeRawBufferPointer = UnsafeRawBufferPointer(
-        rebasing: bytes[start - entry.topicLength..<start])
+    let isRead: Bool = taken.bytes.withUnsafeBytes { bytes in
+      let topic = UnsafeRawBufferPointer(rebasing: bytes[position.byte..<start])
       guard entry.kind != .loss else {
         return body(.loss(topic: topic.isEmpty ? nil : topic, sentBy: entry.sentBy))
       }
-      func pass(_ payload: UnsafeRawBufferPointer) {
+      func pass(_ payload: UnsafeRawBufferPointer) -> Bool {
         body(.message(payload: payload, topic: topic, sentBy: entry.sentBy))
       }
-      if let large {
-        large.withUnsafeBytes(pass)
-      } else {
-        pass(UnsafeRawBufferPointer(rebasing: bytes[start..<position.byte]))
-      }
+      return large?.withUnsafeBytes(pass)
+        ?? pass(UnsafeRawBufferPointer(rebasing: bytes[start..<start + entry.length]))
     }
+    if isRead {
+      position = (position.entry + 1, start + entry.length)
+    } else if let large {
+      taken.larges.putBack(large)
+    }
+    return isRead
   }
 
   private func change(_ body: (inout Items) -> Void) {
-    let isFirst: Bool = queued.withLock { items in
+    let first: Int = queued.withLock { items in
       let (count, wasFull): (Int, Bool) = (items.entries.count, items.isFull)
       body(&items)
       items.isFull =
         items.isFull || items.entries.count >= Self.limit.entries || items.bytes.count >= Self.limit.bytes
       totals.countTapped(items.entries.count - count)
       if items.isFull, !wasFull { totals.countFull(1) }
-      return count == 0 && !items.entries.isEmpty
+      return count == 0 ? items.entries.count : 0
     }
-    if isFirst { wake() }
+    if first > 0 { wake(first) }
   }
 }
 
@@ -155,8 +156,8 @@ extension TopicTap: DeliveryObserver {
 extension GossipNode {
   /// Subscribes to every topic, and returns the queue of the messages that pass a filter. A node has one at most.
   ///
-  /// - Parameter wake: Called when the queue is no longer empty; it must not block.
-  package func tapTopics(_ filter: TopicFilter, wake: @escaping @Sendable () -> Void) throws(TopicError)
+  /// - Parameter wake: Called with the number of items when the queue is no longer empty; it must not block.
+  package func tapTopics(_ filter: TopicFilter, wake: @escaping @Sendable (Int) -> Void) throws(TopicError)
     -> TopicTap
   {
     for first in UInt8.min...UInt8.max {
