@@ -19,7 +19,7 @@ struct Main {
     Measures Grapevine on this machine and prints a row per figure: value, range of the runs, what is to be reached,
     whether it holds. Ratios are measured side by side with plain C programs in the same run. Takes a few minutes.
 
-      --only GROUP   only this group: core, fanout, usage, redis, sealed, large, streams, actors, pittacus, zgossip; or a part, such as core.flood
+      --only GROUP   only this group: core, fanout, usage, redis, steady, sealed, large, streams, actors, pittacus, zgossip; or a part, such as core.flood
       --json         one JSON object a line per row: id, value, unit, low, high, reach, holds, note
 
     Environment: PITTACUS_ORIGINAL, the file of another libpittacus.so that pittacus.processes measures in turn with ours;
@@ -89,6 +89,7 @@ struct Main {
       ("zgossip.trouble", ZGossipMixedBenchmark.trouble),
       ("zgossip.malformed", ZGossipMalformed.report),
     ] + FanOutBenchmark.parts + UsageBenchmark.parts + [("redis", RedisBenchmark.report)]
+    + SteadyBenchmark.parts
 
   private static func measure(only: String, json: Bool) throws -> Int32 {
     var report = Report(json: json)

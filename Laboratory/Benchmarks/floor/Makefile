@@ -10,7 +10,7 @@ SYSTEMS := zeromq nats redis cyclone $(if $(wildcard $(ZENOH)/include/zenoh.h),z
 FANOUT := $(ROOT)fanout/fanout.c $(ROOT)floor.c $(ROOT)fanout/fanout.h $(ROOT)Makefile
 LINK = mkdir -p $(OUT) && $(CC) $(CFLAGS) -pthread -o $@ $(filter %.c,$^)
 
-all: $(OUT)/flood $(OUT)/pingpong $(OUT)/relay $(OUT)/stream $(SYSTEMS:%=$(OUT)/fanout-%)
+all: $(OUT)/flood $(OUT)/pingpong $(OUT)/relay $(OUT)/sidecar $(OUT)/steady $(OUT)/stream $(SYSTEMS:%=$(OUT)/fanout-%)
 
 $(OUT)/fanout-zeromq: $(ROOT)fanout/zeromq.c $(FANOUT)
 	$(LINK) -lzmq
@@ -30,7 +30,7 @@ $(OUT)/fanout-zenoh: $(ROOT)fanout/zenoh.c $(FANOUT)
 $(OUT)/Sample.c: $(ROOT)fanout/Sample.idl
 	mkdir -p $(OUT) && cd $(OUT) && idlc $<
 
-$(OUT)/%: $(ROOT)%.c $(ROOT)floor.c $(ROOT)floor.h $(ROOT)Makefile
+$(OUT)/%: $(ROOT)%.c $(ROOT)floor.c $(ROOT)floor.h $(ROOT)steady.h $(ROOT)Makefile
 	@mkdir -p $(OUT)
 	$(CC) $(CFLAGS) -o $@ $< $(ROOT)floor.c $(LDLIBS)
 

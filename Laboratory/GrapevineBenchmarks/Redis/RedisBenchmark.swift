@@ -86,7 +86,7 @@ enum RedisBenchmark {
     )
   }
 
-  private static func freePort() throws -> UInt16 {
+  static func freePort() throws -> UInt16 {
     try StreamTransport(bind: "127.0.0.1:0").localEndpoint.port
   }
 
