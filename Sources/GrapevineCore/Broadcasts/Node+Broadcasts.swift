@@ -83,7 +83,21 @@ extension Node {
 
   /// Returns the name of a gap's sender, and whether a larger budget at the neighbours could have prevented its latest gap.
   package func cause(ofGapFrom origin: MemberID) -> (sender: String?, wasEvicted: Bool) {
-    (membership.member(ofAnyRun: origin.value)?.name, broadcasts.wasEvicted(from: origin.value))
+    let name: String? = membership.member(ofAnyRun: origin.value)?.name
+    guard broadcasts.wasEvicted(from: origin.value),
+      let place = broadcasts.streams.place(of: origin.value, .reliable)
+    else { return (name, false) }
+    // The successor of a killed sender recalls its numbers and has none of its messages, whatever its budget.
+    var hasEmptySuccessor: Bool = false
+    for slot in links.up {
+      let (theirs, peer): (LinkProgress, UInt64) = (broadcasts.streams[place, on: slot], links[slot].peer)
+      guard theirs.low > 1, !theirs.isSkipped else { continue }
+      guard theirs.low > theirs.floor, peer != origin.value, name != nil,
+        membership.member(ofAnyRun: peer)?.name == name
+      else { return (name, true) }
+      hasEmptySuccessor = true
+    }
+    return (name, !hasEmptySuccessor)
   }
 
   /// Requests missing messages. Ordered messages no longer wait for those that are skipped.

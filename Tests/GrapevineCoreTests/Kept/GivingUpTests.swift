@@ -54,6 +54,19 @@ struct GivingUpTests {
     expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
   }
 
+  @Test func `a successor that recalls the numbers of a killed sender has evicted nothing`() throws {
+    let members = try interrupt(900)
+    world.crash(members[1])
+    world.run(20_000)
+    world.isLost = { _ in false }
+    let successor = try world.add(2, id: 1_000, configuration: members[1].node.configuration)
+    let taken = members[1].node.takenMessages(without: [])
+    successor.node.recall(taken, memberFor: 60 * World.second, killedFor: nil, now: world.now)
+    world.join(successor, [World.endpoint(1)])
+    #expect(world.run(10_000) { members[0].gaps.count == 1 })
+    expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
+  }
+
   @Test(
     arguments: [(900, true, 120), (20_000, true, 120), (900, false, 60), (20_000, false, 30)]
       as [(Int, Bool, UInt64)])
