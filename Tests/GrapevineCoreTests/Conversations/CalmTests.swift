@@ -43,11 +43,11 @@ final class CalmTests {
     #expect(pushes < 9_050 && others <= 1_000)
   }
 
-  @Test(arguments: [0, 4, 9]) func `a hole brings the digest, also when its sender says nothing more`(
+  @Test(arguments: [0, 4, 9]) func `the messages of others do not delay the repair of a sender's last one`(
     sender: Int
   ) throws {
     try lose(from: members[sender])
-    try talk(20, among: members.filter { $0 !== members[sender] })
+    try talk(13, among: members.filter { $0 !== members[sender] })
     #expect(isRepaired)
   }
 
@@ -56,6 +56,41 @@ final class CalmTests {
   ) throws {
     try lose(from: members[sender])
     world.run(40)
+    #expect(isRepaired)
+  }
+
+  @Test func `a lost last message is repaired as soon when a digest has ridden with it`() throws {
+    let sender = members[9]
+    for _ in 0..<1_000
+    where !sender.node.broadcasts.tree.eager.allSatisfy({
+      sender.node.broadcasts.digests.isHalfDue($0, now: world.now)
+    }) {
+      try talk(1, among: [sender])
+    }
+    try lose(from: sender)
+    world.run(40)
+    #expect(isRepaired)
+  }
+
+  @Test func `a lazy neighbour's early digest does not delay the request to the parent`() throws {
+    let leaf = try #require(members.dropFirst().first { $0.node.broadcasts.tree.eager.count == 1 })
+    world.isLost = { $0.destination == leaf.endpoint && $0.carriesGossip }
+    try world.broadcast("lost", from: members[0])
+    world.run(3)
+    world.isLost = { _ in false }
+    for member in members {
+      for slot in member.node.links.up - member.node.broadcasts.tree.eager {
+        member.node.broadcasts.digests.hasten(slot, to: world.now)
+      }
+    }
+    world.run(37)
+    #expect(isRepaired)
+  }
+
+  @Test func `a hole in the frames brings the digest at once`() throws {
+    try lose(from: members[9])
+    try world.broadcast("of another stream", from: members[9], level: .bestEffort)
+    world.run(12)
     #expect(isRepaired)
   }
 

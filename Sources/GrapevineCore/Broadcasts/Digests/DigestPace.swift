@@ -107,8 +107,13 @@ struct DigestPace: BitwiseCopyable {
   }
 
   /// The pause after which a calm series counts as ended. No later frame shows the loss of its last push, so a digest must, as a tail
-  /// loss probe does (RFC 8985 §7).
-  func tailDelay(now: Instant) -> Nanoseconds { isCalm(now: now) ? usualDelays(now: now).all / 2 : .max }
+  /// loss probe does (RFC 8985 §7). It is `max` unless digests wait longer than their rhythm asks.
+  func tailDelay(now: Instant) -> Nanoseconds {
+    guard isCalm(now: now), case let all = usualDelays(now: now).all, all < Self.calmDelays * usual else {
+      return .max
+    }
+    return all / 2
+  }
 
   @inline(__always)
   private func usualDelays(now: Instant) -> (next: Nanoseconds, all: Nanoseconds) {

@@ -24,7 +24,7 @@ struct DigestSchedule: ~Copyable {
     var confirmationDelay: Nanoseconds = 0
     /// When the other end last confirmed a message of our own; `never` once its silence was reported.
     var confirmedAt = Instant()
-    /// When a hole in the other end's frames may next be reported at once.
+    /// When a hole in the link's frames may next be reported or answered at once.
     var holeAt = Instant()
   }
 
@@ -94,18 +94,23 @@ extension DigestSchedule {
     guard marked != place || markedAt != now, streams[place].level == .reliable else { return }
     (marked, markedAt) = (place, now)
     let delays = pace.delays(now: now)
+    let isSlowed: Bool = pace.tailDelay(now: now) != .max
     for slot in links.up {
       sets.insert(place, .dirty, on: slot)
       states[slot].digestBy = min(states[slot].digestBy, now + delays.all)
-      states[slot].digestAt = min(states[slot].digestBy, now + delays.next)
+      // Behind a push that may be lost, only a further push delays the digest.
+      let limit: Instant = isSlowed && links[slot].sent.isWaiting ? states[slot].digestAt : .never
+      states[slot].digestAt = min(limit, states[slot].digestBy, now + delays.next)
       (states[slot].confirmationDelay, states[slot].resends) = (delays.all, Retry())
     }
   }
 
   /// Schedules the digest that follows pushes on a link, in case they are the last of a series.
   func didPush(on slot: Int, now: Instant) {
-    guard states[slot].digestAt != .never, pace.isCalm(now: now) else { return }
-    states[slot].digestAt = min(states[slot].digestAt, now + pace.tailDelay(now: now))
+    guard states[slot].digestAt != .never, case let tail = pace.tailDelay(now: now), tail != .max else {
+      return
+    }
+    states[slot].digestAt = min(states[slot].digestBy, now + min(tail, pace.delays(now: now).next))
   }
 
   /// Schedules a link's digest for an instant at the latest, whatever arrives until then.
@@ -190,18 +195,29 @@ extension DigestSchedule {
       hasten(slot, to: now)
       return
     }
+    let (tail, hasRidden): (Nanoseconds, Bool) = (pace.tailDelay(now: now), now < states[slot].digestAt)
     states[slot].asks = false
     (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
-    if states[slot].resendAt == .never {
-      guard hasUnsettled(slot, streams) else { return streams.releaseStarts(of: slot) }
-      var delay: Nanoseconds = states[slot].confirmationDelay
-      // After the end of a series, no message delays the answer.
-      let tail: Nanoseconds = pace.tailDelay(now: now)
-      if now.since(pace.lastMessage) >= tail { delay = min(delay, 2 * tail) }
-      let timeout = delay + max(delay, path.roundTrip.timeout)
-      states[slot].resendAt = now + states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
-      resendAt = min(resendAt, states[slot].resendAt)
+    // A digest that rides with the last push of a series would be lost with that push, so its streams stay dirty.
+    if tail != .max, hasRidden {
+      var next: Int = 0
+      while let place = sets.first(.unsettled, on: slot, from: next, below: streams.placesUsed) {
+        sets.insert(place, .dirty, on: slot)
+        next = place + 1
+      }
+      if next > 0 { hasten(slot, to: now + pace.delays(now: now).all) }
+      didPush(on: slot, now: now)
     }
+    // After the end of a series, no message delays the answer.
+    let isTail: Bool = tail != .max && now.since(pace.lastMessage) >= min(tail, pace.delays(now: now).next)
+    guard states[slot].resendAt == .never || isTail else { return }
+    guard hasUnsettled(slot, streams) else { return streams.releaseStarts(of: slot) }
+    let delay: Nanoseconds =
+      isTail ? min(states[slot].confirmationDelay, 2 * tail) : states[slot].confirmationDelay
+    let timeout: Nanoseconds = delay + max(delay, path.roundTrip.timeout)
+    let wait: Nanoseconds = states[slot].resends.wait(timeout: timeout, limit: 2 * DigestPace.longest)
+    states[slot].resendAt = min(states[slot].resendAt, now + wait)
+    resendAt = min(resendAt, states[slot].resendAt)
   }
 }
 
@@ -239,7 +255,10 @@ extension DigestSchedule {
   /// Answers a neighbour's report of a lost frame with the digest that a calm node delays.
   mutating func didLoseFrame(on slot: Int, _ streams: borrowing StreamTable, now: Instant) {
     pace.didSeeHole(now: now)
-    if pace.isCalm(now: now) { resendUnsettled(slot, streams, now: now) }
+    guard pace.isCalm(now: now) else { return }
+    guard now >= states[slot].holeAt else { return hasten(slot, to: states[slot].holeAt) }
+    states[slot].holeAt = now + pace.usual
+    resendUnsettled(slot, streams, now: now)
   }
 
   func didConfirmOwn(on slot: Int, now: Instant) {

@@ -110,7 +110,7 @@ extension SendWindow {
     _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
   ) {
     let capacity = UInt64(min(store.log.messageCount, store.log.byteCount / max(1, length)))
-    // A slow sender never gets through a quarter of its first window, and so needs no confirmation.
+    // A sender that stays within a quarter of its first window needs no confirmation.
     let quietEnd: UInt64 = slowStart.end(confirmed: 0, capacity: capacity / 4) &- 1
     guard streams[0].floor >= quietEnd else {
       windowEnd = min(windowEnd, quietEnd)
