@@ -37,7 +37,8 @@ package final class RedisService: @unchecked Sendable {
     sockets = try RedisSockets(listeners: listeners)
     counts = SubscriberCounts(node, on: loop)
     tap = try await node.tapTopics(filter) { [loop] count in
-      guard count <= RedisServer.briefTurn else { return loop.wake() }
+      // Each message costs a look-up and a write at least.
+      guard 2 * count <= RedisServer.briefTurn else { return loop.wake() }
       loop.standIn { ($0 as? RedisService)?.deliverBriefly() == true }
     }
     try loop.watch(sockets.descriptor)
