@@ -56,6 +56,8 @@ final class SteadyCluster {
     let (time, datagrams): (Double, Double) = (FanOutSystem.cpuSeconds(of: servers), Self.datagrams)
     try clients.say("\(rate * seconds) \(seconds * 1_000) \(seed)")
     let line: String = try clients.answer("done ")
+    // The last digests and acknowledgements count too.
+    System.sleep(nanoseconds: 300_000_000)
     let deliveries = Double(rate * seconds * servers.count)
     return Outcome(
       time: (FanOutSystem.cpuSeconds(of: servers) - time) * 1e6 / deliveries,
