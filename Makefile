@@ -321,7 +321,7 @@ compression: agent-packages  ## Measure: Measure --compress
 user-package: toolchain  ## Measure: Measure the builds of a package that depends on this one, and its debug build's speed
 	Scripts/user-package
 
-functions: agent-packages  ## Release: Build an agent that needs less memory, if valgrind is installed; part of bench, deb, install
+functions: agent-packages  ## Release: Build an agent that needs less memory and time, if valgrind is installed; part of bench, deb, install
 	$(RELEASE) --product grapevine
 	Scripts/functions $(RELEASE_BIN)/grapevine
 	$(RELEASE) --product grapevine
