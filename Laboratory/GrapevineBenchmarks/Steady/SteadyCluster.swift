@@ -1,5 +1,7 @@
 // The servers of one system, with a publisher and a subscriber at each.
 
+import GrapevinePlatform
+
 /// Running servers, and the process of their clients.
 final class SteadyCluster {
   enum Kind: String, CaseIterable { case agents, nats, floor }
@@ -48,7 +50,7 @@ final class SteadyCluster {
     _ = try clients.answer("ready")
   }
 
-  deinit { clients.end() }
+  deinit { clients.end(SIGKILL) }
 
   /// Sends messages at the random times of a seed, and waits until every subscriber has them all.
   @discardableResult
