@@ -134,6 +134,27 @@ struct MessageBoardTests {
     #expect(await rest(of: board, for: slow) == ["missed 9", merged, "9"])
   }
 
+  @Test func `a message beyond the limit evicts none of its neighbours, and they do not evict it`() async {
+    let board = MessageBoard()
+    let listener = board.begin().listener
+    var long = heard(0)
+    long.content = .copied([UInt8](repeating: 0x78, count: 10_000_000))
+    for content in [message(1), .message(long), message(2)] { board.post(content) }
+    #expect(await rest(of: board, for: listener).map(\.utf8.count) == [1, 10_000_000, 1])
+  }
+
+  @Test func `a flood of other topics costs an idle listener none of its messages`() async {
+    let board = MessageBoard(byteLimit: 2_200)
+    let (idle, busy) = (board.begin(["idle"]).listener, board.begin(["busy"]).listener)
+    for number in 0..<100 {
+      board.post(message(number, topic: "busy"))
+      board.post(message(number, topic: "unheard"))
+      #expect(texts(await board.next(for: busy)) == ["\(number)"])
+    }
+    board.post(message(1, topic: "idle"))
+    #expect(await rest(of: board, for: idle) == ["1"])
+  }
+
   @Test func `a listener without topics follows those of its agent when they change`() async {
     let board = MessageBoard()
     let all = board.begin().listener
