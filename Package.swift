@@ -150,11 +150,12 @@ let package = Package(
         "GrapevineStore", "GrapevineCompression", "GrapevineDialect", "GossipPython", "ClojureGossip",
       ],
       swiftSettings: settings),
+    .target(name: "CGrapevineProcess", path: "Sources/CProcess"),
     .target(
       name: "GrapevineClient",
       dependencies: [
         "GrapevinePlatform", "GrapevineConsole", "GrapevineControl", "Grapevine", "GrapevineCore",
-        "GrapevineTransport", "GrapevineSecurity",
+        "GrapevineTransport", "GrapevineSecurity", "CGrapevineProcess",
       ],
       swiftSettings: settings),
     .executableTarget(

@@ -1,4 +1,5 @@
-# An application whose pods each have an agent, at redis://127.0.0.1:6379. It needs the secret `grapevine` with the file `keys`.
+# An application whose pods each have an agent, at redis://127.0.0.1:6379 and at its control socket.
+# It needs the secret `grapevine` with the file `keys`.
 # The agents find each other through this headless service.
 apiVersion: v1
 kind: Service
@@ -41,9 +42,13 @@ spec:
           image: registry.example.org/your-server:1.0
           env:
             - { name: REDIS_URL, value: "redis://127.0.0.1:6379" }
+            - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
+          # Read-only, so that your container cannot replace the socket. It can still connect.
+          volumeMounts:
+            - { name: control, mountPath: /run/grapevine, readOnly: true }
       initContainers:
         - name: agent
           # This makes it a sidecar: see "Sidecar Containers" in the documentation of Kubernetes.
@@ -62,6 +67,8 @@ spec:
             - --serve-alone-after=15s
             - --keys=/run/secrets/grapevine/keys
             - --control=/run/grapevine/control
+            # The fsGroup, which all containers of the pod have.
+            - --admit-group=7946
             - --redis=127.0.0.1:6379
             - --log-level=info
             - --no-deliveries

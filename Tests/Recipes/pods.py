@@ -210,6 +210,12 @@ def test_redis_clients_in_pods_with_the_sidecar_hear_each_other(packages):
         until("the subscriber is counted", lambda: cluster.pods[0].space.run(count).split() == ["chat", "1"])
         cluster.pods[0].space.run(f"{cli} publish chat hello")
         until("the message arrives", lambda: "hello" in heard.read_text())
+        # The application's container has another user, and the pod's fsGroup.
+        pod = cluster.pods[0]
+        own = pod.enter.replace("--userspec=7946:7946", "--userspec=1234:1234 --groups=7946")
+        assert own != pod.enter
+        assert pod.space.run(f"{own} grapevine tuples hold own up -- grapevine tuples get own") == "up"
+        assert "only for the agent's user" in pod.space.attempt(f"{own} grapevine leave 2>&1")[1]
 
 
 def test_the_page_names_the_image_that_is_built_and_a_command_names_the_missing_shell(packages):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import systemd
 from machines import Network, finish, never, until
-from pages import blocks, filled
+from pages import ROOT, blocks, filled
 
 # A machine sees this one's system, and keeps its own changes in memory. It gets no package from elsewhere.
 SYSTEM = """
@@ -192,6 +192,26 @@ def test_the_last_machine_serves_its_own_disk_and_takes_the_others_back(packages
         last.run("grapevine tuples remove old")
         each(machines[:2], lambda machine: machine.run("systemctl start grapevine"))
         agree(machines, {"schema": "42"})
+
+
+def test_a_program_of_an_admitted_user_stays_registered_through_a_restart_of_the_service(packages):
+    with Network() as network:
+        machines = prepare(network, packages)
+        first, page = machines[0], (ROOT / "Docs/security.md").read_text()
+        setting, joining = re.search(r"write `(admit-group .*?)`.*?`(adduser .*?)`", page, re.S).groups()
+        first.run(f"echo {setting} >>/etc/grapevine/agent.conf; {joining}")
+        each(machines, lambda machine: machine.run(blocks("deploy.md", "Start")[0]))
+        as_user = "cd /; runuser -u www-data -- grapevine"
+        first.run("install -d -m 1777 /run/lock")
+        first.space.start(f"{as_user} tuples hold web up -- sh -c 'echo $$ >/run/lock/web; exec sleep 600'")
+        agree(machines, {"web": "up"})
+        first.run("systemctl restart grapevine")
+        agree(machines, {"web": "up"})
+        assert "only for the agent's user" in first.attempt(f"{as_user} leave")[1]
+        assert not first.succeeds("runuser -u www-data -- cat /var/lib/grapevine/keys")
+        assert "--admit-group" in first.attempt("runuser -u nobody -- grapevine members")[1]
+        first.run("kill -9 $(cat /run/lock/web)")
+        agree(machines, {})
 
 
 def test_machines_with_ipv6_alone_form_a_cluster(packages):

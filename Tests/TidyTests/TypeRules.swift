@@ -16,7 +16,7 @@ struct TypeShape {
 
 /// Returns the structs and classes at the top level of a file.
 func typeShapes(in file: File) -> [TypeShape] {
-  let head = #/^(?:\w+ )*(struct|class|extension) (\w+)/#
+  let head = #/^(?:\w+ )*(struct|class|actor|extension) (\w+)/#
   let field = #/^  ((?:@?(?!static)[\w()]+ )*)(var|let) ([^{]*)$/#
   // These tables are written through a pointer, so only a private getter protects them.
   let table = #/FixedTable|RequestRing|StreamSets|RumourTable/#

@@ -125,11 +125,7 @@ extension NodeClient {
   /// Queues an answer whose confirmation nobody waits for.
   fileprivate func queue(_ answer: EncodedMessage, to call: UInt64) -> Attempt<Void> {
     do throws(DirectError) {
-      return try attempt { node, now throws(DirectError) in
-        _ = try answer.bytes.withRawBytes { bytes throws(DirectError) in
-          try node.answer(call, with: bytes, isTagged: answer.isTagged, now: now)
-        }
-      }
+      return try tryToQueue(answer, to: call)
     } catch {
       // The asker's timeout reports the other errors.
       if case .tooLarge = error { didFailToAnswer(error) }
@@ -137,9 +133,34 @@ extension NodeClient {
     }
   }
 
+  fileprivate func tryToQueue(_ answer: EncodedMessage, to call: UInt64) throws(DirectError) -> Attempt<Void>
+  {
+    try attempt { node, now throws(DirectError) in
+      _ = try answer.bytes.withRawBytes { bytes throws(DirectError) in
+        try node.answer(call, with: bytes, isTagged: answer.isTagged, now: now)
+      }
+    }
+  }
+
   /// From any thread.
   fileprivate func didFailToAnswer(_ error: any Error) {
     notices.send(Notice(.answerFailed, name: String("\(error)".prefix(200))))
+  }
+}
+
+// For programs outside of the process, which know a question by its number.
+extension GossipNode {
+  /// Returns the number of a question; nil when its asker has stopped waiting.
+  package func number(ofAwaited question: MemberQuestion) -> Int? {
+    !client.hasLeft && client.driver.node.isAwaited(question.call, now: MonotonicClock.now())
+      ? Int(clamping: question.call) : nil
+  }
+
+  /// Answers a question, and returns before its asker has confirmed that.
+  ///
+  /// - Throws: `DirectError`; `CancellationError`.
+  package nonisolated(nonsending) func answer(_ number: Int, with bytes: [UInt8]) async throws {
+    try await retry { try $0.tryToQueue(EncodedMessage(bytes), to: UInt64(clamping: number)) }
   }
 }
 

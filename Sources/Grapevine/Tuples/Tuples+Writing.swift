@@ -29,9 +29,19 @@ extension Tuples {
     if condition: TupleCondition? = nil,
     acknowledged: TupleAcknowledgement = .stored
   ) async throws -> TupleVersion {
+    try await publish(key, value, lifetime: lifetime, if: condition, acknowledged: acknowledged) {}
+  }
+
+  /// Writes bytes, and calls `didWrite` on the node's thread as soon as they apply, even if the wait for the disk then fails.
+  package nonisolated(nonsending) func publish(
+    _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime, if condition: TupleCondition?,
+    acknowledged: TupleAcknowledgement, didWrite: @Sendable () -> Void
+  ) async throws -> TupleVersion {
     let written = try await node.retry { client in
       try client.writeTuple(acknowledged) { driver throws(TupleError) in
-        try driver.publish(value, at: key, lifetime: lifetime, if: condition)
+        let version: TupleVersion = try driver.publish(value, at: key, lifetime: lifetime, if: condition)
+        didWrite()
+        return version
       }
     }
     try await wait(for: written.ticket)
@@ -144,6 +154,11 @@ extension Tuples {
 extension GossipNode {
   func storedTuple(at key: TupleKey) -> StoredTuple? {
     key.bytes.withUnsafeBytes { client.driver.node.storedTuple(at: $0) }
+  }
+  /// Returns the version of a tuple that ends with this run; nil for any other.
+  package func ownEphemeralVersion(_ key: TupleKey) -> TupleVersion? {
+    let tuple: Tuple? = key.bytes.withUnsafeBytes { client.driver.node.tuple(at: $0) }
+    return tuple?.isEphemeral == true && tuple?.version.writer == identity ? tuple?.version : nil
   }
   func tuples(prefix: TupleKey) -> [Tuple] { client.driver.node.tuples(prefix: prefix.bytes) }
   var tupleRecords: LoadedTuples { client.driver.backup(of: client.driver.node.storedTuples) }

@@ -99,6 +99,7 @@ package enum AgentCommand {
         name: "--control", placeholder: "PATH", value: .text(default: ""),
         help: "The socket at which to answer `grapevine members`, `tuples`, `send` and `ask`, or none",
         defaultText: "PORT.sock in a directory of the user's; with --bind unix:DIRECTORY, NUMBER.ctl in that"),
+      .admitGroup,
       Option(
         name: "--http", placeholder: "[HOST:PORT]", value: .text(default: ""),
         help:

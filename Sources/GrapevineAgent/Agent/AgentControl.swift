@@ -17,35 +17,41 @@ extension Agent {
     do {
       guard let socket = try openControl(node) else { return }
       control.withLock { $0 = socket }
+      let held: HeldTuples = HeldTuples()
       let requests = ControlRequest.all(
         of: node, options.node, tuples: options.node.core.tuples, keys: keys, policy: options.keptPolicy,
         tags: tags,
-        listeners: listeners, redis: redis.withLock { $0 },
+        listeners: listeners, redis: redis.withLock { $0 }, held: held,
         // Sends a signal, so that the agent has a single shutdown path.
         part: {
           self.partNow()
           return await self.part(node).value
         }, end: { kill(getpid(), SIGTERM) })
-      try await ControlServer(socket, requests: requests) { [weak self] in self?.renewControl(node) }.start()
+      let admitsGroup: Bool = options.admittedGroup != nil
+      try await ControlServer(
+        socket, requests: requests, restricts: { admitsGroup && !AdmittedGroup.isPrivileged($0) },
+        didClose: { await held.release($0, at: node) }, renew: { [weak self] in self?.renewControl(node) }
+      ).start()
     } catch {
       removeControl()
-      guard options.control == .standard else { throw error }
+      guard options.control == .standard, options.admittedGroup == nil else { throw error }
       log.complain("nobody can ask this agent for its members and tuples: \(error)")
     }
   }
 
   /// Opens the control socket; returns nil when it is disabled.
   private nonisolated func openControl(_ node: GossipNode) throws(ControlFailure) -> ControlSocket? {
+    let group: gid_t? = options.admittedGroup?.id
     switch options.control {
     case .none: return nil
-    case .path(let path): return try ControlSocket.create(at: path)
+    case .path(let path): return try ControlSocket.create(at: path, admitting: group)
     case .standard:
       if let place = ControlPlace.among(options.node.bind) {
-        return try ControlSocket.create(at: place.path(number: node.localEndpoint.port))
+        return try ControlSocket.create(at: place.path(number: node.localEndpoint.port), admitting: group)
       }
       let place = ControlPlace.standard
       try place.prepare()
-      return try ControlSocket.create(at: place.path(port: node.localEndpoint.port))
+      return try ControlSocket.create(at: place.path(port: node.localEndpoint.port), admitting: group)
     }
   }
 

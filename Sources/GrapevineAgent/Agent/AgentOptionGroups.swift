@@ -23,7 +23,7 @@ extension AgentCommand {
         "--advertise", "--transport", "--region", "--rate-limit", "--link-rate-limit", "--datagram-size",
         "--compress", "--loss",
       ]),
-    OptionGroup("Security", ["--identity", "--plaintext", "--http-token"]),
+    OptionGroup("Security", ["--identity", "--plaintext", "--http-token", "--admit-group"]),
     OptionGroup(
       "Messages and memory",
       [

@@ -23,6 +23,8 @@ struct AgentOptions: Sendable {
   /// Whether messages are printed.
   var printsDeliveries: Bool
   var control: Control
+  /// The group whose users may use the control socket too; nil for none.
+  var admittedGroup: AdmittedGroup?
   /// Where the web page is, and the file of its secret; nil without.
   var webAddress: PageAddress?
   var webTokenFile: String?
@@ -133,6 +135,7 @@ struct AgentOptions: Sendable {
       try Self.check("--advertise", arguments.text("--advertise"))
     }
     try checkControl()
+    try admitGroup(arguments)
     for contact in contacts { try Self.check("--join", contact) }
     for option in AgentCommand.table.options { given[option.name] = arguments.list(option.name) }
   }
@@ -143,6 +146,22 @@ struct AgentOptions: Sendable {
       try UnixSocket.check(path: path)
     } catch {
       throw AgentCommand.table.failure("--control: \(error)")
+    }
+  }
+
+  private mutating func admitGroup(_ arguments: Arguments) throws(UsageError) {
+    guard arguments.has("--admit-group") else { return }
+    // Only the service can know its own directory, so a check of its settings assumes it.
+    let isService: Bool = ControlPlace.standard == .system || arguments.has("--check")
+    guard control != .none, control != .standard || isService || ControlPlace.among(node.bind) != nil else {
+      throw AgentCommand.table.failure(
+        "--admit-group needs a socket that the group can reach: add --control PATH, in a directory that it may enter"
+      )
+    }
+    do throws(ControlFailure) {
+      admittedGroup = try AdmittedGroup(arguments.text("--admit-group"))
+    } catch {
+      throw AgentCommand.table.failure("--admit-group: \(error)")
     }
   }
 

@@ -3,26 +3,42 @@
 import GrapevineCore
 
 /// The state of a client, and its bytes on the way.
-struct ControlClient {
+final class ControlClient {
+  /// The progress of its present request.
+  enum Stage {
+    case line
+    /// A complete line waits until other clients are answered.
+    case held
+    case value(ControlRequest, words: [[UInt8]], length: Int)
+    case answering(isLong: Bool)
+    /// The answer is whole, and the connection ends once it is sent.
+    case answered
+  }
+
+  /// The limit against which it counts, besides that of long answers.
+  enum Load { case newcomer, read, write }
+
   let descriptor: Int32
-  /// The line, and after it the value, as far as it was received.
-  var incoming: [UInt8] = []
-  /// A request that waits for its value: the request, its words, and the length of the value.
-  var announced: (request: ControlRequest, words: [[UInt8]], length: Int)?
-  /// A complete line, and the bytes after it, that wait until other clients are answered.
-  var held: [UInt8]?
+  /// Whether it may send only the requests of `AdmittedGroup`.
+  let isRestricted: Bool
+  var stage: Stage = .line
+  var input: ControlInput = ControlInput()
+  /// Whether it has shut its side of the connection down.
+  var hasEnded: Bool = false
+  /// Whether further requests may follow an answer.
+  var isKeptOpen: Bool = false
+  /// Whether the output waits for the answers to further requests that have arrived.
+  var isCorked: Bool = false
   /// Bytes that are queued for the client.
   var outgoing: [UInt8] = []
   /// How much of `outgoing` was sent.
   var taken = 0
-  /// The task that writes the answer; nil without a request.
+  /// A complete request that the task has not begun.
+  var next: (request: ControlRequest, call: ControlCall)?
+  /// The task that writes the answers; nil without a request.
   var answer: Task<Void, Never>?
-  /// Whether the answer is whole, so that the connection ends once it is sent.
-  var isAnswered = false
   /// Whether the rest waits until the client reads more.
   var isBlocked = false
-  /// Whether its answer may be long-running. It does not count against the limit of ordinary clients then.
-  var isLong = false
   /// Whether its request may wait for room in the node.
   var isWrite: Bool = false
   /// Whether it may read nothing for as long as it likes.
@@ -40,7 +56,8 @@ struct ControlClient {
   /// The events for which its descriptor is watched.
   var watched = (reads: true, writes: false)
 
-  init(descriptor: Int32, deadline: Instant) {
+  init(descriptor: Int32, isRestricted: Bool, deadline: Instant) {
+    self.isRestricted = isRestricted
     self.descriptor = descriptor
     self.deadline = deadline
   }
@@ -51,32 +68,51 @@ struct ControlClient {
   /// Whether nothing is left to send.
   var isIdle: Bool { backlog == 0 && pages == nil }
 
-  /// Whether some of its request was not received yet.
-  var isAsking: Bool { answer == nil && !isAnswered }
-
-  /// The events to watch for. Nothing is read after the request; a disconnect is reported regardless.
-  var interest: (reads: Bool, writes: Bool) { (isAsking && held == nil, isBlocked) }
-
-  /// Whether its line was not received yet.
-  var isNewcomer: Bool { isAsking && announced == nil }
-
-  /// Whether it uses the agent's time, or memory for its input.
-  var isBusy: Bool { announced != nil || (answer != nil && !isLong) }
-
-  /// The missing part of the value, as text; nil when no value is awaited.
-  var missing: String? {
-    announced.map {
-      "the value was announced with \($0.length) bytes, and \(incoming.count) were received: nothing was done"
+  /// Whether some of its request was not received yet, or the request is held.
+  var isAsking: Bool {
+    switch stage {
+    case .line, .held, .value: true
+    case .answering, .answered: false
     }
   }
 
+  /// Whether its next line can be handled. A client that reads no answers gets no further ones.
+  var takesLine: Bool {
+    guard case .line = stage else { return false }
+    return pages == nil && backlog < ControlServer.outputMark
+  }
+
+  /// The events to watch for. A disconnect is reported regardless.
+  var interest: (reads: Bool, writes: Bool) {
+    if case .value = stage { return (!hasEnded, isBlocked) }
+    // Reading ahead saves two changes of the interest for each request.
+    return (!hasEnded && (takesLine || isKeptOpen && input.count < ControlServer.readAhead), isBlocked)
+  }
+
+  var load: Load? {
+    switch stage {
+    case .line, .held: isKeptOpen ? nil : .newcomer
+    case .value, .answering(isLong: false): isWrite ? .write : .read
+    case .answering, .answered: nil
+    }
+  }
+
+  /// Whether it may stay for long.
+  var isLong: Bool { if case .answering(isLong: true) = stage { true } else { isKeptOpen } }
+
+  /// The missing part of the value, as text; nil when no value is awaited.
+  var missing: String? {
+    guard case .value(_, _, let length) = stage else { return nil }
+    return "the value was announced with \(length) bytes, and \(input.count) were received: nothing was done"
+  }
+
   /// Adds bytes behind everything else.
-  mutating func append(_ bytes: [UInt8]) {
+  func append(_ bytes: [UInt8]) {
     if pages == nil { outgoing += bytes } else { later += bytes }
   }
 
   /// Makes pages until `mark` bytes wait.
-  mutating func fill(upTo mark: Int) {
+  func fill(upTo mark: Int) {
     while let pages, backlog < mark {
       if let page = pages(nextPage) {
         outgoing += page
@@ -90,7 +126,7 @@ struct ControlClient {
   }
 
   /// Records how many bytes were sent.
-  mutating func take(_ count: Int) {
+  func take(_ count: Int) {
     taken += count
     // Moving the rest only when it is the smaller half keeps the cost of all moves within that of all bytes.
     guard taken * 2 >= outgoing.count else { return }

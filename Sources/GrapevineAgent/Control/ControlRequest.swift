@@ -9,6 +9,8 @@ struct ControlCall: Sendable {
   var words: [[UInt8]]
   /// The bytes behind the line, as many as the line announced.
   var value: [UInt8] = []
+  /// The client's id if its connection is kept open, so that its ephemeral tuples end with it.
+  var holder: Int?
 }
 
 /// A request of the control protocol.
@@ -23,19 +25,29 @@ struct ControlRequest: Sendable {
   var valueLength: (@Sendable (_ words: [[UInt8]]) throws -> Int)?
   /// Whether its answer may be long-running, as that of a watch or a question. Then it keeps no short request out.
   var isLong = false
+  /// Whether its answer lasts until the client disconnects, so that no further request can follow.
+  var isEndless: Bool = false
+  /// Whether further requests may follow it on its connection.
+  var keepsOpen: Bool = false
   /// Whether the client may stop reading for any time. Set for answers that need no memory while it does.
   var mayPause = false
   /// Writes the answer. An error is sent to the client.
-  var answer: @Sendable (_ call: ControlCall, _ answer: ControlAnswer) async throws -> Void
+  var answer: Answering
+
+  /// It runs on the server's actor, so a request that needs no other actor changes no executor.
+  typealias Answering =
+    nonisolated(nonsending) @Sendable (_ call: ControlCall, _ answer: ControlAnswer) async throws -> Void
 
   /// Whether it may wait for room in the node: all with a value, and those that remove something.
   var isWrite: Bool { valueLength != nil || ["tuple-remove", "forget"].contains(name) }
 
+  /// The index of the length among the words of its line; nil without a value.
+  var lengthIndex: Int? { usage.split(separator: " ").firstIndex(of: "LENGTH") }
+
   /// A request with words and a value of any bytes.
   static func ofBytes(
     _ name: String, usage: String, valueLength: (@Sendable (_ words: [[UInt8]]) throws -> Int)? = nil,
-    isLong: Bool = false,
-    answer: @escaping @Sendable (_ call: ControlCall, _ answer: ControlAnswer) async throws -> Void
+    isLong: Bool = false, answer: @escaping Answering
   ) -> ControlRequest {
     var request = ControlRequest(name: name, usage: usage) { _, _ in }
     (request.valueLength, request.isLong, request.answer) = (valueLength, isLong, answer)
@@ -110,7 +122,7 @@ struct ControlAnswer: Sendable {
   /// Sends lines.
   ///
   /// - Throws: `CancellationError` when the client has disconnected or is too far behind; then it is dropped.
-  func post(_ body: (inout JSONWriter) -> Void) async throws {
+  nonisolated(nonsending) func post(_ body: (inout JSONWriter) -> Void) async throws {
     var writer = JSONWriter()
     body(&writer)
     try await server.post(writer.bytes, to: client)

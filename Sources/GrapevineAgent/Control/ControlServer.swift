@@ -18,6 +18,8 @@ actor ControlServer {
   static let outputLimit = 256 << 10
   /// Bytes of a list that are made ahead. Chosen here: as many as a socket accepts at once.
   static let outputMark = 64 << 10
+  /// Bytes of further requests that are read while one is answered. Chosen here: one read.
+  static let readAhead: Int = 64 << 10
 
   /// Files of the process that clients leave to others. Chosen here.
   private static let filesLeft = 2
@@ -30,6 +32,11 @@ actor ControlServer {
   /// Makes the socket anew after it was removed; nil when that is not possible now.
   private let renew: @Sendable () -> ControlSocket?
   private let requests: [ControlRequest]
+  private let requestsByName: [[UInt8]: ControlRequest]
+  /// Returns whether the client at a connection may send only the requests of `AdmittedGroup`.
+  private let restricts: @Sendable (Int32) -> Bool
+  /// Releases what a connection that was kept open has held.
+  private let didClose: @Sendable (_ client: Int) async -> Void
   /// Clients with long answers at once.
   private let longLimit: Int
   /// Time to send a request with its value, and to read some of the waiting bytes.
@@ -37,16 +44,23 @@ actor ControlServer {
   private let loop: EventLoop
   private var clients: [Int: ControlClient] = [:]
   private var nextClient = 0
+  /// The numbers of clients that count against each limit.
+  private var loads: [ControlClient.Load: Int] = [:]
+  private var longCount: Int = 0
+  /// The clients whose lines wait for room, in order.
+  private var held: [ControlClient.Load: [Int]] = [:]
+  /// The clients whose output, deadline or interest may have changed. No step visits the others.
+  private var changed: Set<Int> = []
   /// Watches the socket and the clients, with their ids as tags.
   private let ready: ReadyQueue
   /// This server from `start` to `stop`: the loop does not keep its client alive.
   private var running: ControlServer?
-  /// When the clients must be checked for timeouts, held requests and changed interests.
-  private var reviewAt = Instant()
+  /// No client times out before this time.
+  private var timeoutsAt: Instant = .never
   /// When to check whether the socket's file exists.
   private var socketCheckAt = Instant()
-  /// Until when no client is accepted, because the process has no descriptors left.
-  private var acceptsFrom = Instant(nanoseconds: 0)
+  /// Until when no client is accepted, because the process has no descriptors left; nil while clients are accepted.
+  private var acceptsFrom: Instant?
   private var scratch = [UInt8](repeating: 0, count: 64 << 10)
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
@@ -56,13 +70,19 @@ actor ControlServer {
   /// - Parameters:
   ///   - patience: The timeout of a client that makes no progress. Chosen here: 10 s; a program that pauses for a moment needs far less.
   ///   - longLimit: Clients with long answers at once. Chosen here: half of the files that the process may open.
+  ///   - restricts: Returns whether the client at a connection may send only the requests of `AdmittedGroup`.
+  ///   - didClose: Releases what a connection that was kept open has held, once its last request has ended.
   ///   - renew: Creates the socket again after it was removed; returns nil when that is not possible now.
   init(
     _ socket: ControlSocket, requests: [ControlRequest], patience: Nanoseconds = 10_000_000_000,
-    longLimit: Int = OpenFiles.limit / 2, renew: @escaping @Sendable () -> ControlSocket? = { nil }
+    longLimit: Int = OpenFiles.limit / 2, restricts: @escaping @Sendable (Int32) -> Bool = { _ in false },
+    didClose: @escaping @Sendable (_ client: Int) async -> Void = { _ in },
+    renew: @escaping @Sendable () -> ControlSocket? = { nil }
   ) throws(TransportError) {
     self.socket = socket
     self.requests = requests
+    requestsByName = Dictionary(requests.map { (Array($0.name.utf8), $0) }) { first, _ in first }
+    (self.restricts, self.didClose) = (restricts, didClose)
     self.patience = patience
     self.longLimit = longLimit
     self.renew = renew
@@ -105,8 +125,11 @@ extension ControlServer: EventLoopClient {
       guard server.running != nil else { return EventLoopWait() }
       if readable { server.serveReady() }
       if server.socketCheckAt <= server.now { server.checkSocket() }
-      if server.reviewAt <= server.now { server.reviewClients() }
-      return EventLoopWait(deadline: min(server.reviewAt, server.socketCheckAt))
+      if server.timeoutsAt <= server.now { server.handleTimeouts() }
+      if let time = server.acceptsFrom, time <= server.now { server.setAccepting(true) }
+      server.reviewChanged()
+      let next: Instant = min(server.timeoutsAt, server.socketCheckAt, server.acceptsFrom ?? .never)
+      return EventLoopWait(deadline: server.changed.isEmpty ? next : Instant())
     }
   }
 
@@ -116,10 +139,7 @@ extension ControlServer: EventLoopClient {
       let event = ready.event(index)
       if event.tag == Self.socketTag { acceptAll() } else { serve(Int(event.tag), event) }
     }
-    scheduleReview()
   }
-
-  private func scheduleReview() { reviewAt = Instant() }
 
   /// Listens at the same path again after the socket was removed, for example by a cleaner of old files.
   private func checkSocket() {
@@ -132,231 +152,307 @@ extension ControlServer: EventLoopClient {
     }
     acceptAll()
     closeWatched(socket.descriptor)
-    socket = made
-    scheduleReview()
+    (socket, acceptsFrom) = (made, nil)
   }
 
-  /// Drops the clients that timed out, continues held requests, and updates what the loop waits for.
-  private func reviewClients() {
-    let time = now
-    for (id, client) in clients where client.deadline <= time {
-      let isHeld = client.held != nil
-      if client.isAsking {
-        refuse(
-          id,
-          client.missing
-            ?? (isHeld ? "\(Self.clientLimit) others are being answered" : "no request was received")
-        )
+  /// Refuses the requests that timed out, and drops the clients that have stopped reading.
+  private func handleTimeouts() {
+    let time: Instant = now
+    for id in clients.filter({ $0.value.deadline <= time }).keys {
+      guard let client = clients[id] else { continue }
+      switch client.stage {
+      case .line: refuse(id, "no request was received", skipping: nil)
+      case .held:
+        release(id)
+        let line: Line = Line(client.input.line ?? [], requestsByName)
+        refuse(id, "\(Self.clientLimit) others are being answered", skipping: line.wholeLength)
+      case .value(_, _, let length): refuse(id, client.missing ?? "", skipping: length)
+      case .answering, .answered: drop(id)
       }
-      drop(id)
     }
-    takeHeld()
-    let accepts = acceptsFrom <= time
-    ready.change(socket.descriptor, tag: Self.socketTag, readable: accepts, writable: false)
-    reviewAt = accepts ? .never : acceptsFrom
-    for (id, client) in clients {
-      reviewAt = min(reviewAt, client.deadline)
+    timeoutsAt = clients.values.lazy.map(\.deadline).min() ?? .never
+  }
+
+  /// Continues held and pipelined requests, writes collected answers, and updates what the loop waits for.
+  private func reviewChanged() {
+    for load in [ControlClient.Load.read, .write] {
+      while hasRoom(load), let id = held[load]?.first {
+        release(id)
+        if UnixSocket.hasHungUp(clients[id]?.descriptor ?? -1) {
+          drop(id)
+        } else {
+          takeLine(id, wasHeld: true)
+        }
+      }
+    }
+    for id in exchange(&changed, with: []) {
+      proceed(id)
+      if clients[id]?.isCorked == true {
+        // Its answers are written in the first step that finds no new one.
+        clients[id]?.isCorked = false
+        changed.insert(id)
+      } else if clients[id]?.isBlocked == false {
+        writeOutgoing(id)
+      }
+      guard let client = clients[id] else { continue }
+      timeoutsAt = min(timeoutsAt, client.deadline)
       guard client.watched != client.interest else { continue }
       clients[id]?.watched = client.interest
       ready.change(
         client.descriptor, tag: UInt64(id), readable: client.interest.reads, writable: client.interest.writes)
     }
   }
+
+  /// Changes a client's stage, and with it the limits against which the client counts.
+  private func change(_ id: Int, _ body: (ControlClient) -> Void) {
+    guard let client = clients[id] else { return }
+    tally(client, -1)
+    body(client)
+    tally(client, 1)
+    changed.insert(id)
+  }
+
+  private func tally(_ client: ControlClient, _ step: Int) {
+    if let load = client.load { loads[load, default: 0] += step }
+    if client.isLong { longCount += step }
+  }
+
+  private func hasRoom(_ load: ControlClient.Load) -> Bool { loads[load, default: 0] < Self.clientLimit }
 }
 
-// Connections and requests.
+// Connections.
 extension ControlServer {
   private func acceptAll() {
     // A limited number at once, so that connected clients get their answers.
     for _ in 0..<Self.newcomerLimit {
       guard OpenFiles.hasRoom(copying: socket.descriptor, leaving: Self.filesLeft) else {
-        acceptsFrom = now + 1_000_000_000
-        return
+        return setAccepting(false)
       }
       let descriptor = UnixSocket.accept(socket.descriptor)
       if descriptor == -EINTR || descriptor == -ECONNABORTED { continue }
       guard descriptor >= 0 else {
-        if descriptor != -EAGAIN { acceptsFrom = now + 1_000_000_000 }
+        if descriptor != -EAGAIN { setAccepting(false) }
         return
       }
       nextClient += 1
-      clients[nextClient] = ControlClient(descriptor: descriptor, deadline: now + patience)
+      clients[nextClient] = ControlClient(
+        descriptor: descriptor, isRestricted: restricts(descriptor), deadline: now + patience)
+      loads[.newcomer, default: 0] += 1
+      changed.insert(nextClient)
       guard ready.add(descriptor, tag: UInt64(nextClient), readable: true, writable: false) else {
-        refuse(nextClient, "the agent cannot watch another connection: try again later")
-        return drop(nextClient)
+        return refuse(nextClient, "the agent cannot watch another connection: try again later", skipping: nil)
       }
-      guard clients.values.count(where: { $0.isNewcomer }) > Self.newcomerLimit else { continue }
-      refuse(nextClient, "\(Self.newcomerLimit) other clients have sent no request yet: try again later")
-      drop(nextClient)
+      guard loads[.newcomer, default: 0] > Self.newcomerLimit else { continue }
+      refuse(
+        nextClient, "\(Self.newcomerLimit) other clients have sent no request yet: try again later",
+        skipping: nil)
     }
   }
 
+  private func setAccepting(_ accepts: Bool) {
+    acceptsFrom = accepts ? nil : now + 1_000_000_000
+    ready.change(socket.descriptor, tag: Self.socketTag, readable: accepts, writable: false)
+  }
+
   private func serve(_ id: Int, _ event: ReadyQueue.Event) {
+    changed.insert(id)
     if event.writable { writeOutgoing(id) }
-    // Only a field is read: a copy of the client would make every later change copy its bytes.
-    guard event.readable, let reads = clients[id]?.interest.reads else { return }
+    guard event.readable, let reads = clients[id]?.watched.reads else { return }
     // A descriptor that is not watched for reading is readable when the client has disconnected.
-    if reads { readRequest(id) } else { drop(id) }
+    guard reads else { return drop(id) }
+    if clients[id]?.interest.reads == true { readRequest(id) }
   }
 
   /// Ends a connection and the task that writes to it.
   private func drop(_ id: Int) {
+    release(id)
     guard let client = clients.removeValue(forKey: id) else { return }
+    tally(client, -1)
     client.answer?.cancel()
     client.waiter?.resume(returning: false)
     // A connection that ends with bytes unread looks broken at the other end, which should read its answer.
     _ = scratch.withUnsafeMutableBytes { read(client.descriptor, $0.baseAddress, $0.count) }
     closeWatched(client.descriptor)
-    acceptsFrom = Instant()
-    scheduleReview()
+    if acceptsFrom != nil { setAccepting(true) }
+    // Held requests get their turn in the next step.
+    changed.insert(id)
+    guard client.isKeptOpen else { return }
+    Task(executorPreference: loop) { [answer = client.answer, didClose] in
+      await answer?.value
+      await didClose(id)
+    }
   }
 
-  /// Sends an error instead of an answer, as far as the socket accepts it now.
-  private func refuse(_ id: Int, _ error: String, reason: String? = nil) {
-    var writer = JSONWriter()
-    writer.object { object in
-      object.field("error", error)
-      if let reason { object.field("reason", reason) }
+  /// Sends an error instead of an answer.
+  ///
+  /// - Parameter length: The bytes of the input that belong to the refused request. Without it, the start of the next request is
+  ///   unknown, and even a connection that is kept open ends.
+  private func refuse(_ id: Int, _ error: String, reason: String? = nil, skipping length: Int?) {
+    clients[id]?.append(Self.line(error, reason: reason))
+    guard let length, clients[id]?.isKeptOpen == true else {
+      writeOutgoing(id)
+      return drop(id)
     }
-    clients[id]?.outgoing += writer.bytes
-    writeOutgoing(id)
+    change(id) { client in
+      client.input.skip(length)
+      (client.stage, client.deadline) = (.line, .never)
+    }
   }
 
   private func readRequest(_ id: Int) {
     guard let descriptor = clients[id]?.descriptor else { return }
     let count = scratch.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
-    guard count > 0 else {
-      guard count == 0 || (errno != EAGAIN && errno != EINTR) else { return }
-      // A last line needs no end.
-      if let line = clients[id]?.incoming, !line.isEmpty, clients[id]?.announced == nil {
-        takeBytes(id, [UInt8(ascii: "\n")])
-        guard clients[id]?.isAsking == true, clients[id]?.held == nil else { return }
-      }
-      if let missing = clients[id]?.missing { refuse(id, missing) }
-      return drop(id)
+    guard count >= 0 || (errno != EAGAIN && errno != EINTR) else { return }
+    // A client that has disconnected has reported to its user that the agent does not answer. Its request is not carried out later.
+    guard count >= 0, !UnixSocket.hasHungUp(descriptor) else { return drop(id) }
+    let before: Int = clients[id]?.input.count ?? 0
+    clients[id]?.input.append(scratch[..<count])
+    clients[id]?.hasEnded = count == 0
+    // Programs on this machine send at once, but a large message may need longer on a busy one.
+    if case .value? = clients[id]?.stage, before / Self.renewal != (before + count) / Self.renewal {
+      clients[id]?.deadline = now + patience
     }
-    takeBytes(id, scratch[..<count])
-  }
-
-  /// Handles bytes that were received from a client.
-  private func takeBytes(_ id: Int, _ bytes: ArraySlice<UInt8>) {
-    var part = bytes
-    if clients[id]?.announced == nil {
-      let stop = part.firstIndex(of: UInt8(ascii: "\n"))
-      clients[id]?.incoming += part[..<(stop ?? part.endIndex)]
-      guard let line = clients[id]?.incoming, line.count <= ControlLine.lineLimit else {
-        refuse(id, "a request has at most \(ControlLine.lineLimit) bytes")
-        return drop(id)
-      }
-      guard let stop else { return }
-      clients[id]?.incoming = []
-      guard hasRoom(for: line) else {
-        clients[id]?.held = line + part[stop...]
-        return
-      }
-      take(id, line)
-      part = part[(stop + 1)...]
-    }
-    takeValue(id, part)
-  }
-
-  /// Whether the request at the start of some bytes can be answered now. Writes that wait for the node keep no read out, and
-  /// long answers have a limit of their own.
-  private func hasRoom(for bytes: [UInt8]) -> Bool {
-    let name =
-      ControlLine.words(of: bytes.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") })?.first
-      ?? []
-    let request = requests.first { $0.name.utf8.elementsEqual(name) }
-    if let request, request.isLong, request.valueLength == nil { return true }
-    let isWrite = request?.isWrite ?? false
-    return clients.values.count { $0.isBusy && $0.isWrite == isWrite } < Self.clientLimit
-  }
-
-  /// Continues requests that waited for others, in the order in which their clients connected.
-  private func takeHeld() {
-    for id in clients.filter({ $0.value.held != nil }).keys.sorted() {
-      guard let bytes = clients[id]?.held, hasRoom(for: bytes) else { continue }
-      clients[id]?.held = nil
-      takeBytes(id, bytes[...])
-    }
-  }
-
-  /// Finds the request, and starts its answer unless a value follows.
-  ///
-  /// A client that has disconnected has reported to its user that the agent does not answer. Its request is not carried out later.
-  private func take(_ id: Int, _ line: [UInt8]) {
-    guard let descriptor = clients[id]?.descriptor, !UnixSocket.hasHungUp(descriptor) else { return drop(id) }
-    guard var words = ControlLine.words(of: line.last == UInt8(ascii: "\r") ? line.dropLast() : line[...])
-    else {
-      refuse(id, ControlLine.malformed)
-      return drop(id)
-    }
-    let name = words.isEmpty ? [] : words.removeFirst()
-    guard let request = requests.first(where: { $0.name.utf8.elementsEqual(name) }) else {
-      let known = requests.map(\.usage).joined(separator: ", ")
-      refuse(id, "unknown request \(quoted(String(decoding: name, as: UTF8.self))); allowed are \(known)")
-      return drop(id)
-    }
-    clients[id]?.isWrite = request.isWrite
-    guard let valueLength = request.valueLength else { return begin(id, request, ControlCall(words: words)) }
-    do {
-      clients[id]?.announced = (request, words, try valueLength(words))
-    } catch {
-      refuse(id, "\(error)", reason: (error as? ControlFailure)?.reason)
-      drop(id)
-    }
+    proceed(id)
   }
 
   /// Bytes of a value after which there is time for more. Chosen here: the most that a value of a tuple has by default.
   private static let renewal = 64 << 10
+}
 
-  /// Receives a part of a value, and starts the answer when it is complete.
-  ///
-  /// The time limit starts with the connection, and again with every so many bytes. Programs on this machine send at
-  /// once, but a large message may need longer on a busy one.
-  private func takeValue(_ id: Int, _ part: ArraySlice<UInt8>) {
-    guard let (request, words, length) = clients[id]?.announced else { return }
-    let before = clients[id]?.incoming.count ?? 0
-    clients[id]?.incoming += part
-    if before / Self.renewal != (before + part.count) / Self.renewal {
-      clients[id]?.deadline = now + patience
-    }
-    guard let client = clients[id], client.incoming.count >= length else { return }
-    guard client.incoming.count == length else {
-      refuse(id, "the value was announced with \(length) bytes, and more were received: nothing was done")
-      return drop(id)
-    }
-    clients[id]?.announced = nil
-    clients[id]?.incoming = []
-    begin(id, request, ControlCall(words: words, value: client.incoming))
+// Requests.
+extension ControlServer {
+  private typealias Line = ControlRequestLine
+
+  /// Handles a client's input, until an answer has begun or more bytes are needed.
+  private func proceed(_ id: Int) {
+    takeValue(id)
+    while clients[id]?.takesLine == true, takeLine(id) {}
   }
 
-  /// Starts the task that answers a request.
-  private func begin(_ id: Int, _ request: ControlRequest, _ call: ControlCall) {
-    guard !request.isLong || clients.values.count(where: { $0.isLong }) < longLimit else {
-      refuse(id, "\(longLimit) others are watching or waiting, half as many as the agent may open files")
-      return drop(id)
+  /// Handles the next line, and the value after it. Returns false when the line is incomplete.
+  @discardableResult
+  private func takeLine(_ id: Int, wasHeld: Bool = false) -> Bool {
+    guard let line = clients[id]?.input.line.map({ Line($0, requestsByName) }) else {
+      return awaitLine(id)
     }
-    clients[id]?.isLong = request.isLong
-    clients[id]?.mayPause = request.mayPause
-    clients[id]?.deadline = .never
+    let isKeptOpen: Bool = clients[id]?.isKeptOpen == true
+    do {
+      let request: ControlRequest = try line.request(
+        among: requests, isRestricted: clients[id]?.isRestricted == true, isKeptOpen: isKeptOpen)
+      // Writes that wait for the node keep no read out, and long answers have a limit of their own.
+      let load: ControlClient.Load = request.isWrite ? .write : .read
+      let isNext: Bool = wasHeld || hasRoom(load) && held[load]?.first == nil
+      guard isNext || request.isLong && request.valueLength == nil else {
+        hold(id, load)
+        return true
+      }
+      let length: Int = try request.valueLength?(line.arguments) ?? 0
+      change(id) { client in
+        client.input.skip(line.length)
+        (client.stage, client.isWrite) = (
+          .value(request, words: line.arguments, length: length), request.isWrite
+        )
+        if isKeptOpen { client.deadline = now + patience }
+      }
+      takeValue(id)
+    } catch {
+      refuse(id, "\(error)", reason: (error as? ControlFailure)?.reason, skipping: line.wholeLength)
+    }
+    return true
+  }
+
+  /// Handles input that has no complete line. Returns whether it has one now.
+  private func awaitLine(_ id: Int) -> Bool {
+    guard
+      let (count, isKeptOpen, hasEnded) = clients[id].map({ ($0.input.count, $0.isKeptOpen, $0.hasEnded) })
+    else { return false }
+    if count > (isKeptOpen ? Self.readAhead : ControlLine.lineLimit) {
+      refuse(id, Line.tooLong, skipping: nil)
+    } else if hasEnded, count > 0, !isKeptOpen {
+      // A last line needs no end.
+      clients[id]?.input.append([UInt8(ascii: "\n")])
+      return true
+    } else if hasEnded, count > 0 {
+      refuse(id, "the last request has no end of line: nothing was done", skipping: count)
+    } else if hasEnded {
+      endAfterOutput(id)
+    }
+    return false
+  }
+
+  /// Removes a client from the queues of held requests.
+  private func release(_ id: Int) {
+    guard case .held? = clients[id]?.stage else { return }
+    held = held.mapValues { $0.filter { $0 != id } }
+  }
+
+  private func hold(_ id: Int, _ load: ControlClient.Load) {
+    held[load, default: []].append(id)
+    change(id) { client in
+      client.stage = .held
+      if client.isKeptOpen { client.deadline = now + patience }
+    }
+  }
+
+  /// Starts the answer once the request's value is complete.
+  private func takeValue(_ id: Int) {
+    guard case .value(let request, let words, let length)? = clients[id]?.stage,
+      let count = clients[id]?.input.count
+    else { return }
+    let isKeptOpen: Bool = clients[id]?.isKeptOpen == true
+    if count < length {
+      if clients[id]?.hasEnded == true { refuse(id, clients[id]?.missing ?? "", skipping: length) }
+    } else if count > length, request.valueLength != nil, !isKeptOpen {
+      let error: String =
+        "the value was announced with \(length) bytes, and more were received: nothing was done"
+      refuse(id, error, skipping: nil)
+    } else if request.isLong, !isKeptOpen, longCount >= longLimit {
+      let error: String =
+        "\(longLimit) others are watching or waiting, half as many as the agent may open files"
+      refuse(id, error, skipping: nil)
+    } else {
+      begin(id, request, ControlCall(words: words, value: clients[id]?.input.take(length) ?? []))
+    }
+  }
+
+  /// Passes a request to the client's task.
+  private func begin(_ id: Int, _ request: ControlRequest, _ given: ControlCall) {
+    var call: ControlCall = given
+    change(id) { client in
+      (client.stage, client.deadline) = (.answering(isLong: request.isLong), .never)
+      client.isKeptOpen = client.isKeptOpen || request.keepsOpen && call.words.isEmpty
+      // A pause must not end the connection's tuples. It keeps one answer in memory.
+      client.mayPause = request.mayPause || client.isKeptOpen
+      call.holder = client.isKeptOpen ? id : nil
+      client.next = (request, call)
+    }
+    guard clients[id]?.answer == nil else { return }
+    clients[id]?.answer = Task(executorPreference: loop) { await self.answerAll(id) }
+  }
+
+  /// Answers a client's requests for as long as complete ones follow. A task for each would cost more than a broadcast.
+  private func answerAll(_ id: Int) async {
     let answer = ControlAnswer(server: self, client: id)
-    clients[id]?.answer = Task(executorPreference: loop) {
+    while let (request, call) = clients[id]?.next.take() {
       do {
         try await request.answer(call, answer)
       } catch is CancellationError {
-        return await self.drop(id)
+        return drop(id)
       } catch {
-        let reason = (error as? ControlFailure)?.reason
-        try? await answer.post { writer in
-          writer.object { object in
-            object.field("error", "\(error)")
-            if let reason { object.field("reason", reason) }
-          }
-        }
+        try? post(Self.line("\(error)", reason: (error as? ControlFailure)?.reason), to: id)
       }
-      await self.finish(id)
+      finish(id)
     }
+    clients[id]?.answer = nil
+  }
+
+  private static func line(_ error: String, reason: String?) -> [UInt8] {
+    var writer = JSONWriter()
+    writer.object { object in
+      object.field("error", error)
+      if let reason { object.field("reason", reason) }
+    }
+    return writer.bytes
   }
 }
 
@@ -365,6 +461,7 @@ extension ControlServer {
   /// Sends a list, page by page as the client reads it; later posts follow it.
   func list(for id: Int, pages: @escaping @Sendable (Int) -> [UInt8]?) throws {
     clients[id]?.pages = pages
+    clients[id]?.nextPage = 0
     try kick(id)
   }
 
@@ -412,15 +509,28 @@ extension ControlServer {
     guard isThere else { throw CancellationError() }
   }
 
-  /// Writes unless the socket is known to be full.
+  /// Writes unless the socket is known to be full, or further answers can join this one.
   private func kick(_ id: Int) throws {
-    if clients[id]?.isBlocked == false { writeOutgoing(id) }
+    if clients[id].map({ $0.isKeptOpen && $0.input.count > 0 && $0.backlog < Self.outputMark }) == true {
+      clients[id]?.fill(upTo: Self.outputMark)
+      clients[id]?.isCorked = true
+      changed.insert(id)
+    } else if clients[id]?.isBlocked == false {
+      writeOutgoing(id)
+    }
     guard clients[id] != nil else { throw CancellationError() }
   }
 
-  /// Ends the connection when all is sent.
+  /// Continues with the next request, or ends the connection.
   private func finish(_ id: Int) {
-    clients[id]?.isAnswered = true
+    guard clients[id]?.isKeptOpen == true else { return endAfterOutput(id) }
+    change(id) { $0.stage = .line }
+    proceed(id)
+  }
+
+  /// Ends a connection when all is sent.
+  private func endAfterOutput(_ id: Int) {
+    change(id) { $0.stage = .answered }
     if clients[id]?.isIdle == true { drop(id) }
   }
 
@@ -441,12 +551,12 @@ extension ControlServer {
     }
     if rest.isIdle {
       clients[id]?.isBlocked = false
-      clients[id]?.deadline = .never
-      if rest.isAnswered { drop(id) }
+      if !rest.isAsking { clients[id]?.deadline = .never }
+      if case .answered = rest.stage { drop(id) }
     } else {
       clients[id]?.isBlocked = true
       if !rest.mayPause, count > 0 || rest.deadline == .never { clients[id]?.deadline = now + patience }
-      scheduleReview()
     }
+    if rest.isKeptOpen || !rest.isIdle { changed.insert(id) }
   }
 }

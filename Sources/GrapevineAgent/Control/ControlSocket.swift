@@ -26,8 +26,11 @@ struct ControlSocket: Sendable {
 
   /// Listens at the path. The socket of a dead process is replaced.
   ///
+  /// - Parameter group: A group that may connect too.
   /// - Throws: `ControlFailure` when a living process listens there, or the system refuses.
-  static func create(at path: String, for use: Use = .control) throws(ControlFailure) -> ControlSocket {
+  static func create(at path: String, for use: Use = .control, admitting group: gid_t? = nil)
+    throws(ControlFailure) -> ControlSocket
+  {
     try UnixSocket.check(path: path)
     let lock = Self.lockDirectory(of: path)
     defer { if lock >= 0 { close(lock) } }
@@ -40,7 +43,8 @@ struct ControlSocket: Sendable {
         throw ControlFailure("no \(use.noun) can be made at \(path)", error: -error)
       }
       // Before any client can connect, which needs `listen`.
-      let (identity, refusal) = UnixRights.give(toSocket: path, mode: use.mode, group: nil)
+      let (identity, refusal) = UnixRights.give(
+        toSocket: path, mode: group == nil ? use.mode : 0o660, group: group)
       guard identity != nil || refusal == EPERM || refusal == ENOENT else {
         throw ControlFailure("the \(use.noun) \(path) cannot be inspected", error: refusal)
       }
@@ -51,6 +55,13 @@ struct ControlSocket: Sendable {
       }
       guard refusal == 0 else {
         throw ControlFailure("the \(use.noun) \(path) cannot be used", error: refusal)
+      }
+      var status: stat = stat()
+      if let group, lstat(path, &status) != 0 || status.st_gid != group {
+        unlink(path)
+        throw ControlFailure(
+          "the \(use.noun) \(path) cannot be given to the group \(group): the agent's user must be in that group, and "
+            + "the packaged service can admit only its own group, grapevine")
       }
       guard listen(descriptor, Self.backlog) == 0 else {
         throw ControlFailure("the \(use.noun) \(path) cannot be used", error: errno)

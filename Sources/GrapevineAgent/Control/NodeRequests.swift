@@ -12,14 +12,14 @@ extension ControlRequest {
   static func all(
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
     keys: ClusterKeys? = nil, policy: KeptPolicy = KeptPolicy(), tags: AgentTags? = nil, listeners: Listeners,
-    redis: AgentRedis? = nil,
+    redis: AgentRedis? = nil, held: HeldTuples = HeldTuples(),
     part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
     let own: OwnFiles = OwnFiles(keys: keys?.file, directory: configuration.dataDirectory)
-    return [members(node), watch(node), Self.tags(node, tags), health(node)]
-      + tuples(of: node, rules: rules, own: own)
-      + talk(of: node) + [listen(listeners), events(listeners)]
+    return [members(node), watch(node), Self.tags(node, tags), health(node), keepOpen]
+      + tuples(of: node, rules: rules, own: own, held: held)
+      + talk(of: node) + [question(node, listeners.names), reply(node), listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
       + info(of: node, configuration, listeners, redis)
       + distances(of: node) + [owner(node)]
@@ -27,17 +27,28 @@ extension ControlRequest {
       + (configuration.cut.map { [deaf($0)] } ?? [])
   }
 
+  /// Lets further requests follow on the connection.
+  static var keepOpen: ControlRequest {
+    var request: ControlRequest = ControlRequest(name: "keep-open", usage: "keep-open") { words, answer in
+      try check(words, of: "keep-open")
+      try await end(answer) { _ in }
+    }
+    (request.isLong, request.keepsOpen) = (true, true)
+    return request
+  }
+
   private static func health(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "health", usage: "health") { words, answer in
       try Self.check(words, of: "health")
       let (health, lifecycle) = (await node.members.localHealth, await node.lifecycle)
-      let (isReady, progress) = (await node.isReady, await node.tupleProgress)
+      let (isReady, progress, isCutOff) = (await node.isReady, await node.tupleProgress, await node.isCutOff)
       try await answer.post { writer in
         writer.object { object in
           object.field("end", true)
           object.field("member", node.identity.description)
           object.field("lifecycle", "\(lifecycle)")
           object.field("ready", isReady)
+          object.field("cutOff", isCutOff)
           object.field(of: progress)
           object.field("localHealth", health)
         }

@@ -179,15 +179,17 @@ extension ControlRequest {
   }
 
   /// Replaces errors by texts for people.
-  private static func reporting(_ body: () async throws -> Void) async throws {
+  private nonisolated(nonsending) static func reporting(
+    _ body: nonisolated(nonsending) () async throws -> Void
+  ) async throws {
     do {
       try await body()
     } catch let error as DirectError {
-      throw ControlFailure(text(of: error))
+      throw ControlFailure(text(of: error), reason: error == .notConnected ? "notReady" : nil)
     } catch let error as DirectFailure {
       throw ControlFailure(error.description)
     } catch let error as BroadcastError {
-      throw ControlFailure(text(of: error))
+      throw ControlFailure(text(of: error), reason: error == .notConnected ? "notReady" : nil)
     }
   }
 

@@ -29,7 +29,7 @@ extension ControlRequest {
         try await group.waitForAll()
       }
     }
-    request.isLong = true
+    (request.isLong, request.isEndless) = (true, true)
     return request
   }
 

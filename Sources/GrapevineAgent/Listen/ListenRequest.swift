@@ -24,7 +24,7 @@ extension ControlRequest {
       }
       await listeners.end(listener, words.topics)
     }
-    (request.isLong, request.mayPause) = (true, true)
+    (request.isLong, request.isEndless, request.mayPause) = (true, true, true)
     return request
   }
 }

@@ -37,7 +37,7 @@ extension ControlRequest {
         try await answer.post { MemberReport.event(event, at: at, own: node.identity, &$0) }
       }
     }
-    request.isLong = true
+    (request.isLong, request.isEndless) = (true, true)
     return request
   }
 

@@ -81,7 +81,7 @@ extension ControlRequest {
         guard await pieces.awaitChange() else { return }
       }
     }
-    request.mayPause = true
+    (request.isEndless, request.mayPause) = (true, true)
     return request
   }
 

@@ -8,10 +8,13 @@ import GrapevineTransport
 
 extension ControlRequest {
   /// The requests about tuples. Docs/control-socket.md describes them.
-  static func tuples(of node: GossipNode, rules: TupleRules?, own: OwnFiles) -> [ControlRequest] {
+  static func tuples(of node: GossipNode, rules: TupleRules?, own: OwnFiles, held: HeldTuples)
+    -> [ControlRequest]
+  {
     let turns: BackupTurns = BackupTurns()
     return [
-      tupleGet(node), tuplePut(node, valueLimit: rules?.valueLimit ?? 0), tupleRemove(node), tupleList(node),
+      tupleGet(node), tuplePut(node, held, valueLimit: rules?.valueLimit ?? 0), tupleRemove(node),
+      tupleList(node),
       tupleWatch(node), tupleCount(node), tupleBackup(node, turns, sparing: own),
       tupleRestore(node, turns, valueLimit: rules?.valueLimit ?? 0),
     ]
@@ -36,7 +39,7 @@ extension ControlRequest {
     }
   }
 
-  private static func tuplePut(_ node: GossipNode, valueLimit: Int) -> ControlRequest {
+  private static func tuplePut(_ node: GossipNode, _ held: HeldTuples, valueLimit: Int) -> ControlRequest {
     .ofBytes(
       "tuple-put", usage: TupleWrite.usage,
       valueLength: { words in
@@ -49,10 +52,13 @@ extension ControlRequest {
       answer: { call, answer in
         let write = try TupleWrite(put: call.words)
         if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
+        if held.needsSweep { await held.sweep(at: node) }
+        let (key, holder): (TupleKey, Int?) = (write.key, write.lifetime == .ephemeral ? call.holder : nil)
         try await reporting(answer, node) {
           let version = try await node.tuples.publish(
-            write.key, call.value, lifetime: write.lifetime, if: write.condition,
-            acknowledged: write.acknowledgement)
+            key, call.value, lifetime: write.lifetime, if: write.condition,
+            acknowledged: write.acknowledgement
+          ) { held.didWrite(key, holder: holder) }
           try await end(answer) { $0.field("version", version.description) }
         }
       })

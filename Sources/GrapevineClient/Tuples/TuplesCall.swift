@@ -34,6 +34,8 @@ struct TuplesCall: Sendable, Equatable {
   var replaces = false
   /// Whether nothing is written.
   var isTrial = false
+  /// The program that holds the tuple, and its arguments.
+  var command: [String] = []
 
   /// The longest value that any configuration allows; see `TupleRules.valueLimit`.
   static let valueLimit = 1 << 24 - 1
@@ -47,15 +49,16 @@ struct TuplesCall: Sendable, Equatable {
     switch verb {
     case .count: break
     case .backup, .restore: file = try path(arguments.operand ?? "")
-    case .get, .remove, .put: write.key = try key(arguments.operand ?? "", "KEY")
+    case .get, .remove, .put, .hold: write.key = try key(arguments.operand ?? "", "KEY")
     case .list, .watch:
       if let prefix = arguments.operand { scope = .prefix(try key(prefix, "PREFIX")) }
     }
-    if verb == .put {
+    if verb == .put || verb == .hold {
       // A script passes an empty key when its variable is not set. Reading and removing such a key stays possible.
       guard !write.key.bytes.isEmpty else { throw verb.table.failure("KEY is empty") }
       write.lifetime = try lifetime(arguments)
       source = try source(arguments)
+      command = Array(arguments.operands.dropFirst(2))
     }
     if verb == .put || verb == .remove {
       write.condition = try condition(arguments)
@@ -78,7 +81,7 @@ struct TuplesCall: Sendable, Equatable {
     let key = ControlLine.escaped(write.key.bytes)
     switch verb {
     case .get: return ("tuple-get \(key)", [])
-    case .put:
+    case .put, .hold:
       let value = try value()
       var write = write
       write.length = value.count
@@ -100,7 +103,7 @@ struct TuplesCall: Sendable, Equatable {
   }
 
   /// The bytes of the value; of one that is too long, more than any agent accepts, which refuses it with its own limit.
-  private func value() throws(ControlFailure) -> [UInt8] {
+  func value() throws(ControlFailure) -> [UInt8] {
     do throws(FileFailure) {
       switch source {
       case .bytes(let text): return text

@@ -23,7 +23,7 @@ package enum TuplesCommand {
   /// Milliseconds for an agent to write or read a backup. Chosen here: a million tuples on a slow disk.
   private static let backupPatience: Int32 = 600_000
   /// The longest line about a tuple: the longest value of all, each byte as `\u00XX`, and the rest.
-  private static let lineLimit = 6 << 24 + 64 << 10
+  static let lineLimit = 6 << 24 + 64 << 10
 
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {
     switch list.first {
@@ -70,8 +70,9 @@ package enum TuplesCommand {
     """
   private static let example = """
     Example:
-      grapevine tuples put service/web 10.0.0.4:80 --expires 30s
-      grapevine tuples get service/web
+      grapevine tuples put flags/checkout on
+      grapevine tuples get flags/checkout
+      grapevine tuples hold service/web/host4 10.0.0.4:80 -- ./server
       grapevine tuples watch service/
       grapevine tuples backup tuples.backup
 
@@ -90,6 +91,7 @@ package enum TuplesCommand {
 
   private static func run(_ call: TuplesCall) -> Int32 {
     let command: String = "tuples " + call.verb.rawValue
+    if call.verb == .hold { return HoldCall.run(call) }
     if !call.file.isEmpty { TemporaryFiles.run(command) { try BackupCall(call, $0).run() } }
     if call.verb == .watch {
       TemporaryFiles.run(command, interrupted: Code.done) { _ in try ask(call, TuplesOutput(call)) }
@@ -103,7 +105,7 @@ package enum TuplesCommand {
   private static func patience(of verb: TuplesVerb) -> Int32 {
     switch verb {
     case .get, .list, .watch, .count: readPatience
-    case .put, .remove: writePatience
+    case .put, .hold, .remove: writePatience
     case .backup, .restore: backupPatience
     }
   }

@@ -77,7 +77,7 @@ struct TuplesOutput {
     case .get, .list:
       if call.isJSON, call.verb == .list { _ = print(line, orText: nil) }
       return Code.done
-    case .put, .remove: return print(line, orText: end.version) ?? Code.done
+    case .put, .hold, .remove: return print(line, orText: end.version) ?? Code.done
     case .count: return print(line, orText: "\(end.count)") ?? Code.done
     case .watch: return print(line, orText: "-- \(counted(end.count, "tuple")); changes follow --")
     case .backup:

@@ -4,7 +4,7 @@ import GrapevineConsole
 
 /// The verbs for tuples.
 package enum TuplesVerb: String, CaseIterable, Sendable {
-  case get, put, remove, list, watch, count, backup, restore
+  case get, put, hold, remove, list, watch, count, backup, restore
 
   static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
 
@@ -12,6 +12,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     switch self {
     case .get: "Write the value of a key to standard output"
     case .put: "Write a value to a key"
+    case .hold: "Run a command, and hold a tuple while it runs"
     case .remove: "Remove the tuple of a key"
     case .list: "Show keys and values"
     case .watch: "Show keys and values, then their changes"
@@ -25,6 +26,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     switch self {
     case .get: Self.getTable
     case .put: Self.putTable
+    case .hold: Self.holdTable
     case .remove: Self.removeTable
     case .list: Self.listTable
     case .watch: Self.watchTable
@@ -80,7 +82,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     operands: [key], notes: "On a terminal, a line break is added where the value ends without one.",
     exitCodes: codes(TuplesCommand.Code.noSuchTuple),
     example: """
-      grapevine tuples get service/web
+      grapevine tuples get flags/sale
       grapevine tuples get motd > motd.txt
       """)
 
@@ -120,11 +122,36 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       """,
     exitCodes: codes(TuplesCommand.Code.conditionNotMet),
     example: """
-      grapevine tuples put service/web 10.0.0.4:80 --renewed 30s
+      grapevine tuples put flags/sale on --expires 2h
       grapevine tuples put motd --file motd.txt
       date | grapevine tuples put now -
       grapevine tuples put host/$HOSTNAME up --ephemeral
       """)
+
+  private static let holdTable: CommandLineTable = CommandLineTable(
+    name: "tuples hold",
+    summary: "Writes a tuple and runs a command. The tuple ends with the command, even when that is killed.",
+    options: [.agent, Readiness.option, hex],
+    operands: [
+      key,
+      Operand(
+        name: "VALUE", help: "The value as text; - for the bytes of standard input", isRequired: true,
+        takesBytes: true),
+      Operand(
+        name: "COMMAND", help: "The program and its arguments, after --", isRequired: true, isRepeated: true,
+        takesBytes: true),
+    ],
+    notes: """
+      The command replaces this process, so it gets all signals, and the exit code is the command's. It must stay in the
+      foreground. A second process holds the tuple, and writes it again after a restart of the agent, unless another
+      writer has replaced it. Give each instance a key of its own.
+      """,
+    exitCodes: [
+      (TuplesCommand.Code.failed, "no agent answers, or it refused; the command was not run"),
+      (TuplesCommand.Code.usage, "the command line cannot be understood"),
+      (126, "the command cannot be run"), (127, "the command was not found"),
+    ],
+    example: "grapevine tuples hold service/web/$HOSTNAME 10.0.0.4:8000 -- python3 -m http.server 8000")
 
   private static let removeTable = CommandLineTable(
     name: "tuples remove",
@@ -132,7 +159,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     options: [.agent, Readiness.option, hex, ifVersion, noWait, .agentJSON], operands: [key],
     notes: conditionNote,
     exitCodes: codes(TuplesCommand.Code.noSuchTuple, TuplesCommand.Code.conditionNotMet),
-    example: "grapevine tuples remove service/web")
+    example: "grapevine tuples remove flags/sale")
 
   private static let listTable = CommandLineTable(
     name: "tuples list", summary: "Shows the tuples that the agent knows, in order of their keys.",

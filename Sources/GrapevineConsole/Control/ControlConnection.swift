@@ -34,7 +34,7 @@ package final class ControlConnection {
   ///   - patience: The timeout for connecting and for each write of the request, in milliseconds. Chosen
   ///     here: a running agent needs far less.
   ///   - trusted: The users that the agent may run as: this one, root, which can act as this one anyway, and for root the
-  ///     one of the service.
+  ///     one of the service. An agent that admits a group of this process is trusted too: see `GroupSocket`.
   /// - Throws: `ControlFailure` when no agent listens, or it runs as another user; then nothing was sent.
   package init(
     path: String, request: String, value: [UInt8] = [], lineLimit: Int = ControlConnection.lineLimit,
@@ -57,6 +57,10 @@ package final class ControlConnection {
         "there is no control socket \(path): start that agent, or choose another one\(AgentSearch().alternatives)"
       )
     case EAGAIN: throw silence()
+    case EACCES:
+      throw ControlFailure(
+        "this user may not use the agent at \(path): run this as the agent's user, or as a user of its --admit-group"
+      )
     default: throw ControlFailure("the agent at \(path) cannot be asked", error: -error)
     }
     try Self.check(UnixRights.peer(of: descriptor), among: trusted, at: path)
@@ -82,7 +86,7 @@ package final class ControlConnection {
     _ listener: uid_t?, among trusted: [uid_t], at path: String
   ) throws(ControlFailure) {
     guard let listener else { throw ControlFailure("the system does not report who listens at \(path)") }
-    guard !trusted.contains(listener) else { return }
+    guard !trusted.contains(listener), !GroupSocket.isTrusted(path) else { return }
     throw ControlFailure(
       "another user (\(listener)) listens at \(path), and was asked nothing: if the agent is that user's, run this as "
         + "that user, as with sudo -u '#\(listener)'; if not, name yours with --agent")
@@ -95,7 +99,7 @@ package final class ControlConnection {
   /// Writes a request.
   ///
   /// An agent may refuse a request before it has read all of it. The rest is not sent then, and its answer is read.
-  private func send(_ bytes: [UInt8]) throws(ControlFailure) {
+  package func send(_ bytes: [UInt8]) throws(ControlFailure) {
     var rest = bytes[...]
     while !rest.isEmpty {
       let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }

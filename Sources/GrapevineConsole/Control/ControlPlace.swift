@@ -95,14 +95,21 @@ package struct ControlPlace: Equatable, Sendable {
     guard status.st_mode & S_IFMT == S_IFDIR else {
       throw ControlFailure("\(directory) is not a directory: remove it, or choose a socket with --control")
     }
-    // Below /run only root makes directories, so it may trust this one, which belongs to the service's user.
-    guard status.st_uid == geteuid() || (self == .system && geteuid() == 0) else {
-      let advice = self == .system ? "run this as root" : "have it removed, or choose a socket with --control"
+    // Below /run only root makes directories, so root and admitted users may trust this one, which belongs to the service's user.
+    guard status.st_uid == geteuid() || (self == .system && (geteuid() == 0 || admitsThisUser)) else {
+      let advice =
+        self == .system
+        ? "run this as root, or as a user of the agent's --admit-group"
+        : "have it removed, or choose a socket with --control"
       throw ControlFailure("the directory \(directory) belongs to another user (\(status.st_uid)): \(advice)")
     }
     guard status.st_mode & 0o022 == 0 else {
       throw ControlFailure("others may write to the directory \(directory): chmod 700 \(directory)")
     }
+  }
+
+  private var admitsThisUser: Bool {
+    fileNames(in: directory)?.contains { GroupSocket.isTrusted("\(directory)/\($0)") } == true
   }
 
   /// Returns the sockets in the directory, including dead ones, sorted by port; none when there is no

@@ -162,9 +162,11 @@ extension DirectWords {
   ) throws(ControlFailure) -> [(name: String, value: String)] {
     var options: [(name: String, value: String)] = []
     for word in words.dropFirst() {
-      let parts = try text(word, usage).split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      guard parts.count == 2 else { throw unknown(String(parts[0]), usage) }
-      options.append((String(parts[0]), String(parts[1])))
+      let whole: String = try text(word, usage)
+      guard let sign = word.firstIndex(of: UInt8(ascii: "=")) else { throw unknown(whole, usage) }
+      options.append(
+        (String(decoding: word[..<sign], as: UTF8.self), String(decoding: word[(sign + 1)...], as: UTF8.self))
+      )
     }
     return options
   }

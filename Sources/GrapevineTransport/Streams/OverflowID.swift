@@ -8,9 +8,9 @@
 ///
 /// `stat` and SO_PEERCRED show all of them as one (user_namespaces(7)): two files, or a file and a peer, that have this
 /// id may belong to different users.
-enum OverflowID {
+package enum OverflowID {
   /// That of users; nil where all are mapped, as outside of containers.
-  static let user = read("/proc/self/uid_map", "/proc/sys/kernel/overflowuid")
+  package static let user = read("/proc/self/uid_map", "/proc/sys/kernel/overflowuid")
   /// That of groups; nil where all are mapped.
   static let group = read("/proc/self/gid_map", "/proc/sys/kernel/overflowgid")
 
