@@ -12,6 +12,7 @@ ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES) libpq-dev
 
 # Programs that tests start. Only root can run the tests that need nftables and curl.
 TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libc-ares2 libevent-2.1-7 libreadline8 libxml2 openssl python3 python3-redis \
+  gunicorn python3-pytest python3-uvicorn \
   redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),curl nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
@@ -159,6 +160,13 @@ bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure: Measure
 	$(MAKE) -C Laboratory/Benchmarks/floor
 	$(MAKE) .build/pittacus/rate
 	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS); status=$$?; $(BENCH_NETWORKS) && exit $$status
+	$(if $(BENCH_ARGUMENTS),,$(MAKE) bench-python BUILT=1)
+
+.PHONY: bench-python
+bench-python: linux agent-packages brokers  ## Measure: Measure the Python package beside redis-py (Linux)
+	@Scripts/need python3 python3-redis
+	$(if $(BUILT),,$(RELEASE) --product grapevine)
+	PYTHONPATH=Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers
 
 BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARGUMENTS),,all)),$(MAKE) networks,\
   echo "For the rows on slow, far and lossy links, run 'make networks' on Linux as root." >&2)
@@ -227,6 +235,8 @@ upgrade: agent-packages $(RELEASED_AGENTS)  ## Release: Replace clusters of rele
 	  printf '\nAgents of the released commit %.7s:\n' $$commit; \
 	  Scripts/upgrade .build/released/$$commit/grapevine $(RELEASE_BIN)/grapevine || status=1; \
 	done; \
+	Scripts/need python3-pytest && /usr/bin/python3 -B -m pytest -q Tests/Python/test_released.py \
+	  --released=$(CURDIR)/$(lastword $(RELEASED_AGENTS)) || status=1; \
 	Scripts/upgrade-killed $(lastword $(RELEASED_AGENTS)) $(RELEASE_BIN)/grapevine && exit $$status
 
 # The agents of 0.3.0 and 0.4.0.
@@ -364,7 +374,7 @@ image: linux agent-packages  ## Release: Build an OCI image of the agent into ou
 	Scripts/image $(RELEASE_BIN)/grapevine out
 
 wheel: linux agent-packages  ## Release: Build a wheel and an archive of agent and web page into out, and test them (Debian)
-	@Scripts/need $(WEB_PACKAGES) binutils python3 python3-venv redis-tools
+	@Scripts/need $(WEB_PACKAGES) binutils git python3 python3-venv redis-tools
 	$(if $(BUILT),,-@Scripts/need valgrind)
 	$(if $(BUILT),,$(MAKE) functions)
 	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
@@ -392,7 +402,7 @@ recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Test: Run 
 doors: linux agent-packages  ## Test: Check what programs see at each interface through restarts and faults (Linux, as root; DOOR_RUNS=30 SEED=1)
 	@Scripts/need iproute2 procps python3
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
-	PYTHONPATH=Tests/Recipes:Tests/Redis /usr/bin/python3 -B Tests/Doors/run.py $(RELEASE_BIN) $(DOOR_ARGUMENTS) \
+	PYTHONPATH=Tests/Recipes:Tests/Redis:$(CURDIR)/Python PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 -B Tests/Doors/run.py $(RELEASE_BIN) $(DOOR_ARGUMENTS) \
 	  $(if $(DOOR_RUNS),--seed $(SEED) --runs $(DOOR_RUNS))
 
 # With BUILT=1, `wheel` has run before. Go is only unpacked, which is faster for its thousands of files.

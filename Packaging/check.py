@@ -2,7 +2,8 @@
 
 Usage: check.py WHEEL ARCHIVE
 
-The programs get only that environment on their PATH, so they find no Swift. All traffic stays on loopback.
+The programs get only that environment on their PATH, so they find no Swift. All traffic stays on loopback,
+except that pip fetches setuptools.
 """
 import contextlib
 import json
@@ -19,6 +20,7 @@ from typing import Any
 
 # Chosen here: far beyond what a step takes on a busy machine.
 TIMEOUT = 120
+ROOT = Path(__file__).resolve().parents[1]
 
 
 def require(claim: str, condition: Callable[[], object], seconds: float = TIMEOUT) -> None:
@@ -120,6 +122,24 @@ def check_cluster(home: Home) -> None:
         require("the tuple is kept", has_tuple)
 
 
+def check_python(home: Home) -> None:
+    """Runs the manual's page from the wheel, and connects with the package alone, from a git URL."""
+    page: str = str(ROOT / "Tests/Python/page.py")
+    require("the page about Python runs", lambda: "passed" in home.run("python", "-B", page), seconds=0)
+    # A repository of the present files: the checkout may have none, or changes that are not committed.
+    source: Path = home.folder / "source"
+    shutil.copytree(ROOT / "Python", source / "Python")
+    shutil.copy(ROOT / "pyproject.toml", source)
+    script: str = (
+        "git init -q && git add . && git -c user.name=check -c user.email=check@localhost commit -qm check "
+        '&& "$0" -m venv ../alone && ../alone/bin/pip install -q "git+file://$PWD"')
+    subprocess.run(["sh", "-c", script, sys.executable], cwd=source, check=True, timeout=TIMEOUT)
+    with home.agent("three"):
+        program: str = "import grapevine; print(grapevine.connect('three.sock').members()[0].name)"
+        name: str = home.run(str(home.folder / "alone/bin/python"), "-c", program)
+        require("the package from a git URL connects", lambda: name == "three\n", seconds=0)
+
+
 def main(wheel: Path, archive: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="grapevine-wheel-", dir="/tmp") as folder:
         home = Home(Path(folder), wheel)
@@ -127,6 +147,7 @@ def main(wheel: Path, archive: Path) -> None:
         report: str = home.run("grapevine", "demo")
         require("the demo delivers every message", lambda: "Every message arrived" in report, seconds=0)
         check_cluster(home)
+        check_python(home)
 
 
 if __name__ == "__main__":

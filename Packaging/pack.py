@@ -1,4 +1,5 @@
-"""Writes a wheel and an archive of the programs that Packaging/link has made.
+"""Writes a wheel and an archive of the programs that Packaging/link has made. The wheel also has the
+Python package.
 
 Usage: pack.py FOLDER OUT
 
@@ -26,9 +27,11 @@ METADATA = """Metadata-Version: 2.4
 Name: grapevine-agent
 Version: {version}
 Summary: Reliable gossip between machines, without a server
+Requires-Python: >=3.10
 {licences}
-The command `grapevine`, and its web page. Agents find each other, notice failures, and share messages and
-settings. Redis clients can publish and subscribe through them. Try `grapevine demo`.
+The package `grapevine`, the command of that name, and its web page.
+Agents find each other, notice failures, and share messages and settings.
+Redis clients can publish and subscribe through them. Try `grapevine demo`.
 """
 
 
@@ -56,6 +59,8 @@ def write_wheel(out: Path, version: str, files: dict[str, bytes], date: int) -> 
     places: dict[str, str] = {"bin": f"{name}.data/scripts", "licences": f"{info}/licenses"}
     content: dict[str, bytes] = {
         f"{places[Path(path).parent.name]}/{Path(path).name}": data for path, data in files.items()}
+    for source in sorted((ROOT / "Python/grapevine").glob("*.*")):
+        content[f"grapevine/{source.name}"] = source.read_bytes()
     licences: str = "".join(
         f"License-File: {Path(path).name}\n" for path in files if path.startswith("licences/"))
     content[f"{info}/METADATA"] = METADATA.format(version=version, licences=licences).encode()

@@ -1,0 +1,116 @@
+"""One connection to an agent."""
+
+import contextlib
+import os
+import socket
+import threading
+import weakref
+
+from . import _search
+from ._protocol import Answer, Decoder, Line
+from ._runner import Runner
+
+# Chosen here: as much as a socket holds.
+_READ_BYTES: int = 256 << 10
+_NO_SIGNAL: int = getattr(socket, "MSG_NOSIGNAL", 0)
+
+# A fork must close its copies, or the parent's tuples would outlive the parent.
+_sockets: "weakref.WeakSet[socket.socket]" = weakref.WeakSet()
+_forking = threading.RLock()
+
+
+def _close_inherited() -> None:
+    global _forking
+    _forking = threading.RLock()
+    for inherited in list(_sockets):
+        inherited.close()
+
+
+os.register_at_fork(
+    before=lambda: _forking.acquire(), after_in_parent=lambda: _forking.release(),
+    after_in_child=_close_inherited)
+
+
+class NotSent(ConnectionError):
+    """The agent had closed the connection before the request."""
+
+
+class Connection:
+    """Raises OSError when it breaks. A timeout or a cancellation leaves it usable."""
+
+    def __init__(self, runner: Runner, path: str) -> None:
+        with _forking:
+            self._socket = socket.socket(socket.AF_UNIX)
+            _sockets.add(self._socket)
+        self._runner: Runner = runner
+        self._process: int = os.getpid()
+        self._decoder = Decoder()
+        self._outgoing = memoryview(b"")
+        self._answer: Answer = []
+        self._unanswered: int = 0
+        # Whether an exception, such as KeyboardInterrupt, may have come between a call and its record.
+        self._is_torn: bool = False
+        self._socket.setblocking(False)
+        self._socket.connect(path)
+        _search.check_listener(self._socket, path)
+
+    def __del__(self) -> None:
+        with contextlib.suppress(AttributeError):
+            self._socket.close()
+
+    def close(self) -> None:
+        """Ends the connection, and wakes its reader. The descriptor stays valid for that reader."""
+        with contextlib.suppress(OSError):
+            if self._process == os.getpid():
+                self._socket.shutdown(socket.SHUT_RDWR)
+            else:
+                self._socket.close()
+
+    def send(self, data: bytes) -> None:
+        self._outgoing = memoryview(bytes(self._outgoing) + data if self._outgoing else data)
+        try:
+            self._flush()
+        except OSError as error:
+            raise NotSent("the agent has disconnected") from error
+
+    def _flush(self) -> None:
+        if self._outgoing:
+            with contextlib.suppress(BlockingIOError):
+                self._outgoing = self._outgoing[self._socket.send(self._outgoing, _NO_SIGNAL):]
+
+    async def read(self, deadline: float) -> list[Line]:
+        """Returns the next lines, of which there may be none."""
+        self._is_torn = False
+        if not await self._runner.wait(deadline, self._socket.fileno(), bool(self._outgoing)):
+            raise TimeoutError("the agent does not answer")
+        self._is_torn = True
+        try:
+            self._flush()
+        except OSError:
+            # The agent's refusal may wait to be read.
+            self._outgoing = memoryview(b"")
+        try:
+            chunk: bytes = self._socket.recv(_READ_BYTES)
+        except BlockingIOError:
+            return []
+        if not chunk:
+            raise ConnectionError("the agent has disconnected")
+        return self._decoder.lines(chunk)
+
+    async def ask(self, requests: list[bytes], deadline: float) -> list[Answer]:
+        """Sends requests, and returns their answers. It discards those of interrupted calls."""
+        if self._is_torn:
+            raise NotSent("an earlier call was interrupted")
+        self._is_torn = True
+        self.send(b"".join(requests))
+        self._unanswered += len(requests)
+        answers: list[Answer] = []
+        while self._unanswered:
+            for line in await self.read(deadline):
+                self._answer.append(line)
+                if "end" in line or "error" in line:
+                    answers.append(self._answer)
+                    self._answer = []
+                    self._unanswered -= 1
+        self._is_torn = False
+        return answers[len(answers) - len(requests):]

@@ -1,0 +1,162 @@
+"""The connections of a node to its agent, and the rule for repeating a request."""
+
+import logging
+import time
+import weakref
+from collections.abc import Awaitable, Callable
+
+from . import _search
+from ._connection import Connection, NotSent
+from ._protocol import Answer, Error, Unavailable, Unconfirmed, checked
+from ._runner import Gate, Result, Runner
+
+log: logging.Logger = logging.getLogger("grapevine")
+
+# Seconds between two attempts to reach the agent. Chosen here: a short part of its start.
+PAUSE: float = 0.03
+# Calls at once that the agent answers by itself: its `ControlServer.clientLimit`.
+_SHORT_CALLS: int = 16
+# Calls at once that wait for other members. Chosen here: as many as `answerQuestions` handles in Swift.
+_LONG_CALLS: int = 64
+
+
+class Link:
+    """Lends each call a connection of its own, so that a slow or cancelled call disturbs no other."""
+
+    def __init__(self, runner: Runner, agent: str) -> None:
+        self.runner: Runner = runner
+        self.path: str = ""
+        self.is_closed: bool = False
+        # Whether the agent knows `keep-open`. An agent of 0.6.0 gets a connection for each request.
+        self.keeps_open: bool = True
+        # Called with the cause while the agent is away.
+        self.while_away: Callable[[OSError], None] = lambda _: None
+        self._agent: str = agent
+        self._all: set[weakref.ref[Connection]] = set()
+        self.reset()
+
+    def reset(self) -> None:
+        """Ends all connections. In a fork, it also replaces the gates, which other threads may hold."""
+        for reference in self._all.copy():
+            if connection := reference():
+                connection.close()
+        self._idle: list[Connection] = []
+        self.short: Gate = self.runner.gate(_SHORT_CALLS)
+        self.long: Gate = self.runner.gate(_LONG_CALLS)
+
+    def connect(self) -> Connection:
+        self.path = self.path or _search.find(self._agent)
+        try:
+            connection = Connection(self.runner, self.path)
+        except PermissionError:
+            raise PermissionError("this user may not use it: start it with --admit-group") from None
+        self._all.add(weakref.ref(connection, self._all.discard))
+        self.check_open()
+        return connection
+
+    def check_open(self) -> None:
+        if self.is_closed:
+            raise Error("the node is closed", "closed")
+
+    def require_keep_open(self, feature: str) -> None:
+        if not self.keeps_open:
+            raise Error(f"{feature} need an agent of Grapevine 0.7.0 or later: upgrade it", "version")
+
+    async def open(self, deadline: float) -> Connection:
+        """Returns a connection to a ready agent. An agent stays ready until it leaves."""
+        connection: Connection = self.connect()
+        refusal: str = (await connection.ask([b"keep-open\n"], deadline))[0][-1].get("error", "")
+        self.keeps_open = not refusal.startswith("unknown request")
+        if refusal and self.keeps_open:
+            raise ConnectionError(refusal)
+        if not self.keeps_open:
+            connection = self.connect()
+        if not checked((await connection.ask([b"health\n"], deadline))[0])["ready"]:
+            raise ConnectionError("it has not joined its cluster, or lacks tuples")
+        return connection if self.keeps_open else self.connect()
+
+    async def retry(self, step: Callable[[], Awaitable[Result]], deadline: float) -> Result:
+        """Repeats a step for as long as it raises OSError."""
+        while True:
+            self.check_open()
+            try:
+                return await step()
+            except OSError as error:
+                self.check_open()
+                self.while_away(error)
+                if time.monotonic() >= deadline:
+                    raise Unavailable(self.describe(error)) from None
+            await self.runner.wait(min(deadline, time.monotonic() + PAUSE))
+
+    def describe(self, error: OSError) -> str:
+        return f"no agent is ready at {self.path}: {error.strerror or error}" if self.path else str(error)
+
+    async def enter(self, gate: Gate, deadline: float) -> None:
+        if not await gate.enter(deadline):
+            raise Unavailable(f"earlier calls still wait for the agent at {self.path}")
+
+    async def ask(
+        self, requests: list[bytes], deadline: float, gate: Gate | None, is_write: bool = False
+    ) -> list[Answer]:
+        """Returns the answers to requests, or raises the first refusal."""
+        answers: list[Answer] = []
+        pending: list[bytes] = requests
+
+        async def step() -> None:
+            nonlocal pending
+            while pending:
+                try:
+                    connection: Connection = self._idle.pop()
+                    keeps_open: bool = True
+                except IndexError:
+                    connection = await self.open(deadline)
+                    keeps_open = self.keeps_open
+                batch: list[bytes] = pending if keeps_open else pending[:1]
+                try:
+                    received: list[Answer] = await exchange(connection, batch, deadline, is_write)
+                except BaseException as error:
+                    connection.close()
+                    if isinstance(error, NotSent):
+                        self._idle.clear()
+                    raise
+                if keeps_open and len(self._idle) < _SHORT_CALLS:
+                    self._idle.append(connection)
+                # A leaving agent refuses all further requests, so their order stays.
+                while received and is_premature(received[-1]):
+                    cause: str = received.pop()[-1].get("error", "it is not ready")
+                answers.extend(received)
+                pending = pending[len(received):]
+                if len(received) < len(batch):
+                    raise ConnectionError(cause)
+
+        if gate:
+            await self.enter(gate, deadline)
+        try:
+            await self.retry(step, deadline)
+        except Unavailable as error:
+            if answers and is_write:
+                raise Unconfirmed(f"only {len(answers)} of {len(requests)} were sent: {error}") from None
+            raise
+        finally:
+            if gate:
+                gate.leave()
+        for answer in answers:
+            checked(answer)
+        return answers
+
+
+def is_premature(answer: Answer) -> bool:
+    """Whether the agent has done nothing, or has read a part of its map, because it starts or leaves."""
+    return answer[-1].get("reason") in ("notReady", "ended") or answer[-1].get("ready") is False
+
+
+async def exchange(
+    connection: Connection, requests: list[bytes], deadline: float, is_write: bool
+) -> list[Answer]:
+    """Raises OSError only when the requests may be repeated."""
+    try:
+        return await connection.ask(requests, deadline)
+    except OSError as error:
+        if not is_write or isinstance(error, NotSent):
+            raise
+        raise Unconfirmed(f"{error.strerror or error}: the write may have been done") from None

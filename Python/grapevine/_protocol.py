@@ -1,0 +1,177 @@
+"""The lines of the control socket, as Docs/control-socket.md describes them. Nothing here does I/O."""
+
+import base64
+import json
+import re
+from typing import Any, NamedTuple
+
+Data = str | bytes | bytearray | memoryview
+Line = dict[str, Any]
+# The lines of one answer. The last line has `end` or `error`.
+Answer = list[Line]
+
+# The agent's `ControlLine.lineLimit`.
+LINE_LIMIT: int = 1024
+_UNSAFE: re.Pattern[bytes] = re.compile(rb"[\x00-\x20%\x7f]")
+
+
+class Error(Exception):
+    """A request has failed. `reason` is the agent's name for the cause, where it has one."""
+
+    def __init__(self, text: str, reason: str | None = None) -> None:
+        super().__init__(text)
+        self.reason: str | None = reason
+
+
+class ConditionFailed(Error):
+    """The condition of a write does not hold. Nothing was written."""
+
+
+class Unavailable(Error):
+    """No agent was ready in time. Nothing was written."""
+
+
+class Unconfirmed(Error):
+    """The agent has not answered a write. The write may have been done, and is not repeated."""
+
+
+class Message(NamedTuple):
+    """A broadcast, or a direct message. `sender` is a name or an address, as `send` accepts it."""
+
+    topic: str
+    data: bytes
+    sender: str
+    is_direct: bool
+    is_history: bool
+    may_be_repeated: bool
+
+
+class Loss(NamedTuple):
+    """Messages may be missing here. A cache must be cleared."""
+
+    reason: str
+    text: str
+
+
+class Question(NamedTuple):
+    """A question of another member, for `answer`."""
+
+    data: bytes
+    sender: str
+    id: str
+
+
+class Entry(NamedTuple):
+    """A tuple. `expires_at` is in seconds since 1970."""
+
+    key: str
+    value: bytes
+    version: str
+    expires_at: float | None
+    is_ephemeral: bool
+
+
+class Member(NamedTuple):
+    """A living member. `name` is its address if it has no name."""
+
+    name: str
+    address: str
+    tags: dict[str, str]
+    id: str
+    is_suspected: bool
+    is_self: bool
+
+
+def to_bytes(data: Data) -> bytes:
+    """Encodes text as UTF-8. The surrogates of PEP 383 stand for other bytes."""
+    if isinstance(data, str):
+        return data.encode(errors="surrogateescape")
+    return data if isinstance(data, bytes) else bytes(memoryview(data))
+
+
+def to_text(data: Data) -> str:
+    return to_bytes(data).decode(errors="surrogateescape")
+
+
+def words(*items: Data) -> bytes:
+    """Returns words as a line has them."""
+    line: bytes = b" ".join([
+        _UNSAFE.sub(lambda found: b"%%%02x" % found[0][0], to_bytes(item)) or b"%" for item in items])
+    if len(line) > LINE_LIMIT:
+        raise Error(f"a request has at most {LINE_LIMIT} bytes: use shorter keys and names, or fewer topics")
+    return line
+
+
+def request(*items: Data) -> bytes:
+    return words(*items) + b"\n"
+
+
+def milliseconds(name: str, seconds: float | None) -> list[str]:
+    """Returns the word of an optional time."""
+    return [] if seconds is None else [f"{name}={round(seconds * 1000)}"]
+
+
+def put(key: Data, value: bytes, *options: str) -> bytes:
+    return request("tuple-put", key, str(len(value)), *options) + value
+
+
+def checked(answer: Answer) -> Line:
+    """Returns the last line of an answer, or raises its error."""
+    last: Line = answer[-1]
+    if "error" not in last:
+        return last
+    reason: str | None = last.get("reason")
+    raise (ConditionFailed if reason == "condition" else Error)(last["error"], reason)
+
+
+def payload(line: Line) -> bytes:
+    return bytes.fromhex(line["bytes"]) if "bytes" in line else to_bytes(line["payload"])
+
+
+def sender(line: Line) -> str:
+    """Returns the most useful name of a line's member. Only its run is known before it is listed."""
+    return str(line.get("name") or line.get("address") or line.get("sender") or line["member"])
+
+
+def key(line: Line) -> str:
+    return str(line["key"]) if "key" in line else to_text(bytes.fromhex(line["keyHex"]))
+
+
+def value(line: Line) -> bytes | None:
+    if "value" in line:
+        return to_bytes(line["value"])
+    return base64.b64decode(line["valueBase64"]) if "valueBase64" in line else None
+
+
+def entry(line: Line) -> Entry:
+    end: float | None = line["expiresAt"] / 1000 if "expiresAt" in line else None
+    return Entry(key(line), value(line) or b"", line["version"], end, "ephemeral" in line)
+
+
+def member(line: Line) -> Member | None:
+    """Returns None for a member that has left or failed."""
+    if line["status"] not in ("alive", "suspect"):
+        return None
+    return Member(
+        sender(line), line["address"], line["tags"], line["id"], line["status"] == "suspect", "self" in line)
+
+
+class Decoder:
+    """Splits the agent's bytes into lines, in linear time also for a line of megabytes."""
+
+    def __init__(self) -> None:
+        self._rest: bytearray = bytearray()
+
+    def lines(self, chunk: bytes) -> list[Line]:
+        whole, end, rest = chunk.rpartition(b"\n")
+        if not end:
+            self._rest += rest
+            return []
+        # JSON escapes line feeds within strings. One call parses all lines.
+        text: bytes = b"[%b%b]" % (self._rest, whole.replace(b"\n", b","))
+        self._rest = bytearray(rest)
+        try:
+            lines: list[Line] = json.loads(text.decode(errors="replace"))
+        except ValueError:
+            raise ConnectionError("the process at the socket is not an agent") from None
+        return lines

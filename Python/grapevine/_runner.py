@@ -1,0 +1,76 @@
+"""The ways to wait.
+
+All calls are written once, as coroutines. The blocking runner's waits never suspend, so `finish` runs such a
+coroutine on the caller's thread. `aio` has the runner for asyncio.
+"""
+
+import math
+import select
+import threading
+import time
+from collections.abc import Callable, Coroutine
+from typing import Any, Protocol, TypeVar
+
+Result = TypeVar("Result")
+Work = Callable[[], Coroutine[Any, Any, None]]
+
+
+def deadline_after(timeout: float | None) -> float:
+    return math.inf if timeout is None else time.monotonic() + timeout
+
+
+class Gate(Protocol):
+    """A semaphore."""
+
+    async def enter(self, deadline: float) -> bool:
+        """Returns False at the deadline."""
+
+    def leave(self) -> None:
+        """Admits the next caller."""
+
+
+class Runner(Protocol):
+    async def wait(self, deadline: float, descriptor: int = -1, writes: bool = False) -> bool:
+        """Waits until a descriptor is readable, or with `writes` writable. Returns False at the deadline."""
+
+    def gate(self, count: int) -> Gate:
+        """Creates a gate for so many callers."""
+
+    def spawn(self, work: Work) -> None:
+        """Runs work in the background."""
+
+
+def finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
+    """Runs a coroutine of the blocking runner."""
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        result: Result = end.value
+        return result
+    raise TypeError("a blocking node cannot await: use grapevine.aio")
+
+
+class BlockingGate(threading.Semaphore):
+    async def enter(self, deadline: float) -> bool:
+        return self.acquire(timeout=None if deadline == math.inf else deadline - time.monotonic())
+
+    def leave(self) -> None:
+        self.release()
+
+
+class BlockingRunner:
+    async def wait(self, deadline: float, descriptor: int = -1, writes: bool = False) -> bool:
+        poller = select.poll()
+        if descriptor >= 0:
+            poller.register(descriptor, select.POLLIN | select.POLLOUT * writes)
+        # poll(2) takes milliseconds as an int.
+        while not poller.poll(min(max(0, deadline - time.monotonic()), 86_400) * 1000):
+            if time.monotonic() >= deadline:
+                return False
+        return True
+
+    def gate(self, count: int) -> Gate:
+        return BlockingGate(count)
+
+    def spawn(self, work: Work) -> None:
+        threading.Thread(target=lambda: finish(work()), name="grapevine", daemon=True).start()

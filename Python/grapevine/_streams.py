@@ -1,0 +1,148 @@
+"""Events that continue across restarts of the agent, and the mapping that follows a watch."""
+
+import time
+from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
+from typing import Generic
+
+from ._connection import Connection
+from ._feeds import Event, Feed, Watch
+from ._link import Link, log
+from ._protocol import Error, Unavailable, checked, to_text
+from ._runner import deadline_after
+
+
+class AsyncStream(Generic[Event]):
+    """Events for one reader. A timeout or a cancellation loses none."""
+
+    def __init__(self, link: Link, feed: Feed[Event], check_fork: Callable[[], None]) -> None:
+        self._link: Link = link
+        self._feed: Feed[Event] = feed
+        self._check_fork: Callable[[], None] = check_fork
+        self._connection: Connection | None = None
+        self._has_begun: bool = False
+        self._is_closed: bool = False
+
+    async def next(self, timeout: float | None = None) -> Event:
+        """Returns the next event. Raises TimeoutError, and StopAsyncIteration once the stream is closed."""
+        if self._feed.events and not self._is_closed and not self._link.is_closed:
+            return self._feed.events.popleft()
+        self._check_fork()
+        deadline: float = deadline_after(timeout)
+        while not self._is_closed and not self._link.is_closed:
+            if self._feed.events:
+                return self._feed.events.popleft()
+            try:
+                await self._link.retry(lambda: self._read(deadline), deadline)
+            except Unavailable:
+                pass
+            except Error:
+                if not self._link.is_closed:
+                    raise
+            if not self._feed.events and time.monotonic() >= deadline:
+                raise TimeoutError("no event has come in time")
+        raise StopAsyncIteration
+
+    def close(self) -> None:
+        """Ends the stream, also for a reader that waits."""
+        self._is_closed = True
+        self._interrupt()
+
+    def __aiter__(self) -> "AsyncStream[Event]":
+        return self
+
+    async def __anext__(self) -> Event:
+        return await self.next()
+
+    async def __aenter__(self) -> "AsyncStream[Event]":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    async def _begin(self, deadline: float) -> None:
+        try:
+            while not self._has_begun:
+                await self._link.retry(lambda: self._read(deadline), deadline)
+        except BaseException:
+            self.close()
+            raise
+
+    def _interrupt(self, is_fork: bool = False) -> None:
+        connection, self._connection = self._connection, None
+        if connection:
+            connection.close()
+        self._feed.interrupt(is_fork)
+
+    async def _read(self, deadline: float) -> None:
+        """Passes the next lines to the feed."""
+        if not self._connection and not self._link.keeps_open and isinstance(self._feed, Watch):
+            # The watch of an agent of 0.6.0 does not report that it is partial.
+            (await self._link.open(deadline)).close()
+        if self._is_closed:
+            return
+        try:
+            connection: Connection | None = self._connection
+            if not connection:
+                connection = self._connection = self._link.connect()
+                connection.send(self._feed.begin())
+            if self._feed.is_current and (prompt := self._feed.prompt()):
+                connection.send(prompt)
+            for line in await connection.read(deadline):
+                if "error" in line and self._has_begun:
+                    log.warning("a stream connects again: %s", line["error"])
+                    await self._link.runner.wait(min(deadline, deadline_after(1)))
+                    raise ConnectionError(line["error"])
+                self._feed.take(checked([line]))
+                self._has_begun = self._has_begun or self._feed.is_current
+        except TimeoutError:
+            if not self._has_begun:
+                raise
+        except OSError:
+            self._interrupt()
+            if not self._feed.events:
+                raise
+
+
+class Mirror(Mapping[str, bytes]):
+    """The tuples below a prefix, by their keys without it. Reading it uses no socket."""
+
+    def __init__(
+        self, stream: AsyncStream[Event], watch: Watch[bytes], is_doubtful: Callable[[], bool]
+    ) -> None:
+        self._watch: Watch[bytes] = watch
+        self._is_doubtful: Callable[[], bool] = is_doubtful
+        self._check_fork: Callable[[], None] = stream._check_fork
+        self._close: Callable[[], None] = stream.close
+
+    @property
+    def is_stale(self) -> bool:
+        """Whether changes may be missing: the agent is away, does not answer, or reaches no other member."""
+        self._check_fork()
+        return not self._watch.is_current or self._is_doubtful()
+
+    def close(self) -> None:
+        """Stops following the changes."""
+        self._close()
+
+    def __getitem__(self, key: str | bytes) -> bytes:
+        return self._watch.state[to_text(key) if isinstance(key, bytes) else key]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.copy())
+
+    def __len__(self) -> int:
+        return len(self._watch.state)
+
+    def copy(self) -> dict[str, bytes]:
+        """Returns the tuples of one moment."""
+        return self._watch.state.copy()
+
+    # Mapping's own methods would fail at a key that is removed meanwhile.
+    def items(self) -> ItemsView[str, bytes]:
+        return self.copy().items()
+
+    def values(self) -> ValuesView[bytes]:
+        return self.copy().values()
+
+    def __repr__(self) -> str:
+        return f"Mirror({self.copy()!r})"

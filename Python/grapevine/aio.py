@@ -1,0 +1,101 @@
+"""The calls of `grapevine` for asyncio. They use the running event loop, and no thread."""
+
+import asyncio
+import math
+import os
+import time
+from collections import deque
+
+from . import _node
+from ._node import TIMEOUT, AsyncNode
+from ._runner import Gate, Work
+from ._streams import AsyncStream
+
+__all__ = ["AsyncNode", "AsyncStream", "connect", "start"]
+
+
+def _settle(future: asyncio.Future[bool], result: bool) -> None:
+    if not future.done():
+        future.set_result(result)
+
+
+async def _until(future: asyncio.Future[bool], deadline: float) -> bool:
+    """Returns False at the deadline. Before Python 3.12, `wait_for` can swallow a cancellation."""
+    if deadline == math.inf:
+        return await future
+    timer: asyncio.TimerHandle = future.get_loop().call_later(
+        deadline - time.monotonic(), _settle, future, False)
+    try:
+        return await future
+    finally:
+        timer.cancel()
+
+
+class _Gate:
+    def __init__(self, count: int) -> None:
+        self._free: int = count
+        self._waiting: deque[asyncio.Future[bool]] = deque()
+
+    async def enter(self, deadline: float) -> bool:
+        if self._free:
+            self._free -= 1
+            return True
+        turn: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+        self._waiting.append(turn)
+        try:
+            return await _until(turn, deadline)
+        except asyncio.CancelledError:
+            if not turn.cancelled() and turn.result():
+                self.leave()
+            raise
+
+    def leave(self) -> None:
+        while self._waiting:
+            if not (turn := self._waiting.popleft()).done():
+                return turn.set_result(True)
+        self._free += 1
+
+
+class _Runner:
+    def __init__(self) -> None:
+        # The event loop has only weak references to tasks (asyncio.create_task).
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    async def wait(self, deadline: float, descriptor: int = -1, writes: bool = False) -> bool:
+        loop: asyncio.AbstractEventLoop = asyncio.get_running_loop()
+        ready: asyncio.Future[bool] = loop.create_future()
+        if descriptor < 0:
+            return await _until(ready, deadline)
+        process: int = os.getpid()
+        loop.add_reader(descriptor, _settle, ready, True)
+        if writes:
+            loop.add_writer(descriptor, _settle, ready, True)
+        try:
+            return await _until(ready, deadline)
+        finally:
+            # A fork shares the parent's epoll instance, and must not change it (epoll(7)).
+            if process == os.getpid():
+                loop.remove_reader(descriptor)
+                loop.remove_writer(descriptor)
+
+    def gate(self, count: int) -> Gate:
+        return _Gate(count)
+
+    def spawn(self, work: Work) -> None:
+        task: asyncio.Task[None] = asyncio.get_running_loop().create_task(work())
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+
+async def connect(
+    agent: str | int | os.PathLike[str] | None = None, *, timeout: float | None = TIMEOUT
+) -> AsyncNode:
+    """Waits until a running agent is ready: see `grapevine.connect`."""
+    return await _node.connect(_Runner(), agent, timeout)
+
+
+async def start(
+    *, program: str | os.PathLike[str] | None = None, timeout: float | None = TIMEOUT, **options: object
+) -> AsyncNode:
+    """Starts an agent, and waits until it is ready: see `grapevine.start`."""
+    return await _node.start(_Runner(), program, timeout, options)

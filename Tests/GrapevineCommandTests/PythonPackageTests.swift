@@ -1,0 +1,26 @@
+// The Python package, held tuples and admitted groups, against real agents. The tests are in Tests/Python.
+
+import Foundation
+import TestSupport
+import Testing
+
+#if os(Linux)
+  private let hasPytest = ["pytest", "gunicorn", "uvicorn"].allSatisfy {
+    FileManager.default.fileExists(atPath: "/usr/lib/python3/dist-packages/" + $0)
+  }
+
+  @Suite(
+    .enabled(if: hasPytest, "pytest is missing: apt-get install python3-pytest gunicorn python3-uvicorn"))
+  struct PythonPackageTests {
+    @Test(arguments: ["calls", "restarts", "processes", "asyncio", "hold", "group", "pages"])
+    func `pytest passes`(file: String) throws {
+      let tests = Repository.root.appending(path: "Tests/Python/test_\(file).py").path
+      let result = try RunningProgram(
+        ["-B", "-m", "pytest", "-q", "-rs", tests, "--grapevine=" + RunningProgram.grapevine.path],
+        program: URL(filePath: "/usr/bin/python3")
+      ).finish()
+      #expect(result.code == 0, "\(result.output)\(result.error)")
+      if result.output.contains("SKIPPED") { print(result.output) }
+    }
+  }
+#endif

@@ -1,0 +1,52 @@
+"""Gives each test a folder and agents of its own, and checks that nothing is left behind."""
+
+import contextlib
+import os
+import signal
+import tempfile
+from pathlib import Path
+
+import pytest
+from agents import ROOT, Bed, processes, until
+
+import grapevine
+
+
+def pytest_addoption(parser):
+    parser.addoption("--grapevine", default=ROOT / ".build/release/grapevine", help="the command")
+    parser.addoption("--released", help="the command of 0.6.0")
+
+
+@pytest.fixture
+def bed(request, monkeypatch):
+    with tempfile.TemporaryDirectory(prefix="grapevine-python-", dir="/tmp") as folder:
+        home = Path(folder)
+        for name in "bin", "tmp", "run":
+            (home / name).mkdir()
+        (home / "bin/grapevine").symlink_to(Path(request.config.getoption("grapevine")).resolve())
+        for name, value in {
+            "PATH": f"{home}/bin:{os.environ['PATH']}", "TMPDIR": f"{home}/tmp", "XDG_RUNTIME_DIR": f"{home}/run",
+            "PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": str(ROOT / "Python"),
+        }.items():
+            monkeypatch.setenv(name, value)
+        monkeypatch.delenv("GRAPEVINE_AGENT", raising=False)
+        monkeypatch.setattr(tempfile, "tempdir", f"{home}/tmp")
+        bed = Bed(home, str(home / "bin/grapevine"))
+        try:
+            yield bed
+            bed.end()
+            until(lambda: not processes(folder))
+            assert not list((home / "tmp").iterdir())
+        finally:
+            # Only this test's processes have its folder in their environment.
+            for process in processes(folder):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(process, signal.SIGKILL)
+
+
+@pytest.fixture
+def pair(bed):
+    """Nodes at two agents."""
+    with grapevine.connect(bed.agent().path) as one, grapevine.connect(bed.agent().path) as two:
+        until(lambda: len(one.members()) == 2)
+        yield one, two

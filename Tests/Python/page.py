@@ -1,0 +1,56 @@
+"""Runs the samples of Docs/python.md and of the README from their text, with the `grapevine` on the path."""
+
+import contextlib
+import io
+import os
+import re
+from pathlib import Path
+
+from agents import ROOT, until
+
+import grapevine
+
+
+def blocks(page, language):
+    return re.findall(rf"```{language}\n(.*?)```", Path(ROOT, page).read_text(), re.S)
+
+
+def run(text):
+    """Runs a sample, checks that it prints what its comments say, and returns its names."""
+    names, output = {}, io.StringIO()
+    with contextlib.redirect_stdout(output):
+        exec(text.replace("grapevine.start(", "grapevine.start(bind='127.0.0.1:0', "), names)
+    assert output.getvalue().splitlines() == re.findall(r"print\(.*# ([^,\n]*)", text)
+    return names
+
+
+def main():
+    first, shop, with_asyncio = blocks("Docs/python.md", "python")
+    for text in first, *blocks("README.md", "python"):
+        run(text)
+    with grapevine.start(bind="127.0.0.1:0") as own:
+        with grapevine.start(bind="127.0.0.1:0", join=own.members()[0].address) as other:
+            os.environ["GRAPEVINE_AGENT"] = own.path
+            run(with_asyncio)
+            shop = run(shop)
+            other.put("flags/checkout", "on")
+            keys, online = [shop["enter"]("ann") for _ in range(2)], other.mirror("online/ann/")
+            until(lambda: shop["flags"].get("checkout") == b"on" and len(online) == 2)
+            shop["node"].remove(keys[0])
+            until(lambda: len(online) == 1)
+            until(lambda: shop["cached"]("price", lambda _: 1) == shop["cached"]("price", lambda _: 2))
+
+            def invalidated_meanwhile(key):
+                other.broadcast("cache", key)
+                until(lambda: key.encode() not in shop["cache"])
+                return "old"
+
+            assert shop["cached"]("stock", invalidated_meanwhile) == "old"
+            assert shop["cached"]("stock", lambda _: "new") == "new"
+            shop["node"].close()
+            until(lambda: not online)
+    print("passed")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,215 @@
+"""Each call, between two agents."""
+
+import os
+import re
+import socket
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from agents import PATIENCE, ROOT, host, until
+
+import grapevine
+from grapevine import Change
+
+
+def test_messages_of_any_bytes_and_of_ten_megabytes_arrive_in_order(pair):
+    one, two = pair
+    with two.listen("a b%ü") as news:
+        one.broadcast("other", "unheard")
+        messages = [b"", "grüß\n%20\0", bytes(range(256)), b"x" * 10_000_000, b"last"]
+        one.broadcast("a b%ü", *messages, timeout=PATIENCE)
+        for sent in messages:
+            message = news.next(PATIENCE)
+            assert (message.topic, message.sender) == ("a b%ü", "m1")
+            assert message.data == (sent.encode() if isinstance(sent, str) else sent)
+    assert list(news) == []
+
+
+def test_a_listener_gets_nothing_from_before_and_loses_nothing_to_a_timeout(pair):
+    one, _ = pair
+    one.broadcast("news", "earlier")
+    one.get("after the message")
+    news = one.listen("news")
+    with pytest.raises(TimeoutError):
+        news.next(0.1)
+    one.broadcast("news", *map(str, range(10_000)))
+    assert [int(news.next(PATIENCE).data) for _ in range(10_000)] == list(range(10_000))
+
+
+def test_a_listener_that_does_not_read_gets_a_loss(pair):
+    one, two = pair
+    news = two.listen("news")
+    with two.listen("end") as end:
+        one.broadcast("news", *[b"x" * 50_000] * 400, timeout=PATIENCE)
+        one.broadcast("end", "", order="causal")
+        end.next(PATIENCE)
+    while not isinstance(event := news.next(PATIENCE), grapevine.Loss):
+        pass
+    assert event.reason == "unread"
+
+
+@pytest.mark.parametrize("key", ["", "a b\n%=ü", b"\xff\x00\xc3", "k" * 255])
+def test_keys_and_values_may_be_any_text_or_bytes(pair, key):
+    one, two = pair
+    mirror = two.mirror()
+    for value in b"", os.urandom(65_536), b"\0" * 65_536:
+        version = one.put(key, value)
+        until(lambda: mirror.get(key) == value)
+        assert two.get(key) == value and two.entry(key).version == version
+    name, = mirror
+    assert [entry.key for entry in two.entries()] == [name] and two.remove(name) and not two.remove(name)
+    until(lambda: not mirror and one.get(key) is None)
+
+
+def test_conditions_and_lifetimes_decide_a_write(pair):
+    one, _ = pair
+    version = one.put("k", "1", if_absent=True)
+    for condition in {"if_absent": True}, {"if_version": one.put("other", "")}:
+        with pytest.raises(grapevine.ConditionFailed):
+            one.put("k", "2", **condition)
+    one.put("k", "3", if_version=version, renewed=600)
+    assert one.entry("k").expires_at
+    one.put("k", "4", expires=0.2)
+    until(lambda: one.get("k") is None)
+
+
+def test_a_refusal_has_the_agents_sentence_and_ends_no_ephemeral_tuple(pair):
+    one, _ = pair
+    one.put("here", "", ephemeral=True)
+    version = one.entry("here").version
+    with pytest.raises(grapevine.Error, match="at most 65536 bytes") as refusal:
+        one.put("here", b"tuple-remove here\n" * 10_000, ephemeral=True)
+    assert refusal.value.reason == "valueTooLong"
+    for key in "k" * 256, " " * 100_000:
+        with pytest.raises(grapevine.Error, match="at most"):
+            one.put(key, "", ephemeral=True)
+    with pytest.raises(grapevine.Error, match="topic has 300 bytes"):
+        one.listen("t" * 300)
+    assert one.entry("here").version == version
+
+
+def test_ephemeral_tuples_end_with_their_node_unless_they_were_replaced(bed, pair):
+    one, two = pair
+    with grapevine.connect(one.path) as node:
+        for key in "own", "near", "far", "permanent":
+            node.put(key, "old", ephemeral=True)
+        until(lambda: two.get("far"))
+        one.put("near", "old", ephemeral=True)
+        two.put("far", "new", ephemeral=True)
+        node.put("permanent", "new")
+        with pytest.raises(grapevine.ConditionFailed):
+            node.put("near", "refused", ephemeral=True, if_absent=True)
+        until(lambda: one.get("far") == b"new")
+    until(lambda: bed.agents[1].tuples() == {"near": "old", "far": "new", "permanent": "new"})
+    one.put("later", "")
+    until(lambda: two.get("later") is not None)
+    assert len(two.entries()) == 4
+
+
+def test_watches_yield_the_present_state_and_then_changes(bed, pair):
+    one, two = pair
+    two.put("a/1", "x")
+    tuples, members = two.watch("a/"), two.watch_members()
+    one.put("b/1", "unwatched")
+    one.put("a/2", "y")
+    assert [tuples.next(PATIENCE) for _ in range(2)] == [Change("a/1", b"x"), Change("a/2", b"y")]
+    two.remove("a/1")
+    assert tuples.next(PATIENCE) == Change("a/1", None)
+    ids = {change.value.name: change.key for change in (members.next(PATIENCE), members.next(PATIENCE))}
+    bed.agents[0].stop()
+    until(lambda: members.next(PATIENCE) == Change(ids["m1"], None))
+    assert [(member.name, member.is_self) for member in two.members()] == [("m2", True)]
+
+
+def test_direct_messages_and_questions_reach_one_reader(pair):
+    one, two = pair
+    inbox = two.listen()
+    one.send("m2", b"\xff")
+    assert inbox.next(PATIENCE)[:4] == ("", b"\xff", "m1", True)
+    assert one.ask("expired", within=0.05) == []
+    seen = []
+    for _ in range(3):
+        two.follow(two.questions(), lambda q: (seen.append(q), two.answer(q, q.data * 2)))
+    for question in b"\xfe", b"x" * 100_000:
+        assert one.ask(question, to="m2", within=PATIENCE) == [("m2", question * 2)]
+    assert [len(q.data) for q in seen if q.data != b"expired"] == [1, 100_000]
+    assert not two.answer(seen[-1], "again")
+    with pytest.raises(grapevine.Error, match="no living member"):
+        one.send("nobody", "")
+
+
+def test_threads_share_a_node_and_close_wakes_a_reader(pair):
+    one, _ = pair
+    with ThreadPoolExecutor(40) as pool:
+        reading = pool.submit(list, one.listen("silent"))
+        values = pool.map(lambda n: one.put(str(n), str(n), ephemeral=n % 2) and one.get(str(n)), range(400))
+        assert list(values) == [b"%d" % n for n in range(400)]
+        one.close()
+        assert reading.result(PATIENCE) == []
+    with pytest.raises(grapevine.Error, match="closed"):
+        one.get("1")
+
+
+def test_start_takes_the_agents_options_and_connect_finds_the_only_agent(bed):
+    with grapevine.start(bind=f"{host()}:0", name="a", tag={"role": "web"}, offer=["db"]) as node:
+        assert node.members()[0].tags == {"role": "web"}
+        assert eventually_owners(node) == ["a"]
+    bed.spawn(bed.program, "agent", "--name", "only", "--bind", f"{host()}:7001")
+    for agent in None, 7001:
+        with grapevine.connect(agent, timeout=PATIENCE) as node:
+            assert node.members()[0].name == "only"
+
+
+def eventually_owners(node):
+    def owners():
+        try:
+            return node.owners("key", role="db")
+        except grapevine.Error:
+            return None
+    return until(owners)
+
+
+def test_a_failed_start_raises_the_agents_reason(bed):
+    with pytest.raises(grapevine.Error, match="did you mean --join"):
+        grapevine.start(jion="x")
+    with pytest.raises(grapevine.Error, match="missing.keys"):
+        grapevine.start(keys="missing.keys")
+    with pytest.raises(grapevine.Unavailable, match="has not joined|does not answer|No such file"):
+        grapevine.start(bind=f"{host()}:0", join=f"{host()}:9", join_timeout="forever", timeout=1)
+    with pytest.raises(grapevine.Unavailable, match="start one"):
+        grapevine.connect(1, timeout=0)
+
+
+def test_a_write_whose_agent_disconnects_is_not_repeated(bed):
+    """The listener acts as an agent that crashes after it has read a write."""
+    writes = []
+
+    def serve(connection):
+        with connection, connection.makefile("rb") as lines:
+            for line in lines:
+                if line.startswith(b"broadcast"):
+                    return writes.append(line)
+                connection.sendall(b'{"end":true,"ready":true}\n')
+
+    def accept():
+        try:
+            while True:
+                threading.Thread(target=serve, args=[listener.accept()[0]], daemon=True).start()
+        except OSError:
+            pass
+
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(str(bed.home / "socket"))
+        listener.listen()
+        threading.Thread(target=accept, daemon=True).start()
+        with grapevine.connect(bed.home / "socket") as node, pytest.raises(grapevine.Unconfirmed):
+            node.broadcast("news", "once")
+        listener.shutdown(socket.SHUT_RDWR)
+    assert len(writes) == 1
+
+
+def test_the_package_has_the_agents_version(bed):
+    version = re.search(r'\nversion = "(.*)"', (ROOT / "pyproject.toml").read_text())[1]
+    assert subprocess.check_output([bed.program, "--version"], text=True).split()[1] == version

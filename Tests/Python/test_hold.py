@@ -1,0 +1,55 @@
+"""`grapevine tuples hold`."""
+
+import signal
+import subprocess
+
+import pytest
+from agents import PATIENCE, until
+
+
+def hold(bed, agent, *command, **more):
+    return bed.spawn(
+        bed.program, "tuples", "hold", "--agent", agent.path, "web/1", "up", "--", *command, **more)
+
+
+@pytest.mark.parametrize("command, code", [
+    (["sh", "-c", "exit 7"], 7), (["sh", "-c", "kill -PIPE $$"], -signal.SIGPIPE), (["missing"], 127),
+    (["/"], 126), (["perl", "-e", "exit(wait == -1 ? 0 : 1)"], 0),
+])
+def test_the_exit_code_is_the_commands(bed, command, code):
+    agent = bed.agent()
+    assert hold(bed, agent, *command).wait(PATIENCE) == code
+    until(lambda: not agent.tuples())
+
+
+def test_the_command_has_the_process_its_input_and_its_signals(bed):
+    agent, script = bed.agent(), 'trap "echo term" TERM; echo $$ "$0"; while read -r line || :; do echo; done'
+    program = hold(
+        bed, agent, "sh", "-c", script, "a  $b", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    assert program.stdout.readline() == f"{program.pid} a  $b\n"
+    program.terminate()
+    assert program.stdout.readline() == "term\n" and agent.tuples() == {"web/1": "up"}
+    program.kill()
+    until(lambda: not agent.tuples())
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+def test_the_tuple_returns_after_a_restart_unless_it_was_replaced(bed, number):
+    first, second = bed.agent(), bed.agent()
+    program = hold(bed, second, "sleep", "600", stderr=subprocess.PIPE)
+    until(first.tuples)
+    second.stop(number)
+    second.start()
+    run = second.ask("health")[0]["member"]
+    until(lambda: run in first.ask("tuple-get web/1")[0].get("version", ""))
+    first.ask("tuple-put web/1 3", b"new")
+    second.stop(number)
+    second.start()
+    until(lambda: "another writer has replaced" in program.stderr.readline())
+    assert second.tuples() == {"web/1": "new"}
+
+
+def test_the_command_does_not_run_without_its_tuple(bed):
+    agent = bed.agent()
+    agent.stop()
+    assert hold(bed, agent, "touch", "ran").wait(PATIENCE) == 1 and not (bed.home / "ran").exists()
