@@ -102,7 +102,10 @@ def reader_restart(bed, server):
     bed.oracle.troubled.add(server)
     resume(bed, server)
     server.stop_readers()
+    server.end(["python"], signal.SIGKILL)
+    until(lambda: not any(server.held().keys() & each.tuples().keys() for each in bed.servers))
     time.sleep(2)
+    server.start_python()
     server.start_readers(bed.others(server))
     server.await_readiness()
 

@@ -6,6 +6,7 @@
 3. A partial state never passes for the whole, and decides no condition.
 4. What was confirmed is done.
 5. A reader at a member that keeps running gets no sign of loss for a deploy, a cut or a pause.
+6. A held tuple is in the map while its program runs, and ends with that program.
 """
 
 import math

@@ -28,7 +28,7 @@ ON_TUPLE = (
 )
 READERS = {
     "Redis": "news", "listen": "news", "--on message": "deploy",
-    "Swift plain": "", "Swift news": "news", "Swift late": "late",
+    "Swift plain": "", "Swift news": "news", "Swift late": "late", "Python listen": "news",
 }
 
 
@@ -58,6 +58,7 @@ class Server:
     # The machine.
 
     def boot(self, uptime=2):
+        self.end(["python"], signal.SIGKILL)
         (self.home / "boot").write_text(f"{uuid.uuid4()}\n")
         self.booted_at = int(now()) - uptime
 
@@ -112,7 +113,7 @@ class Server:
             # As Docs/agent.md says, a machine without memory clears what its commands have applied.
             shutil.rmtree(self.home / "applied", ignore_errors=True)
             (self.home / "applied").mkdir()
-            for name in "--on message", "listen":
+            for name in "--on message", "listen", "Python listen":
                 self.readers[name].forget()
         options = [word for contact in contacts for word in ("--join", f"{contact.address}:7946")]
         options += ["--join-timeout", "forever"] * bool(contacts)
@@ -122,6 +123,8 @@ class Server:
             "--on-missed", "run", "--on", ON_TUPLE, *["--data", "agent-data"] * self.has_data, *options,
         ], self.take_event)
         until(lambda: self.ask("health"))
+        if "python" not in self.processes:
+            self.start_python()
         self.start_readers(contacts)
 
     def ask(self, line, value=b""):
@@ -170,7 +173,7 @@ class Server:
     # The readers.
 
     def start_readers(self, contacts):
-        self.built = {"tuples watch": {}, "Swift watch": {}, "members --watch": {}}
+        self.built |= {"tuples watch": {}, "Swift watch": {}, "members --watch": {}}
         self.is_warm, self.started_at = False, now()
         for name in READERS:
             if name == "Redis" or "Swift" in name and not (self.home / "swift-data").exists():
@@ -187,6 +190,35 @@ class Server:
         ], self.take_swift)
         self.is_subscribing = True
         self.subscribing = beside(self.subscribe)
+
+    def start_python(self):
+        """Starts a program that outlasts the restarts of its agent, and ends with its machine."""
+        self.built["Python mirror"], self.holding = {}, f"k-held-{self.name}"
+        self.readers["Python listen"].forget()
+        program = [sys.executable, Path(__file__).with_name("program.py"), self.control, self.holding]
+        hold = [self.agent, "tuples", "hold", "--agent", self.control, "--wait-ready", "5m"]
+        if self.is_judged:
+            program = [*hold, self.holding + "-command", "up", "--", *program]
+        self.spawn("python", program + ["released"] * (not self.is_judged), self.take_python)
+
+    def held(self):
+        """Returns the tuples that its programs hold."""
+        return {self.holding: "up", self.holding + "-command": "up"} if self.is_judged else {}
+
+    def take_python(self, line):
+        kind, *rest = json.loads(line)
+        reader = self.readers["Python listen"]
+        if kind == "mirror":
+            self.built["Python mirror"], is_stale = rest
+            if not is_stale and self.bed.has_anchor and "k-anchor" not in rest[0]:
+                self.bed.oracle.report(self, "Python mirror: a partial map passed for the whole")
+            self.built["Python mirror"] |= {"stale": "yes"} if is_stale else {}
+        elif kind == "message":
+            reader.take(*rest)
+        elif kind == "loss":
+            reader.lose(line, self.ended_at if rest == ["restart"] else None)
+        if kind == "placed" or rest == ["restart"]:
+            reader.place()
 
     def stop_readers(self):
         self.is_subscribing = False
