@@ -19,18 +19,17 @@ let services = await node.tuples.watch(.prefix("service/"))
 Task.detached {
   for await news in services {
     switch news {
-    case .present(let tuple): print("\(tuple.name) is at \(tuple.text ?? "?")")
+    case .present(let tuple): print("\(tuple.name) is up")
     case .upToDate: break
-    case .changed(let change) where change.isPresent: print("\(change.key) is at \(change.tuple.text ?? "?")")
+    case .changed(let change) where change.isPresent: print("\(change.key) is up")
     case .changed(let change): print("\(change.key) is gone")
     }
   }
 }
 
-// An ephemeral tuple vanishes when this program leaves, and some seconds after it crashes. For a service that another
-// program watches, take `expiresAfter:` and publish again in time.
+// An ephemeral tuple vanishes when this program leaves, and some seconds after it crashes. Each instance has a key of its own.
 if let name = arguments.first, let address = arguments.dropFirst().first {
-  try await node.tuples.publish("service/\(name)", address, lifetime: .ephemeral)
+  try await node.tuples.publish("service/\(name)/\(address)", address, lifetime: .ephemeral)
 }
 _ = readLine()  // until return is pressed
 await node.leave()

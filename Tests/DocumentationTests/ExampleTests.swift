@@ -77,12 +77,12 @@ import Testing
     func services() throws {
       let web = try Example("Services", "web", "10.0.0.4:80")
       let address = try web.address()
-      web.shows("service/web is at 10.0.0.4:80")
+      web.shows("service/web/10.0.0.4:80 is up")
       for isKilled in [false, true] {
         let mail = try Example("Services", "mail", "10.0.0.5:25", address)
-        web.shows("service/mail is at 10.0.0.5:25")
+        web.shows("service/mail/10.0.0.5:25 is up")
         if isKilled { mail.program.send(SIGKILL) } else { mail.end() }
-        web.shows("service/mail is gone")
+        web.shows("service/mail/10.0.0.5:25 is gone")
       }
       web.end()
     }
