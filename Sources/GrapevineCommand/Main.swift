@@ -16,7 +16,8 @@ enum Main {
 
   /// Runs the command that `arguments` name and returns its exit code.
   private static func run(_ arguments: [String]) -> Int32 {
-    Signals.ignoreThoseOfWriting()
+    // `hold` passes the signals on to its command as it has found them.
+    if !arguments.starts(with: ["tuples", "hold"]) { Signals.ignoreThoseOfWriting() }
     guard let name = arguments.first else {
       #if os(Linux)
         // Swift's CommandLine reads the arguments there.

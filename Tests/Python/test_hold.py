@@ -36,17 +36,25 @@ def test_the_command_has_the_process_its_input_and_its_signals(bed):
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_the_tuple_returns_after_a_restart_unless_it_was_replaced(bed, number):
     first, second = bed.agent(), bed.agent()
-    program = hold(bed, second, "sleep", "600", stderr=subprocess.PIPE)
+    with (log := bed.home / "log").open("w") as errors:
+        hold(bed, second, "sleep", "600", stderr=errors)
     until(first.tuples)
     second.stop(number)
+    until(lambda: "not held" in log.read_text())
     second.start()
+    until(lambda: "is written again" in log.read_text())
     run = second.ask("health")[0]["member"]
     until(lambda: run in first.ask("tuple-get web/1")[0].get("version", ""))
-    first.ask("tuple-put web/1 3", b"new")
+    first.ask("tuple-put web/1 2 ephemeral", b"up")
     second.stop(number)
     second.start()
-    until(lambda: "another writer has replaced" in program.stderr.readline())
-    assert second.tuples() == {"web/1": "new"}
+    until(lambda: "another writer has replaced" in log.read_text())
+    assert first.ask("health")[0]["member"] in second.ask("tuple-get web/1")[0]["version"]
+
+
+def test_ignored_signals_stay_ignored(bed):
+    script = 'trap "" PIPE; exec "$0" tuples hold --agent "$1" k v -- sh -c "kill -PIPE \\$\\$; exit 7"'
+    assert bed.spawn("sh", "-c", script, bed.program, bed.agent().path).wait(PATIENCE) == 7
 
 
 def test_the_command_does_not_run_without_its_tuple(bed):

@@ -17,6 +17,8 @@ struct HoldCall {
   private let path: String
   /// Nil while the agent is away.
   private var connection: ControlConnection?
+  /// The run of the agent that has written the tuple; nil after a write without an answer.
+  private var writer: MemberID?
 
   /// Milliseconds between two attempts to reach the agent. Chosen here: a short part of an agent's restart.
   private static let pause: Int32 = 100
@@ -25,6 +27,8 @@ struct HoldCall {
 
   /// Returns only when the command could not be started.
   static func run(_ call: TuplesCall) -> Int32 {
+    let fatal: [Int32] = Signals.ofWriting.filter { !Signals.isIgnored($0) }
+    Signals.ignoreThoseOfWriting()
     do throws(ControlFailure) {
       try call.readiness.wait(for: call.agent)
       var hold: HoldCall = HoldCall(
@@ -39,12 +43,12 @@ struct HoldCall {
       complain("\(error)")
       return ExitCode.failure
     }
+    for number in fatal { signal(number, SIG_DFL) }
     return execute(call.command)
   }
 
   /// Replaces this process by a command. The exit codes of a failure are those of POSIX's `env`.
   private static func execute(_ command: [String]) -> Int32 {
-    for number in Signals.ofWriting { signal(number, SIG_DFL) }
     let words: [UnsafeMutablePointer<CChar>?] = command.map { RawText.withCString($0) { strdup($0) } } + [nil]
     let error: Int32 = RawText.withCString(command[0]) { execvp($0, words) == 0 ? 0 : errno }
     complain("\(ControlFailure("\(quoted(command[0])) cannot be run", error: error))")
@@ -89,25 +93,29 @@ struct HoldCall {
     _ = try answer()
   }
 
-  private func write(if condition: TupleCondition?) throws(ControlFailure) {
+  private mutating func write(if condition: TupleCondition?) throws(ControlFailure) {
     var write: TupleWrite = TupleWrite(key: call.write.key)
     (write.length, write.lifetime) = (value.count, .ephemeral)
     (write.condition, write.acknowledgement) = (condition, .taken)
     try connection?.send(Array("\(write.putLine)\n".utf8) + value)
-    _ = try answer()
+    let before: MemberID? = writer.take()
+    do throws(ControlFailure) {
+      writer = try answer()[0]["version"]?.text.flatMap { TupleVersion($0) }?.writer
+    } catch {
+      if error.reason != nil { writer = before }
+      throw error
+    }
   }
 
   /// Writes the tuple at a restarted agent. Returns false when another writer has replaced the tuple.
-  private func writeAgain() throws(ControlFailure) -> Bool {
+  private mutating func writeAgain() throws(ControlFailure) -> Bool {
     try connection?.send(Array("tuple-get \(ControlLine.escaped(call.write.key.bytes))\n".utf8))
     let lines: [JSONValue] = try answer()
     guard lines.last?["ready"] == .bool(true) else { throw ControlFailure("the agent is not ready") }
     let version: TupleVersion? = lines[0]["version"]?.text.flatMap { TupleVersion($0) }
     // A killed agent's tuple stays until its failure is detected.
-    guard version == nil || lines[0]["ephemeral"] == .bool(true) && TupleRecord(lines[0])?.value == value
-    else {
-      return false
-    }
+    let isOwn: Bool = writer.map { $0 == version?.writer } ?? (lines[0]["ephemeral"] == .bool(true))
+    guard version == nil || isOwn && TupleRecord(lines[0])?.value == value else { return false }
     try write(if: version.map { .ifVersion($0) } ?? .ifAbsent)
     return true
   }
