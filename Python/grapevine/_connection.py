@@ -35,6 +35,10 @@ class NotSent(ConnectionError):
     """The agent had closed the connection before the request."""
 
 
+class Silent(ConnectionError):
+    """The deadline has passed. It is no TimeoutError, which a program's signal handler may raise."""
+
+
 class Connection:
     """Raises OSError when it breaks. A timeout or a cancellation leaves it usable."""
 
@@ -66,6 +70,14 @@ class Connection:
             else:
                 self._socket.close()
 
+    def did_handle(self) -> None:
+        """Confirms that the lines of `read` were handled."""
+        self._is_torn = False
+
+    @property
+    def is_torn(self) -> bool:
+        return self._is_torn
+
     def send(self, data: bytes) -> None:
         self._outgoing = memoryview(bytes(self._outgoing) + data if self._outgoing else data)
         try:
@@ -82,7 +94,7 @@ class Connection:
         """Returns the next lines, of which there may be none."""
         self._is_torn = False
         if not await self._runner.wait(deadline, self._socket.fileno(), bool(self._outgoing)):
-            raise TimeoutError("the agent does not answer")
+            raise Silent("the agent does not answer")
         self._is_torn = True
         try:
             self._flush()

@@ -46,8 +46,8 @@ class Feed(Generic[Event]):
 
 
 class Listener(Feed[Message | Loss]):
-    def __init__(self, topics: tuple[str, ...]) -> None:
-        super().__init__(protocol.words("listen", *[f"topic={topic}" for topic in topics]))
+    def __init__(self, topics: tuple[Data, ...]) -> None:
+        super().__init__(protocol.words("listen", *[b"topic=" + protocol.to_bytes(name) for name in topics]))
         self._position: str | None = None
         self._has_begun: bool = False
         # The longest position must fit too.
@@ -99,16 +99,17 @@ class Watch(Feed[Change[Value]]):
     def take(self, line: Line) -> None:
         # The first part of a joining agent's answer may be partial. A line `ready` then follows.
         if line.get("ready", "end" in line):
-            old, self.state, self.is_current = self.state, self._arriving, True
-            self.events += [Change(key, new) for key, new in self.state.items() if old.get(key) != new]
-            self.events += [Change(key, None) for key in old if key not in self.state]
+            old, new = self.state, self._arriving
+            self.events += [Change(key, value) for key, value in new.items() if old.get(key) != value]
+            self.events += [Change(key, None) for key in old if key not in new]
+            self.state, self.is_current = new, True
         elif (change := self._read(line)) and self._arriving.get(change.key) != change.value:
+            if self.is_current:
+                self.events.append(change)
             if change.value is None:
                 del self._arriving[change.key]
             else:
                 self._arriving[change.key] = change.value
-            if self.is_current:
-                self.events.append(change)
 
 
 def tuple_watch(prefix: Data, omits_prefix: bool) -> Watch[bytes]:

@@ -81,6 +81,8 @@ class Link:
             self.check_open()
             try:
                 return await step()
+            except TimeoutError:
+                raise
             except OSError as error:
                 self.check_open()
                 self.while_away(error)
@@ -90,6 +92,12 @@ class Link:
 
     def describe(self, error: OSError) -> str:
         return f"no agent is ready at {self.path}: {error.strerror or error}" if self.path else str(error)
+
+    def _take_idle(self) -> Connection | None:
+        try:
+            return self._idle.pop()
+        except IndexError:
+            return None
 
     async def enter(self, gate: Gate, deadline: float) -> None:
         if not await gate.enter(deadline):
@@ -105,12 +113,9 @@ class Link:
         async def step() -> None:
             nonlocal pending
             while pending:
-                try:
-                    connection: Connection = self._idle.pop()
-                    keeps_open: bool = True
-                except IndexError:
-                    connection = await self.open(deadline)
-                    keeps_open = self.keeps_open
+                idle: Connection | None = self._take_idle()
+                connection: Connection = idle or await self.open(deadline)
+                keeps_open: bool = bool(idle) or self.keeps_open
                 batch: list[bytes] = pending if keeps_open else pending[:1]
                 try:
                     received: list[Answer] = await exchange(connection, batch, deadline, is_write)
@@ -140,8 +145,13 @@ class Link:
         finally:
             if gate:
                 gate.leave()
-        for answer in answers:
-            checked(answer)
+        refused: list[int] = [index for index, answer in enumerate(answers) if "error" in answer[-1]]
+        if refused and len(answers) > 1:
+            answers[refused[0]][-1]["error"] += (
+                f" ({len(refused)} of {len(answers)} were refused, first number {refused[0] + 1}; "
+                "the others were sent)")
+        if refused:
+            checked(answers[refused[0]])
         return answers
 
 
@@ -157,6 +167,6 @@ async def exchange(
     try:
         return await connection.ask(requests, deadline)
     except OSError as error:
-        if not is_write or isinstance(error, NotSent):
+        if not is_write or isinstance(error, (NotSent, TimeoutError)):
             raise
         raise Unconfirmed(f"{error.strerror or error}: the write may have been done") from None

@@ -48,7 +48,7 @@ class AsyncNode:
 
     async def close(self, *, timeout: float | None = TIMEOUT) -> None:
         """Ends the streams and the ephemeral tuples, and an agent that this process has started."""
-        self._check_fork()
+        self._resume()
         if self._link.is_closed:
             return
         self._link.is_closed, self._doubt = True, "the node is closed"
@@ -65,14 +65,16 @@ class AsyncNode:
     # Messages.
 
     async def broadcast(
-        self, topic: str, *messages: Data, order: Literal["fifo", "causal", "none", "urgent"] = "fifo",
-        timeout: float | None = TIMEOUT,
+        self, topic: Data, message: Data, *more: Data,
+        order: Literal["fifo", "causal", "none", "urgent"] = "fifo", timeout: float | None = TIMEOUT,
     ) -> None:
         """Sends messages to all members, including this one. An empty topic is none."""
-        rest: bytes = protocol.request(*[f"topic={topic}"] * bool(topic), f"order={order}")
+        name: bytes = protocol.to_bytes(topic)
+        rest: bytes = protocol.request(*[b"topic=" + name] * bool(name), f"order={order}")
         requests: list[bytes] = [
-            b"broadcast %d %b%b" % (len(data), rest, data) for data in map(protocol.to_bytes, messages)]
-        self._check_fork()
+            b"broadcast %d %b%b" % (len(data), rest, data)
+            for data in map(protocol.to_bytes, (message, *more))]
+        self._resume()
         await self._link.ask(requests, deadline_after(timeout), self._link.short, is_write=True)
 
     async def send(self, member: str, message: Data, *, timeout: float | None = TIMEOUT) -> None:
@@ -81,20 +83,24 @@ class AsyncNode:
         line: bytes = protocol.request("send", member, str(len(data)))
         await self._ask(line + data, timeout, is_write=True, is_long=True)
 
-    async def listen(self, *topics: str, timeout: float | None = TIMEOUT) -> AsyncStream[Message | Loss]:
+    async def listen(
+        self, *topics: Data, timeout: float | None = TIMEOUT
+    ) -> AsyncStream[Message | Loss]:
         """Returns the messages from now on. Without topics: direct ones, and those that the agent hears."""
-        return await self._stream(feeds.Listener(topics), timeout)
+        return await self._stream(feeds.Listener(() if topics == ("",) else topics), timeout)
 
     async def ask(
-        self, question: Data, *, to: str | Iterable[str] = (), tag: str | None = None, within: float = 5,
-        timeout: float | None = TIMEOUT,
+        self, question: Data, *, to: str | Iterable[str] | None = None, tag: str | None = None,
+        within: float = 5, timeout: float | None = TIMEOUT,
     ) -> list[tuple[str, bytes]]:
         """Asks all other members, or some, and returns the names and answers that come `within` a time.
 
         `tag` is KEY=VALUE. The timeout begins after `within`.
         """
         data: bytes = protocol.to_bytes(question)
-        audience: list[str] = [f"to={name}" for name in ([to] if isinstance(to, str) else to)]
+        audience: list[str] = [f"to={name}" for name in ([to] if isinstance(to, str) else to or [])]
+        if to is not None and not audience:
+            return []
         line: bytes = protocol.request(
             "ask", str(len(data)), *protocol.milliseconds("within", within), *audience,
             *[f"tag={tag}"] * (tag is not None))
@@ -148,8 +154,8 @@ class AsyncNode:
         """
         data: bytes = protocol.to_bytes(value)
         request: bytes = protocol.put(
-            key, data, *["ephemeral"] * ephemeral, *protocol.milliseconds("expires", expires),
-            *protocol.milliseconds("renewed", renewed), *["if-absent"] * if_absent,
+            key, data, *["ephemeral"] * bool(ephemeral), *protocol.milliseconds("expires", expires),
+            *protocol.milliseconds("renewed", renewed), *["if-absent"] * bool(if_absent),
             *[f"if-version={if_version}"] * (if_version is not None))
         return str((await self._write(key, request, data if ephemeral else None, timeout))["version"])
 
@@ -174,7 +180,7 @@ class AsyncNode:
         watch: feeds.Watch[bytes] = feeds.tuple_watch(prefix, omits_prefix=True)
         stream: AsyncStream[Change[bytes]] = await self._stream(watch, timeout)
         self.follow(stream, lambda _: None)
-        return Mirror(stream, watch, lambda: bool(self._doubt))
+        return Mirror(stream, watch, self._is_doubtful)
 
     # Members.
 
@@ -211,13 +217,20 @@ class AsyncNode:
         self._spawn(work)
 
     def _spawn(self, work: Work) -> None:
-        self._check_fork()
+        self._resume()
         self._work.append(work)
         self._link.runner.spawn(work)
 
-    def _check_fork(self) -> None:
-        """Continues in a new process. Servers that fork in C, such as uWSGI, call no hook of Python."""
+    def _is_doubtful(self) -> bool:
+        was_paused: bool = not self._link.is_closed and self._link.runner.resume()
+        self._resume()
+        return was_paused or bool(self._doubt)
+
+    def _resume(self) -> None:
+        """Continues in a new process or event loop. Servers that fork in C call no hook of Python."""
         if self._pid == os.getpid():
+            if not self._link.is_closed:
+                self._link.runner.resume()
             return
         self._pid = os.getpid()
         self._link.reset()
@@ -251,14 +264,17 @@ class AsyncNode:
 
     async def _keep(self) -> None:
         """Checks the agent, restores the ephemeral tuples, and logs the agent's notices."""
-        notices: AsyncStream[Line] = AsyncStream(self._link, feeds.Notices(), self._check_fork)
+        notices: AsyncStream[Line] = AsyncStream(self._link, feeds.Notices(), self._resume)
         while not self._link.is_closed:
             doubt: str = ""
             try:
                 if self._process:
                     self._process.tend()
                 # It passes no gate, at which writes may wait for a slow member.
-                health, = await self._link.ask([b"health\n"], deadline_after(_CHECK_TIMEOUT), None)
+                request: bytes = b"info\n" if self._process else b"health\n"
+                health, = await self._link.ask([request], deadline_after(_CHECK_TIMEOUT), None)
+                if self._process:
+                    self._process.remember(health)
                 if health[-1].get("cutOff"):
                     doubt = "the agent reaches no other member"
             except Error as error:
@@ -283,21 +299,21 @@ class AsyncNode:
     async def _ask(
         self, request: bytes, timeout: float | None, is_write: bool = False, is_long: bool = False
     ) -> Answer:
-        self._check_fork()
+        self._resume()
         link: Link = self._link
         deadline: float = deadline_after(timeout)
         return (await link.ask([request], deadline, link.long if is_long else link.short, is_write))[0]
 
     async def _write(self, key: Data, request: bytes, held: bytes | None, timeout: float | None) -> Line:
-        self._check_fork()
+        self._resume()
         name: str = protocol.to_text(key)
         if held is None and name not in self._held:
             return (await self._ask(request, timeout, is_write=True))[-1]
         return await self._held.write(name, request, held, deadline_after(timeout))
 
     async def _stream(self, feed: Feed[Event], timeout: float | None) -> AsyncStream[Event]:
-        self._check_fork()
-        stream: AsyncStream[Event] = AsyncStream(self._link, feed, self._check_fork)
+        self._resume()
+        stream: AsyncStream[Event] = AsyncStream(self._link, feed, self._resume)
         self._streams.add(stream)
         await stream._begin(deadline_after(timeout))
         return stream
@@ -324,7 +340,7 @@ def _continue_in_fork() -> None:
     # An asyncio node continues at its next use, when the fork has an event loop.
     for node in list(_nodes):
         if isinstance(node._link.runner, BlockingRunner):
-            node._check_fork()
+            node._resume()
 
 
 os.register_at_fork(after_in_child=_continue_in_fork)

@@ -17,7 +17,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from ._link import PAUSE, log
-from ._protocol import Error
+from ._protocol import Answer, Error
 from ._runner import Runner
 from ._search import is_living
 
@@ -51,6 +51,10 @@ class AgentProcess:
         self._command: list[str] = [
             found, "agent", "--exit-at-end", "--no-deliveries", "--no-member-events",
             *_arguments({"log_level": "warning", **options, "control": self.path})]
+        self._has_any_port: bool = "config" not in options and str(options.get("bind", ":0")).endswith(":0")
+        self._takes_contacts: bool = not options.get("wait_for_contacts")
+        # The options with which the next start returns to the cluster.
+        self._return: list[str] = []
         # A restart must find the same files, even if the program has changed its directory.
         self._directory: str = os.getcwd()
         # The agent's input ends when this process and all of its forks have closed their lifeline.
@@ -72,6 +76,11 @@ class AgentProcess:
     def is_own(self) -> bool:
         """Whether this process reads the agent's log."""
         return self._child is not None
+
+    def remember(self, info: Answer) -> None:
+        """Notes the agent's port and neighbours. Without them, a restarted founder stays alone."""
+        contacts: list[str] = [f"--join={line['address']}" for line in info if "neighbour" in line]
+        self._return = [f"--bind={info[-1]['bound']}"] * self._has_any_port + contacts * self._takes_contacts
 
     def check_start(self) -> None:
         """Raises the reason why the agent has ended."""
@@ -127,11 +136,12 @@ class AgentProcess:
             self._turn.close()
 
     def _start(self) -> None:
-        self._started_at = time.monotonic()
+        # If the port is taken or the neighbours are gone, the following start has only the user's options.
+        command, self._return, self._started_at = self._command + self._return, [], time.monotonic()
         try:
             # In a session of its own, the agent does not get the terminal's Ctrl-C.
             child: subprocess.Popen[bytes] = subprocess.Popen(
-                self._command, bufsize=0, stdin=self._input, stdout=subprocess.DEVNULL,
+                command, bufsize=0, stdin=self._input, stdout=subprocess.DEVNULL,
                 stderr=subprocess.PIPE, cwd=self._directory, start_new_session=True)
         except OSError as error:
             raise Error(f"the agent cannot be started: {error}") from None

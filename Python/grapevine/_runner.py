@@ -39,6 +39,9 @@ class Runner(Protocol):
     def spawn(self, work: Work) -> None:
         """Runs work in the background."""
 
+    def resume(self) -> bool:
+        """Restarts the work whose event loop has ended, and returns whether there was any."""
+
 
 def finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
     """Runs a coroutine of the blocking runner."""
@@ -74,3 +77,6 @@ class BlockingRunner:
 
     def spawn(self, work: Work) -> None:
         threading.Thread(target=lambda: finish(work()), name="grapevine", daemon=True).start()
+
+    def resume(self) -> bool:
+        return False

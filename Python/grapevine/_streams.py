@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
 from typing import Generic
 
-from ._connection import Connection
+from ._connection import Connection, Silent
 from ._feeds import Event, Feed, Watch
 from ._link import Link, log
 from ._protocol import Error, Unavailable, checked, to_text
@@ -14,30 +14,36 @@ from ._runner import deadline_after
 class AsyncStream(Generic[Event]):
     """Events for one reader. A timeout or a cancellation loses none."""
 
-    def __init__(self, link: Link, feed: Feed[Event], check_fork: Callable[[], None]) -> None:
+    def __init__(self, link: Link, feed: Feed[Event], resume: Callable[[], None]) -> None:
         self._link: Link = link
         self._feed: Feed[Event] = feed
-        self._check_fork: Callable[[], None] = check_fork
+        self._resume: Callable[[], None] = resume
         self._connection: Connection | None = None
         self._has_begun: bool = False
         self._is_closed: bool = False
+        self._has_reader: bool = False
 
     async def next(self, timeout: float | None = None) -> Event:
         """Returns the next event. Raises TimeoutError, and StopAsyncIteration once the stream is closed."""
         if self._feed.events and not self._is_closed and not self._link.is_closed:
             return self._feed.events.popleft()
-        self._check_fork()
+        self._resume()
         deadline: float = deadline_after(timeout)
         while not self._is_closed and not self._link.is_closed:
             if self._feed.events:
                 return self._feed.events.popleft()
+            if self._has_reader:
+                raise RuntimeError("a stream has one reader at a time: open another stream")
             try:
+                self._has_reader = True
                 await self._link.retry(lambda: self._read(deadline), deadline)
             except Unavailable:
                 pass
             except Error:
                 if not self._link.is_closed:
                     raise
+            finally:
+                self._has_reader = False
             if not self._feed.events and time.monotonic() >= deadline:
                 raise TimeoutError("no event has come in time")
         raise StopAsyncIteration
@@ -72,6 +78,7 @@ class AsyncStream(Generic[Event]):
         if connection:
             connection.close()
         self._feed.interrupt(is_fork)
+        self._has_reader = self._has_reader and not is_fork
 
     async def _read(self, deadline: float) -> None:
         """Passes the next lines to the feed."""
@@ -94,12 +101,16 @@ class AsyncStream(Generic[Event]):
                     raise ConnectionError(line["error"])
                 self._feed.take(checked([line]))
                 self._has_begun = self._has_begun or self._feed.is_current
-        except TimeoutError:
+            connection.did_handle()
+        except Silent:
             if not self._has_begun:
                 raise
-        except OSError:
-            self._interrupt()
-            if not self._feed.events:
+        except BaseException as error:
+            is_broken: bool = isinstance(error, OSError) and not isinstance(error, TimeoutError)
+            # After KeyboardInterrupt, a new connection brings the lines that were not handled.
+            if is_broken or self._connection and self._connection.is_torn:
+                self._interrupt()
+            if not is_broken or not self._feed.events:
                 raise
 
 
@@ -111,14 +122,12 @@ class Mirror(Mapping[str, bytes]):
     ) -> None:
         self._watch: Watch[bytes] = watch
         self._is_doubtful: Callable[[], bool] = is_doubtful
-        self._check_fork: Callable[[], None] = stream._check_fork
         self._close: Callable[[], None] = stream.close
 
     @property
     def is_stale(self) -> bool:
         """Whether changes may be missing: the agent is away, does not answer, or reaches no other member."""
-        self._check_fork()
-        return not self._watch.is_current or self._is_doubtful()
+        return self._is_doubtful() or not self._watch.is_current
 
     def close(self) -> None:
         """Stops following the changes."""

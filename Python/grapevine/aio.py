@@ -60,6 +60,8 @@ class _Runner:
     def __init__(self) -> None:
         # The event loop has only weak references to tasks (asyncio.create_task).
         self._tasks: set[asyncio.Task[None]] = set()
+        # Work without an event loop: `asyncio.run` cancels all tasks at its end.
+        self._paused: list[Work] = []
 
     async def wait(self, deadline: float, descriptor: int = -1, writes: bool = False) -> bool:
         loop: asyncio.AbstractEventLoop = asyncio.get_running_loop()
@@ -82,9 +84,23 @@ class _Runner:
         return _Gate(count)
 
     def spawn(self, work: Work) -> None:
-        task: asyncio.Task[None] = asyncio.get_running_loop().create_task(work())
+        def did_end(task: asyncio.Task[None]) -> None:
+            self._tasks.discard(task)
+            if task.cancelled():
+                self._paused.append(work)
+
+        try:
+            task: asyncio.Task[None] = asyncio.get_running_loop().create_task(work())
+        except RuntimeError:
+            return self._paused.append(work)
         self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+        task.add_done_callback(did_end)
+
+    def resume(self) -> bool:
+        paused, self._paused = self._paused, []
+        for work in paused:
+            self.spawn(work)
+        return bool(paused)
 
 
 async def connect(

@@ -148,7 +148,7 @@ class Server:
 
     def await_readiness(self):
         until(lambda: self.ask("health")[-1]["ready"])
-        for name in "--on message", "listen":
+        for name in ["--on message", "listen"] + ["Python listen"] * self.is_python_placed:
             self.readers[name].place()
         self.is_serving = True
         until(lambda: self.is_warm and all(reader.owed_from < math.inf for reader in self.readers.values()))
@@ -195,6 +195,7 @@ class Server:
         """Starts a program that outlasts the restarts of its agent, and ends with its machine."""
         self.built["Python mirror"], self.holding = {}, f"k-held-{self.name}"
         self.readers["Python listen"].forget()
+        self.is_python_placed = False
         program = [sys.executable, Path(__file__).with_name("program.py"), self.control, self.holding]
         hold = [self.agent, "tuples", "hold", "--agent", self.control, "--wait-ready", "5m"]
         if self.is_judged:
@@ -217,7 +218,8 @@ class Server:
             reader.take(*rest)
         elif kind == "loss":
             reader.lose(line, self.ended_at if rest == ["restart"] else None)
-        if kind == "placed" or rest == ["restart"]:
+        else:
+            self.is_python_placed = True
             reader.place()
 
     def stop_readers(self):

@@ -25,7 +25,8 @@ def bed(request, monkeypatch):
             (home / name).mkdir()
         (home / "bin/grapevine").symlink_to(Path(request.config.getoption("grapevine")).resolve())
         for name, value in {
-            "PATH": f"{home}/bin:{os.environ['PATH']}", "TMPDIR": f"{home}/tmp", "XDG_RUNTIME_DIR": f"{home}/run",
+            "PATH": f"{home}/bin:{os.environ['PATH']}", "TMPDIR": f"{home}/tmp",
+            "XDG_RUNTIME_DIR": f"{home}/run",
             "PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": str(ROOT / "Python"),
         }.items():
             monkeypatch.setenv(name, value)

@@ -19,7 +19,7 @@ def run(text):
     """Runs a sample, checks that it prints what its comments say, and returns its names."""
     names, output = {}, io.StringIO()
     with contextlib.redirect_stdout(output):
-        exec(text.replace("grapevine.start(", "grapevine.start(bind='127.0.0.1:0', "), names)
+        exec(text, names)
     assert output.getvalue().splitlines() == re.findall(r"print\(.*# ([^,\n]*)", text)
     return names
 

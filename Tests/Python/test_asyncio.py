@@ -64,6 +64,27 @@ def test_cancellations_lose_no_message_and_no_tuple(bed):
     run(main(bed.agent()))
 
 
+def test_a_node_continues_in_a_second_event_loop_and_a_stream_refuses_a_second_reader(bed):
+    node = run(grapevine.aio.connect(bed.agent().path))
+    mirror = run(node.mirror())
+    assert mirror.is_stale
+
+    async def main():
+        async with node:
+            await node.put("flag", "on")
+            while mirror.is_stale or mirror != {"flag": b"on"}:
+                await asyncio.sleep(0.01)
+            news = await node.listen("news")
+            first = asyncio.ensure_future(news.next())
+            await asyncio.sleep(0)
+            with pytest.raises(RuntimeError, match="one reader"):
+                await news.next()
+            await node.broadcast("news", "1")
+            assert (await first).data == b"1"
+
+    run(main())
+
+
 def test_questions_are_answered_and_tuples_return_after_a_restart(bed):
     async def main(first, second):
         async with await grapevine.aio.connect(first.path) as one:

@@ -1,5 +1,7 @@
 """Each call, between two agents."""
 
+import contextlib
+import itertools
 import os
 import re
 import socket
@@ -29,13 +31,42 @@ def test_messages_of_any_bytes_and_of_ten_megabytes_arrive_in_order(pair):
 
 def test_a_listener_gets_nothing_from_before_and_loses_nothing_to_a_timeout(pair):
     one, _ = pair
+    first = one.listen("news")
     one.broadcast("news", "earlier")
-    one.get("after the message")
+    assert first.next(PATIENCE).data == b"earlier"
     news = one.listen("news")
     with pytest.raises(TimeoutError):
         news.next(0.1)
     one.broadcast("news", *map(str, range(10_000)))
     assert [int(news.next(PATIENCE).data) for _ in range(10_000)] == list(range(10_000))
+
+
+def test_an_exception_of_a_signal_handler_passes_and_loses_no_event(pair, monkeypatch):
+    one, _ = pair
+    news, parse, calls = one.listen(b"news"), grapevine._protocol.payload, itertools.count()
+
+    def interrupted(line):
+        if next(calls) == 50:
+            raise TimeoutError("of the handler")
+        return parse(line)
+
+    monkeypatch.setattr(grapevine._protocol, "payload", interrupted)
+    one.broadcast("news", *map(str, range(100)))
+    events = []
+    with pytest.raises(TimeoutError, match="of the handler"):
+        events += iter(lambda: news.next(PATIENCE), None)
+    events += [news.next(PATIENCE) for _ in range(101 - len(events))]
+    assert [int(event.data) for event in events if isinstance(event, grapevine.Message)] == list(range(100))
+
+
+def test_an_error_names_the_refused_message_among_several(bed):
+    with grapevine.connect(bed.agent("--message-limit", "100000").path) as node:
+        news = node.listen("news")
+        with pytest.raises(grapevine.Error, match="1 of 3 .* number 2"):
+            node.broadcast("news", "1", b"x" * 1_000_000, "3")
+        assert [news.next(PATIENCE).data for _ in range(2)] == [b"1", b"3"]
+        with pytest.raises(TypeError):
+            node.broadcast("the topic is missing")
 
 
 def test_a_listener_that_does_not_read_gets_a_loss(pair):
@@ -176,7 +207,7 @@ def test_a_failed_start_raises_the_agents_reason(bed):
         grapevine.start(jion="x")
     with pytest.raises(grapevine.Error, match="missing.keys"):
         grapevine.start(keys="missing.keys")
-    with pytest.raises(grapevine.Unavailable, match="has not joined|does not answer|No such file"):
+    with pytest.raises(grapevine.Unavailable, match="no agent is ready"):
         grapevine.start(bind=f"{host()}:0", join=f"{host()}:9", join_timeout="forever", timeout=1)
     with pytest.raises(grapevine.Unavailable, match="start one"):
         grapevine.connect(1, timeout=0)
@@ -187,18 +218,16 @@ def test_a_write_whose_agent_disconnects_is_not_repeated(bed):
     writes = []
 
     def serve(connection):
-        with connection, connection.makefile("rb") as lines:
+        with contextlib.suppress(OSError), connection, connection.makefile("rb") as lines:
             for line in lines:
                 if line.startswith(b"broadcast"):
                     return writes.append(line)
                 connection.sendall(b'{"end":true,"ready":true}\n')
 
     def accept():
-        try:
+        with contextlib.suppress(OSError):
             while True:
                 threading.Thread(target=serve, args=[listener.accept()[0]], daemon=True).start()
-        except OSError:
-            pass
 
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(str(bed.home / "socket"))

@@ -3,11 +3,11 @@
 import json
 import os
 import signal
-import socket
 import subprocess
 import sys
 import time
 import urllib.request
+from pathlib import Path
 
 import pytest
 from agents import PATIENCE, host, until
@@ -61,12 +61,18 @@ def test_each_worker_of_a_server_follows_flags_and_ends_its_tuples(bed, monkeypa
     master = bed.spawn(sys.executable, "-m", *words, "--workers", "2", "shop:application")
     opener, workers = urllib.request.build_opener(urllib.request.ProxyHandler({})), {}
 
+    def get():
+        with opener.open(f"http://{address}:8000", timeout=PATIENCE) as response:
+            process, *workers[process] = json.load(response)
+        return process
+
     def all_see(condition):
-        # An idle connection occupies one of gunicorn's workers, so that the other one answers.
-        with socket.create_connection((address, 8000)):
-            with opener.open(f"http://{address}:8000", timeout=PATIENCE) as response:
-                process, *workers[process] = json.load(response)
-        return len(workers) == 2 and all(condition(*state) for state in workers.values())
+        # While one worker is stopped, the other one answers.
+        os.kill(first := get(), signal.SIGSTOP)
+        until(lambda: "(stopped)" in Path(f"/proc/{first}/status").read_text())
+        get()
+        os.kill(first, signal.SIGCONT)
+        return all(condition(*state) for state in workers.values())
 
     until(lambda: all_see(lambda flag, heard, is_stale: not is_stale))
     with grapevine.connect() as node:

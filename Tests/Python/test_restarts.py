@@ -25,13 +25,13 @@ def test_streams_and_ephemeral_tuples_continue_after_a_restart(bed, pair, number
     with pytest.raises(grapevine.Unavailable):
         two.remove("withdrawn", timeout=0.1)
     one.remove("f/removed")
-    one.put("replaced", "new")
+    one.put("replaced", "old", ephemeral=True)
     with first.paused():
         second.start(waits=False)
         with pytest.raises(grapevine.Unavailable):
             two.get("f/kept", timeout=0.5)
         assert mirror.is_stale and len(mirror) == 2
-    until(lambda: first.tuples() == {"f/kept": "on", "held": "old", "replaced": "new"})
+    until(lambda: first.tuples() == {"f/kept": "on", "held": "old", "replaced": "old"})
     until(lambda: not mirror.is_stale and "another writer has replaced" in caplog.text)
     assert mirror == {"kept": b"on"}
     assert [watch.next(PATIENCE) for _ in range(3)][2] == Change("f/removed", None)
@@ -40,6 +40,32 @@ def test_streams_and_ephemeral_tuples_continue_after_a_restart(bed, pair, number
     until(lambda: not isinstance(event := news.next(PATIENCE), Loss) and event.data == b"later")
     two.close()
     until(lambda: "held" not in first.tuples())
+    assert "replaced" in first.tuples()
+
+
+def test_thousands_of_tuples_return_and_so_does_one_whose_last_write_is_unconfirmed(bed):
+    agent = bed.agent()
+    with grapevine.connect(agent.path) as node:
+        for number in range(2_000):
+            node.put(str(number), "", ephemeral=True)
+        with agent.paused(), pytest.raises((grapevine.Unconfirmed, grapevine.Unavailable)):
+            node.put("7", "", ephemeral=True, timeout=0.2)
+        agent.stop()
+        agent.start()
+        until(lambda: agent.ask("tuple-count")[0]["count"] == 2_000)
+
+
+def test_a_started_founder_returns_to_its_cluster_with_its_address(bed):
+    with grapevine.start(bind=f"{host()}:0") as node:
+        address = node.members()[0].address
+        other = bed.agent("--join", address)
+        node.put("flag", "on")
+        until(lambda: other.tuples() and other.address in str(node._inner._process._return))
+        other.path, path = node.path, other.path
+        os.kill(other.ask("info")[-1]["process"], signal.SIGKILL)
+        other.path = path
+        assert node.get("flag", timeout=PATIENCE) == b"on"
+        assert [member.address for member in node.members() if member.is_self] == [address]
 
 
 def test_a_timeout_at_a_paused_agent_ends_no_tuple_and_mixes_no_answers(bed):
