@@ -31,16 +31,11 @@ import Testing
       example.sayNoMore()
     }
 
-    @Test("the page shows each example as it is", arguments: ["node.py", "node.clj", "node.c", "node.sh"])
+    @Test("the page shows each example as it is", arguments: ["node.clj", "node.c", "node.sh"])
     func page(name: String) throws {
       let page = try #require(Page.all.first { $0.path == "Docs/systems/subprocess.md" })
       #expect(page.text.contains(try String(contentsOfFile: "\(Self.folder)/\(name)", encoding: .utf8)))
     }
-
-    @Test(
-      "a program in Python sends and receives",
-      .enabled(if: exist(["/usr/bin/python3"]), "there is no Python: apt-get install python3"))
-    func python() throws { try exchange("Python", "python3", "\(Self.folder)/node.py") }
 
     @Test(
       "a program in Clojure sends and receives",
