@@ -11,6 +11,9 @@ from agents import ROOT, Bed, processes, until
 
 import grapevine
 
+# A test runner's thread may have blocked signals, and the programs of the tests would inherit that.
+signal.pthread_sigmask(signal.SIG_SETMASK, [])
+
 
 def pytest_addoption(parser):
     parser.addoption("--grapevine", default=ROOT / ".build/release/grapevine", help="the command")

@@ -17,12 +17,12 @@ extension ControlRequest {
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
     let own: OwnFiles = OwnFiles(keys: keys?.file, directory: configuration.dataDirectory)
-    return [members(node), watch(node), Self.tags(node, tags), health(node), keepOpen]
+    return [members(node), watch(node), Self.tags(node, tags), health(node)]
       + tuples(of: node, rules: rules, own: own, held: held)
       + talk(of: node) + [question(node, listeners.names), reply(node), listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
       + info(of: node, configuration, listeners, redis)
-      + distances(of: node) + [owner(node)]
+      + distances(of: node) + [owner(node), keepOpen]
       + memberChanges(of: node, tags: tags, part: part, end: end)
       + (configuration.cut.map { [deaf($0)] } ?? [])
   }

@@ -145,11 +145,12 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       The command replaces this process, so it gets all signals, and the exit code is the command's. It must stay in the
       foreground. A second process holds the tuple, and writes it again after a restart of the agent, unless another
       writer has replaced it. Give each instance a key of its own.
+
+      As in a shell, the exit code is 127 when the command was not found, and 126 when it cannot be run.
       """,
     exitCodes: [
       (TuplesCommand.Code.failed, "no agent answers, or it refused; the command was not run"),
       (TuplesCommand.Code.usage, "the command line cannot be understood"),
-      (126, "the command cannot be run"), (127, "the command was not found"),
     ],
     example: "grapevine tuples hold service/web/$HOSTNAME 10.0.0.4:8000 -- python3 -m http.server 8000")
 
