@@ -202,7 +202,8 @@ def test_a_program_of_an_admitted_user_stays_registered_through_a_restart_of_the
         first.run(f"echo {setting} >>/etc/grapevine/agent.conf; {joining}")
         each(machines, lambda machine: machine.run(blocks("deploy.md", "Start")[0]))
         as_user = "cd /; runuser -u www-data -- grapevine"
-        first.run("install -d -m 1777 /run/lock")
+        # The modes of a real system. All users can write to a new tmpfs.
+        first.run("chmod 755 /run; install -d -m 1777 /run/lock")
         first.space.start(f"{as_user} tuples hold web up -- sh -c 'echo $$ >/run/lock/web; exec sleep 600'")
         agree(machines, {"web": "up"})
         first.run("systemctl restart grapevine")
