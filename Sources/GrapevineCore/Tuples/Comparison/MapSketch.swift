@@ -93,8 +93,11 @@ extension MapSketch {
     let count = try cursor.readVariable(in: 0...UInt64(Sketch.limits.upperBound))
     let end = Int(truncatingIfNeeded: min(first &+ count, UInt64(symbols.limit)))
     if symbols.size < end, !symbols.isGrowing {
-      guard requests[slot].growths.pay(interval: Self.growthInterval, burst: Self.growthBurst, now: now)
-      else {
+      // With ThreadSanitizer, Swift 6.3.1 emits an invalid bitcast for a call on the table's element.
+      var growths: LeakyBucket = requests[slot].growths
+      let isPaid: Bool = growths.pay(interval: Self.growthInterval, burst: Self.growthBurst, now: now)
+      requests[slot].growths = growths
+      guard isPaid else {
         counters.droppedExcess &+= 1
         return
       }
