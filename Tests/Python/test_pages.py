@@ -7,6 +7,7 @@ import signal
 import sys
 import threading
 import time
+import urllib.error
 import urllib.request
 
 import pytest
@@ -54,7 +55,11 @@ def test_nginx_fails_no_request_through_a_kill_and_a_rolling_restart(bed):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         # A response without a body is one write, which a kill cannot cut.
         request = urllib.request.Request(f"http://{address}/backends.conf", method="HEAD")
-        with opener.open(request, timeout=PATIENCE) as response:
+        try:
+            response = opener.open(request, timeout=PATIENCE)
+        except urllib.error.HTTPError as error:
+            response = error
+        with response:
             return response.status == 200
 
     def request_until_over():
