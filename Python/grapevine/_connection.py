@@ -10,8 +10,8 @@ from . import _search
 from ._protocol import Answer, Decoder, Line
 from ._runner import Runner
 
-# Chosen here: as much as a socket holds.
-_READ_BYTES: int = 256 << 10
+# `recv` allocates this much. From 128 KiB on, glibc would map pages for each call (mallopt(3)).
+_READ_BYTES: int = 64 << 10
 _NO_SIGNAL: int = getattr(socket, "MSG_NOSIGNAL", 0)
 
 # A fork must close its copies, or the parent's tuples would outlive the parent.
@@ -86,9 +86,11 @@ class Connection:
             raise NotSent("the agent has disconnected") from error
 
     def _flush(self) -> None:
-        if self._outgoing:
-            with contextlib.suppress(BlockingIOError):
+        try:
+            if self._outgoing:
                 self._outgoing = self._outgoing[self._socket.send(self._outgoing, _NO_SIGNAL):]
+        except BlockingIOError:
+            pass
 
     async def read(self, deadline: float) -> list[Line]:
         """Returns the next lines, of which there may be none."""

@@ -69,8 +69,7 @@ class AsyncNode:
         order: Literal["fifo", "causal", "none", "urgent"] = "fifo", timeout: float | None = TIMEOUT,
     ) -> None:
         """Sends messages to all members, including this one. An empty topic is none."""
-        name: bytes = protocol.to_bytes(topic)
-        rest: bytes = protocol.request(*[b"topic=" + name] * bool(name), f"order={order}")
+        rest: bytes = protocol.broadcast_options(protocol.to_bytes(topic), order)
         requests: list[bytes] = [
             b"broadcast %d %b%b" % (len(data), rest, data)
             for data in map(protocol.to_bytes, (message, *more))]

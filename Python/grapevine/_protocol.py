@@ -1,6 +1,7 @@
 """The lines of the control socket, as Docs/control-socket.md describes them. Nothing here does I/O."""
 
 import base64
+import functools
 import json
 import re
 from typing import Any, NamedTuple
@@ -104,6 +105,12 @@ def words(*items: Data) -> bytes:
 
 def request(*items: Data) -> bytes:
     return words(*items) + b"\n"
+
+
+@functools.lru_cache(maxsize=256)
+def broadcast_options(topic: bytes, order: str) -> bytes:
+    """Returns the end of a broadcast's line. Most programs repeat a few topics."""
+    return request(*[b"topic=" + topic] * bool(topic), f"order={order}")
 
 
 def milliseconds(name: str, seconds: float | None) -> list[str]:

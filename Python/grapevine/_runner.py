@@ -5,6 +5,7 @@ coroutine on the caller's thread. `aio` has the runner for asyncio.
 """
 
 import math
+import queue
 import select
 import threading
 import time
@@ -53,12 +54,23 @@ def finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
     raise TypeError("a blocking node cannot await: use grapevine.aio")
 
 
-class BlockingGate(threading.Semaphore):
+class BlockingGate:
+    """A queue of permits, which is faster than `threading.Semaphore`, and usable in signal handlers."""
+
+    def __init__(self, count: int) -> None:
+        self._permits: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        for _ in range(count):
+            self.leave()
+
     async def enter(self, deadline: float) -> bool:
-        return self.acquire(timeout=None if deadline == math.inf else deadline - time.monotonic())
+        timeout: float | None = None if deadline == math.inf else max(0, deadline - time.monotonic())
+        try:
+            return self._permits.get(True, timeout)
+        except queue.Empty:
+            return False
 
     def leave(self) -> None:
-        self.release()
+        self._permits.put(True)
 
 
 class BlockingRunner:
