@@ -438,5 +438,5 @@ extension Configuration {
   public var memoryBound: Int { Node.bytes(self) }
 
   /// The longest payload that one message can carry, in bytes.
-  public var payloadLimit: Int { datagramLimit - Frame.linkHeader - GossipHeader.lengthLimit - 3 }
+  public var payloadLimit: Int { datagramLimit &- (Frame.linkHeader + GossipHeader.lengthLimit + 3) }
 }

@@ -64,6 +64,7 @@ package struct SlotSet: BitwiseCopyable, Equatable, Sendable {
 }
 
 extension SlotSet: ExpressibleByArrayLiteral {
+  @inline(__always)
   package init(arrayLiteral slots: Int...) {
     for slot in slots { insert(slot) }
   }

@@ -67,9 +67,10 @@ struct MessageLog: ~Copyable {
   /// The mean length of the present messages; at least 1.
   var meanSize: UInt64 { isEmpty ? 1 : max(1, (bytesHead &- bytesTail) / (head &- tail)) }
 
+  /// The mask keeps every index within the ring, so the table need not check it.
   subscript(index: UInt64) -> Entry {
-    @inline(__always) _read { yield entries[Int(truncatingIfNeeded: index & mask)] }
-    @inline(__always) _modify { yield &entries[Int(truncatingIfNeeded: index & mask)] }
+    @inline(__always) _read { yield entries.pointer(at: Int(truncatingIfNeeded: index & mask)).pointee }
+    @inline(__always) _modify { yield &entries.pointer(at: Int(truncatingIfNeeded: index & mask)).pointee }
   }
 
   /// Neighbouring messages and streams share pages: a hash that scattered them would make every page of the
@@ -82,9 +83,9 @@ struct MessageLog: ~Copyable {
   /// Where a payload of `length` bytes would begin: payloads do not wrap around the end of the ring.
   @inline(__always)
   private func start(_ length: Int) -> UInt64 {
-    let size = UInt64(bytes.count)
+    let size = bytesMask &+ 1
     let used = bytesHead & bytesMask
-    return used &+ UInt64(length) > size ? bytesHead &+ (size &- used) : bytesHead
+    return used &+ UInt64(truncatingIfNeeded: length) > size ? bytesHead &+ (size &- used) : bytesHead
   }
 
   /// Whether a message fits without evicting another.
@@ -92,7 +93,7 @@ struct MessageLog: ~Copyable {
   func hasRoom(for length: Int) -> Bool {
     guard head &- tail <= mask else { return false }
     guard !isEmpty else { return length <= bytes.count }
-    return start(length) &+ UInt64(length) &- bytesTail <= UInt64(bytes.count)
+    return start(length) &+ UInt64(truncatingIfNeeded: length) &- bytesTail <= bytesMask &+ 1
   }
 
   /// The bytes up to the end of the ring, where the next payloads can lie side by side.
@@ -184,7 +185,7 @@ struct MessageLog: ~Copyable {
     if let rest, let from = rest.baseAddress {
       (to + payload.count).copyMemory(from: from, byteCount: rest.count)
     }
-    bytesHead = position &+ UInt64(length)
+    bytesHead = position &+ UInt64(truncatingIfNeeded: length)
     head &+= 1
   }
 
