@@ -194,13 +194,8 @@ extension Broadcasts {
     if asking { digests.tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
       recovery.didMiss(place, seenBy: slot, links, now: now)
-      // A lazy neighbour's digest may have begun a wait for the tree. The parent's digest shows that the push is lost.
-      if hasRisen, entry.floor > streams[place].floor, tree.isEager(slot), digests.pace.isCalm(now: now),
-        recovery[place].requests.count == 0, recovery[place].lastRequest.through <= streams[place].floor
-      {
-        let grace: Nanoseconds = max(
-          links.configuration.reorderGrace.asNanoseconds, links[slot].path.roundTrip.reordering)
-        recovery.scheduleRequest(place, at: min(recovery[place].requestAt, now + grace))
+      if hasRisen, entry.floor > streams[place].floor, tree.isEager(slot), digests.pace.isCalm(now: now) {
+        recovery.didLosePush(of: place, on: slot, streams, links, now: now)
       }
     }
     // The search began before this neighbour had named its messages.

@@ -91,6 +91,15 @@ extension Recovery {
     scheduleRequest(place, at: now + requestGrace(slot, links))
   }
 
+  /// Ends a wait for the tree, which a lazy neighbour's digest may have begun: the parent's digest shows that the push is lost.
+  mutating func didLosePush(
+    of place: Int, on slot: Int, _ streams: borrowing StreamTable, _ links: borrowing Links, now: Instant
+  ) {
+    guard searches[place].requests.count == 0, searches[place].lastRequest.through <= streams[place].floor
+    else { return }
+    scheduleRequest(place, at: min(searches[place].requestAt, now + requestGrace(slot, links)))
+  }
+
   /// Handles a run after which messages of its stream are missing.
   mutating func didReceive(
     _ run: borrowing GossipRun, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
