@@ -15,7 +15,7 @@ extension Agent {
     // Messages that are not written when the run ends are delivered again.
     reader.isConfirmed = true
     while let message = await reader.next(isolation: self) {
-      if options.printsDeliveries, listeners?.isForAgent(message) != false {
+      if listeners?.isForAgent(message) != false {
         let sender = isForPeople ? await listeners?.names.label(of: message.sender)?.text : nil
         write { [isJSON = options.isJSON] in Report.delivery(message, isJSON, sender: sender, &$0) }
       }
@@ -29,6 +29,11 @@ extension Agent {
       reader.confirm()
       await Task.yield()
     }
+  }
+
+  /// Reads the messages without an output. On the node's executor, that wakes no other thread.
+  static func discard(_ messages: Messages) async {
+    for await _ in messages {}
   }
 
   func printDirect(_ messages: DirectSequence<DirectMessage>) async {
