@@ -187,17 +187,17 @@ extension ControlServer: EventLoopClient {
     }
     for id in exchange(&changed, with: []) {
       proceed(id)
-      if clients[id]?.isCorked == true {
+      guard let client = clients[id] else { continue }
+      if client.isCorked {
         // Its answers are written in the first step that finds no new one.
-        clients[id]?.isCorked = false
+        client.isCorked = false
         changed.insert(id)
-      } else if clients[id]?.isBlocked == false {
+      } else if !client.isBlocked {
         writeOutgoing(id)
       }
-      guard let client = clients[id] else { continue }
       timeoutsAt = min(timeoutsAt, client.deadline)
-      guard client.watched != client.interest else { continue }
-      clients[id]?.watched = client.interest
+      guard client.watched != client.interest, clients[id] != nil else { continue }
+      client.watched = client.interest
       ready.change(
         client.descriptor, tag: UInt64(id), readable: client.interest.reads, writable: client.interest.writes)
     }
@@ -257,10 +257,10 @@ extension ControlServer {
   private func serve(_ id: Int, _ event: ReadyQueue.Event) {
     changed.insert(id)
     if event.writable { writeOutgoing(id) }
-    guard event.readable, let reads = clients[id]?.watched.reads else { return }
+    guard event.readable, let client = clients[id] else { return }
     // A descriptor that is not watched for reading is readable when the client has disconnected.
-    guard reads else { return drop(id) }
-    if clients[id]?.interest.reads == true { readRequest(id) }
+    guard client.watched.reads else { return drop(id) }
+    if client.interest.reads { readRequest(id) }
   }
 
   /// Ends a connection and the task that writes to it.
@@ -300,17 +300,17 @@ extension ControlServer {
   }
 
   private func readRequest(_ id: Int) {
-    guard let descriptor = clients[id]?.descriptor else { return }
-    let count = scratch.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
+    guard let client = clients[id] else { return }
+    let count = scratch.withUnsafeMutableBytes { read(client.descriptor, $0.baseAddress, $0.count) }
     guard count >= 0 || (errno != EAGAIN && errno != EINTR) else { return }
     // A client that has disconnected has reported to its user that the agent does not answer. Its request is not carried out later.
-    guard count >= 0, !UnixSocket.hasHungUp(descriptor) else { return drop(id) }
-    let before: Int = clients[id]?.input.count ?? 0
-    clients[id]?.input.append(scratch[..<count])
-    clients[id]?.hasEnded = count == 0
+    guard count >= 0, !UnixSocket.hasHungUp(client.descriptor) else { return drop(id) }
+    let before: Int = client.input.count
+    client.input.append(scratch[..<count])
+    client.hasEnded = count == 0
     // Programs on this machine send at once, but a large message may need longer on a busy one.
-    if case .value? = clients[id]?.stage, before / Self.renewal != (before + count) / Self.renewal {
-      clients[id]?.deadline = now + patience
+    if case .value = client.stage, before / Self.renewal != (before + count) / Self.renewal {
+      client.deadline = now + patience
     }
     proceed(id)
   }
@@ -332,13 +332,12 @@ extension ControlServer {
   /// Handles the next line, and the value after it. Returns false when the line is incomplete.
   @discardableResult
   private func takeLine(_ id: Int, wasHeld: Bool = false) -> Bool {
-    guard let line = clients[id]?.input.line.map({ Line($0, requestsByName) }) else {
-      return awaitLine(id)
-    }
-    let isKeptOpen: Bool = clients[id]?.isKeptOpen == true
+    guard let client = clients[id] else { return false }
+    guard let line = client.input.line.map({ Line($0, requestsByName) }) else { return awaitLine(id, client) }
+    let (isKeptOpen, words): (Bool, [[UInt8]]) = (client.isKeptOpen, line.arguments)
     do {
       let request: ControlRequest = try line.request(
-        among: requests, isRestricted: clients[id]?.isRestricted == true, isKeptOpen: isKeptOpen)
+        among: requests, isRestricted: client.isRestricted, isKeptOpen: isKeptOpen)
       // Writes that wait for the node keep no read out, and long answers have a limit of their own.
       let load: ControlClient.Load = request.isWrite ? .write : .read
       let isNext: Bool = wasHeld || hasRoom(load) && held[load]?.first == nil
@@ -346,12 +345,10 @@ extension ControlServer {
         hold(id, load)
         return true
       }
-      let length: Int = try request.valueLength?(line.arguments) ?? 0
+      let length: Int = try request.valueLength?(words) ?? 0
       change(id) { client in
         client.input.skip(line.length)
-        (client.stage, client.isWrite) = (
-          .value(request, words: line.arguments, length: length), request.isWrite
-        )
+        (client.stage, client.isWrite) = (.value(request, words: words, length: length), request.isWrite)
         if isKeptOpen { client.deadline = now + patience }
       }
       takeValue(id)
@@ -362,15 +359,15 @@ extension ControlServer {
   }
 
   /// Handles input that has no complete line. Returns whether it has one now.
-  private func awaitLine(_ id: Int) -> Bool {
-    guard
-      let (count, isKeptOpen, hasEnded) = clients[id].map({ ($0.input.count, $0.isKeptOpen, $0.hasEnded) })
-    else { return false }
+  private func awaitLine(_ id: Int, _ client: ControlClient) -> Bool {
+    let (count, isKeptOpen, hasEnded): (Int, Bool, Bool) = (
+      client.input.count, client.isKeptOpen, client.hasEnded
+    )
     if count > (isKeptOpen ? Self.readAhead : ControlLine.lineLimit) {
       refuse(id, Line.tooLong, skipping: nil)
     } else if hasEnded, count > 0, !isKeptOpen {
       // A last line needs no end.
-      clients[id]?.input.append([UInt8(ascii: "\n")])
+      client.input.append([UInt8(ascii: "\n")])
       return true
     } else if hasEnded, count > 0 {
       refuse(id, "the last request has no end of line: nothing was done", skipping: count)
@@ -396,12 +393,11 @@ extension ControlServer {
 
   /// Starts the answer once the request's value is complete.
   private func takeValue(_ id: Int) {
-    guard case .value(let request, let words, let length)? = clients[id]?.stage,
-      let count = clients[id]?.input.count
+    guard let client = clients[id], case .value(let request, let words, let length) = client.stage
     else { return }
-    let isKeptOpen: Bool = clients[id]?.isKeptOpen == true
+    let (count, isKeptOpen): (Int, Bool) = (client.input.count, client.isKeptOpen)
     if count < length {
-      if clients[id]?.hasEnded == true { refuse(id, clients[id]?.missing ?? "", skipping: length) }
+      if client.hasEnded { refuse(id, client.missing ?? "", skipping: length) }
     } else if count > length, request.valueLength != nil, !isKeptOpen {
       let error: String =
         "the value was announced with \(length) bytes, and more were received: nothing was done"
@@ -411,7 +407,7 @@ extension ControlServer {
         "\(longLimit) others are watching or waiting, half as many as the agent may open files"
       refuse(id, error, skipping: nil)
     } else {
-      begin(id, request, ControlCall(words: words, value: clients[id]?.input.take(length) ?? []))
+      begin(id, request, ControlCall(words: words, value: client.input.take(length)))
     }
   }
 
@@ -425,9 +421,8 @@ extension ControlServer {
       client.mayPause = request.mayPause || client.isKeptOpen
       call.holder = client.isKeptOpen ? id : nil
       client.next = (request, call)
+      if client.answer == nil { client.answer = Task(executorPreference: loop) { await self.answerAll(id) } }
     }
-    guard clients[id]?.answer == nil else { return }
-    clients[id]?.answer = Task(executorPreference: loop) { await self.answerAll(id) }
   }
 
   /// Answers a client's requests for as long as complete ones follow. A task for each would cost more than a broadcast.
@@ -473,7 +468,7 @@ extension ControlServer {
       drop(id)
       throw CancellationError()
     }
-    clients[id]?.append(bytes)
+    client.append(bytes)
     try kick(id)
   }
 
@@ -511,11 +506,12 @@ extension ControlServer {
 
   /// Writes unless the socket is known to be full, or further answers can join this one.
   private func kick(_ id: Int) throws {
-    if clients[id].map({ $0.isKeptOpen && $0.input.count > 0 && $0.backlog < Self.outputMark }) == true {
-      clients[id]?.fill(upTo: Self.outputMark)
-      clients[id]?.isCorked = true
+    guard let client = clients[id] else { throw CancellationError() }
+    if client.isKeptOpen, client.input.count > 0, client.backlog < Self.outputMark {
+      client.fill(upTo: Self.outputMark)
+      client.isCorked = true
       changed.insert(id)
-    } else if clients[id]?.isBlocked == false {
+    } else if !client.isBlocked {
       writeOutgoing(id)
     }
     guard clients[id] != nil else { throw CancellationError() }
@@ -536,27 +532,26 @@ extension ControlServer {
 
   /// Writes as much as the socket accepts now.
   private func writeOutgoing(_ id: Int) {
-    clients[id]?.fill(upTo: Self.outputMark)
-    guard let client = clients[id], client.backlog > 0 else { return }
+    guard let client = clients[id] else { return }
+    client.fill(upTo: Self.outputMark)
+    guard client.backlog > 0 else { return }
     let count = client.outgoing.withUnsafeBytes { bytes in
       write(client.descriptor, bytes.baseAddress?.advanced(by: client.taken), client.backlog)
     }
     guard count > 0 || errno == EAGAIN || errno == EINTR else { return drop(id) }
-    if count > 0 { clients[id]?.take(count) }
-    clients[id]?.fill(upTo: Self.outputMark)
-    guard let rest = clients[id] else { return }
-    if rest.pages == nil, rest.backlog < Self.outputMark {
-      clients[id]?.waiter?.resume(returning: true)
-      clients[id]?.waiter = nil
+    if count > 0 { client.take(count) }
+    client.fill(upTo: Self.outputMark)
+    if client.pages == nil, client.backlog < Self.outputMark {
+      client.waiter.take()?.resume(returning: true)
     }
-    if rest.isIdle {
-      clients[id]?.isBlocked = false
-      if !rest.isAsking { clients[id]?.deadline = .never }
-      if case .answered = rest.stage { drop(id) }
+    if client.isIdle {
+      client.isBlocked = false
+      if !client.isAsking { client.deadline = .never }
+      if case .answered = client.stage { drop(id) }
     } else {
-      clients[id]?.isBlocked = true
-      if !rest.mayPause, count > 0 || rest.deadline == .never { clients[id]?.deadline = now + patience }
+      client.isBlocked = true
+      if !client.mayPause, count > 0 || client.deadline == .never { client.deadline = now + patience }
     }
-    if rest.isKeptOpen || !rest.isIdle { changed.insert(id) }
+    if client.isKeptOpen || !client.isIdle { changed.insert(id) }
   }
 }

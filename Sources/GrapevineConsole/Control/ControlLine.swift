@@ -14,9 +14,13 @@ package enum ControlLine {
 
   /// Splits a line into words; returns nil if it is malformed. Spaces separate words, `%XX` stands for a
   /// byte, and `%` alone for an empty word.
-  package static func words(of line: some Sequence<UInt8>) -> [[UInt8]]? {
+  package static func words(of line: [UInt8]) -> [[UInt8]]? {
     var words: [[UInt8]] = []
-    for part in Array(line).split(separator: UInt8(ascii: " ")) {
+    for part in line.split(separator: UInt8(ascii: " ")) {
+      if part.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "%") }) {
+        words.append(Array(part))
+        continue
+      }
       var bytes: [UInt8] = []
       var rest = part.elementsEqual([UInt8(ascii: "%")]) ? [] : part[...]
       while let byte = rest.popFirst() {

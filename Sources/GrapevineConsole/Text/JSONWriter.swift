@@ -14,6 +14,9 @@ package struct JSONWriter {
   /// The length of those pieces. Chosen here: their text fits into the capacity that is kept.
   private static var pieceLength: Int { 64 << 10 }
 
+  /// The first capacity. Chosen here: the line of a short message.
+  private static var usualLine: Int { 480 }
+
   package init(drain: (@Sendable ([UInt8]) -> Void)? = nil) { self.drain = drain }
 
   /// Removes the bytes and keeps the capacity, unless a large message has grown it. Chosen here: to more than
@@ -35,6 +38,7 @@ package struct JSONWriter {
 
   /// Writes one object and ends its line.
   package mutating func object(_ body: (inout JSONWriter) -> Void) {
+    if bytes.isEmpty { bytes.reserveCapacity(Self.usualLine) }
     braces(body)
     bytes.append(UInt8(ascii: "\n"))
     needsComma = false
@@ -84,13 +88,14 @@ package struct JSONWriter {
 
   @inlinable
   package mutating func field(_ name: String, _ value: some BinaryInteger) {
-    field(name, digits: String(value))
+    // The description of a generic integer takes ten times as long.
+    field(name, digits: Int64(exactly: value)?.description ?? String(value))
   }
 
   @usableFromInline
   mutating func field(_ name: String, digits: String) {
     key(name)
-    bytes += digits.utf8
+    append(plain: digits)
   }
 
   /// Writes a number, rounded to six decimals; null when it is missing or not finite.
@@ -112,7 +117,7 @@ package struct JSONWriter {
 
   package mutating func field(_ name: String, _ value: Bool) {
     key(name)
-    bytes += (value ? "true" : "false").utf8
+    append(plain: value ? "true" : "false")
   }
 
   /// Writes bytes as text. Bytes that are not UTF-8 are also written in hexadecimal, as the field `bytes`.
@@ -136,7 +141,7 @@ package struct JSONWriter {
 
   /// Appends bytes as the inside of a string, and returns whether they are UTF-8.
   private mutating func append(text: UnsafeRawBufferPointer) -> Bool {
-    if text.allSatisfy({ $0 >= 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }) {
+    if text.allSatisfy(Self.isPlain) {
       bytes.append(contentsOf: text)
       return true
     }
@@ -145,6 +150,10 @@ package struct JSONWriter {
       escape(UnsafeRawBufferPointer($0))
       return $0.elementsEqual(text)
     }
+  }
+
+  private static func isPlain(_ byte: UInt8) -> Bool {
+    byte >= 0x20 && byte < 0x7f && byte != UInt8(ascii: "\"") && byte != UInt8(ascii: "\\")
   }
 
   /// Calls `body` for consecutive pieces of a payload. None ends inside a character, which has at most three bytes of the form
@@ -175,8 +184,15 @@ package struct JSONWriter {
     if needsComma { bytes.append(UInt8(ascii: ",")) }
     needsComma = true
     bytes.append(UInt8(ascii: "\""))
-    bytes += name.utf8
-    bytes += "\":".utf8
+    append(plain: name)
+    bytes.append(UInt8(ascii: "\""))
+    bytes.append(UInt8(ascii: ":"))
+  }
+
+  /// Appends a text that needs no escapes. A buffer is copied faster than a string's view.
+  private mutating func append(plain text: String) {
+    var text: String = text
+    text.withUTF8 { bytes.append(contentsOf: $0) }
   }
 
   private mutating func quote(_ text: String) {
@@ -188,6 +204,7 @@ package struct JSONWriter {
 
   /// Writes UTF-8 with everything escaped that JSON or a terminal would misread.
   private mutating func escape(_ text: UnsafeRawBufferPointer) {
+    guard !text.allSatisfy(Self.isPlain) else { return bytes.append(contentsOf: text) }
     var last: UInt8 = 0
     for byte in text {
       switch byte {

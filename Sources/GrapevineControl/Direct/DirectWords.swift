@@ -143,7 +143,9 @@ extension DirectWords {
   }
 
   private static func text(_ word: [UInt8], _ usage: String) throws(ControlFailure) -> String {
-    guard let text = String(validating: word, as: UTF8.self), !text.isEmpty else {
+    // Decoding repairs invalid bytes, and is several times faster than `String(validating:as:)`.
+    var text: String = String(decoding: word, as: UTF8.self)
+    guard !word.isEmpty, text.withUTF8({ $0.elementsEqual(word) }) else {
       throw ControlFailure("found a word that is not UTF-8 or empty; it is \(usage)")
     }
     return text
