@@ -22,6 +22,27 @@ def test_the_exit_code_is_the_commands(bed, command, code):
     until(lambda: not agent.tuples())
 
 
+def test_a_mistyped_command_leaves_the_tuple_of_a_running_one(bed):
+    agent = bed.agent()
+    hold(bed, agent, "sleep", "600")
+    until(agent.tuples)
+    before = agent.ask("tuple-get web/1")[0]["version"]
+    for command, code in ("slep", 127), ("", 127), ("/etc/passwd", 126), ("/etc/passwd/x", 126), ("/", 126):
+        assert hold(bed, agent, command).wait(PATIENCE) == code
+    assert agent.ask("tuple-get web/1")[0]["version"] == before
+
+
+def test_an_instance_stays_listed_when_a_second_start_fails(bed):
+    agent = bed.agent()
+    first = hold(bed, agent, "sleep", "600")
+    until(agent.tuples)
+    # The pipe ends with the process that holds the tuple.
+    hold(bed, agent, "false", stderr=subprocess.PIPE).communicate(timeout=PATIENCE)
+    assert all(agent.tuples() == {"web/1": "up"} for _ in range(20))
+    first.kill()
+    until(lambda: not agent.tuples())
+
+
 def test_the_command_has_the_process_its_input_and_its_signals(bed):
     agent, script = bed.agent(), 'trap "echo term" TERM; echo $$ "$0"; while read -r line || :; do echo; done'
     program = hold(

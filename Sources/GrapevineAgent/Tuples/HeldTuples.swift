@@ -1,6 +1,7 @@
 // Ephemeral tuples that end with the connection that wrote them.
 
 import Grapevine
+import GrapevineControl
 import GrapevineCore
 import Synchronization
 
@@ -9,16 +10,14 @@ import Synchronization
 /// A version cannot identify a held tuple, since the node renews ephemeral tuples after a long partition.
 final class HeldTuples: Sendable {
   private struct State {
-    /// The connection that last wrote each key at this agent.
-    var holders: [TupleKey: Int] = [:]
+    /// The connections that have written each key's present value at this agent.
+    var holders: [TupleKey: Set<Int>] = [:]
     var keys: [Int: Set<TupleKey>] = [:]
     /// The number of holders at which those of replaced and removed tuples are discarded.
     var sweepAt: Int = HeldTuples.sweepMargin
 
-    mutating func set(_ key: TupleKey, holder: Int?) {
-      if let old = holders[key] { keys[old]?.remove(key) }
-      holders[key] = holder
-      if let holder { keys[holder, default: []].insert(key) }
+    mutating func forget(_ key: TupleKey) {
+      for holder in holders.removeValue(forKey: key) ?? [] { keys[holder]?.remove(key) }
     }
   }
 
@@ -30,27 +29,42 @@ final class HeldTuples: Sendable {
   /// The number of keys that are remembered.
   var count: Int { state.withLock { $0.holders.count } }
 
-  /// Records a write at this agent.
+  /// Writes a tuple. Connections that write the same ephemeral value hold it together, so a program that was started twice, and
+  /// fails, leaves the first instance listed.
   ///
-  /// - Parameter holder: The connection with which the tuple ends; nil for any other write.
-  func didWrite(_ key: TupleKey, holder: Int?) { state.withLock { $0.set(key, holder: holder) } }
-
-  /// Whether the keys have doubled since the last sweep.
-  var needsSweep: Bool { state.withLock { $0.holders.count >= $0.sweepAt } }
+  /// - Parameter client: The id of a connection that is kept open.
+  func publish(
+    _ write: TupleWrite, _ value: [UInt8], for client: Int?, at node: isolated GossipNode
+  ) async throws -> TupleVersion {
+    let (key, holder): (TupleKey, Int?) = (write.key, write.lifetime == .ephemeral ? client : nil)
+    if state.withLock({ $0.holders.count >= $0.sweepAt }) { sweep(at: node) }
+    var joins: Bool = holder != nil && node.ownEphemeralVersion(key) != nil
+    if joins { joins = await node.tuples.tuple(key)?.value == value }
+    return try await node.tuples.publish(
+      key, value, lifetime: write.lifetime, if: write.condition, acknowledged: write.acknowledgement
+    ) { [joins] in
+      state.withLock { state in
+        if !joins { state.forget(key) }
+        guard let holder else { return }
+        state.holders[key, default: []].insert(holder)
+        state.keys[holder, default: []].insert(key)
+      }
+    }
+  }
 
   /// Discards the keys whose tuples were replaced or removed, so that the limit of the map bounds this table too.
-  func sweep(at node: isolated GossipNode) {
+  private func sweep(at node: isolated GossipNode) {
     let ended: [TupleKey] = state.withLock { $0.holders.keys }.filter { node.ownEphemeralVersion($0) == nil }
     state.withLock { state in
-      for key in ended { state.set(key, holder: nil) }
+      for key in ended { state.forget(key) }
       state.sweepAt = 2 * state.holders.count + Self.sweepMargin
     }
   }
 
-  /// Removes the tuples of a connection that has ended, unless another writer has replaced them.
+  /// Removes the tuples of a connection that has ended, unless another writer has replaced them or holds them too.
   func release(_ holder: Int, at node: isolated GossipNode) async {
     for key in state.withLock({ $0.keys[holder] }) ?? [] {
-      while state.withLock({ $0.holders[key] == holder }) {
+      while state.withLock({ $0.holders[key] == [holder] }) {
         do {
           if let version = node.ownEphemeralVersion(key) {
             try await node.tuples.remove(key, if: .ifVersion(version), acknowledged: .taken)
@@ -61,8 +75,9 @@ final class HeldTuples: Sendable {
         } catch {
           // A node that has left takes its ephemeral tuples with it.
         }
-        state.withLock { if $0.holders[key] == holder { $0.set(key, holder: nil) } }
+        state.withLock { if $0.holders[key] == [holder] { $0.forget(key) } }
       }
+      state.withLock { _ = $0.holders[key]?.remove(holder) }
     }
     state.withLock { $0.keys[holder] = nil }
   }

@@ -52,13 +52,8 @@ extension ControlRequest {
       answer: { call, answer in
         let write = try TupleWrite(put: call.words)
         if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
-        if held.needsSweep { await held.sweep(at: node) }
-        let (key, holder): (TupleKey, Int?) = (write.key, write.lifetime == .ephemeral ? call.holder : nil)
         try await reporting(answer, node) {
-          let version = try await node.tuples.publish(
-            key, call.value, lifetime: write.lifetime, if: write.condition,
-            acknowledged: write.acknowledgement
-          ) { held.didWrite(key, holder: holder) }
+          let version = try await held.publish(write, call.value, for: call.holder, at: node)
           try await end(answer) { $0.field("version", version.description) }
         }
       })

@@ -27,6 +27,8 @@ struct HoldCall {
 
   /// Returns only when the command could not be started.
   static func run(_ call: TuplesCall) -> Int32 {
+    // A mistyped command must not replace the tuple of a running one.
+    if let error = obstacle(to: call.command[0]) { return refuse(call.command[0], error) }
     let fatal: [Int32] = Signals.ofWriting.filter { !Signals.isIgnored($0) }
     Signals.ignoreThoseOfWriting()
     do throws(ControlFailure) {
@@ -47,11 +49,37 @@ struct HoldCall {
     return execute(call.command)
   }
 
-  /// Replaces this process by a command. The exit codes of a failure are those of POSIX's `env`.
+  /// Returns why a command cannot be run; nil if the search of execvp(3) finds it, or uses the system's default path.
+  private static func obstacle(to name: String) -> Int32? {
+    let variable: String? = getenv("PATH").map {
+      RawText.text(Array(UnsafeRawBufferPointer(start: $0, count: strlen($0))))
+    }
+    guard let search = name.contains("/") ? "" : variable else { return nil }
+    var error: Int32 = ENOENT
+    guard !name.isEmpty else { return error }
+    for folder in search.split(separator: ":", omittingEmptySubsequences: false) {
+      let path: String = folder.isEmpty ? name : "\(folder)/\(name)"
+      let found: Int32 = RawText.withCString(path) { file in
+        var status = stat()
+        guard stat(file, &status) == 0, access(file, X_OK) == 0 else { return errno }
+        return status.st_mode & S_IFMT == S_IFREG ? 0 : EACCES
+      }
+      if found == 0 { return nil }
+      if found == EACCES || name.contains("/") { error = found }
+    }
+    return error
+  }
+
+  /// Replaces this process by a command.
   private static func execute(_ command: [String]) -> Int32 {
     let words: [UnsafeMutablePointer<CChar>?] = command.map { RawText.withCString($0) { strdup($0) } } + [nil]
     let error: Int32 = RawText.withCString(command[0]) { execvp($0, words) == 0 ? 0 : errno }
-    complain("\(ControlFailure("\(quoted(command[0])) cannot be run", error: error))")
+    return refuse(command[0], error)
+  }
+
+  /// Reports a command that cannot be run. The exit codes are those of POSIX's `env`.
+  private static func refuse(_ name: String, _ error: Int32) -> Int32 {
+    complain("\(ControlFailure("\(quoted(name)) cannot be run", error: error))")
     return error == ENOENT ? 127 : 126
   }
 
