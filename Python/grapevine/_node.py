@@ -96,6 +96,8 @@ class AsyncNode:
 
         `tag` is KEY=VALUE. The timeout begins after `within`.
         """
+        if tag is not None and "=" not in tag:
+            raise ValueError(f"tag is {tag!r}: use the text KEY=VALUE")
         data: bytes = protocol.to_bytes(question)
         audience: list[str] = [f"to={name}" for name in ([to] if isinstance(to, str) else to or [])]
         if to is not None and not audience:
@@ -150,6 +152,7 @@ class AsyncNode:
 
         An ephemeral tuple ends with this process, and returns after a restart of the agent. `expires` ends
         a tuple after a time. `renewed` does too, but the agent extends the time for as long as it runs.
+        A tuple has at most one of these three lifetimes, and one of the two conditions.
         """
         data: bytes = protocol.to_bytes(value)
         request: bytes = protocol.put(

@@ -87,7 +87,10 @@ def to_bytes(data: Data) -> bytes:
     """Encodes text as UTF-8. The surrogates of PEP 383 stand for other bytes."""
     if isinstance(data, str):
         return data.encode(errors="surrogateescape")
-    return data if isinstance(data, bytes) else bytes(memoryview(data))
+    try:
+        return data if isinstance(data, bytes) else bytes(memoryview(data))
+    except TypeError:
+        raise TypeError(f"expected text or bytes, not {type(data).__name__}") from None
 
 
 def to_text(data: Data) -> str:
@@ -110,6 +113,8 @@ def request(*items: Data) -> bytes:
 @functools.lru_cache(maxsize=256)
 def broadcast_options(topic: bytes, order: str) -> bytes:
     """Returns the end of a broadcast's line. Most programs repeat a few topics."""
+    if order not in ("fifo", "causal", "none", "urgent"):
+        raise ValueError(f"order is {order!r}: use 'fifo', 'causal', 'none' or 'urgent'")
     return request(*[b"topic=" + topic] * bool(topic), f"order={order}")
 
 

@@ -59,6 +59,16 @@ def test_an_exception_of_a_signal_handler_passes_and_loses_no_event(pair, monkey
     assert [int(event.data) for event in events if isinstance(event, grapevine.Message)] == list(range(100))
 
 
+def test_wrong_arguments_are_named_in_pythons_terms(pair):
+    one, _ = pair
+    with pytest.raises(TypeError, match="expected text or bytes, not int"):
+        one.put("key", 5)
+    with pytest.raises(ValueError, match="use 'fifo'"):
+        one.broadcast("news", "", order="total")
+    with pytest.raises(ValueError, match="KEY=VALUE"):
+        one.ask("", tag={"role": "web"})
+
+
 def test_an_error_names_the_refused_message_among_several(bed):
     with grapevine.connect(bed.agent("--message-limit", "100000").path) as node:
         news = node.listen("news")
