@@ -11,10 +11,10 @@ struct BusyAgentTests {
   func turns() throws {
     let directory = try TemporaryDirectory()
     let founder = try WatchedAgent(["--answer", "cat"], control: directory.file("founder"))
-    // At this rate they take ten minutes.
+    // At this rate they take two minutes, and `send` gives up after 20 s.
     let lines = String(repeating: String(repeating: ".", count: 999) + "\n", count: 12_000)
     let (file, socket) = (try directory.write(lines, to: "lines"), directory.file("a"))
-    let command = #"exec "$0" agent --bind 127.0.0.1:0 --rate-limit 20KB/s --join "$1" --control "$2" <"$3""#
+    let command = #"exec "$0" agent --bind 127.0.0.1:0 --rate-limit 100KB/s --join "$1" --control "$2" <"$3""#
     let agent = try RunningProgram(
       ["-c", command, RunningProgram.grapevine.path, try founder.address(), socket, file],
       program: URL(filePath: "/bin/sh"))
