@@ -263,7 +263,7 @@ released:
 	    echo "This clone lacks the released commit $$commit, and could not fetch it." >&2; exit 1; }; done
 
 race: all-packages  ## Test: Run the tests of nodes, transport and agent with ThreadSanitizer
-	Scripts/race $(TEST_SECONDS)
+	Scripts/race $$((2 * $(TEST_SECONDS)))
 
 # An input that takes seconds is a finding. By default, libFuzzer waits 20 minutes (llvm.org/docs/LibFuzzer.html#options).
 fuzz: linux agent-packages  ## Test: Fuzz what nodes and peers of other systems read (Linux; RUNS=10000000)
