@@ -103,9 +103,7 @@ actor Agent {
       // them.
       readers = [
         Task(executorPreference: loop) { await self.printEvents(events, memberEvents) },
-        options.printsDeliveries
-          ? Task(executorPreference: loop) { await self.printMessages(node.messages) }
-          : Task(executorPreference: node.executor) { await Self.discard(node.messages) },
+        readMessages(of: node),
         Task(executorPreference: loop) { await self.printDirect(node.directMessages) },
         Task(executorPreference: loop) { await self.printTransfers(transfers) },
         Task(executorPreference: loop) { await self.printNotices(node.notices) },

@@ -10,7 +10,18 @@ extension Agent {
   /// The size of the output buffer. Chosen here: the size of a Linux pipe.
   private static var outputBytes: Int { 64 << 10 }
 
-  func printMessages(_ messages: Messages) async {
+  /// Starts the reader of messages. Without an output it runs on the node's executor, and so wakes no other thread.
+  func readMessages(of node: GossipNode) -> Task<Void, Never> {
+    options.printsDeliveries
+      ? Task(executorPreference: loop) { await self.printMessages(node.messages) }
+      : Task(executorPreference: node.executor) { await Self.discard(node.messages) }
+  }
+
+  private static func discard(_ messages: Messages) async {
+    for await _ in messages {}
+  }
+
+  private func printMessages(_ messages: Messages) async {
     var reader = messages.makeAsyncIterator()
     // Messages that are not written when the run ends are delivered again.
     reader.isConfirmed = true
@@ -29,11 +40,6 @@ extension Agent {
       reader.confirm()
       await Task.yield()
     }
-  }
-
-  /// Reads the messages without an output. On the node's executor, that wakes no other thread.
-  static func discard(_ messages: Messages) async {
-    for await _ in messages {}
   }
 
   func printDirect(_ messages: DirectSequence<DirectMessage>) async {
