@@ -88,7 +88,7 @@ package struct JSONWriter {
 
   @inlinable
   package mutating func field(_ name: String, _ value: some BinaryInteger) {
-    // The description of a generic integer takes ten times as long.
+    // A generic integer is described through unspecialized code, which is slow.
     field(name, digits: Int64(exactly: value)?.description ?? String(value))
   }
 

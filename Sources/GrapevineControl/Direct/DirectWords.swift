@@ -143,7 +143,7 @@ extension DirectWords {
   }
 
   private static func text(_ word: [UInt8], _ usage: String) throws(ControlFailure) -> String {
-    // Decoding repairs invalid bytes, and is several times faster than `String(validating:as:)`.
+    // Decoding replaces invalid bytes, so the comparison finds them. `String(validating:as:)` is slower.
     var text: String = String(decoding: word, as: UTF8.self)
     guard !word.isEmpty, text.withUTF8({ $0.elementsEqual(word) }) else {
       throw ControlFailure("found a word that is not UTF-8 or empty; it is \(usage)")
