@@ -16,6 +16,9 @@ TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libc-ares2 li
   redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),curl nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
+PLAYGROUND_ADDRESS ?=
+# A program that starts and ends the playground in place of a person.
+PLAYGROUND_VISITOR ?=
 BENCH_ARGUMENTS ?=
 NETWORK_ARGUMENTS ?=
 FLEET_ARGUMENTS ?=
@@ -44,6 +47,9 @@ LINUX := $(filter Linux,$(shell uname -s))
 DEBUG_INFO ?= none
 RELEASE := Scripts/swift build -c release -debug-info-format $(DEBUG_INFO) $(if $(LINUX),--static-swift-stdlib) $(shell Scripts/linker-flags)
 RELEASE_BIN := .build/release
+# The quickest build: whole modules without optimization. A debug build compiles them in batches, which is more work.
+QUICK := $(RELEASE) -Xswiftc -Onone --scratch-path .build/demo
+QUICK_BIN := .build/demo/release
 COMMANDS := grapevine grapevine-web grapevine-simulate grapevine-zgossip $(if $(LINUX),grapevine-bench)
 
 # What `install` builds and installs, and the packages that each part needs.
@@ -84,7 +90,17 @@ help:  ## Use: Say what there is
 	    rows[group] = rows[group] sprintf("  make %-17s%s\n", target, $$0) } \
 	  END { for (i = 1; i <= count; i++) printf "%s%s\n%s", (i > 1 ? "\n" : ""), groups[i], rows[groups[i]] }' $(firstword $(MAKEFILE_LIST))
 
-run: agent-packages  ## Use: Run a demo: 8 nodes, 100 messages (RUN_ARGUMENTS="...")
+.PHONY: demo playground
+demo: agent-packages  ## Use: Build quickly, without optimization, and run a demo: 8 nodes, 100 messages (RUN_ARGUMENTS="...")
+	$(QUICK) --product grapevine
+	$(QUICK_BIN)/grapevine $(RUN_ARGUMENTS)
+
+playground: agent-packages  ## Use: Serve the playground from that build, until Ctrl-C (PLAYGROUND_ADDRESS=127.0.0.1:7980)
+	@Scripts/need $(WEB_PACKAGES)
+	for name in grapevine grapevine-web; do $(QUICK) --product $$name || exit 1; done
+	$(PLAYGROUND_VISITOR) $(QUICK_BIN)/grapevine demo --http $(PLAYGROUND_ADDRESS)
+
+run: agent-packages  ## Use: Build the optimized agent, and run the same demo (RUN_ARGUMENTS="...")
 	$(RELEASE) --product grapevine
 	$(RELEASE_BIN)/grapevine $(RUN_ARGUMENTS)
 

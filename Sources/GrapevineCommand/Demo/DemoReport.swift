@@ -105,6 +105,10 @@ struct DemoReport {
     if ledger.damaged > 0 { rows.append(("damaged deliveries", "\(ledger.damaged)")) }
     if gaps > 0 { rows.append(("gaps reported", "\(gaps)")) }
     if unreported > 0 { rows.append(("agents without final counters", "\(unreported)")) }
+    // The condition of `assert`, which holds under -Onone: stdlib/public/core/Assert.swift in Swift's sources.
+    if _isDebugAssertConfiguration() {
+      rows.append(("build", "not optimized; 'make run' shows the real speed"))
+    }
     return table(rows) + verdict
   }
 
