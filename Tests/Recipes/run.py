@@ -3,7 +3,8 @@
 Usage: run.py OUT RELEASED-AGENT [PATTERN]
 
 Machines are namespaces, so all traffic stays among them, and this machine's system is not changed.
-systemctl.py and pods.py play the parts of systemd and Kubernetes. With SYSTEMD=1, the real systemd runs.
+systemctl.py, pods.py and compose.py play the parts of systemd, Kubernetes and Docker Compose.
+With SYSTEMD=1, the real systemd runs.
 """
 
 import os
@@ -17,6 +18,7 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import compose
 import memory
 import pods
 import services
@@ -96,7 +98,7 @@ def main(out, released, pattern=""):
         packages = Packages(Path(out), released, Path(directory))
         # These mostly wait. Those of the memory need the processors.
         with ThreadPoolExecutor(4) as pool:
-            results = list(pool.map(lambda test: run(test, packages), tests(pods, services)))
+            results = list(pool.map(lambda test: run(test, packages), tests(compose, pods, services)))
         results += [run(test, packages) for test in tests(memory)]
     return int(not results or not all(results))
 
