@@ -14,6 +14,8 @@ SYSTEM = """
 hostname {name}
 mount -t tmpfs none /run
 mkdir -p /run/systemd/system
+# Commands would also find the agents that root runs outside.
+mkdir -p -m 700 /tmp/grapevine-0; mount -t tmpfs -o mode=700 none /tmp/grapevine-0
 for part in usr etc var; do
   layer=/run/layers/$part
   mkdir -p $layer/{{upper,work}}
