@@ -30,12 +30,13 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The agent of the newest release: see Scripts/released-agent.
       - id: agent
-        run: echo "key=$({ grep -A 3 '^RELEASED :=' Makefile; swiftc -version 2>&1; } | cksum | cut -d ' ' -f 1)" >>"$GITHUB_OUTPUT"
+        run: echo "key=$({ sed -n '/^RELEASED :=/,/^RELEASED_AGENTS/p' Makefile; swiftc -version 2>&1; } | cksum | cut -d ' ' -f 1)" >>"$GITHUB_OUTPUT"
       - uses: actions/cache@v5
         with:
           path: ~/.cache/grapevine
           key: released-agent-${{ runner.arch }}-${{ steps.agent.outputs.key }}
       - run: .ci/run
+      - run: make demo
 
   macos:
     runs-on: macos-26
@@ -45,6 +46,7 @@ jobs:
       - name: Select the newest Xcode
         run: sudo xcode-select --switch "$(printf '%s\n' /Applications/Xcode_*.app | sort --version-sort | tail -n 1)"
       - run: brew install libsodium openssl@3 zstd libmicrohttpd zeromq libpq
+      - run: make demo
       - run: make run
       - run: make test
       - name: Build the library for iOS
