@@ -17,7 +17,8 @@ signal.pthread_sigmask(signal.SIG_SETMASK, [])
 
 def pytest_addoption(parser):
     parser.addoption("--grapevine", default=ROOT / ".build/release/grapevine", help="the command")
-    parser.addoption("--released", help="the command of 0.6.0")
+    parser.addoption(
+        "--released", action="append", default=[], help="a released command, as COMMIT/grapevine; repeatable")
 
 
 @pytest.fixture

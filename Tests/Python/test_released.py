@@ -1,16 +1,121 @@
-"""The package at an agent of 0.6.0. `make upgrade` runs this file."""
+"""The package and `tuples hold` beside releases. `make upgrade` runs this file, and names their agents."""
 
+import shutil
+import signal
 import subprocess
+import sys
+from pathlib import Path
+from typing import NamedTuple
 
 import pytest
-from agents import PATIENCE, until
+from agents import PATIENCE, ROOT, Agent, Bed, until
 
 import grapevine
 
+# A release's own tests are the programs that were written for its package.
+SAMPLES: list[str] = ["test_pages.py::test_the_samples_of_python_run"]
+PROGRAMS: list[str] = ["test_calls.py", "test_asyncio.py", "test_restarts.py", *SAMPLES]
+# These use private names, which a later package may change.
+PRIVATE: list[str] = ["test_an_exception_of_a_signal_handler", "test_a_started_founder_returns"]
 
-def test_a_call_works_or_names_the_version(bed, request):
-    released = request.config.getoption("released") or pytest.skip("--released names no agent")
-    old, new = bed.agent("--offer", "db", program=released), bed.agent()
+
+class Release(NamedTuple):
+    program: Path
+    version: tuple[int, ...]
+
+    def unpack(self, folder: Path) -> None:
+        """Writes its package, the tests, and the pages with samples into a folder."""
+        paths: list[str] = ["Python", "Tests/Python", "Docs/python.md", "README.md"]
+        archive: bytes = subprocess.check_output(
+            ["git", "archive", self.program.parent.name, *paths], cwd=ROOT)
+        subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Runs a test for each `release` that has a package, or for the last one `without_package`."""
+    releases: list[Release] = []
+    for program in metafunc.config.getoption("released"):
+        version: str = subprocess.check_output([program, "--version"], text=True).split()[1]
+        releases.append(Release(Path(program).absolute(), tuple(map(int, version.split(".")))))
+    for name, chosen in {
+        "release": [release for release in releases if release.version >= (0, 7, 0)],
+        "without_package": [release for release in releases if release.version == (0, 6, 0)],
+    }.items():
+        if name in metafunc.fixturenames:
+            metafunc.parametrize(name, chosen, ids=[release.program.parent.name[:8] for release in chosen])
+
+
+def test_released_programs_work_with_either_package_and_either_agent(bed: Bed, release: Release) -> None:
+    runs: dict[Path, subprocess.Popen[str]] = {}
+    # The old agent may be built without optimization, so it gets no bursts.
+    for package, agent, tests in ("old", "new", PROGRAMS), ("new", "new", PROGRAMS), ("new", "old", SAMPLES):
+        (tree := bed.home / f"{package}-package-{agent}-agent").mkdir()
+        release.unpack(tree)
+        omitted: list[str] = ["test_the_package_has_the_agents_version"]
+        if package == "new":
+            shutil.rmtree(tree / "Python")
+            (tree / "Python").symlink_to(ROOT / "Python")
+            omitted += PRIVATE
+        with (tree / "log").open("w") as log:
+            # Its pytest.ini and conftest.py choose the package of that tree.
+            runs[tree] = bed.spawn(
+                sys.executable, "-m", "pytest", "-qx", *tests, "-k", f"not ({' or '.join(omitted)})",
+                f"--grapevine={bed.program if agent == 'new' else release.program}",
+                cwd=tree / "Tests/Python", stdout=log, stderr=log)
+    failed: list[Path] = [tree for tree, run in runs.items() if run.wait(10 * PATIENCE) != 0]
+    assert not failed, "".join(f"\n{tree.name}:\n{(tree / 'log').read_text()}" for tree in failed)
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL], ids=["stopped", "killed"])
+def test_a_running_hold_and_a_running_program_continue_through_an_upgrade_of_their_agent(
+    bed: Bed, release: Release, number: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    release.unpack(bed.home)
+    monkeypatch.setenv("PYTHONPATH", str(bed.home / "Python"))
+    witness: Agent = bed.agent()
+    agent: Agent = Agent(bed, "upgraded", ["--data=data", "--join", witness.address], release.program, {})
+    # The default socket: a running client does not search for it again.
+    agent.path = str(bed.home / "run/grapevine/7946.sock")
+
+    def start(program: Path | str) -> str:
+        """Starts the agent, and returns its run."""
+        agent.process = bed.spawn(program, *agent.command[1:])
+        until(lambda: agent.ask("health")[0]["ready"])
+        return agent.ask("health")[0]["member"]
+
+    def versions() -> list[str]:
+        return [line["version"] for line in witness.ask("tuple-list") if "key" in line]
+
+    start(release.program)
+    hold: subprocess.Popen[str] = bed.spawn(
+        release.program, "tuples", "hold", "--agent", agent.path, "web/1", "up", "--", "sleep", "600")
+    worker: subprocess.Popen[str] = bed.python("""
+        node = grapevine.connect(sys.argv[1], timeout=None)
+        node.put("web/2", grapevine.__file__, ephemeral=True, timeout=None)
+        flags = node.mirror("flags/", timeout=None)
+        while flags.get("stop") != b"yes":
+            time.sleep(0.02)
+        """, agent.path)
+    held: dict[str, str] = {"web/1": "up", "web/2": str(bed.home / "Python/grapevine/__init__.py")}
+    until(lambda: witness.tuples() == held)
+
+    agent.stop(number)
+    run: str = start(bed.program)
+    until(lambda: [version.partition("@")[2] for version in versions()] == [run, run])
+    written: list[str] = versions()
+    assert witness.tuples() == held
+
+    witness.ask("tuple-put flags/stop 3", b"yes")
+    assert worker.wait(PATIENCE) == 0
+    until(lambda: witness.tuples() == {"flags/stop": "yes", "web/1": "up"})
+    # `hold` would have written again after any line that it had not asked for.
+    assert witness.ask("tuple-get web/1")[0]["version"] in written
+    hold.kill()
+    until(lambda: witness.tuples() == {"flags/stop": "yes"})
+
+
+def test_a_call_works_or_names_the_version(bed, without_package):
+    old, new = bed.agent("--offer", "db", program=without_package.program), bed.agent()
     with grapevine.connect(old.path) as node, grapevine.connect(new.path) as other:
         mirror, news, members = node.mirror("a/"), node.listen(), node.watch_members()
         node.broadcast("", "1", b"\xff")
