@@ -21,6 +21,7 @@ struct ReleasedCopy {
       var isDirectory: ObjCBool = false
       _ = files.fileExists(atPath: file(name), isDirectory: &isDirectory)
       try directory.setMode(isDirectory.boolValue ? 0o700 : 0o600, of: name)
+      if name.hasSuffix("/.gitkeep") { try files.removeItem(atPath: file(name)) }
     }
   }
 

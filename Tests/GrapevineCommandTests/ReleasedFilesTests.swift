@@ -203,6 +203,33 @@ struct ReleasedFilesTests {
       gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_c2fe_7a07)],
       keys: ["4cab5220", "2cb86352"],
       identity: "5ec9607334dcd2e958f0f8093c6d80161c8bea3db415db07eb45ccab0db082ca"),
+    Release(
+      commit: "d53d2a3e", upgradedFrom: nil,
+      versions: [
+        "binary": "1764286369041.0@ae70be592d8db362",
+        "empty": "1764286368816.0@ae70be592d8db362",
+        "ephemeral": "1764286369061.0@9c2d42ef835747cc",
+        "expiring": "1764286368987.0@ae70be592d8db362",
+        "first": "1764286431498.0@11465f210487b88f",
+        "long": "1764286369022.0@ae70be592d8db362",
+        "removed": "1764286429368.0@ae70be592d8db362",
+        "replaced": "1764286368951.0@ae70be592d8db362",
+        "schlüssel": "1764286369080.0@9c2d42ef835747cc",
+        "second": "1764286431544.0@11465f210487b88f",
+        "text": "1764286368772.0@ae70be592d8db362",
+        "third": "1764286431604.0@11465f210487b88f",
+      ],
+      stoppedHistory: .proven(at: 115_624_275_518_291_968, since: 115_624_271_413_182_464, doubt: .max),
+      killedHistory: .proven(at: 115_624_275_565_608_960, since: 115_624_271_413_182_464, doubt: .max),
+      greenfinch: MemberID(0x9c2d_42ef_8357_47cc), unnamed: MemberID(0x230e_b36c_8018_a5cc),
+      jackdaw: MemberID(0x5977_312d_95dd_6965), incarnations: [(3, 2), (2, 1)],
+      messages: [
+        "stopped": taken((0x9c2d_42ef_8357_47cc, 3), (0x230e_b36c_8018_a5cc, 1)),
+        "killed": taken((0x230e_b36c_8018_a5cc, 1), (0x9c2d_42ef_8357_47cc, 6)),
+      ],
+      gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_c7aa_7cdf)],
+      keys: ["72fe4784", "d05bc3e7"],
+      identity: "c24276bbf0d7eacfcd3de4767a7b679d3383a62c3a972b8d2969f8cc7d251cf4"),
   ]
 
   /// All messages of each run up to a number.
@@ -403,18 +430,32 @@ struct ReleasedFilesTests {
       "1 message jobs Specht 127.77.0.18:7946 b71c8714b65eef13 1798768114579 history 6a 6f 62 20 35",
       "1 message jobs Specht 127.77.0.18:7946 b71c8714b65eef13 1798768114579 history 6a 6f 62 20 36",
     ],
+    "d53d2a3e/queued": [
+      "1 message jobs Zeisig 127.77.0.7:7946 8817506f6ee02adc 1798846500567 6a 6f 62 20 34",
+      "1 message jobs Zeisig 127.77.0.7:7946 8817506f6ee02adc 1798846500635 00 ff 0a 80",
+    ],
+    "d53d2a3e/killed": [
+      "1 message jobs Grünfink 127.77.0.2:7946 9c2d42ef835747cc 1764286431818 6a 6f 62 20 31",
+      "1 message jobs Grünfink 127.77.0.2:7946 9c2d42ef835747cc 1764286431856 6a 6f 62 20 32",
+    ],
+    "d53d2a3e/history": [
+      "1 message jobs Specht 127.77.0.18:7946 5e498328e1f269e4 1798846503035 history 6a 6f 62 20 35",
+      "1 message jobs Specht 127.77.0.18:7946 5e498328e1f269e4 1798846503069 history 6a 6f 62 20 36",
+    ],
   ]
 
   @Test(
     "queued commands run in order, with their variables and input, marked as repeated",
     arguments: queued.keys.sorted())
   func commands(directory: String) throws {
-    let handlers = ["message:jobs", "tuple:third"]
+    let expected = try #require(Self.queued[directory])
+    // From 0.7.0 on, no command for a tuple is queued: see `ReleasedAppliedTests`.
+    let hasApplied: Bool = FileManager.default.fileExists(atPath: copy.file(directory + "/applied"))
+    let handlers: [String] = hasApplied ? ["message:jobs"] : ["message:jobs", "tuple:third"]
     let options = handlers.flatMap { ["--on", $0 + "=" + Self.printEvent] }
     let agent = try WatchedAgent(["--data", copy.file(directory), "--join-timeout", "1"] + options)
     let spool = copy.file(directory + "/commands")
     #expect(blockUntil { (try? FileManager.default.contentsOfDirectory(atPath: spool)) == [] })
-    let expected = try #require(Self.queued[directory])
     #expect(agent.wait { $0.count { $0["output"] != nil } >= expected.count })
     let outputs = handlers.flatMap { handler in
       agent.printed.compactMap { $0["on"]?.text == handler ? $0["output"]?.text : nil }

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Grapevine
 
-@Suite("Kept messages and settings of 0.6.0 open completely", .timeLimit(.minutes(5)))
+@Suite("Kept messages and settings from 0.6.0 on open completely", .timeLimit(.minutes(5)))
 struct ReleasedKeptTests {
   private let copy: ReleasedCopy
 
@@ -24,9 +24,11 @@ struct ReleasedKeptTests {
     try directory.write(record)
   }
 
-  @Test func `a newcomer gets the saved messages of every kind`() throws {
-    try redate(file("saved"))
-    let keeper = try WatchedAgent(["--data", file("saved"), "--join-timeout", "1"])
+  @Test(arguments: ["5f673166", "d53d2a3e"])
+  func `a newcomer gets the saved messages of every kind`(commit: String) throws {
+    let saved: String = copy.file(commit + "/saved")
+    try redate(saved)
+    let keeper = try WatchedAgent(["--data", saved, "--join-timeout", "1"])
     try #require(keeper.connects())
     let newcomer = try WatchedAgent(["--topic", "jobs"], join: try keeper.address())
     #expect(newcomer.wait { $0.count { $0["event"]?.text == "delivery" } == 6 })

@@ -44,6 +44,26 @@ distributed actor Reminder: AlarmEntity {
   func alarm() throws { throw Unavailable() }
 }
 
+struct Letters: AlarmValue {
+  var times: [AlarmTime] = []
+  var dueAt: AlarmTime? { times.min() }
+}
+
+distributed actor Outbox: AlarmEntity {
+  typealias ActorSystem = GossipActorSystem
+  let letters: StoredState<Letters>
+
+  init(_ letters: StoredState<Letters>, actorSystem: ActorSystem) {
+    self.letters = letters
+    self.actorSystem = actorSystem
+  }
+
+  distributed func write(_ times: [AlarmTime]) async throws { try await letters.update { $0.times = times } }
+
+  /// Fails, so that the value stays due.
+  func alarm() throws { throw Unavailable() }
+}
+
 /// A store of the user, which prints what it saves.
 final class OwnStore: StateStore {
   static let rows = MemoryStateStore()
@@ -88,6 +108,16 @@ enum Alarms {
       try await reminders[key].write(Note(text: "größe", due: seconds.map(AlarmTime.init(secondsSince1970:))))
     }
     try await reminders["deleted"].delete()
+    let outboxes: Entities<Outbox> = try await host.entities(
+      Outbox.self, as: "outboxes", storing: Letters(), in: store
+    ) {
+      Outbox($1, actorSystem: host)
+    }
+    for (key, seconds): (String, [Double]) in [
+      ("due", [4e9, 1_700_000_000]), ("später", [5e9, 4_102_444_800.125]), ("never", []),
+    ] {
+      try await outboxes[key].write(seconds.map(AlarmTime.init(secondsSince1970:)))
+    }
   }
 
   /// Prints the offer of a host that has lost its store, and the offer with another host's answer.
