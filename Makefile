@@ -69,7 +69,8 @@ SHELL_SCRIPTS := .ci/run $(filter-out %.txt,$(wildcard Scripts/*)) $(wildcard Te
 # The released commits. Later ones take over their data and their clusters, and break nothing that uses their API.
 RELEASED := 1868684353912a036e7f7460942e318ab41eee3a 9acde2a045ec8af640fc720aac0634b44a479ca1 \
   3072f1b5ac4cff5188d352dfb5b9a45b1e3a587e 2a138f97934a529eabf208c72ba940b56a52bd3c \
-  da3d638002f3d4c3f064f46c15fe06dc284b66be 5f673166ec30a5c1597aff1c2cba1a92de238fa2
+  da3d638002f3d4c3f064f46c15fe06dc284b66be 5f673166ec30a5c1597aff1c2cba1a92de238fa2 \
+  d53d2a3ebe237d685dcb562e6f0902111f058337
 RELEASED_AGENTS := $(RELEASED:%=.build/released/%/grapevine)
 RELEASED_OPTIMIZATION := -O
 
@@ -252,7 +253,7 @@ upgrade: agent-packages $(RELEASED_AGENTS)  ## Release: Replace clusters of rele
 	  Scripts/upgrade .build/released/$$commit/grapevine $(RELEASE_BIN)/grapevine || status=1; \
 	done; \
 	Scripts/need python3-pytest && /usr/bin/python3 -B -m pytest -q Tests/Python/test_released.py \
-	  --released=$(CURDIR)/$(lastword $(RELEASED_AGENTS)) || status=1; \
+	  $(RELEASED_AGENTS:%=--released=%) || status=1; \
 	Scripts/upgrade-killed $(lastword $(RELEASED_AGENTS)) $(RELEASE_BIN)/grapevine && exit $$status
 
 # The agents of 0.3.0 and 0.4.0.
