@@ -105,12 +105,14 @@ struct DemoReport {
     if ledger.damaged > 0 { rows.append(("damaged deliveries", "\(ledger.damaged)")) }
     if gaps > 0 { rows.append(("gaps reported", "\(gaps)")) }
     if unreported > 0 { rows.append(("agents without final counters", "\(unreported)")) }
-    // The condition of `assert`, which holds under -Onone: stdlib/public/core/Assert.swift in Swift's sources.
-    if _isDebugAssertConfiguration() {
+    if Self.isUnoptimized {
       rows.append(("build", "not optimized; 'make run' shows the real speed"))
     }
     return table(rows) + verdict
   }
+
+  /// The condition of `assert`, which holds under -Onone: stdlib/public/core/Assert.swift in Swift's sources.
+  private static var isUnoptimized: Bool { _isDebugAssertConfiguration() }
 
   private var verdict: String {
     guard !holds else { return "Every message arrived at every agent, exactly once.\n" }
