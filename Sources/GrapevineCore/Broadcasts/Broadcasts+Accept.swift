@@ -86,7 +86,7 @@ extension Broadcasts {
     guard header.origin != identity,
       let place = place(header.origin, header.level, links, now: now, counters: &counters)
     else { return nil }
-    streams[place].lastActive = now
+    streams.markActive(place, now: now)
     // An urgent message proves nothing about those that it has overtaken: they are not missing.
     if !prefix.isUrgent { show(header, at: place, from: slot) }
     return GossipRun(
@@ -98,8 +98,8 @@ extension Broadcasts {
   /// Records that a neighbour has these messages of a stream.
   @inline(__always)
   private mutating func show(_ header: GossipHeader, at place: Int, from slot: Int) {
-    streams[place, on: slot].show(header.first, through: header.last)
-    streams[place].show(header.last)
+    streams.didSee(header.first, through: header.last, of: place, on: slot)
+    streams.raiseKnownHigh(of: place, to: header.last)
   }
 
   /// Whether the next message of a run is new here, and there is room for it in the log.
@@ -111,7 +111,7 @@ extension Broadcasts {
     counters.copiesReceived &+= 1
     switch streams.windows.judge(run.sequence, in: streams[run.place], at: run.place) {
     case .new:
-      if !recovery[run.place].isNextDeferred || recovery.isInTurn(run, streams),
+      if !recovery[run.place].isNextDeferred || recovery.takeTurn(run, streams),
         payload.count <= links.configuration.payloadLimit || acceptsLong(payload, run, links),
         makeRoom(for: payload.count, run.sequence, of: run.place, links, now: now)
       {
@@ -175,11 +175,11 @@ extension Broadcasts {
       isTagged: header.isTagged,
       isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
     streams.didDeliver(run.sequence, at: place)
-    if streams[place].hasRecalled { absorbRecalled(place) }
+    if streams[place].hasRecalled { streams.absorbRecalled(place) }
     run.hasNew = true
     if payload.count > links.configuration.payloadLimit { run.volume = Self.datagrams(payload.count, links) }
     if run.isUrgent {
-      streams[place].knownHigh = max(streams[place].knownHigh, streams[place].floor)
+      streams.raiseKnownHigh(of: place, to: streams[place].floor)
       pushes.passOnUrgent(from: run.slot, &store, links, now: now, counters: &counters)
     }
     if strategy == .rumour { didHear(run, isNew: true, links, now: now) }

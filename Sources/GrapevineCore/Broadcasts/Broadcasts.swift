@@ -169,7 +169,7 @@ extension Broadcasts {
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
       payload: payload, rest: long)
     pushes.didBroadcast(store)
-    streams[place].didSend(sequence)
+    streams.didSend(sequence, at: place)
     counters.broadcasts &+= 1
     if level == .reliable {
       let count = long == nil ? 1 : Self.datagrams(length, links)
@@ -217,7 +217,7 @@ extension Broadcasts {
     guard let place = resumeStream(origin, level, now: now) else { return nil }
     refused.admit(origin)
     // A best-effort stream that is remembered: all up to its highest number counts as delivered.
-    if level == .bestEffort, streams[place].floor > 0 { streams.windows.fill(place) }
+    if level == .bestEffort, streams[place].floor > 0 { streams.fillWindow(of: place) }
     return place
   }
 

@@ -28,18 +28,18 @@ struct SequenceWindows: ~Copyable {
     return words[word] & bit != 0
   }
 
-  func set(_ sequence: UInt64, at place: Int) {
+  mutating func set(_ sequence: UInt64, at place: Int) {
     let (word, bit) = position(place, sequence)
     words[word] |= bit
   }
 
-  func unset(_ sequence: UInt64, at place: Int) {
+  mutating func unset(_ sequence: UInt64, at place: Int) {
     let (word, bit) = position(place, sequence)
     words[word] &= ~bit
   }
 
   /// Clears the numbers in `first..<end`, whole words at a time where possible.
-  func unset(_ first: UInt64, upTo end: UInt64, at place: Int) {
+  mutating func unset(_ first: UInt64, upTo end: UInt64, at place: Int) {
     guard end &- first < width &- 1 else { return clear(place) }
     var sequence = first
     while sequence < end {
@@ -54,12 +54,12 @@ struct SequenceWindows: ~Copyable {
   }
 
   /// Clears the window of the stream at `place`.
-  func clear(_ place: Int) {
+  mutating func clear(_ place: Int) {
     words.clear(place * wordsPerStream..<(place + 1) * wordsPerStream)
   }
 
   /// Marks every number of the window at `place`.
-  func fill(_ place: Int) {
+  mutating func fill(_ place: Int) {
     for word in place * wordsPerStream..<(place + 1) * wordsPerStream { words[word] = .max }
   }
 

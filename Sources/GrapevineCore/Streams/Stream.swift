@@ -22,17 +22,6 @@ struct Stream: BitwiseCopyable {
   /// See `StreamFloor`.
   var floor: UInt64 { @inline(__always) get { settled.value } }
   var ahead: UInt32 { @inline(__always) get { settled.ahead } }
-
-  /// Records that somebody holds the messages up to a number.
-  @inline(__always)
-  mutating func show(_ last: UInt64) { knownHigh = max(knownHigh, last) }
-
-  /// Records that the next message of one of this node's streams was added to the log.
-  @inline(__always)
-  mutating func didSend(_ sequence: UInt64) {
-    settled.didSend()
-    knownHigh = sequence
-  }
 }
 
 /// The messages of a stream that a neighbour holds, as far as it announced or sent them. There is one for

@@ -30,10 +30,10 @@ struct StreamFloor: BitwiseCopyable {
 
   /// Records the delivery of a reliable message that was judged new.
   @inline(__always)
-  mutating func didDeliver(_ sequence: UInt64, _ windows: borrowing SequenceWindows, at place: Int) {
+  mutating func didDeliver(_ sequence: UInt64, _ windows: inout SequenceWindows, at place: Int) {
     if sequence == value &+ 1 {
       value = sequence
-      if ahead > 0 { passDelivered(windows, at: place) }
+      if ahead > 0 { passDelivered(&windows, at: place) }
     } else {
       windows.set(sequence, at: place)
       ahead &+= 1
@@ -41,8 +41,7 @@ struct StreamFloor: BitwiseCopyable {
   }
 
   /// Records the delivery of a best-effort message that was judged new.
-  mutating func didDeliverBestEffort(_ sequence: UInt64, _ windows: borrowing SequenceWindows, at place: Int)
-  {
+  mutating func didDeliverBestEffort(_ sequence: UInt64, _ windows: inout SequenceWindows, at place: Int) {
     if sequence > value {
       windows.unset(value &+ 1, upTo: sequence, at: place)
       value = sequence
@@ -52,14 +51,14 @@ struct StreamFloor: BitwiseCopyable {
 
   /// Records that an earlier run delivered a range. Only one that the floor has reached may exceed the window.
   mutating func didDeliver(
-    earlier range: ClosedRange<UInt64>, _ windows: borrowing SequenceWindows, at place: Int
+    earlier range: ClosedRange<UInt64>, _ windows: inout SequenceWindows, at place: Int
   ) {
     guard range.lowerBound > value &+ 1 else {
-      _ = pass(through: range.upperBound, windows, at: place)
+      _ = pass(through: range.upperBound, &windows, at: place)
       return
     }
     for sequence in range where !windows.contains(sequence, at: place) {
-      didDeliver(sequence, windows, at: place)
+      didDeliver(sequence, &windows, at: place)
     }
   }
 
@@ -67,12 +66,12 @@ struct StreamFloor: BitwiseCopyable {
   ///
   /// - Parameter last: A number above the floor.
   mutating func skip(
-    through last: UInt64, of origin: UInt64, _ windows: borrowing SequenceWindows, at place: Int,
+    through last: UInt64, of origin: UInt64, _ windows: inout SequenceWindows, at place: Int,
     reportingTo events: inout [Event]
   ) -> GivenUpMessages {
     let isHistory: Bool = value < start
     let range: ClosedRange<UInt64> = value &+ 1...(isHistory ? min(last, start) : last)
-    let missing: UInt64 = pass(through: range.upperBound, windows, at: place)
+    let missing: UInt64 = pass(through: range.upperBound, &windows, at: place)
     skipped = range.upperBound
     if !isHistory {
       events.append(.gap(origin: MemberID(origin), first: range.lowerBound, last: last, missing: missing))
@@ -88,7 +87,7 @@ struct StreamFloor: BitwiseCopyable {
   }
 
   /// Moves the floor up to a number, and returns how many numbers were missing.
-  private mutating func pass(through last: UInt64, _ windows: borrowing SequenceWindows, at place: Int)
+  private mutating func pass(through last: UInt64, _ windows: inout SequenceWindows, at place: Int)
     -> UInt64
   {
     guard last > value else { return 0 }
@@ -101,11 +100,11 @@ struct StreamFloor: BitwiseCopyable {
       sequence &+= 1
     }
     value = last
-    passDelivered(windows, at: place)
+    passDelivered(&windows, at: place)
     return missing
   }
 
-  private mutating func passDelivered(_ windows: borrowing SequenceWindows, at place: Int) {
+  private mutating func passDelivered(_ windows: inout SequenceWindows, at place: Int) {
     while ahead > 0, windows.contains(value &+ 1, at: place) {
       (value, ahead) = (value &+ 1, ahead &- 1)
       windows.unset(value, at: place)

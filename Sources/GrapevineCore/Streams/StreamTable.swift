@@ -16,17 +16,17 @@ struct ForgottenStream: BitwiseCopyable {
 /// All streams of a node, found by origin and level.
 ///
 /// Streams have stable indexes. An open-addressed hash table finds them. Its seed is secret, since peers
-/// choose the origins.
+/// choose the origins. Each change is a `mutating` method, so a part that borrows the table only reads it.
 struct StreamTable: ~Copyable {
   private let inPlace = InPlace()
-  let streams: FixedTable<Stream>
+  private let streams: FixedTable<Stream>
   /// Floors of evicted streams, in buckets by the hash of origin and level. A bucket keeps the latest ones.
   private let memories: FixedTable<ForgottenStream>
   private var forgottenCount: UInt32 = 0
   private let index: PlaceIndex
   private let seed: UInt64
   /// The numbers received above the floor of each stream.
-  let windows: SequenceWindows
+  private(set) var windows: SequenceWindows
   /// The messages that each neighbour has. The entries of a stream are adjacent, so that few streams use little memory.
   private let progress: FixedTable<LinkProgress>
   private let slots: Int
@@ -75,14 +75,18 @@ struct StreamTable: ~Copyable {
 
   subscript(place: Int) -> Stream {
     @inline(__always) _read { yield streams[place] }
-    @inline(__always) nonmutating _modify { yield &streams[place] }
   }
 
   /// The messages of a stream that a neighbour has.
   subscript(place: Int, on slot: Int) -> LinkProgress {
-    @inline(__always) _read { yield progress[place &* slots &+ slot] }
-    @inline(__always) nonmutating _modify { yield &progress[place &* slots &+ slot] }
+    @inline(__always) _read { yield progress[progressIndex(place, slot)] }
   }
+
+  @inline(__always)
+  private func progressIndex(_ place: Int, _ slot: Int) -> Int { place &* slots &+ slot }
+
+  /// The most streams.
+  var capacity: Int { streams.count }
 
   /// Resets all that concerns a neighbour.
   mutating func forget(_ slot: Int) {
@@ -90,7 +94,7 @@ struct StreamTable: ~Copyable {
     starts.release(slot)
     dropped.linkDown(slot)
     answers.linkDown(slot)
-    for place in 0..<placesUsed { self[place, on: slot] = LinkProgress() }
+    for place in 0..<placesUsed { progress[progressIndex(place, slot)] = LinkProgress() }
   }
 
   private func hash(_ origin: UInt64, _ level: DeliveryLevel) -> UInt64 {
@@ -259,21 +263,108 @@ struct StreamTable: ~Copyable {
     starts.forget(place)
     index.leave(place, hashOf: { hash(at: $0) })
     windows.clear(place)
-    for slot in 0..<slots { self[place, on: slot] = LinkProgress() }
+    for slot in 0..<slots { progress[progressIndex(place, slot)] = LinkProgress() }
     streams[place] = Stream()
     count -= 1
   }
 }
 
+// The messages that are known to exist, and those that neighbours hold.
+extension StreamTable {
+  /// Records traffic of a stream, which delays its eviction.
+  @inline(__always)
+  mutating func markActive(_ place: Int, now: Instant) { streams[place].lastActive = now }
+
+  /// Records that somebody holds a stream's messages up to a number.
+  @inline(__always)
+  mutating func raiseKnownHigh(of place: Int, to last: UInt64) {
+    streams[place].knownHigh = max(streams[place].knownHigh, last)
+  }
+
+  /// Discards the neighbours' claims of messages beyond the floor.
+  mutating func resetKnownHigh(of place: Int) {
+    streams[place].knownHigh = max(streams[place].floor, streams[place].recalledHigh)
+  }
+
+  /// Records the highest number that an earlier run of this node received.
+  mutating func recall(high: UInt64, of place: Int) {
+    streams[place].recalledHigh = high
+    raiseKnownHigh(of: place, to: high)
+  }
+
+  /// Records that a neighbour has a range of messages.
+  @inline(__always)
+  mutating func didSee(_ first: UInt64, through last: UInt64, of place: Int, on slot: Int) {
+    progress[progressIndex(place, slot)].show(first, through: last)
+  }
+
+  /// Records that a neighbour has everything up to a number.
+  @inline(__always)
+  mutating func raiseFloor(of place: Int, on slot: Int, to floor: UInt64) {
+    progress[progressIndex(place, slot)].raise(to: floor)
+  }
+
+  /// Records the messages that a neighbour's digest offers; see `LinkProgress`.
+  @inline(__always)
+  mutating func recordOffer(of place: Int, on slot: Int, low: UInt64, high: UInt64, isSkipped: Bool) {
+    let index: Int = progressIndex(place, slot)
+    progress[index].high = max(progress[index].high, high)
+    progress[index].low = low
+    progress[index].isSkipped = isSkipped
+  }
+
+  /// See `LinkProgress.isBehindLog`.
+  @inline(__always)
+  mutating func setBehindLog(_ isBehind: Bool, in place: Int, on slot: Int) {
+    progress[progressIndex(place, slot)].isBehindLog = isBehind
+  }
+}
+
 // Floors and starts.
 extension StreamTable {
+  /// Records that the next message of one of this node's streams was added to the log.
+  @inline(__always)
+  mutating func didSend(_ sequence: UInt64, at place: Int) {
+    streams[place].settled.didSend()
+    streams[place].knownHigh = sequence
+  }
+
+  /// Counts all messages of a best-effort stream up to its highest number as delivered.
+  mutating func fillWindow(of place: Int) { windows.fill(place) }
+
+  /// See `StreamFloor.skip`.
+  mutating func skip(through last: UInt64, of place: Int, reportingTo events: inout [Event])
+    -> GivenUpMessages
+  {
+    let origin: UInt64 = streams[place].origin
+    return streams[place].settled.skip(through: last, of: origin, &windows, at: place, reportingTo: &events)
+  }
+
+  /// Marks the recalled messages of a stream as received, as far as its window reaches now.
+  @inline(never)
+  mutating func absorbRecalled(_ place: Int) {
+    let origin = streams[place].origin
+    while let range = recalled.removeFirst(
+      of: origin, through: streams[place].floor &+ windows.width)
+    {
+      // A range that the floor has reached counts as a whole, however long it is.
+      let isContinued: Bool =
+        range.lowerBound <= streams[place].floor &+ 1
+        && recalled.first(of: origin) == range.upperBound &+ 1
+      let last: UInt64 =
+        (isContinued ? recalled.removeFirst(of: origin) : nil)?.upperBound ?? range.upperBound
+      streams[place].settled.didDeliver(earlier: range.lowerBound...last, &windows, at: place)
+    }
+    streams[place].hasRecalled = recalled.first(of: origin) != nil
+  }
+
   /// Records the delivery of a message that was judged new.
   @inline(__always)
-  func didDeliver(_ sequence: UInt64, at place: Int) {
+  mutating func didDeliver(_ sequence: UInt64, at place: Int) {
     if streams[place].level == .reliable {
-      streams[place].settled.didDeliver(sequence, windows, at: place)
+      streams[place].settled.didDeliver(sequence, &windows, at: place)
     } else {
-      streams[place].settled.didDeliverBestEffort(sequence, windows, at: place)
+      streams[place].settled.didDeliverBestEffort(sequence, &windows, at: place)
     }
   }
 

@@ -7,13 +7,13 @@ struct FloorTests {
   private let world = World()
 
   @Test func `skipping stops at the start without an event, and reports all behind it`() {
-    let windows = SequenceWindows(streams: 1, width: 64)
+    var windows = SequenceWindows(streams: 1, width: 64)
     var (floor, events) = (StreamFloor(), [Event]())
     floor.raiseStart(to: 4)
-    floor.didDeliver(7, windows, at: 0)
-    let history = floor.skip(through: 9, of: 1, windows, at: 0, reportingTo: &events)
+    floor.didDeliver(7, &windows, at: 0)
+    let history = floor.skip(through: 9, of: 1, &windows, at: 0, reportingTo: &events)
     #expect(history.isHistory && floor.value == 4 && events.isEmpty)
-    _ = floor.skip(through: 9, of: 1, windows, at: 0, reportingTo: &events)
+    _ = floor.skip(through: 9, of: 1, &windows, at: 0, reportingTo: &events)
     #expect(floor.value == 9 && events == [.gap(origin: MemberID(1), first: 5, last: 9, missing: 4)])
   }
 

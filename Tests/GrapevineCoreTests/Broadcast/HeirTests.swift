@@ -72,9 +72,7 @@ struct HeirTests {
     let found = members[0].node.broadcasts.streams.place(of: members[1].id.value, .reliable)
     let place = try #require(found)
     var gaps: [Event] = []
-    let windows = SequenceWindows(streams: 8, width: 64)
-    _ = members[0].node.broadcasts.streams[place].settled.skip(
-      through: 1, of: 2, windows, at: 0, reportingTo: &gaps)
+    _ = members[0].node.broadcasts.streams.skip(through: 1, of: place, reportingTo: &gaps)
     members[0].node.broadcasts.store.didPass(through: 1, of: place, sentAt: CoarseTime(world.now))
     world.leave(members[1])
     finishLeaving(members[1])

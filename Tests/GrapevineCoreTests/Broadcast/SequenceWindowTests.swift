@@ -68,7 +68,7 @@ struct SequenceWindowTests {
   @Test("a window agrees with the model", arguments: [64, 128, 1_024], DeliveryLevel.allCases)
   func model(width: Int, level: DeliveryLevel) {
     var generator = Generator(seed: UInt64(width) + UInt64(level.rawValue))
-    let windows = SequenceWindows(streams: 3, width: width)
+    var windows = SequenceWindows(streams: 3, width: width)
     var stream = Stream()
     stream.level = level
     var model = Model(level: level, width: UInt64(width))
@@ -89,7 +89,7 @@ struct SequenceWindowTests {
         var gaps: [Event] = []
         let missing =
           newFloor == stream.floor
-          ? 0 : stream.settled.skip(through: newFloor, of: 1, windows, at: 1, reportingTo: &gaps).missing
+          ? 0 : stream.settled.skip(through: newFloor, of: 1, &windows, at: 1, reportingTo: &gaps).missing
         #expect(missing == model.skip(to: newFloor) && gaps.count == min(1, missing))
       }
       guard stream.floor == model.floor else {
@@ -108,7 +108,7 @@ struct SequenceWindowTests {
   @Test("runs of held and of missing numbers agree with the model", arguments: [64, 256])
   func ranges(width: Int) {
     var generator = Generator(seed: 9)
-    let windows = SequenceWindows(streams: 1, width: width)
+    var windows = SequenceWindows(streams: 1, width: width)
     var stream = Stream()
     var model = Model(level: .reliable, width: UInt64(width))
     for _ in 0..<4_000 {
@@ -128,7 +128,7 @@ struct SequenceWindowTests {
 
   @Test("streams do not touch each other's windows, and a cleared one begins anew")
   func separate() {
-    let windows = SequenceWindows(streams: 3, width: 64)
+    var windows = SequenceWindows(streams: 3, width: 64)
     var streams = [Stream(), Stream(), Stream()]
     for place in 0..<3 {
       for sequence in UInt64(2)...65 where windows.judge(sequence, in: streams[place], at: place) == .new {
@@ -143,7 +143,7 @@ struct SequenceWindowTests {
 
   @Test("a window works up to the end of the numbers", arguments: DeliveryLevel.allCases)
   func end(level: DeliveryLevel) {
-    let windows = SequenceWindows(streams: 1, width: 64)
+    var windows = SequenceWindows(streams: 1, width: 64)
     let last = UInt64.max / 2
     var stream = Stream()
     stream.level = level
@@ -158,7 +158,7 @@ struct SequenceWindowTests {
 
   @Test("best effort takes what is late, but not what is older than the window")
   func late() {
-    let windows = SequenceWindows(streams: 1, width: 64)
+    var windows = SequenceWindows(streams: 1, width: 64)
     var stream = Stream()
     stream.level = .bestEffort
     windows.insert(100, in: &stream, at: 0)
@@ -172,11 +172,11 @@ struct SequenceWindowTests {
 }
 
 extension SequenceWindows {
-  fileprivate func insert(_ sequence: UInt64, in stream: inout Stream, at place: Int) {
+  fileprivate mutating func insert(_ sequence: UInt64, in stream: inout Stream, at place: Int) {
     if stream.level == .reliable {
-      stream.settled.didDeliver(sequence, self, at: place)
+      stream.settled.didDeliver(sequence, &self, at: place)
     } else {
-      stream.settled.didDeliverBestEffort(sequence, self, at: place)
+      stream.settled.didDeliverBestEffort(sequence, &self, at: place)
     }
   }
 }

@@ -135,7 +135,7 @@ struct ForgottenStreamTests {
 
   @Test("of a best-effort stream that comes back, nothing up to its highest number is new")
   func bestEffort() {
-    let windows = SequenceWindows(streams: 1, width: 64)
+    var windows = SequenceWindows(streams: 1, width: 64)
     var stream = Stream()
     stream.level = .bestEffort
     stream.settled = StreamFloor(resuming: ForgottenStream(floor: 100))

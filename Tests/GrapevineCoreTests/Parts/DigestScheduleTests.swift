@@ -53,7 +53,7 @@ final class DigestScheduleTests {
     for round in 0..<3 {
       #expect(write() == [2])
       if round == 2 {
-        parts.streams[2, on: 0].raise(to: 1)
+        parts.streams.raiseFloor(of: 2, on: 0, to: 1)
         digests.didRead(2, from: 0, parts.store, parts.streams, now: parts.now)
       }
       waits.append(digests.resendAt.since(parts.now))

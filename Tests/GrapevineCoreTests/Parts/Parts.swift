@@ -48,7 +48,7 @@ final class Parts {
           stream: place, sequence: sequence, targets: targets, hops: 1, isTagged: false, isFindable: true,
           sentAt: CoarseTime(now), payload: $0)
       }
-      streams[place].didSend(sequence)
+      streams.didSend(sequence, at: place)
     }
   }
 }

@@ -16,13 +16,13 @@ final class RecoveryTests {
     digests = DigestSchedule(parts.configuration)
     tree = Plumtree(parts.configuration)
     recovery = Recovery(parts.configuration)
-    parts.streams[2].show(5)
+    parts.streams.raiseKnownHigh(of: 2, to: 5)
     recovery.didMiss(2, seenBy: 0, parts.links, now: parts.now)
   }
 
   private func offer(from low: UInt64, on slot: Int) {
-    parts.streams[2, on: slot].raise(to: 5)
-    parts.streams[2, on: slot].low = low
+    parts.streams.raiseFloor(of: 2, on: slot, to: 5)
+    parts.streams.recordOffer(of: 2, on: slot, low: low, high: 5, isSkipped: false)
   }
 
   /// Runs the timer for a time, and returns the last number that is given up.
@@ -34,7 +34,7 @@ final class RecoveryTests {
       parts.now = max(parts.now + 1, recovery[2].requestAt)
       let supply = recovery.supply(of: 2, parts.store, parts.streams, parts.links)
       let last = recovery.seek(
-        2, supply, isHasty: false, parts.streams, &tree, &digests, &parts.generator, parts.links,
+        2, supply, isHasty: false, &parts.streams, &tree, &digests, &parts.generator, parts.links,
         now: parts.now)
       if let last { return last }
       if recovery[2].isRequestDue { requests.append((recovery[2].requestSlot, parts.now)) }

@@ -27,7 +27,7 @@ final class SendWindowTests {
   }
 
   private func confirm(_ floor: UInt64, on slot: Int) {
-    parts.streams[0, on: slot].raise(to: floor)
+    parts.streams.raiseFloor(of: 0, on: slot, to: floor)
     window.didProgress(slot)
   }
 

@@ -39,8 +39,8 @@ final class TreeRuleTests {
   }
 
   @Test func `a parent is left that lacks at one check what another neighbour had at the check before`() {
-    parts.streams[2].show(9)
-    parts.streams[2, on: 2].raise(to: 9)
+    parts.streams.raiseKnownHigh(of: 2, to: 9)
+    parts.streams.raiseFloor(of: 2, on: 2, to: 9)
     let pruned = (0..<2).map { _ in
       tree.leaveLateParent(of: 2, parts.streams, &parts.generator, parts.links, now: parts.now)
     }

@@ -112,7 +112,7 @@ struct ConfigurationTests {
     let member = try Member(
       1, at: World.endpoint(1), configuration: configuration, seed: 1, deliveryMessages: 1)
     let slots = member.node.links.count
-    let capacity = member.node.broadcasts.streams.streams.count
+    let capacity = member.node.broadcasts.streams.capacity
     // The tables that the node shows, by their entries.
     var bytes = slots * MemoryLayout<Link>.stride
     bytes += 2 * configuration.passiveCapacity * MemoryLayout<Peer>.stride

@@ -177,16 +177,14 @@ extension Broadcasts {
       if store.canArchiveLog {
         window.passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor, store, streams)
       }
-      window.raiseFloor(of: place, on: slot, to: entry.floor, store, streams, digests, links, now: now)
+      window.raiseFloor(of: place, on: slot, to: entry.floor, store, &streams, digests, links, now: now)
       if place == 0 { digests.didConfirmOwn(on: slot, now: now) }
     }
-    window.reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, &store, streams, links)
-    streams[place, on: slot].high = max(streams[place, on: slot].high, high)
-    streams[place, on: slot].low = entry.low + 1
-    streams[place, on: slot].isSkipped = entry.isSkipped
+    window.reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, &store, &streams, links)
+    streams.recordOffer(of: place, on: slot, low: entry.low + 1, high: high, isSkipped: entry.isSkipped)
     cancelPushes(on: tree.didRead(entry, of: place, from: slot, store, links, now: now))
     let isOwn = place < 2
-    if !isOwn { streams[place].show(high) }
+    if !isOwn { streams.raiseKnownHigh(of: place, to: high) }
     if !isOwn, entry.age > 0 {
       store.didLearnAge(of: entry.low, in: place, sentAt: CoarseTime(now, age: entry.age))
     }

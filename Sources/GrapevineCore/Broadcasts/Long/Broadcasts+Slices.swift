@@ -49,8 +49,8 @@ extension Broadcasts {
     let name = (origin: slice.header.origin, sequence: slice.header.first)
     if slice.length > links.configuration.payloadLimit { counters.fragmentsReceived &+= 1 }
     guard let place = place(name.origin, .reliable, links, now: now, counters: &counters) else { return nil }
-    streams[place].lastActive = now
-    streams[place, on: slot].show(name.sequence, through: name.sequence)
+    streams.markActive(place, now: now)
+    streams.didSee(name.sequence, through: name.sequence, of: place, on: slot)
     let verdict = streams.windows.judge(name.sequence, in: streams[place], at: place)
     guard verdict != .duplicate else {
       didBringAgain(slice, of: place, from: slot, links, now: now, counters: &counters)
@@ -58,14 +58,14 @@ extension Broadcasts {
     }
     guard verdict == .new, let index = partial(name, length: slice.length, links, now: now) else {
       if slice.isLast { counters.deferred &+= 1 }
-      recovery.expect(after: slice, isNew: false, of: place, from: slot, streams, digests, links, now: now)
+      recovery.expect(after: slice, isNew: false, of: place, from: slot, &streams, digests, links, now: now)
       return nil
     }
     let isNew = partials.store(slice.bytes, at: slice.offset, in: index, now: now)
     if isNew { tree.didBringSlice(now: now) }
     if !isNew, slice.length > links.configuration.payloadLimit { counters.fragmentsDuplicate &+= 1 }
     if partials.encoded(index) == nil {
-      recovery.expect(after: slice, isNew: isNew, of: place, from: slot, streams, digests, links, now: now)
+      recovery.expect(after: slice, isNew: isNew, of: place, from: slot, &streams, digests, links, now: now)
     }
     return isNew ? index : nil
   }

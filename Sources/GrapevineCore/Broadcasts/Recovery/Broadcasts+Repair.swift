@@ -22,7 +22,7 @@ extension Broadcasts {
         window.releaseConfirmed(&store, streams, pushes, links)
       }
       if let last = recovery.seek(
-        place, recovery.supply(of: place, store, streams, links), isHasty: isHasty, streams, &tree, &digests,
+        place, recovery.supply(of: place, store, streams, links), isHasty: isHasty, &streams, &tree, &digests,
         &generator, links, now: now)
       {
         lost = skip(through: last, of: place, links, now: now, into: &events)
@@ -55,15 +55,13 @@ extension Broadcasts {
     through last: UInt64, of place: Int, _ links: borrowing Links, now: Instant,
     into events: inout [Event]
   ) -> GivenUpMessages {
-    let origin: UInt64 = streams[place].origin
     // Only skipped history can have received messages in it.
     let mayPassHeld: Bool = streams[place].floor < streams[place].settled.start
     let held: [ClosedRange<UInt64>] = mayPassHeld ? ranges(of: streams[place], at: place) : []
-    let lost: GivenUpMessages = streams[place].settled.skip(
-      through: last, of: origin, streams.windows, at: place, reportingTo: &events)
+    let lost: GivenUpMessages = streams.skip(through: last, of: place, reportingTo: &events)
     let sentAt: CoarseTime = CoarseTime(lost.isHistory && !past.hasMet ? min(now, past.joinedAt) : now)
     store.didSkip(lost.range, except: held, of: place, sentAt: sentAt)
-    if streams[place].hasRecalled { absorbRecalled(place) }
+    if streams[place].hasRecalled { streams.absorbRecalled(place) }
     digests.announce(place, streams, links, now: now)
     return lost
   }

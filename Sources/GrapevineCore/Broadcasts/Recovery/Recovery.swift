@@ -121,11 +121,11 @@ extension Recovery {
   /// new message is: on a slow link they take longer than any timeout.
   @inline(__always)
   mutating func expect(
-    after slice: Slice, isNew: Bool, of place: Int, from slot: Int, _ streams: borrowing StreamTable,
+    after slice: Slice, isNew: Bool, of place: Int, from slot: Int, _ streams: inout StreamTable,
     _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
   ) {
     let sequence = slice.header.first
-    streams[place].show(slice.isLast ? sequence : sequence &- 1)
+    streams.raiseKnownHigh(of: place, to: slice.isLast ? sequence : sequence &- 1)
     guard streams[place].floor < streams[place].knownHigh else { return }
     if !searches[place].isIncomplete {
       didMiss(place, seenBy: slot, links, now: now)
@@ -181,9 +181,9 @@ extension Recovery {
     )
   }
 
-  /// Whether a message may use the room that is kept for its stream's first missing one.
+  /// Returns whether a message may use the room that is kept for its stream's first missing one. That message ends the deferral.
   @inline(never)
-  func isInTurn(_ run: borrowing GossipRun, _ streams: borrowing StreamTable) -> Bool {
+  mutating func takeTurn(_ run: borrowing GossipRun, _ streams: borrowing StreamTable) -> Bool {
     if run.sequence == streams[run.place].floor &+ 1 { searches[run.place].isNextDeferred = false }
     return run.isUrgent || !searches[run.place].isNextDeferred
   }
@@ -233,7 +233,7 @@ extension Recovery {
   ///
   /// - Returns: The last number to skip.
   mutating func seek(
-    _ place: Int, _ supply: Supply, isHasty: Bool, _ streams: borrowing StreamTable, _ tree: inout Plumtree,
+    _ place: Int, _ supply: Supply, isHasty: Bool, _ streams: inout StreamTable, _ tree: inout Plumtree,
     _ digests: inout DigestSchedule, _ generator: inout Generator, _ links: borrowing Links, now: Instant
   ) -> UInt64? {
     if supply.holders.isEmpty { searches[place].isNextDeferred = false }
@@ -277,7 +277,7 @@ extension Recovery {
     if supply.isUnsent || supply.forgetful.isEmpty && supply.hopefuls.isEmpty, streams[place].ahead == 0 {
       // The origin contradicts the neighbour that showed more, or that one has disconnected. The floor stays, and whoever has
       // passed it announces that again.
-      streams[place].knownHigh = max(streams[place].floor, streams[place].recalledHigh)
+      streams.resetKnownHigh(of: place)
       if streams[place].knownHigh == streams[place].floor { return nil }
     }
     return awaitGap(place, supply, isHasty: isHasty, streams, &tree, &digests, &generator, links, now: now)

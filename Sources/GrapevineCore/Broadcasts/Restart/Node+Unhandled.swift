@@ -30,7 +30,7 @@ extension Node {
     let header = GossipHeader(
       origin: record.origin, level: .reliable, isTagged: record.isTagged, hops: record.hops,
       first: record.sequence, count: 1)
-    broadcasts.streams[place].show(record.sequence)
+    broadcasts.streams.raiseKnownHigh(of: place, to: record.sequence)
     var run = GossipRun(
       header, from: slot, place: place, isUrgent: false, Arrival(sentAt: record.sentAt),
       parent: broadcasts.tree.parent(of: place), stream: broadcasts.streams[place])

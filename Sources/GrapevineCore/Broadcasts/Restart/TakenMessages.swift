@@ -156,10 +156,10 @@ extension Broadcasts {
       else { continue }
       // None of it is in the log.
       let high: UInt64 = max(origin.floor, origin.ranges.last?.upperBound ?? 0)
-      streams[place].show(high)
+      streams.raiseKnownHigh(of: place, to: high)
       store.didPass(through: high, of: place, sentAt: recordedAt)
       streams.recalled.add(origin.ranges, of: record.origin)
-      absorbRecalled(place)
+      streams.absorbRecalled(place)
     }
   }
 
@@ -172,8 +172,7 @@ extension Broadcasts {
     let found: Int? = streams.find(row.origin, .reliable) ?? resumeStream(row.origin, .reliable, now: now)
     if row.start > floor { streams.raiseStart(ofEvicted: row.origin, to: row.start) }
     guard let place = found, row.received > floor else { return }
-    streams[place].recalledHigh = row.received
-    streams[place].show(row.received)
+    streams.recall(high: row.received, of: place)
   }
 
   /// Begins to look for the messages that an earlier run received and left unhandled. Neighbours may know nothing of them.
@@ -181,23 +180,5 @@ extension Broadcasts {
     for place in 2..<streams.placesUsed where streams[place].floor < streams[place].recalledHigh {
       recovery.didMiss(place, seenBy: slot, links, now: now)
     }
-  }
-
-  /// Marks the recalled messages of a stream as received, as far as its window reaches now.
-  @inline(never)
-  mutating func absorbRecalled(_ place: Int) {
-    let origin = streams[place].origin
-    while let range = streams.recalled.removeFirst(
-      of: origin, through: streams[place].floor &+ streams.windows.width)
-    {
-      // A range that the floor has reached counts as a whole, however long it is.
-      let isContinued: Bool =
-        range.lowerBound <= streams[place].floor &+ 1
-        && streams.recalled.first(of: origin) == range.upperBound &+ 1
-      let last: UInt64 =
-        (isContinued ? streams.recalled.removeFirst(of: origin) : nil)?.upperBound ?? range.upperBound
-      streams[place].settled.didDeliver(earlier: range.lowerBound...last, streams.windows, at: place)
-    }
-    streams[place].hasRecalled = streams.recalled.first(of: origin) != nil
   }
 }

@@ -198,11 +198,11 @@ extension SendWindow {
   /// Raises a neighbour's floor of a stream, and confirms at once the messages that were withheld for it.
   mutating func raiseFloor(
     of place: Int, on slot: Int, to floor: UInt64, _ store: borrowing MessageStore,
-    _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule, _ links: borrowing Links,
+    _ streams: inout StreamTable, _ digests: borrowing DigestSchedule, _ links: borrowing Links,
     now: Instant
   ) {
     let withheld = firstWithheld(of: place, store, streams, digests, links, now: now)
-    streams[place, on: slot].raise(to: floor)
+    streams.raiseFloor(of: place, on: slot, to: floor)
     if withheld != nil, firstWithheld(of: place, store, streams, digests, links, now: now) != withheld {
       digests.confirm(place, streams, links, now: now)
     }
@@ -252,14 +252,14 @@ extension SendWindow {
   @inline(__always)
   mutating func reconsiderWaiting(
     for slot: Int, in place: Int, after entry: DigestEntry, hasRisen: Bool, _ store: inout MessageStore,
-    _ streams: borrowing StreamTable, _ links: borrowing Links
+    _ streams: inout StreamTable, _ links: borrowing Links
   ) {
     let didKeepUp: Bool = waits.awaited.contains(slot) && !streams[place, on: slot].isBehindLog
     if hasRisen { waits.didConfirm(slot) }
     // A released member does not say it.
     let isUnsupplied: Bool = links[slot].level >= .release5 ? entry.isUnsupplied : !hasRisen
-    streams[place, on: slot].isBehindLog =
-      isUnsupplied && streams[place, on: slot].floor < store[place].evictedHigh
+    streams.setBehindLog(
+      isUnsupplied && streams[place, on: slot].floor < store[place].evictedHigh, in: place, on: slot)
     if !didKeepUp, waits.awaited.contains(slot), !streams[place, on: slot].isBehindLog {
       forgetHeld(&store, streams)
     }
