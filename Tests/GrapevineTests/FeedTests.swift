@@ -15,13 +15,14 @@ struct FeedTests {
 
   @Test("every reader gets all events from its subscription on, in order")
   func order() async {
-    let feed = Feed<MemberEvent>()
-    #expect(!feed.isRead)
-    let first = feed.subscribe()
-    feed.send(event(1))
-    let second = feed.subscribe()
-    feed.send(event(2, .suspected))
-    feed.send(event(2, .recovered))
+    let feed = EventFeed()
+    #expect(!feed.wantsMembers)
+    let first = feed.subscribeToMembers()
+    send(event(1), to: feed)
+    let second = feed.subscribeToMembers()
+    send(event(2, .suspected), to: feed)
+    feed.send(.joinFailed)
+    send(event(2, .recovered), to: feed)
     feed.finish()
     var seen: [[MemberEvent]] = []
     for stream in [first, second] {
@@ -45,17 +46,52 @@ struct FeedTests {
     #expect(ports == Array(7...1_030))
   }
 
+  private func send(_ change: MemberEvent, to feed: EventFeed) {
+    let member = change.member
+    feed.send(.member(change.change, member.id, member.run, member.endpoint), member: change)
+  }
+
+  @Test(arguments: [EventReader.Scope.members, .both])
+  func `a slow reader keeps the latest state of each member, in order`(scope: EventReader.Scope) async {
+    let feed = EventFeed()
+    let reader = feed.reader(of: scope)
+    let outdated = [event(1, .suspected), event(2, .failed), event(3, .updated), event(4, .suspected)]
+    let needed = [
+      event(1, .left), event(2, .joined), event(3, .updated), event(2, .updated), event(4, .recovered),
+    ]
+    let storm = Array(repeating: event(5, .updated), count: 5_000)
+    for change in outdated + needed + storm { send(change, to: feed) }
+    feed.finish()
+    var seen: [MemberEvent] = []
+    while let change = await reader.next()?.member { seen.append(change) }
+    #expect(seen == needed + storm.prefix(1_025))
+    #expect(feed.lostCount == 4 + 5_000 - 1_025)
+  }
+
+  @Test func `a watch ends when it cannot keep the state of all members`() async {
+    let feed = EventFeed()
+    let reader = feed.reader(of: .members)
+    var change = event(1)
+    for number in 1...70_000 as ClosedRange<UInt64> {
+      change.member.id = StableID(number)
+      send(change, to: feed)
+    }
+    var count = 0
+    while await reader.next() != nil { count += 1 }
+    #expect(count == 65_536 + 1_024)
+  }
+
   @Test("a dropped reader is removed; after the end a subscription is empty")
   func end() async {
-    let feed = Feed<MemberEvent>()
+    let feed = EventFeed()
     do {
-      let stream = feed.subscribe()
-      #expect(feed.isRead)
+      let stream = feed.subscribeToMembers()
+      #expect(feed.wantsMembers)
       _ = stream
     }
-    #expect(!feed.isRead)
+    #expect(!feed.wantsMembers)
     feed.finish()
-    var late = feed.subscribe().makeAsyncIterator()
+    var late = feed.subscribeToMembers().makeAsyncIterator()
     #expect(await late.next() == nil)
   }
 

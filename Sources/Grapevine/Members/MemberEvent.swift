@@ -17,13 +17,15 @@ public struct MemberEvent: Sendable, Equatable {
   }
 }
 
-/// The members at one moment, and all later changes, without a gap or a repetition.
+/// The members at one moment, and the later changes.
 public struct MemberWatch: Sendable {
   /// The members at the moment, this node included, by name or address text.
   public let present: [Member]
   /// The changes since, in order; ends when the node leaves. For one reader.
   ///
-  /// A reader that falls 1,024 behind loses the oldest, which `GossipNode.Statistics.eventsLost` counts.
+  /// A reader that falls 1,024 behind skips outdated changes, which `GossipNode.Statistics.eventsLost` counts. It still receives
+  /// each member's latest arrival or departure, and the latest suspicion and update since then. The sequence ends when the
+  /// unread changes concern over 65,536 members.
   public let events: AsyncStream<MemberEvent>
 }
 

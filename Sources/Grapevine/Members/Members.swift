@@ -104,11 +104,11 @@ public struct Members: Sendable {
 
   /// Changes of members from the moment this property is read, in order; ends when the node leaves.
   ///
-  /// Each read returns a new sequence, for one reader. A reader that falls 1,024 events behind loses the
-  /// oldest, which `GossipNode.Statistics.eventsLost` counts. `watch()` also returns the present members.
-  public var events: AsyncStream<MemberEvent> { node.client.members.subscribe() }
+  /// Each read returns a new sequence, for one reader. A slow reader skips outdated changes, as with
+  /// ``MemberWatch/events``. `watch()` also returns the present members.
+  public var events: AsyncStream<MemberEvent> { node.client.events.subscribeToMembers() }
 
-  /// Returns the present members and all later changes, without a gap or a repetition.
+  /// Returns the present members and the later changes, from which a reader of any speed builds the right list.
   public func watch() async -> MemberWatch { await node.watchMembers() }
 
   /// The round trips that this node has measured: to its neighbours, and to members that answered a probe of its own.

@@ -1,8 +1,31 @@
-// Events, from the node's thread to their readers. A reader that falls behind loses the oldest, but no gap.
+// Events, from the node's thread to their readers. A reader that falls behind loses the oldest, but no gap, and no member's
+// latest state.
 
 import GrapevineCore
 import GrapevineTransport
 import Synchronization
+
+/// An event, and for a change of a member all that is known of the member.
+package struct ReportedEvent: Sendable {
+  package let event: Event
+  package let member: MemberEvent?
+}
+
+/// The events for one reader. A cancelled task still receives those that are queued.
+package struct EventReader: Sendable {
+  /// The events that a reader receives.
+  package enum Scope: Sendable {
+    /// All events, without `ReportedEvent.member`.
+    case events
+    case members
+    case both
+  }
+
+  fileprivate let reading: Subscription<EventQueue>
+
+  /// Returns the oldest event; nil at the end, or when the task is cancelled while it waits.
+  package nonisolated(nonsending) func next() async -> ReportedEvent? { await reading.queue.next() }
+}
 
 /// Sends each event to every reader. Any thread may send or subscribe.
 final class EventFeed: Sendable {
@@ -14,19 +37,36 @@ final class EventFeed: Sendable {
   /// Events that readers lost by falling behind.
   var lostCount: UInt64 { lost.load(ordering: .relaxed) }
 
-  func send(_ event: Event) {
-    for reader in readers.all where !reader.push(event) { lost.wrappingAdd(1, ordering: .relaxed) }
+  /// Whether a reader needs the member of a change.
+  var wantsMembers: Bool { readers.all.contains { $0.scope != .events } }
+
+  func send(_ event: Event, member: MemberEvent? = nil) {
+    for reader in readers.all where reader.scope != .members || member != nil {
+      let dropped: Int = reader.push(
+        ReportedEvent(event: event, member: reader.scope == .events ? nil : member))
+      lost.wrappingAdd(UInt64(dropped), ordering: .relaxed)
+    }
   }
 
   /// The gaps that wait for a reader that has begun to read, or that it is handling.
   var unhandledGaps: [Event] { (readers.all + lastReaders.withLock { $0 }).flatMap(\.unhandledGaps) }
 
-  /// Returns all later events. The sequence ends with the feed.
+  /// Returns a reader of later events, which ends with the feed.
+  func reader(of scope: EventReader.Scope) -> EventReader {
+    let queue = EventQueue(scope)
+    let id: UInt64? = readers.add(queue)
+    if id == nil { queue.finish() }
+    return EventReader(reading: Subscription(queue) { [weak readers] in if let id { readers?.remove(id) } })
+  }
+
+  /// Returns all later events.
   func subscribe() -> AsyncStream<Event> {
-    let queue = EventQueue()
-    guard let id = readers.add(queue) else { return AsyncStream { $0.finish() } }
-    let reading = Subscription(queue) { [weak readers] in readers?.remove(id) }
-    return AsyncStream { await reading.queue.next() }
+    AsyncStream { [reader = reader(of: .events)] in await reader.next()?.event }
+  }
+
+  /// Returns all later changes of members.
+  func subscribeToMembers() -> AsyncStream<MemberEvent> {
+    AsyncStream { [reader = reader(of: .members)] in await reader.next()?.member }
   }
 
   /// Ends all sequences.
@@ -40,49 +80,64 @@ final class EventFeed: Sendable {
 /// The events that wait for one reader.
 private final class EventQueue: Sendable {
   private struct State: ~Copyable, WaitedFor {
-    var events = FrontQueue<Event>()
-    /// The gaps that were pushed out of `events`, which are older than these.
+    var events = FrontQueue<ReportedEvent>()
+    /// The gaps and the changes of members that were pushed out of `events`, which are older than these.
     var gaps = MergedGaps()
-    var waiters = Waiters<Event?>()
+    var members = MergedMemberEvents()
+    var waiters = Waiters<ReportedEvent?>()
     var isFinished = false
     var wasRead: Bool = false
     /// The event that the reader got last, until it asks for the next one.
     var atWork: Event?
+
+    /// Removes the oldest event; returns nil when the reader must wait.
+    mutating func next() -> ReportedEvent?? {
+      let next: ReportedEvent? =
+        gaps.popFirst().map { ReportedEvent(event: $0, member: nil) } ?? members.popFirst()
+        ?? events.popFirst()
+      (wasRead, atWork) = (true, next?.event)
+      return next != nil || isFinished ? .some(next) : nil
+    }
   }
 
+  let scope: EventReader.Scope
   private let state = Mutex(State())
 
-  /// Events that are queued at most, besides a gap for each origin. Chosen here: as for the other feeds.
+  /// Events that are queued at most, besides the merged ones. Chosen here: as for the other feeds.
   private static var limit: Int { 1_024 }
 
-  /// Appends an event; returns false when that dropped an older one.
-  func push(_ event: Event) -> Bool {
-    let (waiter, isKept) = state.withLock { state -> (UnsafeContinuation<Event?, Never>?, Bool) in
+  init(_ scope: EventReader.Scope) { self.scope = scope }
+
+  /// Appends an event, and returns the number of events that the reader loses by that.
+  func push(_ event: ReportedEvent) -> Int {
+    let (waiter, dropped) = state.withLock { state -> (UnsafeContinuation<ReportedEvent?, Never>?, Int) in
+      guard !state.isFinished else { return (nil, 1) }
       if let waiter = state.waiters.takeFirst() {
-        state.atWork = event
-        return (waiter, true)
+        state.atWork = event.event
+        return (waiter, 0)
       }
       state.events.append(event)
-      guard state.events.count > Self.limit, let oldest = state.events.popFirst() else { return (nil, true) }
-      return (nil, state.gaps.add(oldest))
+      guard state.events.count > Self.limit, let oldest = state.events.popFirst() else { return (nil, 0) }
+      guard let change = oldest.member, !state.members.isFull else {
+        // A list that can no longer become right must not pass for right.
+        state.isFinished = scope == .members
+        return (nil, state.gaps.add(oldest.event) ? 0 : 1)
+      }
+      return (nil, state.members.add(oldest, change))
     }
     waiter?.resume(returning: event)
-    return isKept
+    return dropped
   }
 
-  /// Returns the oldest event; nil at the end, or when the task is cancelled while it waits.
-  nonisolated(nonsending) func next() async -> Event? {
-    await state.wait(cancelled: nil) { state in
-      (state.wasRead, state.atWork) = (true, state.gaps.popFirst() ?? state.events.popFirst())
-      if let event = state.atWork { return .some(event) }
-      return state.isFinished ? .some(nil) : nil
-    }
+  nonisolated(nonsending) func next() async -> ReportedEvent? {
+    if let event = await state.wait(cancelled: nil, unless: { $0.next() }) { return event }
+    return state.withLock { $0.next() } ?? nil
   }
 
   var unhandledGaps: [Event] {
     state.withLock { state in
       guard state.wasRead else { return [] }
-      let events: [Event] = state.events.waiting + (state.atWork.map { [$0] } ?? [])
+      let events: [Event] = state.events.waiting.map(\.event) + (state.atWork.map { [$0] } ?? [])
       return state.gaps.all + events.filter { if case .gap = $0 { true } else { false } }
     }
   }

@@ -1,4 +1,4 @@
-// Member changes, transfer updates and notices, from the node's thread to their readers.
+// Transfer updates and notices, from the node's thread to their readers.
 
 import GrapevineTransport
 import Synchronization
@@ -25,9 +25,6 @@ final class Feed<Element: Sendable>: Sendable {
 
   /// Elements that readers lost by falling behind.
   var lostCount: UInt64 { lost.load(ordering: .relaxed) }
-
-  /// Whether there is a reader.
-  var isRead: Bool { !readers.isEmpty }
 
   func send(_ element: Element) {
     onSend?(element)

@@ -37,6 +37,11 @@ extension GossipNode {
       since: startedAt)
   }
 
+  /// Returns a reader of the later events.
+  package nonisolated func eventReader(of scope: EventReader.Scope) -> EventReader {
+    client.events.reader(of: scope)
+  }
+
   /// Where the node is bound now.
   package var boundEndpoint: Endpoint { client.driver.transport.localEndpoint }
 

@@ -461,7 +461,7 @@ extension GossipNode {
       core: client.driver.node.counters, transport: client.driver.transport.counters,
       unread: client.inbox.unreadCount &+ client.directInbox.unread, missed: client.missedCount,
       undecodable: client.inbox.undecodableCount &+ client.directInbox.undecodable,
-      eventsLost: client.events.lostCount &+ client.members.lostCount &+ client.transfers.lostCount
+      eventsLost: client.events.lostCount &+ client.transfers.lostCount
         &+ (client.log?.lostCount ?? 0),
       snapshotsWritten: snapshots.written,
       snapshotFailures: snapshots.failures, snapshotFailure: snapshots.lastFailure,

@@ -32,8 +32,6 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   private var leaveLatest = Instant.never
   /// The readers of events.
   let events = EventFeed()
-  /// The readers of changes of members.
-  let members = Feed<MemberEvent>()
   /// The readers of changes of tuples.
   let tuples = TupleFeed()
   /// Direct messages and their readers.
@@ -324,8 +322,6 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       switch event {
       case .lifecycle(let lifecycle): didEnter(lifecycle)
       case .nameConflict(let holder): nameHolder = holder
-      case .member where members.isRead:
-        if let event = driver.memberEvent(of: event) { members.send(event) }
       default: break
       }
       directInbox.note(event)
@@ -335,13 +331,12 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
   private func report(_ event: Event) {
     log?.add(entry(for: event))
-    events.send(event)
+    events.send(event, member: events.wantsMembers ? driver.memberEvent(of: event) : nil)
   }
 
   private func finishEvents() {
     reportMissed()
     events.finish()
-    members.finish()
     tuples.finish()
     room.finish()
     roles.finish()
@@ -398,7 +393,7 @@ extension NodeClient {
   func watchMembers() -> MemberWatch {
     // The present members include earlier changes. Reporting those now keeps them out of the new watch.
     report()
-    return MemberWatch(present: Member.sorted(driver.node.members), events: members.subscribe())
+    return MemberWatch(present: Member.sorted(driver.node.members), events: events.subscribeToMembers())
   }
 
   /// Removes a member that has failed or left from all members' lists.

@@ -94,15 +94,13 @@ actor Agent {
       try await startPage()
       printSnapshot(node.snapshotRecovery)
       printTuples(node, count: await node.tuples.count)
-      // In this order, so that `memberEvents` has every change of a member that `events` has.
-      let memberEvents = options.printsMembers ? node.members.events : nil
-      let events = await node.events()
+      let events: EventReader = node.eventReader(of: options.printsMembers ? .both : .events)
       let transfers = node.transferUpdates
       guard !isEnding else { return }
       // The preference keeps the tasks on this thread where they wait: no pool of threads is started for
       // them.
       readers = [
-        Task(executorPreference: loop) { await self.printEvents(events, memberEvents) },
+        Task(executorPreference: loop) { await self.printEvents(events) },
         readMessages(of: node),
         Task(executorPreference: loop) { await self.printDirect(node.directMessages) },
         Task(executorPreference: loop) { await self.printTransfers(transfers) },

@@ -71,21 +71,9 @@ extension Agent {
   }
 
   /// Prints all events in their order; those of members with all that is known of the member.
-  func printEvents(_ events: AsyncStream<Event>, _ memberEvents: AsyncStream<MemberEvent>?) async {
-    var memberEvents = memberEvents?.makeAsyncIterator()
-    for await event in events {
-      guard case .member(let change, let id, let run, _) = event else {
-        await print(event)
-        if event == .lifecycle(.destroyed) { return }
-        continue
-      }
-      // Both sequences have the same events in the same order, and drop the oldest when the output blocks for
-      // long. This one has member events only, so it drops later and never lacks an event that the other
-      // still has.
-      while let told = await memberEvents?.next(isolation: self) {
-        print(told)
-        if told.change == change, told.member.id == id, told.member.run == run { break }
-      }
+  func printEvents(_ events: EventReader) async {
+    while let next = await events.next() {
+      if case .member = next.event { next.member.map(print) } else { await print(next.event) }
     }
   }
 

@@ -163,10 +163,10 @@ extension Handlers {
     var watches: [Task<Void, Never>] = []
     let members = handlers.filter { if case .member = $0.option.event { true } else { false } }
     if !members.isEmpty {
-      let events = node.members.events
+      let events: EventReader = node.eventReader(of: .members)
       watches.append(
         Task(executorPreference: node.executor) {
-          for await event in events { Self.tell(members, of: event) }
+          while let event = await events.next()?.member { Self.tell(members, of: event) }
         })
     }
     for handler in handlers {

@@ -25,7 +25,9 @@ extension ControlRequest {
       try await list(lonely + watch.present, of: node, isReady: isReady, answer)
       // The node has no event for its own join.
       let isListed: Bool = (lonely + watch.present).contains { $0.run == node.identity }
+      let announced = BackPressure()
       let entry: Task<Void, any Error> = Task {
+        defer { announced.finish() }
         if !isListed { try await announceJoin(of: node, answer) }
         guard !isReady else { return }
         repeat { try await Task.sleep(for: .milliseconds(50)) } while await !node.isReady
@@ -35,9 +37,11 @@ extension ControlRequest {
       for await event in watch.events {
         let at = MonotonicClock.now().nanoseconds
         try await answer.post { MemberReport.event(event, at: at, own: node.identity, &$0) }
+        // The changes for a slow client wait in the watch, where they merge. The line `ready` must not overtake any.
+        if announced.isFinished { try await answer.room() }
       }
     }
-    (request.isLong, request.isEndless) = (true, true)
+    (request.isLong, request.isEndless, request.mayPause) = (true, true, true)
     return request
   }
 
