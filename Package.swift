@@ -131,8 +131,10 @@ let package = Package(
       name: "GrapevineConsole", dependencies: ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings
     ),
+    .target(name: "GrapevineBacklog", dependencies: ["GrapevineCore"], swiftSettings: settings),
     .target(
-      name: "GrapevineRedis", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"],
+      name: "GrapevineRedis",
+      dependencies: ["Grapevine", "GrapevineBacklog", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
     // What the agent and its clients share. Neither of the two depends on the other.
     .target(
@@ -146,7 +148,8 @@ let package = Package(
       name: "GrapevineAgent",
       dependencies: [
         "GrapevinePlatform", "GrapevineConsole", "GrapevineControl", "GrapevineRedis", "GrapevineBridge",
-        "Pittacus", "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSecurity",
+        "Pittacus", "Grapevine", "GrapevineBacklog", "GrapevineCore", "GrapevineTransport",
+        "GrapevineSecurity",
         "GrapevineStore", "GrapevineCompression", "GrapevineDialect", "GossipPython", "ClojureGossip",
       ],
       swiftSettings: settings),
@@ -317,14 +320,15 @@ let package = Package(
       name: "GrapevineConsoleTests", dependencies: ["GrapevineConsole", "GrapevineCore"],
       swiftSettings: settings),
     .testTarget(
-      name: "GrapevineRedisTests", dependencies: ["TestSupport", "GrapevineRedis", "GrapevineCore"],
+      name: "GrapevineRedisTests",
+      dependencies: ["TestSupport", "GrapevineRedis", "GrapevineBacklog", "GrapevineCore"],
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineCommandTests",
       dependencies: [
         "TestSupport", "GrapevineCommand", "GrapevineConsole", "GrapevineSecurity", "GrapevineStore",
         "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineSimulatorCommand",
-        "GrapevineWebCommand", "GrapevineAgent", "GrapevineClient", "GrapevineControl",
+        "GrapevineWebCommand", "GrapevineAgent", "GrapevineClient", "GrapevineControl", "GrapevineBacklog",
       ],
       swiftSettings: settings),
     .testTarget(

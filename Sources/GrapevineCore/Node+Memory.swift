@@ -13,6 +13,12 @@ extension Node {
     return budget - tupleMemory - transfers.used - direct.long.used - order.growth
   }
 
+  /// The bytes of the budget that the driver may borrow; nil without a budget.
+  package var spareMemory: Int? { freeMemory.map { $0 + transfers.lendableBytes } }
+
+  /// Makes the kept messages leave so many bytes to the driver. Nothing else yields, so a slow reader slows nobody.
+  package mutating func lendMemory(_ bytes: Int) { broadcasts.store.lend(bytes) }
+
   /// Lets the kept messages grow by so many bytes at most, or with a negative number makes them shrink.
   ///
   /// - Returns: The bytes that they had, beyond the log.
@@ -26,12 +32,13 @@ extension Node {
   mutating func shareMemory(_ budget: Int) {
     let (map, long, held): (Int, Int, Int) = (tupleMemory, direct.long.used, order.growth)
     transfers.room = budget - map - long - held
-    let large: Int = transfers.keepToRoom(keeping: broadcasts.store.ceiling)
+    let lent: Int = broadcasts.store.lent
+    let large: Int = transfers.keepToRoom(keeping: broadcasts.store.ceiling, leaving: lent)
     tuples.table.room = (budget - large - long - held) / (configuration.hasStore ? 2 : 1)
     direct.long.room = budget - map - transfers.used - held
     // Half, since the buffer exists twice while it grows. A flood then leaves room for tuples, too.
     order.limits.room = (budget - map - large - long) / 2
-    let room: Int = min(budget - map - large - long - held - history.memory, broadcasts.store.ceiling)
+    let room: Int = min(budget - map - large - long - held - history.memory - lent, broadcasts.store.ceiling)
     broadcasts.store.fit(into: room - (transfers.used - large), broadcasts.streams)
   }
 }

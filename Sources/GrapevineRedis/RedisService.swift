@@ -5,6 +5,7 @@
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// Serves Redis clients for a node, on its own loop.
 package final class RedisService: @unchecked Sendable {
@@ -18,6 +19,8 @@ package final class RedisService: @unchecked Sendable {
   private let log: @Sendable (String) -> Void
   private lazy var server: RedisServer = RedisServer(
     rules, host: self, filter: filter, now: MonotonicClock.now())
+  /// The memory of the clients after the last step.
+  private let used: Atomic<Int> = Atomic(0)
   /// The lines that were logged in the present period, and when that ends.
   private var logged: (count: Int, until: Instant) = (0, Instant())
 
@@ -47,6 +50,9 @@ package final class RedisService: @unchecked Sendable {
 
   /// The counters between two steps, so that they include all that a client has seen.
   package var counters: RedisCounters { get async { await onLoop { $0.server.counters } } }
+
+  /// The part of the clients' memory that they do not use at present.
+  package var spareMemory: Int { rules.memory - used.load(ordering: .relaxed) }
 
   /// Accepts connections.
   package func start() async {
@@ -104,6 +110,8 @@ extension RedisService: EventLoopClient {
     counts.advance(now: server.now).forEach(server.didCount)
     server.advance()
     sockets.advance(now: server.now)
+    used.store(
+      server.clients.tableBytes + server.clients.inputBytes + server.clients.outputBytes, ordering: .relaxed)
     // Both budgets at their limits would leave the allocator no room. Chosen here: kept messages yield a quarter of the clients' budget.
     if server.clients.outputBytes > rules.memory / 2 { node.reserveMemory(rules.memory / 4) }
     return EventLoopWait(

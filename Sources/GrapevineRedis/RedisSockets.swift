@@ -1,5 +1,6 @@
 // The sockets of a server's clients.
 
+import GrapevineBacklog
 import GrapevineCore
 import GrapevineTransport
 
@@ -103,7 +104,7 @@ final class RedisSockets {
     }
     StreamSockets.keepAlive(socket, after: Self.idleSeconds)
     StreamSockets.limitUnsent(of: socket, to: RedisRules.unsentBytes)
-    guard rules.memory < RedisRules.defaultMemory else { return }
+    guard rules.memory < BacklogMeter.defaultLimit else { return }
     StreamSockets.limitBuffer(of: socket, isSending: false, to: RedisRules.receiveBufferBytes)
   }
 

@@ -1,3 +1,4 @@
+import GrapevineBacklog
 import GrapevineCore
 import Testing
 
@@ -185,7 +186,7 @@ struct RedisServerTests {
     #expect(bench.closed == [])
     (bench.server.now, bench.stuck) = (at(65), [still])
     bench.deliver(text, in: "c", sentAt: 65)
-    #expect(bench.closed == [still] && bench.server.clients[reader]?.unread ?? 0 > RedisRules.unread)
+    #expect(bench.closed == [still] && bench.server.clients[reader]?.unread ?? 0 > CatchUp.limit)
   }
 
   @Test func `publishers wait for the node in turn, and others are served`() throws {

@@ -47,6 +47,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let freeMemory: Atomic<Int> = Atomic(.max)
   /// The bytes that another thread is about to use; 0 for none.
   let wantedMemory: Atomic<Int> = Atomic(0)
+  @exclusivity(unchecked) var borrower: (any MemoryBorrower)?
   /// The readers of notices.
   let notices: Feed<Notice>
   /// The queue of the application's logger; nil without one.
@@ -146,6 +147,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let sent = driver.node.counters.broadcasts
     if turns.beginStep(), takeStaged() || driver.node.counters.broadcasts != sent { turns.didServeStage() }
     directInbox.step(&driver.node)
+    if let borrower { lendMemory(to: borrower) }
     wait.wantsWritable = !driver.advance()
     reportChanges()
     driver.keepTuples()

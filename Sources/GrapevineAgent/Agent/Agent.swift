@@ -88,6 +88,9 @@ actor Agent {
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)
       try await prepareRedis(node, password: setup.redisPassword)
+      await node.lendMemory(
+        to: BacklogMemory(
+          backlog: listeners.backlog, limit: options.memory?.limit, redis: redis.withLock { $0 }?.service))
       try await startControl(node, listeners, setup.tags)
       let path = control.withLock { $0?.path }
       write { [isJSON = options.isJSON] in Report.listening(node, control: path, isJSON, &$0) }
@@ -109,7 +112,8 @@ actor Agent {
       try startAnswering(node)
       followInterface(node)
       watchKeyFile()
-      try MemoryWatch(groups: options.memory?.groups ?? []).start(for: node) { [log, loop] text in
+      try MemoryWatch(groups: options.memory?.groups ?? []).start(for: node, listeners.backlog) {
+        [log, loop] text in
         Task(executorPreference: loop) { log.complain(text) }
       }
       let inquiries = InquiryAnswers(node: node, keys: keys, redis: redis.withLock { $0 }?.service)

@@ -302,7 +302,7 @@ package enum AgentCommand {
       --on EVENT=COMMAND runs a shell command for each message, message:TOPIC (which it subscribes to, and does not print), tuple:PREFIX
       (a change of a tuple), question, and for each member that joined, failed, left, updated, merged, suspected or
       recovered. It gets the message, the tuple's value, the question or the member in JSON on its standard input. What it
-      prints and how it ended goes to the log. While it runs, up to 16 MiB of messages or 1,024 other events are queued;
+      prints and how it ended goes to the log. While it runs, up to 32 MiB of events are queued, and more after a cut;
       then the oldest are dropped. An event is handled when its command has exited, unless that fails while the agent stops.
       With --data, the others are handled after the next start. Tuples need no queue: the command runs for each key whose tuple
       differs from the input of its last command, with --data also across restarts.

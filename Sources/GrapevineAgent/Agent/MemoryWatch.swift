@@ -1,4 +1,4 @@
-// Lets the kept messages yield to the other programs of the agent's control group.
+// Lets the kept messages, and then the backlog, yield to the other programs of the agent's control group.
 
 import Grapevine
 import GrapevineTransport
@@ -9,6 +9,9 @@ struct MemoryWatch {
 
   /// The time between two readings, while messages are kept and otherwise. Chosen here: a program seldom takes the reserve sooner.
   private static var pauses: (keeping: Duration, idle: Duration) { (.milliseconds(100), .seconds(1)) }
+
+  /// The bytes that the backlog keeps however full a group is. Chosen here: half of what one reader may leave unread.
+  private static var leastBacklog: Int { 16 << 20 }
 
   /// Reads the bytes by which the kept messages may grow until the next reading; negative when they must shrink.
   func readAllowance() -> Int? {
@@ -23,18 +26,24 @@ struct MemoryWatch {
   /// Starts the readings, on a thread of their own: the output may block the agent's thread.
   ///
   /// - Parameter warn: Called when the messages first yield.
-  func start(for node: GossipNode, warn: @escaping @Sendable (String) -> Void) throws {
+  func start(for node: GossipNode, _ backlog: ReaderBacklog, warn: @escaping @Sendable (String) -> Void)
+    throws
+  {
     guard readAllowance() != nil else { return }
     Task(executorPreference: try EventLoop(name: "memory")) {
       var (hasWarned, held): (Bool, Int) = (false, 0)
       repeat {
         guard let allowance = readAllowance() else { continue }
         held = await node.limitKeptGrowth(to: allowance)
+        if held + allowance < 0 {
+          backlog.fit(into: max(Self.leastBacklog, backlog.bytes + held + allowance))
+        }
         guard held > 0, allowance < 4 << 20, !exchange(&hasWarned, with: true) else { continue }
         warn(
           "the control group is short of memory, so the agent keeps fewer messages for members that are away: raise the group's "
             + "limit, or give the agent a fixed share with --memory")
-      } while await Task.pause(for: held > 0 ? Self.pauses.keeping : Self.pauses.idle)
+      } while await Task.pause(
+        for: held > 0 || backlog.bytes > BacklogMemory.least ? Self.pauses.keeping : Self.pauses.idle)
     }
   }
 }

@@ -472,27 +472,13 @@ extension ControlServer {
     try kick(id)
   }
 
-  /// Bytes that may wait for a client that pauses. Chosen here: more than many short messages need together.
-  private static let pauseLimit = 1 << 20
-
   /// Sends the results of `next` until it returns nil, at the client's pace.
   ///
   /// All of it runs on this actor: for short messages, changes between executors would cost more than the rest.
   func follow(_ next: nonisolated(nonsending) @Sendable () async -> [UInt8]?, for id: Int) async throws {
-    while let bytes = await next() {
-      guard bytes.count > Self.pauseLimit else {
-        try await room(for: id)
-        try post(bytes, to: id, limit: nil)
-        continue
-      }
-      // A client that stops within a long line keeps that in memory.
-      clients[id]?.mayPause = false
-      for start in stride(from: 0, to: bytes.count, by: Self.outputMark) {
-        try await room(for: id)
-        try post(Array(bytes[start..<min(start + Self.outputMark, bytes.count)]), to: id, limit: nil)
-      }
-      clients[id]?.mayPause = true
-      clients[id]?.deadline = .never
+    while try await next().map({ try post($0, to: id, limit: nil) }) != nil {
+      // Further messages wait in the backlog, where they are shared and counted.
+      while clients[id]?.isIdle == false { _ = await withUnsafeContinuation { clients[id]?.waiter = $0 } }
     }
   }
 

@@ -8,6 +8,7 @@
 // synchronised: `close` does not do that (close(2), NOTES).
 
 import GrapevineControl
+import GrapevineBacklog
 import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform
@@ -16,9 +17,19 @@ import Synchronization
 
 /// Keeps queued commands in a directory.
 actor CommandSpool {
+  /// A command whose event is in the backlog.
+  private struct Entry {
+    let record: SharedRecords
+    let intake: HandlerIntake
+    var starts: Int
+  }
+
+  /// The memory of an entry. Chosen here: its slots in five tables that double.
+  static let entryBytes: Int = 224
+
   /// The state that the files should have.
   private struct Queue {
-    var commands: [UInt64: QueuedCommand] = [:]
+    var commands: [UInt64: Entry] = [:]
     /// Numbers whose files may differ from it.
     var changed: Set<UInt64> = []
     var lastNumber: UInt64 = 0
@@ -67,23 +78,31 @@ actor CommandSpool {
 extension CommandSpool {
   /// Keeps a command until `remove`.
   ///
+  /// - Parameter restored: Its event, if that has a file already.
   /// - Returns: Its number.
-  nonisolated func add(_ command: QueuedCommand) -> UInt64 {
+  nonisolated func add(_ record: SharedRecords, of intake: HandlerIntake, restoring restored: HandlerEvent?)
+    -> UInt64
+  {
+    let entry = Entry(record: record, intake: intake, starts: restored?.starts ?? 0)
+    if let number = restored?.number {
+      queue.withLock { $0.commands[number] = entry }
+      return number
+    }
     let number = queue.withLock { queue in
       queue.lastNumber += 1
       return queue.lastNumber
     }
-    change(number) { $0 = command }
+    change(number) { $0 = entry }
     return number
   }
 
   /// Counts a start of a command.
-  nonisolated func didStart(_ number: UInt64) { change(number) { $0?.event.starts += 1 } }
+  nonisolated func didStart(_ number: UInt64) { change(number) { $0?.starts += 1 } }
 
   /// Removes a command.
   nonisolated func remove(_ number: UInt64) { change(number) { $0 = nil } }
 
-  private nonisolated func change(_ number: UInt64, _ body: (inout QueuedCommand?) -> Void) {
+  private nonisolated func change(_ number: UInt64, _ body: (inout Entry?) -> Void) {
     let mustPlan = queue.withLock { queue in
       body(&queue.commands[number])
       queue.changed.insert(number)
@@ -105,17 +124,15 @@ extension CommandSpool {
   /// - Returns: How many are not queued.
   func restore(to handlers: [Handler]) -> [HandlerReport] {
     var (unhandled, interrupted) = ([String: Int](), [String: Int]())
-    for (number, command) in load() {
+    load { number, command in
       guard let handler = Self.handler(for: command, among: handlers) else {
         unhandled[command.on, default: 0] += 1
-        continue
+        return
       }
       files[number] = command.event.starts
-      queue.withLock { $0.commands[number] = command }
       guard command.event.starts < Self.startLimit else {
         interrupted[command.on, default: 0] += 1
-        remove(number)
-        continue
+        return remove(number)
       }
       handler.queue(command.event)
     }
@@ -130,8 +147,8 @@ extension CommandSpool {
   }
 
   /// Reads the commands that no handler of this run has. Renames damaged files.
-  private func load() -> [(number: UInt64, command: QueuedCommand)] {
-    var (found, damaged) = ([(number: UInt64, command: QueuedCommand)](), 0)
+  private func load(_ take: (_ number: UInt64, QueuedCommand) -> Void) {
+    var damaged: Int = 0
     for (number, starts) in (fileNames(in: directory) ?? []).compactMap(Self.numbers).sorted(by: <)
     where files[number] == nil {
       queue.withLock { $0.lastNumber = max($0.lastNumber, number) }
@@ -144,12 +161,11 @@ extension CommandSpool {
       }
       (command.event.number, command.event.starts) = (number, starts)
       command.event.variables.isRepeated = true
-      found.append((number, command))
+      take(number, command)
     }
     if damaged > 0 {
       warn("\(counted(damaged, "queued command")) in \(directory) cannot be read: see *.damaged")
     }
-    return found
   }
 
   /// Returns the number and the starts in a file's name; nil for other files.
@@ -181,9 +197,9 @@ extension CommandSpool {
     }
     var failed: (numbers: Set<UInt64>, error: Int32) = ([], 0)
     for number in changed.sorted() {
-      await nameSender(of: number)
-      let error = update(number)
-      if error != 0 { failed = (failed.numbers.union([number]), error) }
+      let label: MemberLabel? = files[number] == nil ? await sender(of: number) : nil
+      let error = update(number, label)
+      if error != 0 { (_, failed.error) = (failed.numbers.insert(number), error) }
     }
     // The next change retries them.
     queue.withLock { $0.changed.formUnion(failed.numbers) }
@@ -192,30 +208,32 @@ extension CommandSpool {
   }
 
   /// Looks up the name of a sender, which may be unknown after a restart.
-  private func nameSender(of number: UInt64) async {
-    guard let sender = queue.withLock({ $0.commands[number]?.event.sender }),
-      let label = await names.label(of: sender)
-    else { return }
-    queue.withLock { $0.commands[number]?.event.take(label) }
+  private func sender(of number: UInt64) async -> MemberLabel? {
+    guard let record = queue.withLock({ $0.commands[number]?.record }),
+      let run = HandlerEvent(record.entry)?.sender
+    else { return nil }
+    return await names.label(of: run)
   }
 
   /// Writes, renames or removes the file of a command. Returns the error number.
-  private func update(_ number: UInt64) -> Int32 {
+  private func update(_ number: UInt64, _ sender: MemberLabel?) -> Int32 {
     let (command, starts) = (queue.withLock { $0.commands[number] }, files[number])
     guard let command else {
       if let starts { unlink(path(number, starts)) }
       (files[number], _) = (nil, unsynced.remove(number))
       return 0
     }
-    let path = path(number, command.event.starts)
+    let path = path(number, command.starts)
     // Fails when somebody has deleted the file.
     if let starts, rename(self.path(number, starts), path) == 0 {
-      files[number] = command.event.starts
+      files[number] = command.starts
       return 0
     }
-    let error = create(path, command.encoded)
+    guard var event = HandlerEvent(command.record.entry) else { return 0 }
+    if let label = sender ?? event.sender.flatMap(names.known) { event.take(label) }
+    let error = create(path, QueuedCommand(command.intake.option, event).encoded)
     guard error == 0 else { return error }
-    (files[number], _) = (command.event.starts, unsynced.insert(number))
+    (files[number], _) = (command.starts, unsynced.insert(number))
     return 0
   }
 

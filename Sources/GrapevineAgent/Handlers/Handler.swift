@@ -1,4 +1,4 @@
-// One handler: its events wait in a bounded queue, and threads of its own run its command for each.
+// One handler: its events wait in the backlog, and threads of its own run its command for each.
 
 import GrapevineControl
 import Grapevine
@@ -27,54 +27,52 @@ struct HandlerEvent: Sendable {
   }
 }
 
+extension HandlerEvent {
+  /// Returns nil for a gap.
+  init?(_ entry: BacklogEntry) {
+    switch entry {
+    case .gap: return nil
+    case .event(let event): self = event
+    case .message(let message):
+      self.init(
+        variables: EventVariables(event: "message"), input: message.content, sender: message.head.sender)
+      (variables.sender, variables.topic) = (message.head.sender.description, message.topic)
+      (variables.isDirect, variables.time) = (message.head.isDirect, message.head.sentAt)
+      (variables.isRepeated, variables.isHistory) = (message.head.mayBeRepeated, message.head.isHistory)
+    }
+  }
+}
+
 /// Runs a command for events, in their order.
 final class Handler: Sendable {
-  private struct State: ~Copyable, WaitedFor {
-    var events: HandlerQueue = HandlerQueue()
-    var missed = 0
-    /// Messages from the time of a restart that were left out, and are not reported yet.
-    var skipped: Int = 0
+  private struct State {
     /// Commands that run.
     var running = 0
     /// Commands that the stop has cut off.
     var interrupted: Int = 0
-    /// Whether threads end once no event is queued.
-    var isFinished = false
-    /// Whether threads end after the command that they run.
-    var isStopped = false
-    var waiters = Waiters<HandlerEvent?>()
+    /// After the stop, the events for which idle threads had already been woken; nil before.
+    var lastStarts: Int?
 
-    /// Queues an event. Returns those that it displaces.
-    mutating func queue(_ event: HandlerEvent) -> [HandlerEvent] {
-      let dropped = events.append(event)
-      missed += dropped.count
-      return dropped
-    }
-
-    /// Removes and returns the next event to handle; nil while there is none.
-    mutating func next() -> HandlerEvent?? {
-      guard !isStopped else { return .some(nil) }
-      guard let event = events.popFirst() else { return isFinished ? .some(nil) : nil }
-      running += 1
-      return event
-    }
+    var isStopped: Bool { lastStarts != nil }
   }
 
-  let option: HandlerOption
-  private let limits: HandlerLimits
-  /// Keeps queued events for the next start; nil without a data directory.
-  private let spool: CommandSpool?
+  let intake: HandlerIntake
+  let cursor: BacklogCursor
   /// The memory of a handler of tuples.
   let applied: AppliedTuples?
+  private let backlog: ReaderBacklog
+  /// Its lock precedes that of the backlog.
   private let state = Mutex(State())
-  private let log: HandlerLog
 
-  init(_ option: HandlerOption, _ limits: HandlerLimits, _ spool: CommandSpool?, _ applied: AppliedTuples?) {
-    (self.option, self.limits, self.spool, self.applied) = (option, limits, spool, applied)
-    log = HandlerLog(handler: option.name)
+  init(_ intake: HandlerIntake, _ applied: AppliedTuples?, _ backlog: ReaderBacklog) {
+    (self.intake, self.applied, self.backlog, cursor) = (
+      intake, applied, backlog, backlog.makeCursor(for: intake)
+    )
   }
 
-  deinit { log.finish() }
+  var option: HandlerOption { intake.option }
+  private var limits: HandlerLimits { intake.limits }
+  private var log: HandlerLog { intake.log }
 
   /// Starts the threads that run commands.
   ///
@@ -88,96 +86,66 @@ final class Handler: Sendable {
   }
 
   /// Ends the threads once no event is queued.
-  func finish() { end { $0.isFinished = true } }
+  func finish() { cursor.signal.finish() }
 
   /// Starts no more commands. Events are queued as before.
-  func stop() { end { $0.isStopped = true } }
-
-  private func end(_ body: (inout sending State) -> Void) {
-    let waiting = state.withLock { state in
-      body(&state)
-      return state.waiters.takeAll()
+  func stop() {
+    state.withLock {
+      $0.lastStarts = $0.lastStarts ?? min(limits.count - $0.running, backlog.unreadCount(of: cursor))
     }
-    for one in waiting { one.resume(returning: nil) }
+    finish()
   }
 
   /// Whether a command runs, or its reports are on their way to the log.
-  var isRunning: Bool { state.withLock { $0.running > 0 } || !log.isEmpty }
+  var isRunning: Bool { state.withLock { $0.running + ($0.lastStarts ?? 0) > 0 } || !log.isEmpty }
 
   /// Events whose commands have not exited.
-  var openCount: Int { state.withLock { $0.running + $0.interrupted + $0.events.count } }
+  var openCount: Int { state.withLock { $0.running + $0.interrupted + backlog.unreadCount(of: cursor) } }
 
   /// Returns the number of dropped events that were not yet reported, and resets it.
-  func takeMissed() -> Int {
-    state.withLock { state in
-      defer { state.missed = 0 }
-      return state.missed
-    }
-  }
-
-  /// The same for the messages from the time of a restart.
-  func takeSkipped() -> Int { state.withLock { exchange(&$0.skipped, with: 0) } }
-
-  /// The time in which skipped messages are added up for one report. Chosen here: most have arrived by then.
-  private static let skipDelay: Duration = .seconds(1)
-
-  /// Returns whether the command runs for a message of that age. Reports those that the member has missed and that it skips.
-  func admits(_ message: HeardMessage) -> Bool {
-    guard message.isOld, !(message.isHistory ? limits.hasHistory : limits.hasMissed) else { return true }
-    guard !message.isHistory else { return false }
-    let isFirst: Bool = state.withLock { state in
-      state.skipped += 1
-      return state.skipped == 1
-    }
-    guard isFirst else { return false }
-    Task {
-      try? await Task.sleep(for: Self.skipDelay)
-      let count: Int = takeSkipped()
-      if count > 0 { log.add([.skipped(count)]) }
-    }
-    return false
-  }
-
-  /// Queues an event. Returns at once.
-  func take(_ event: HandlerEvent) {
-    var event = event
-    event.number = spool?.add(QueuedCommand(option, event))
-    queue(event)
-  }
+  func takeMissed() -> Int { backlog.takeMissed(of: cursor) }
 
   /// Reports an event whose command is not started again.
   func reportInterrupted() { log.add([.missed(1, .interrupted)]) }
 
-  /// Queues an event that the spool has already, or does not need.
+  /// Queues an event that is no new message. Returns at once.
   func queue(_ event: HandlerEvent) {
     applied?.didQueue(event.key)
-    let (waiting, dropped) = state.withLock { state in
-      guard let waiting = state.waiters.takeFirst() else {
-        return (UnsafeContinuation<HandlerEvent?, Never>?.none, state.queue(event))
-      }
-      state.running += 1
-      return (waiting, [])
-    }
-    waiting?.resume(returning: event)
-    for event in dropped { forget(event) }
+    backlog.post(event, to: cursor)
   }
 
-  private func forget(_ event: HandlerEvent) {
-    if let number = event.number { spool?.remove(number) }
-    applied?.didEnd(event.key)
+  /// Waits for the next event; returns nil when the thread is to end.
+  private func next() async -> HandlerEvent? {
+    while true {
+      let (epoch, isFinished): (UInt64, Bool) = (cursor.signal.epoch, cursor.signal.isFinished)
+      let event: HandlerEvent? = state.withLock { state in
+        guard state.lastStarts != 0 else { return nil }
+        state.lastStarts? -= 1
+        guard case .entry(let entry, let number)? = backlog.next(for: cursor), var event = HandlerEvent(entry)
+        else {
+          return nil
+        }
+        (event.number, state.running) = (number, state.running + 1)
+        return event
+      }
+      // After the stop, `Handlers.finish` reports them.
+      let missed: Int = state.withLock { $0.isStopped } ? 0 : takeMissed()
+      if missed > 0 { log.add([.missed(missed, .queueFull)]) }
+      guard event == nil, !isFinished else { return event }
+      await cursor.signal.wait(epoch)
+    }
   }
 
   private func work(_ names: MemberNames) async {
-    while var event = await state.wait(cancelled: nil, unless: { $0.next() }) {
+    while var event = await next() {
       if let sender = event.sender, let label = await names.label(of: sender) { event.take(label) }
-      let missed = takeMissed()
-      if missed > 0 { log.add([.missed(missed, .queueFull)]) }
       var output = HandlerOutput()
       let end = run(event, &output)
       let isInterrupted: Bool = await isInterrupted(end)
       if !isInterrupted {
         record(event, isRunning: false)
-        forget(event)
+        intake.forget(event.number)
+        applied?.didEnd(event.key)
       }
       log.add(output.finish().map { .output($0) } + [.end(end)])
       state.withLock {
@@ -205,7 +173,7 @@ final class Handler: Sendable {
 
   /// Runs the command for an event.
   private func run(_ event: HandlerEvent, _ output: inout HandlerOutput) -> ShellRun.End {
-    if let number = event.number { spool?.didStart(number) }
+    if let number = event.number { intake.spool?.didStart(number) }
     record(event, isRunning: true)
     let run = ShellRun(
       command: option.command, environment: event.variables.all, patience: limits.time, joinsErrors: true)

@@ -45,33 +45,25 @@ final class Handlers: Sendable {
   /// The topics that they need.
   var topics: [String] { all.compactMap { $0.option.topic } }
 
-  /// Whether any handler needs the delivered messages.
-  var hearMessages: Bool {
-    all.contains { handler in
-      switch handler.option.event {
-      case .message, .question: true
-      case .member, .tuple: false
-      }
-    }
-  }
-
   /// Replaces all handlers. The old ones first handle their queued events.
   ///
   /// - Throws: `TransportError` when the process cannot start more threads.
   func set(
     _ options: [HandlerOption], _ limits: HandlerLimits, of node: GossipNode, _ names: MemberNames,
-    report: @escaping @Sendable (HandlerReport) async -> Void
+    _ backlog: ReaderBacklog, report: @escaping @Sendable (HandlerReport) async -> Void
   ) async throws {
     guard all.map(\.option) != options || state.withLock({ $0.limits }) != limits else { return }
     let spool = try openSpool(names, isNeeded: !options.isEmpty)
     var directory: AppliedDirectory = applied.withLock { $0 }
     let new: [Handler] = zip(options, await directory.open(options, of: node)).map {
-      Handler($0, limits, spool, $1)
+      Handler(HandlerIntake($0, limits, spool), $1, backlog)
     }
     applied.withLock { [directory] in $0 = directory }
     for one in await spool?.restore(to: new) ?? [] { await report(one) }
     for handler in new { try handler.start(names, report: report) }
     let watches = watch(new, of: node, limits, after: state.withLock { $0.watches })
+    let readers: [Handler] = new.filter { if case .message = $0.option.event { true } else { false } }
+    backlog.subscribe(readers.map(\.cursor), insteadOf: all.map(\.cursor))
     let (old, isStopped) = state.withLock { state in
       defer {
         state.replaced = (state.replaced + state.handlers).filter { $0.openCount > 0 }
@@ -85,28 +77,12 @@ final class Handlers: Sendable {
     if isStopped { for handler in new { handler.stop() } }
   }
 
-  /// Queues a message for the handlers that match it.
-  ///
-  /// - Parameter isForAgent: Whether the agent itself is subscribed to its topic, and not only a listener.
-  func take(_ message: HeardMessage, isForAgent: Bool) {
-    for handler in all {
-      guard case .message(let topic) = handler.option.event,
-        topic.map({ $0 == message.topic }) ?? isForAgent, handler.admits(message)
-      else { continue }
-      var variables = EventVariables(event: "message")
-      (variables.sender, variables.topic) = (message.sender.description, message.topic)
-      (variables.isDirect, variables.time) = (message.isDirect, message.sentAt)
-      (variables.isRepeated, variables.isHistory) = (message.mayBeRepeated, message.isHistory)
-      handler.take(HandlerEvent(variables: variables, input: message.content, sender: message.sender))
-    }
-  }
-
   /// Queues a question for its handlers, which do not answer it.
   func take(_ question: MemberQuestion) {
     for handler in all where handler.option.event == .question {
       var variables = EventVariables(event: "question")
       variables.sender = question.run.description
-      handler.take(
+      handler.queue(
         HandlerEvent(variables: variables, input: .copied(question.payload), sender: question.run))
     }
   }
@@ -133,7 +109,7 @@ extension Handlers {
     applied.withLock { $0 }.finish()
     let isKept = await spool.withLock { $0 }?.finish()
     return open.flatMap { handler in
-      let (missed, skipped, left) = (handler.takeMissed(), handler.takeSkipped(), handler.openCount)
+      let (missed, skipped, left) = (handler.takeMissed(), handler.intake.takeSkipped(), handler.openCount)
       let rest: HandlerReport.What =
         isKept == true ? .kept(left) : .missed(left, isKept == nil ? .stopped : .unwritten)
       return [(missed, .missed(missed, .queueFull)), (skipped, .skipped(skipped)), (left, rest)]
@@ -189,7 +165,7 @@ extension Handlers {
       (variables.name, variables.address) = (event.member.name, event.member.endpoint.text)
       var writer = JSONWriter()
       MemberReport.event(event, at: MonotonicClock.now().nanoseconds, &writer)
-      handler.take(HandlerEvent(variables: variables, input: .copied(writer.bytes)))
+      handler.queue(HandlerEvent(variables: variables, input: .copied(writer.bytes)))
     }
   }
 }

@@ -11,7 +11,8 @@ import Synchronization
 final class Listeners: DeliveryObserver {
   let node: GossipNode
   let names: MemberNames
-  let board = MessageBoard()
+  let backlog = ReaderBacklog()
+  let lines = LineCache()
   private let handlers: Handlers
   private let subscriptions: Subscriptions = Subscriptions()
   private let joining = JoiningTime()
@@ -30,25 +31,25 @@ final class Listeners: DeliveryObserver {
 
   /// Begins to listen, and subscribes to the listener's topics.
   ///
-  /// - Returns: The listener's number on the board, and its position unless its first entries are gaps.
+  /// - Returns: The listener's cursor, and its position unless its first entries are gaps.
   /// - Throws: `TopicError`; then there is no new listener.
-  func begin(_ words: ListenWords) async throws -> (listener: Int, position: Int?) {
+  func begin(_ words: ListenWords) async throws -> (cursor: BacklogCursor, position: Int?) {
     try await begin(words, on: node)
   }
 
   /// Runs on the node's thread, so that no delivery falls between the subscription and the listener's start.
   private func begin(_ words: ListenWords, on node: isolated GossipNode) throws -> (
-    listener: Int, position: Int?
+    cursor: BacklogCursor, position: Int?
   ) {
     let unsubscribed: UInt64 = try subscriptions.add(words.topics, to: node)
     var start: ListenStart? = words.start(run: node.identity, hasEarlierRun: node.snapshotRecovery != .none)
     start?.unsubscribed = unsubscribed
-    return board.begin(Set(words.topics), isBrief: words.isBrief, from: start)
+    return backlog.begin(Set(words.topics), isBrief: words.isBrief, from: start)
   }
 
   /// Stops listening.
-  func end(_ listener: Int, _ topics: [String]) async {
-    board.end(listener)
+  func end(_ cursor: BacklogCursor, _ topics: [String]) async {
+    backlog.end(cursor)
     await subscriptions.remove(topics, from: node)
   }
 
@@ -57,8 +58,8 @@ final class Listeners: DeliveryObserver {
 
   private func setTopics(_ topics: Set<String>, on node: isolated GossipNode) throws {
     try subscriptions.add(Array(topics), to: node)
-    subscriptions.remove(Array(board.ownTopics), from: node)
-    board.ownTopics = topics
+    subscriptions.remove(Array(backlog.ownTopics), from: node)
+    backlog.ownTopics = topics
   }
 
   /// Replaces the handlers, and updates the subscriptions that they need.
@@ -68,18 +69,14 @@ final class Listeners: DeliveryObserver {
   ) async throws {
     let before = handlers.topics
     try await subscriptions.add(options.compactMap(\.topic), to: node)
-    try await handlers.set(options, limits, of: node, names, report: report)
+    try await handlers.set(options, limits, of: node, names, backlog, report: report)
     await subscriptions.remove(before, from: node)
   }
 
   /// Whether a message is also for the agent's own output.
   func isForAgent(_ message: Message) -> Bool {
-    isForAgent(message.topic)
-  }
-
-  private func isForAgent(_ topic: String?) -> Bool {
-    guard let topic else { return true }
-    return board.ownTopics.contains(topic)
+    guard let topic = message.topic else { return true }
+    return backlog.ownTopics.contains(topic)
   }
 
   /// The number of broadcasts sent through this agent. The core's `broadcasts` also counts internal ones,
@@ -89,27 +86,23 @@ final class Listeners: DeliveryObserver {
   func take(_ messages: DeliveredMessages) {
     let isOwn: Bool = messages.source != .others
     if isOwn { sentMessages.wrappingAdd(UInt64(messages.count), ordering: .relaxed) }
-    take(count: messages.count) { HeardMessage(messages[$0], joinedAt: isOwn ? nil : joining.time) }
+    backlog.post(
+      count: messages.count, topic: { messages[$0].topic },
+      {
+        HeardMessage(
+          messages[$0], topic: $1, large: messages.largeContent(at: $0), joinedAt: isOwn ? nil : joining.time)
+      })
   }
 
   /// An overtaken message is delivered later, or reported again.
-  func take(_ loss: MessageLoss) { if loss.reason != .overtaken { board.post(.gap(loss)) } }
+  func take(_ loss: MessageLoss) { if loss.reason != .overtaken { backlog.post(loss) } }
 
   /// Handles a direct message or a question, on the node's thread.
   private func take(_ overheard: Overheard) {
     switch overheard {
-    case .direct(let message): take(count: 1) { _ in HeardMessage(message) }
+    case .direct(let message): backlog.post(count: 1, topic: { _ in nil }, { _, _ in HeardMessage(message) })
     case .question(let question): handlers.take(question)
     case .joined: joining.didJoin()
-    }
-  }
-
-  private func take(count: Int, _ make: (_ index: Int) -> HeardMessage) {
-    guard handlers.hearMessages else { return board.post(count: count, make) }
-    for index in 0..<count {
-      let message: HeardMessage = make(index)
-      board.post(count: 1) { _ in message }
-      handlers.take(message, isForAgent: isForAgent(message.topic))
     }
   }
 }

@@ -12,7 +12,7 @@ package struct JSONWriter {
   private let drain: (@Sendable ([UInt8]) -> Void)?
 
   /// The length of those pieces. Chosen here: their text fits into the capacity that is kept.
-  private static var pieceLength: Int { 64 << 10 }
+  private var pieceLength: Int { drain == nil ? .max / 2 : 64 << 10 }
 
   /// The first capacity. Chosen here: the line of a short message.
   private static var usualLine: Int { 480 }
@@ -32,17 +32,37 @@ package struct JSONWriter {
   /// Appends a line that ends with a payload, as text that is safe for a terminal.
   package mutating func line(_ start: String, payload: UnsafeRawBufferPointer) {
     bytes += Terminal.printable(start).utf8
-    inPieces(payload) { $0.bytes += Terminal.printable(String(decoding: $1, as: UTF8.self)).utf8 }
+    var offset: Int = 0
+    while offset < payload.count {
+      if offset > 0 { drainBytes() }
+      let piece: UnsafeRawBufferPointer = Self.piece(of: payload, from: &offset, length: pieceLength)
+      bytes += Terminal.printable(String(decoding: piece, as: UTF8.self)).utf8
+    }
     bytes.append(UInt8(ascii: "\n"))
   }
 
   /// Writes one object and ends its line.
   package mutating func object(_ body: (inout JSONWriter) -> Void) {
+    beginObject()
+    body(&self)
+    endObject()
+  }
+
+  /// Begins the line of an object.
+  package mutating func beginObject() {
     if bytes.isEmpty { bytes.reserveCapacity(Self.usualLine) }
-    braces(body)
+    bytes.append(UInt8(ascii: "{"))
+    needsComma = false
+  }
+
+  package mutating func endObject() {
+    bytes.append(UInt8(ascii: "}"))
     bytes.append(UInt8(ascii: "\n"))
     needsComma = false
   }
+
+  /// Appends the lines of another writer.
+  package mutating func append(lines: [UInt8]) { bytes += lines }
 
   /// Writes a field that is an object.
   package mutating func field(_ name: String, _ body: (inout JSONWriter) -> Void) {
@@ -122,21 +142,52 @@ package struct JSONWriter {
 
   /// Writes bytes as text. Bytes that are not UTF-8 are also written in hexadecimal, as the field `bytes`.
   package mutating func field(_ name: String, payload: UnsafeRawBufferPointer) {
+    var progress: PayloadProgress? = beginPayload(name)
+    while true {
+      continuePayload(payload, &progress, by: pieceLength)
+      guard progress != nil else { return }
+      drainBytes()
+    }
+  }
+
+  /// How far a payload is written.
+  package struct PayloadProgress {
+    fileprivate var offset: Int = 0
+    fileprivate var isText: Bool = true
+    fileprivate var isInHexadecimal: Bool = false
+  }
+
+  /// Begins the same fields, which any writer can continue.
+  package mutating func beginPayload(_ name: String) -> PayloadProgress {
     key(name)
-    var isText: Bool = true
     bytes.append(UInt8(ascii: "\""))
-    inPieces(payload) { if !$0.append(text: $1) { isText = false } }
-    bytes.append(UInt8(ascii: "\""))
-    guard !isText else { return }
-    key("bytes")
-    bytes.append(UInt8(ascii: "\""))
-    inPieces(payload) { writer, piece in
+    return PayloadProgress()
+  }
+
+  /// Writes the next piece of a payload, and sets the progress to nil after the last.
+  package mutating func continuePayload(
+    _ payload: UnsafeRawBufferPointer, _ progress: inout PayloadProgress?, by length: Int
+  ) {
+    guard var next = progress.take() else { return }
+    let piece: UnsafeRawBufferPointer = Self.piece(of: payload, from: &next.offset, length: length)
+    if next.isInHexadecimal {
       for byte in piece {
-        writer.bytes.append(Hexadecimal.digit(byte >> 4))
-        writer.bytes.append(Hexadecimal.digit(byte))
+        bytes.append(Hexadecimal.digit(byte >> 4))
+        bytes.append(Hexadecimal.digit(byte))
       }
+    } else if !append(text: piece) {
+      next.isText = false
+    }
+    guard next.offset == payload.count else {
+      progress = next
+      return
     }
     bytes.append(UInt8(ascii: "\""))
+    needsComma = true
+    guard !next.isText else { return }
+    progress = beginPayload("bytes")
+    progress?.isInHexadecimal = true
+    continuePayload(payload, &progress, by: length)
   }
 
   /// Appends bytes as the inside of a string, and returns whether they are UTF-8.
@@ -156,21 +207,22 @@ package struct JSONWriter {
     byte >= 0x20 && byte < 0x7f && byte != UInt8(ascii: "\"") && byte != UInt8(ascii: "\\")
   }
 
-  /// Calls `body` for consecutive pieces of a payload. None ends inside a character, which has at most three bytes of the form
-  /// 10xxxxxx after its first (RFC 3629 §3).
-  private mutating func inPieces(
-    _ payload: UnsafeRawBufferPointer, _ body: (inout JSONWriter, UnsafeRawBufferPointer) -> Void
-  ) {
-    var start: Int = 0
-    while let drain, payload.count - start > Self.pieceLength {
-      let latest: Int = start + Self.pieceLength
-      let end: Int = (latest - 3...latest).last { payload[$0] & 0xc0 != 0x80 } ?? latest
-      body(&self, UnsafeRawBufferPointer(rebasing: payload[start..<end]))
-      drain(bytes)
-      removeAll()
-      start = end
-    }
-    body(&self, UnsafeRawBufferPointer(rebasing: payload[start...]))
+  /// Returns the next piece of a payload. None ends inside a character, which has at most three bytes of the form 10xxxxxx after
+  /// its first (RFC 3629 §3).
+  private static func piece(of payload: UnsafeRawBufferPointer, from start: inout Int, length: Int)
+    -> UnsafeRawBufferPointer
+  {
+    let latest: Int = start + length
+    let end: Int =
+      latest >= payload.count
+      ? payload.count : (latest - 3...latest).last { payload[$0] & 0xc0 != 0x80 } ?? latest
+    return UnsafeRawBufferPointer(rebasing: payload[exchange(&start, with: end)..<end])
+  }
+
+  private mutating func drainBytes() {
+    guard let drain else { return }
+    drain(bytes)
+    removeAll()
   }
 
   private mutating func braces(_ body: (inout JSONWriter) -> Void) {

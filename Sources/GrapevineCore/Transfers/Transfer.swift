@@ -36,7 +36,7 @@ final class TransferStore {
     var bytes: [UInt8]
   }
 
-  let content: LargeContent
+  @exclusivity(unchecked) private(set) var content: LargeContent
   /// The position of each fragment in the order of arrival, from 1; 0 for one that is missing.
   let positions: FixedTable<UInt32>
   /// The fragments in the order of their arrival: the index, and above 24 bits the slot that it was received on.
@@ -74,6 +74,9 @@ final class TransferStore {
       for index in 0..<count { note(index, source: Self.ownSource) }
     }
   }
+
+  /// Returns whether somebody else holds the content too.
+  func isShared() -> Bool { !isKnownUniquelyReferenced(&content) }
 
   /// Records that a fragment is here.
   ///

@@ -24,6 +24,17 @@ extension Transfers {
     return bytes
   }
 
+  /// The memory of those messages, and of those that a reader holds too and so has counted.
+  var lendableBytes: Int {
+    guard used > 0 else { return 0 }
+    var bytes: Int = 0
+    for case let transfer? in places {
+      guard let isShared = transfer.store?.isShared(), isShared || Self.isOnlyKept(transfer) else { continue }
+      bytes += TransferStore.bytes(transfer.head)
+    }
+    return bytes
+  }
+
   var hasRetired: Bool { @inline(__always) get { retired?.isEmpty == false } }
 
   mutating func takeRetired() -> [KeptContent] {

@@ -319,8 +319,8 @@ extension Transfers {
   }
 
   /// Removes messages that are only kept while there is too little room, and returns the memory of those that must stay.
-  mutating func keepToRoom(keeping limit: Int) -> Int {
-    while used > max(0, room) || used > limit && onlyKeptBytes > limit,
+  mutating func keepToRoom(keeping limit: Int, leaving lent: Int) -> Int {
+    while used > max(0, room - lent) || used > limit && onlyKeptBytes > limit,
       let victim = oldest(where: { $0.store != nil && Self.isOnlyKept($0) })
     {
       remove(victim)

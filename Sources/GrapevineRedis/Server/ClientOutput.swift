@@ -1,5 +1,6 @@
 // The bytes that wait for a client.
 
+import GrapevineBacklog
 import GrapevineCore
 import GrapevineTransport
 
@@ -105,7 +106,7 @@ final class ClientOutput {
       }
       while !records.isEmpty, bytes.count < length {
         bytes += head
-        records.moveFirst(to: &bytes)
+        records.removeFirst().withFirst { bytes += $0 }
       }
       if !records.isEmpty {
         parts.putBack(.messages(head: head, records, holdsPage: holdsPage))

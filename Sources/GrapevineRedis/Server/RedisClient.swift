@@ -1,5 +1,6 @@
 // The state of one connection.
 
+import GrapevineBacklog
 import GrapevineCore
 
 /// A client of a server.

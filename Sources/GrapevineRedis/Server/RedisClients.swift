@@ -1,5 +1,6 @@
 // The connections of a server: their output, their deadlines and their memory.
 
+import GrapevineBacklog
 import GrapevineCore
 
 /// All clients. It closes those that leave too much unread.
@@ -7,7 +8,9 @@ final class RedisClients {
   private let rules: RedisRules
   private unowned(unsafe) let host: any RedisHost
   private let meter: OutputMeter = OutputMeter()
-  private var backlog = SharedBacklog()
+  private let pages = BacklogMeter()
+  /// A record has the channel and the payload, which are the same for every pattern and both versions of RESP.
+  private var backlog = SharedBacklog(sizes: SharedBacklog.pageBytes...SharedBacklog.pageBytes)
   @exclusivity(unchecked) private var all: [Int: RedisClient] = [:]
   private var lastID: Int = 0
   /// Clients with new output or a new phase, and closed ones that still have their subscriptions.
@@ -35,8 +38,8 @@ final class RedisClients {
   var count: Int { all.count }
   var values: [RedisClient] { Array(all.values) }
   var tableBytes: Int { subscriptionBytes + all.count * RedisRules.clientBytes }
-  var memory: Int { tableBytes + inputBytes + meter.bytes + socketBytes }
-  var outputBytes: Int { meter.bytes }
+  var memory: Int { tableBytes + inputBytes + outputBytes + socketBytes }
+  var outputBytes: Int { meter.bytes + pages.bytes }
   /// The connections so far.
   var total: Int { lastID }
 
@@ -119,16 +122,18 @@ extension RedisClients {
     return OutputBlock(Array(bytes), meter)
   }
 
-  /// Copies the body of a short message for all subscribers that are behind.
-  func share(_ body: UnsafeRawBufferPointer) -> SharedRecords? { backlog.append(body, meter) }
+  /// Copies the body of a short message for all subscribers that are behind; returns nil when a long name of a channel makes it too long.
+  func share(_ body: UnsafeRawBufferPointer) -> SharedRecords? {
+    guard body.count <= SharedBacklog.pageBytes / 4 else { return nil }
+    return backlog.append(length: body.count, pages) { $0.copyMemory(from: body) }
+  }
 
   /// Returns whether a client may get more output. One that has left too much unread is closed.
   func admitsOutput(_ client: RedisClient, now: Instant) -> Bool {
-    guard client.unread > RedisRules.unread else { return client.isOpen }
+    guard client.unread > CatchUp.limit else { return client.isOpen }
     send(client)
-    let excess: Int = client.unread - RedisRules.unread
-    if excess > 0, !client.catchUp.excuses(excess, now: now) {
-      closeSlow(client, "the limit is \(RedisRules.unread)")
+    if client.catchUp.isTooSlow(unread: client.unread, now: now) {
+      closeSlow(client, "the limit is \(CatchUp.limit)")
     }
     return client.isOpen
   }

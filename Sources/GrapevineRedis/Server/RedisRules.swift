@@ -1,10 +1,11 @@
 // The limits of a server, and its counters.
 
+import GrapevineBacklog
 import GrapevineCore
 
 /// Who may use a server, and how much. Docs/redis.md lists the limits.
 package struct RedisRules: Sendable {
-  /// The memory of all clients. Default: 1 GiB, chosen here: as Redis allows the input of one.
+  /// The memory of all clients.
   package let memory: Int
   /// The longest message, and the longest word of any command.
   package let message: Int
@@ -12,7 +13,6 @@ package struct RedisRules: Sendable {
   /// The members that the agent must see, and the time for which it may see fewer and still serve; nil to serve alone.
   package var leastMembers: (count: Int, timeout: Nanoseconds)?
 
-  static let defaultMemory: Int = 1 << 30
   /// The unsent bytes from which a TCP socket refuses more, so that they wait where they are counted. Chosen here: a stalled
   /// client then holds little, and a reading one leaves nothing unsent.
   static let unsentBytes: Int32 = 16 << 10
@@ -28,8 +28,6 @@ package struct RedisRules: Sendable {
   static let clientBytes: Int = 4_096
   /// The most words of a command. Chosen here: one SUBSCRIBE for 100,000 channels.
   static let words: Int = 131_072
-  /// The bytes that a client may leave unread. Source: `client-output-buffer-limit pubsub` of Redis.
-  static let unread: Int = 32 << 20
   /// The most channels that one command counts in the cluster. Chosen here: 64 datagrams at most.
   static let countedChannels: Int = 256
   /// The time and the commands that a client has for its password. Chosen here: several round trips of any network, and more
@@ -41,7 +39,7 @@ package struct RedisRules: Sendable {
 
   /// - Parameter message: The longest message that the node accepts.
   package init(memory: Int? = nil, message: Int, password: String? = nil) {
-    self.memory = memory ?? Self.defaultMemory
+    self.memory = memory ?? BacklogMeter.defaultLimit
     self.message = min(message, self.memory / 10)
     self.password = password.map { Array($0.utf8) }
   }

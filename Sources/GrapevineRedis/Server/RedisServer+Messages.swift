@@ -1,5 +1,6 @@
 // Messages from publishers to the node, and from both to subscribers.
 
+import GrapevineBacklog
 import GrapevineCore
 import GrapevineTransport
 
@@ -142,6 +143,7 @@ extension RedisServer {
   ) -> Int {
     let (channel, _, payload): (UnsafeRawBufferPointer, SubscriptionKind, UnsafeRawBufferPointer) = message
     var (count, head, version3): (Int, Int, Bool?) = (0, 0, nil)
+    let isLate: Bool = CatchUp.isLate(sentBy: sentBy, now: now)
     for member in audience.members
     where member.since <= sentBy && clients.admitsOutput(member.client, now: now) {
       if exchange(&version3, with: member.client.isVersion3) != member.client.isVersion3 {
@@ -149,7 +151,7 @@ extension RedisServer {
           payload, isLong: block != nil, channel: channel, audience, isVersion3: member.client.isVersion3)
       }
       member.client.catchUp.didQueue(
-        reply.bytes.count + (block == nil ? 0 : payload.count + 2), sentBy: sentBy, now: now)
+        reply.bytes.count + (block == nil ? 0 : payload.count + 2), isLate: isLate)
       if block != nil || !member.client.isBehind || !append(&shared, head: head, to: member.client) {
         append(block, to: member.client)
       }

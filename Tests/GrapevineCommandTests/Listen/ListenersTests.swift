@@ -18,6 +18,10 @@ struct ListenersTests {
     return await Listeners(try await GossipNode(configuration), Handlers(data: nil) { _ in })
   }
 
+  private func nextGap(of cursor: BacklogCursor, at listeners: Listeners) -> MessageLoss? {
+    if case .entry(.gap(let gap, _), _)? = listeners.backlog.next(for: cursor) { gap } else { nil }
+  }
+
   private func line(_ gap: MessageLoss, knowsGaps: Bool) throws -> JSONValue {
     var writer = JSONWriter()
     gap.write(nil, position: nil, knowsGaps: knowsGaps, to: &writer)
@@ -26,9 +30,9 @@ struct ListenersTests {
 
   @Test func `forgotten senders are a gap without a number, and other notices are none`() async throws {
     let listeners = try await listeners()
-    let listener = try await listeners.begin(ListenWords(["topic=news"])).listener
+    let listener = try await listeners.begin(ListenWords(["topic=news"])).cursor
     await listeners.node.addNotices([Notice(.wentBack), Notice(.sendersForgotten)])
-    let gap = try #require(await listeners.board.next(for: listener)?.entries.first?.gap)
+    let gap = try #require(nextGap(of: listener, at: listeners))
     #expect(gap == MessageLoss(reason: .sendersForgotten))
     #expect(try line(gap, knowsGaps: true)["event"]?.text == "gap")
     let released = try line(gap, knowsGaps: false)
@@ -38,9 +42,9 @@ struct ListenersTests {
 
   @Test func `a large message that its sender cancels is a gap`() async throws {
     let listeners = try await listeners()
-    let listener = try await listeners.begin(ListenWords([])).listener
+    let listener = try await listeners.begin(ListenWords([])).cursor
     await listeners.node.cancel(TransferID(origin: MemberID(7), sequence: 3))
-    let gap = await listeners.board.next(for: listener)?.entries.first?.gap
+    let gap = nextGap(of: listener, at: listeners)
     #expect(gap == MessageLoss(reason: .cancelled, count: 1, sender: MemberID(7), sequences: 3...3))
   }
 

@@ -178,6 +178,23 @@ struct BudgetTests {
     #expect(node.node.broadcasts.store.hasArchive == false)
   }
 
+  @Test func `kept messages yield to lent memory until it is returned, and a large message does not`() throws
+  {
+    var configuration = World.small.keeping(64 << 20)
+    configuration.memoryBudget = 8 << 20
+    let members = try world.cluster(2, configuration: configuration)
+    let node = members[1]
+    try world.send(2_000, of: [4_000], from: members[0])
+    #expect(node.node.keptUse.bytes > 5 << 20 && node.node.spareMemory ?? 0 > 7 << 20)
+    node.node.lendMemory(6 << 20)
+    let large = try world.send(1, of: [5 << 20], from: members[0], every: 5_000)
+    try world.send(2_000, of: [4_000], from: members[0])
+    #expect(node.payloads.isSuperset(of: large) && node.node.keptUse.bytes < 3 << 20)
+    node.node.lendMemory(0)
+    try world.send(2_000, of: [4_000], from: members[0])
+    #expect(node.node.keptUse.bytes > 5 << 20)
+  }
+
   @Test func `a lower budget applies at once`() throws {
     let members = try cluster(keeping: 8 << 20)
     try world.send(1_000, of: [3_000], from: members[0])

@@ -22,6 +22,8 @@ struct KeptMessages {
   var room: Int = .max
   /// The memory that other programs leave.
   var ceiling: Int = .max
+  /// The memory that the driver has borrowed.
+  var lent: Int = 0
   /// When old messages are dropped next; `never` while there are none.
   var expiresAt: Instant = .never
   /// Whether a neighbour has fetched a message since then. It may need older ones too.

@@ -58,6 +58,7 @@ struct MessageStore: ~Copyable {
   /// See `KeptMessages`.
   var budget: Int? { kept.budget }
   var ceiling: Int { kept.ceiling }
+  var lent: Int { kept.lent }
   var expiresAt: Instant { kept.expiresAt }
   var canArchiveLog: Bool { kept.canTakeOver(log) }
   var usesOnlyLog: Bool { kept.isEmpty && !kept.archive.hasSpare }
@@ -206,6 +207,9 @@ extension MessageStore {
 
   /// Records the memory that other programs leave.
   mutating func limitGrowth(to bytes: Int) { kept.ceiling = bytes }
+
+  /// Records the memory that the driver has borrowed.
+  mutating func lend(_ bytes: Int) { kept.lent = bytes }
 
   /// Counts the complete messages in the table of transfers towards the budget.
   mutating func shareBudget(withTransfers bytes: Int) { kept.inTransfers = bytes }

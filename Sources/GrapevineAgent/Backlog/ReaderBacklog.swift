@@ -1,0 +1,284 @@
+// The messages and losses that wait for an agent's listeners and commands.
+//
+// The node's thread appends, and never waits. Each message is stored once, and only if a reader wants it. A page holds messages
+// of one topic, so a slow reader keeps no other topic in memory.
+
+import Grapevine
+import GrapevineBacklog
+import GrapevineControl
+import GrapevineCore
+import GrapevineTransport
+import Synchronization
+
+/// The backlog, and a cursor for each of its readers.
+final class ReaderBacklog: Sendable {
+  fileprivate typealias Cursors = [ObjectIdentifier: BacklogCursor]
+
+  /// The readers of a topic.
+  fileprivate final class Audience {
+    /// The listeners that receive every message, and the readers that choose.
+    @exclusivity(unchecked) var listeners: [BacklogCursor] = []
+    @exclusivity(unchecked) var choosers: [BacklogCursor] = []
+    @exclusivity(unchecked) var pages: SharedBacklog
+
+    init(pageBytes: Int) { pages = SharedBacklog(sizes: 0...pageBytes) }
+  }
+
+  fileprivate struct State: @unchecked Sendable {
+    let meter: BacklogMeter
+    let limit: Int
+    var start: RunStart
+    /// The topics of the agent itself.
+    var own: Set<String> = []
+    /// The cursors that receive messages, and the same by topic.
+    var subscribed: Cursors = [:]
+    var audiences: [String?: Audience] = [:]
+    /// The cursors whose readers have not found them empty.
+    var behind: Cursors = [:]
+    /// The cursors to wake once the lock is released.
+    var woken: [BacklogCursor] = []
+    /// Records in a row, which their listeners get in one step.
+    var row: (records: SharedRecords, audience: Audience, isLate: Bool)?
+    var samples = LeakyBucket()
+  }
+
+  private let meter = BacklogMeter()
+  private let state: Mutex<State>
+  private let clock: @Sendable () -> Instant
+
+  /// The memory of a listener's full connection. Chosen here: a batch of lines, and Linux's default `net.core.wmem_default`.
+  private static var connectionBytes: Int { 320 << 10 }
+
+  init(limit: Int = CatchUp.limit, clock: @escaping @Sendable () -> Instant = { MonotonicClock.now() }) {
+    state = Mutex(State(meter: meter, limit: limit, start: RunStart()))
+    self.clock = clock
+  }
+
+  /// The memory of all entries and cursors.
+  var bytes: Int { meter.bytes }
+
+  /// The topics of the agent itself, which readers without topics receive.
+  var ownTopics: Set<String> {
+    get { state.withLock { $0.own } }
+    set {
+      change { state in
+        let followers: [BacklogCursor] = state.subscribed.values.filter(\.topics.isEmpty)
+        for cursor in followers { state.unsubscribe(cursor) }
+        state.own = newValue
+        for cursor in followers { state.subscribe(cursor) }
+      }
+    }
+  }
+
+  /// Changes the state, and wakes the readers that the change concerns.
+  private func change(_ body: (inout State) -> Void) {
+    let woken: [BacklogCursor] = state.withLock { state in
+      body(&state)
+      return exchange(&state.woken, with: [])
+    }
+    for cursor in woken { cursor.signal.open() }
+  }
+
+  /// Drops entries until they fit into some memory beside the listeners' connections, and returns the memory of both.
+  ///
+  /// Readers that stand still lose first, and among them those that hold the most. Each reader keeps a small share.
+  @discardableResult
+  func fit(into memory: Int) -> Int {
+    state.withLock { state in
+      let full: Int = state.behind.values.count {
+        $0.intake == nil && $0.heldBytes > Self.connectionBytes / 4
+      }
+      let room: Int = max(memory / 2, memory - full * Self.connectionBytes)
+      for standsStill in [true, false] where bytes > room {
+        let (now, share): (Instant, Int) = (clock(), room / 4 / max(1, state.behind.count))
+        let cursors: [BacklogCursor] = state.behind.values.filter { !standsStill || $0.standsStill(now: now) }
+        while bytes > room, let most = cursors.lazy.map({ $0.heldBytes }).max(), most > share {
+          for cursor in cursors { cursor.shrink(to: max(share, most - 1 - most / 64)) }
+        }
+      }
+      return bytes + full * Self.connectionBytes
+    }
+  }
+}
+
+// Writers.
+extension ReaderBacklog {
+  /// Adds messages. Those that nobody would read are only counted, and not made.
+  func post(
+    count: Int, topic: (_ index: Int) -> String?, _ message: (_ index: Int, _ topic: String?) -> HeardMessage
+  ) {
+    change { state in
+      guard state.start.isKeeping || !state.audiences.isEmpty else { return state.start.skip(count) }
+      let now: Instant = clock()
+      for index in 0..<count { state.append(in: topic(index), now: now) { message(index, $0) } }
+      state.endRow(now: now)
+    }
+  }
+
+  /// Adds a gap for all listeners.
+  func post(_ gap: MessageLoss) {
+    change { state in
+      let record: SharedRecords = BacklogEntry.gap(gap, position: state.start.position + 1).attached(meter)
+      state.start.add(record, own: state.own)
+      for cursor in state.subscribed.values where cursor.intake == nil {
+        state.queue(record, at: cursor, isLate: false, now: clock())
+      }
+    }
+  }
+
+  /// Adds an event for one handler. The events of an earlier run are late.
+  func post(_ event: HandlerEvent, to cursor: BacklogCursor) {
+    change {
+      $0.queue(
+        BacklogEntry.event(event).attached(meter), at: cursor, isLate: event.number != nil, now: clock())
+    }
+  }
+}
+
+// Readers.
+extension ReaderBacklog {
+  /// Begins to listen.
+  ///
+  /// - Parameter start: Where the listener begins; nil for now, without a report of earlier messages.
+  /// - Returns: Also its position, unless its first entries are gaps.
+  func begin(_ topics: Set<String> = [], isBrief: Bool = false, from start: ListenStart? = nil) -> (
+    cursor: BacklogCursor, position: Int?
+  ) {
+    let cursor = BacklogCursor(isBrief ? .person : .listener, topics: topics, meter)
+    var position: Int?
+    change { state in
+      let records: [SharedRecords]
+      (records, position) = state.start.opening(from: start, in: state.topics(of: cursor), meter)
+      for record in records {
+        if isBrief, case .message(let message) = record.entry, !message.head.isSample {
+          cursor.skip(1)
+        } else {
+          state.queue(record, at: cursor, isLate: true, now: clock())
+        }
+      }
+      state.subscribe(cursor)
+    }
+    return (cursor, position)
+  }
+
+  /// Returns the cursor of a handler, which receives no messages before `subscribe`.
+  func makeCursor(for intake: HandlerIntake) -> BacklogCursor {
+    BacklogCursor(.handler(intake), topics: intake.option.topic.map { [$0] } ?? [], meter)
+  }
+
+  /// Passes later messages to some cursors, and no longer to others, which keep their entries.
+  func subscribe(_ new: [BacklogCursor], insteadOf old: [BacklogCursor]) {
+    change { state in
+      for cursor in old { state.unsubscribe(cursor) }
+      for cursor in new { state.subscribe(cursor) }
+    }
+  }
+
+  /// Stops listening.
+  func end(_ cursor: BacklogCursor) {
+    change { state in
+      state.unsubscribe(cursor)
+      state.behind[ObjectIdentifier(cursor)] = nil
+    }
+  }
+
+  /// Returns a reader's next step; nil when it must wait for its cursor's signal.
+  func next(for cursor: BacklogCursor) -> BacklogCursor.Step? {
+    state.withLock { state in
+      let step: BacklogCursor.Step? = cursor.next(now: clock())
+      if step == nil { state.behind[ObjectIdentifier(cursor)] = nil }
+      return step
+    }
+  }
+
+  /// See `BacklogCursor.again`.
+  func again(for cursor: BacklogCursor) -> BacklogEntry? {
+    state.withLock { _ in cursor.again(now: clock()) }
+  }
+
+  func unreadCount(of cursor: BacklogCursor) -> Int { state.withLock { _ in cursor.count } }
+
+  func takeMissed(of cursor: BacklogCursor) -> Int { state.withLock { _ in cursor.takeMissed() } }
+}
+
+extension ReaderBacklog.State {
+  fileprivate func topics(of cursor: BacklogCursor) -> Set<String?> {
+    cursor.topics.isEmpty ? (own as Set<String?>).union([nil]) : cursor.topics
+  }
+
+  fileprivate mutating func subscribe(_ cursor: BacklogCursor) {
+    subscribed[ObjectIdentifier(cursor)] = cursor
+    for topic in topics(of: cursor) {
+      // A slow reader loses a page at a time, which must be a small part of its limit.
+      let audience: ReaderBacklog.Audience =
+        audiences[topic] ?? ReaderBacklog.Audience(pageBytes: min(SharedBacklog.pageBytes, limit / 128))
+      if case .listener = cursor.reader {
+        audience.listeners.append(cursor)
+      } else {
+        audience.choosers.append(cursor)
+      }
+      audiences[topic] = audience
+    }
+  }
+
+  fileprivate mutating func unsubscribe(_ cursor: BacklogCursor) {
+    subscribed[ObjectIdentifier(cursor)] = nil
+    for topic in topics(of: cursor) {
+      guard let audience = audiences[topic] else { continue }
+      audience.listeners.removeAll { $0 === cursor }
+      audience.choosers.removeAll { $0 === cursor }
+      if audience.listeners.isEmpty, audience.choosers.isEmpty { audiences[topic] = nil }
+    }
+  }
+
+  fileprivate mutating func append(in topic: String?, now: Instant, _ make: (String?) -> HeardMessage) {
+    let (audience, isKept): (ReaderBacklog.Audience?, Bool) = (audiences[topic], start.keeps(topic))
+    let choosers: [BacklogCursor] = audience?.choosers ?? []
+    // 200 messages a second, and 200 at once. Chosen here: more than people can read.
+    let isSample: Bool =
+      (isKept || choosers.contains { $0.intake == nil })
+      && samples.pay(interval: 5_000_000, burst: 199, now: now)
+    for person in choosers where !isSample && person.intake == nil {
+      person.skip(1)
+      wake(person)
+    }
+    guard
+      isKept || isSample || audience?.listeners.isEmpty == false
+        || choosers.contains(where: { $0.intake != nil })
+    else { return start.skip(1) }
+    var message: HeardMessage = make(topic)
+    (message.head.position, message.head.isSample) = (start.position + 1, isSample)
+    message.head.isShared = audience?.listeners.count ?? 0 > 1
+    // A record that may outlast its neighbours has a page of its own.
+    var apart = SharedBacklog(sizes: 0...0)
+    let record: SharedRecords =
+      (isKept || isSample ? nil : audience)?.pages.append(message, meter) ?? apart.append(message, meter)
+    if isKept { start.add(record, own: own) } else { start.skip(1) }
+    for cursor in choosers where cursor.intake?.admits(message.head) ?? isSample {
+      queue(record, at: cursor, isLate: message.head.isLate, now: now)
+    }
+    guard let audience, row?.isLate != message.head.isLate || row?.records.join(record) != true else {
+      return
+    }
+    endRow(now: now)
+    row = (record, audience, message.head.isLate)
+  }
+
+  fileprivate mutating func endRow(now: Instant) {
+    guard let (records, audience, isLate) = row.take() else { return }
+    for cursor in audience.listeners { queue(records, at: cursor, isLate: isLate, now: now) }
+  }
+
+  fileprivate mutating func queue(
+    _ records: SharedRecords, at cursor: BacklogCursor, isLate: Bool, now: Instant
+  ) {
+    if cursor.count == 0 { wake(cursor) }
+    cursor.append(records, isLate: isLate, limit: limit, now: now)
+  }
+
+  private mutating func wake(_ cursor: BacklogCursor) {
+    let wasIdle: Bool = behind.updateValue(cursor, forKey: ObjectIdentifier(cursor)) == nil
+    // A handler may have an idle thread beside a busy one.
+    if wasIdle || cursor.intake != nil { woken.append(cursor) }
+  }
+}
