@@ -288,6 +288,7 @@ let package = Package(
       name: "GrapevineTests",
       dependencies: ["TestSupport", "Grapevine", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
+    .testTarget(name: "OwnerSimulationTests", dependencies: library, swiftSettings: settings),
     .testTarget(
       name: "GrapevineActorsTests",
       dependencies: [
@@ -434,7 +435,10 @@ if let edited = words(of: "GRAPEVINE_TEST") {
     target.swiftSettings = settings + [.unsafeFlags(["-O", "-disable-cmo"] + whole)]
   }
   // Tests spend more time in these than the optimizer does. They keep their assertions.
-  let hot: [String] = ["Grapevine", "GossipPython", "TestSupport", "TidyTests"]
+  let hot: [String] = [
+    "Grapevine", "GrapevineTransport", "GrapevineConsole", "GrapevineRedis", "GossipPython", "TestSupport",
+    "TidyTests", "OwnerSimulationTests",
+  ]
   let checked: [String] = ["-O", "-disable-cmo", "-assert-config", "Debug"]
   for target in package.targets where hot.contains(target.name) {
     target.swiftSettings = settings + [.unsafeFlags(checked + whole)]
