@@ -5,7 +5,7 @@ import os
 import subprocess
 import tempfile
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from .agent import Agent
 from .host import Host
@@ -20,19 +20,35 @@ class Bed(contextlib.ExitStack):
         super().__init__()
         self.program = os.path.abspath(program)
         self.agents: list[Agent] = []
+        self._running: list[subprocess.Popen[Any]] = []
         # TMPDIR may be too long for the path of a socket. Commands of a killed agent may still write files.
         self.folder = Path(self.enter_context(
             tempfile.TemporaryDirectory(prefix="grapevine-", dir=below, ignore_cleanup_errors=True)))
-        self.push(self._add_logs)
+
+    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> Literal[False]:
+        try:
+            if error:
+                error.add_note("\n".join(self.log_ends()))
+        finally:
+            super().__exit__(None, None, None)
+        return False
 
     def spawn(self, *words: Word, host: Host | None = None, **popen: Any) -> subprocess.Popen[Any]:
         """Starts a program, by default in the folder and without input. It is killed at the end."""
         popen = {"stdin": subprocess.DEVNULL, "cwd": self.folder, **popen}
         with host.entered() if host else contextlib.nullcontext():
             process = subprocess.Popen(words, **popen)
-        self.callback(process.wait, TIMEOUT)
-        self.callback(process.kill)
+        self._running.append(process)
+        self.callback(self.kill_all)
         return process
+
+    def kill_all(self) -> None:
+        """Kills all programs at once, so that none reacts to the end of another."""
+        ending, self._running = self._running, []
+        for process in ending:
+            process.kill()
+        for process in ending:
+            process.wait(TIMEOUT)
 
     def agent(self, name: str, *options: Word, **settings: Any) -> Agent:
         """Adds an agent, and does not start it."""
@@ -43,7 +59,6 @@ class Bed(contextlib.ExitStack):
         group = agents or self.agents
         until(lambda: all(one.alive() == len(group) for one in group), "the agents find each other", seconds)
 
-    def _add_logs(self, _kind: object, error: BaseException | None, _trace: object) -> None:
-        if error:
-            for log in sorted(self.folder.glob("*.log")):
-                error.add_note(f"--- {log.name}\n{log.read_bytes()[-3000:].decode(errors='replace')}")
+    def log_ends(self) -> list[str]:
+        return [f"--- {log.name}\n{log.read_bytes()[-3000:].decode(errors='replace')}"
+                for log in sorted(self.folder.glob("*.log"))]

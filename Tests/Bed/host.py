@@ -19,7 +19,7 @@ class Host:
     The namespace has no name, so the kernel removes it with its last process and file (namespaces(7))."""
 
     def __init__(self, bed: contextlib.ExitStack, ip: str = "127.0.0.1") -> None:
-        self.ip = ip
+        self.ip, self.name = ip, "h" + "-".join(ip.split(".")[2:])
         with _moved("unshare"):
             self._file = bed.enter_context(open(OWN_NAMESPACE, "rb", buffering=0))
         # For `nsenter --net=` and `ip link ... netns`.

@@ -34,14 +34,13 @@ class Site:
         router.configure(f"rule add pref 10 iif down{number} lookup main")
 
     def add_host(self) -> Host:
-        number = next(self._hosts)
-        host, port = Host(self._bed, f"10.77.{self._number}.{number}"), f"h{self._number}-{number}"
+        host = Host(self._bed, f"10.77.{self._number}.{next(self._hosts)}")
         host.tune(HOST_SETTINGS)
         self._router.configure(
-            f"link add {port} up type veth peer name eth0 netns {host.path}",
-            f"address add {GATEWAY}/32 dev {port}",
-            *(f"route add {host.ip}/32 dev {port} table {table}" for table in ("main", self._table)),
-            f"rule add pref 20 iif {port} lookup {self._table}")
+            f"link add {host.name} up type veth peer name eth0 netns {host.path}",
+            f"address add {GATEWAY}/32 dev {host.name}",
+            *(f"route add {host.ip}/32 dev {host.name} table {table}" for table in ("main", self._table)),
+            f"rule add pref 20 iif {host.name} lookup {self._table}")
         # Without segmentation offload, queues see single packets.
         host.configure("link set eth0 gso_max_segs 1 up", f"address add {host.ip}/32 dev eth0",
                        f"route add default via {GATEWAY} dev eth0 onlink")

@@ -1,9 +1,9 @@
-// Delays, reorders and drops the packets of tun devices. It needs no netem in the kernel.
+// Delays, reorders and drops the packets of a tun device. It needs no netem in the kernel.
 //
-//   relay NAME:DELAY_US:JITTER_US:REORDERS:LOSS_PPM ...
+//   relay NAME:DELAY_US:JITTER_US:REORDERS:LOSS_PPM
 //
-// Each packet that leaves a device is written back to it later, or dropped. The relay prints "ready" once all devices
-// are open. At the end of its input it prints two counts: packets passed, and those of them that were late.
+// Each packet that leaves the device is written back to it later, or dropped. The relay prints "ready" once the device
+// is open. At the end of its input it prints two counts: packets passed, and those of them that were late.
 
 #define _GNU_SOURCE 1
 #include <fcntl.h>
@@ -20,7 +20,7 @@
 
 #include <linux/if_tun.h>
 
-enum { devices_limit = 256, packets_limit = 1 << 18, mtu = 1500, batch_size = 64, million = 1000000, late_us = 5000 };
+enum { packets_limit = 1 << 18, mtu = 1500, batch_size = 64, million = 1000000, late_us = 5000 };
 
 /// One direction of a link. Times are in microseconds, and the loss is in parts per million.
 typedef struct {
@@ -33,12 +33,11 @@ typedef struct {
   int64_t due;
   /// Keeps the order of packets that are due at the same time.
   int64_t number;
-  int device;
   ssize_t length;
   char bytes[mtu];
 } Packet;
 
-/// The queued packets of all devices, as a binary heap with the earliest first.
+/// The queued packets, as a binary heap with the earliest first.
 static Packet *heap[packets_limit];
 static int queued;
 static long passed, late;
@@ -86,21 +85,20 @@ static void schedule(const Packet *packet, Direction *direction) {
   push(copy);
 }
 
-/// Reads one batch at most, so that a busy device does not delay the others.
+/// Reads one batch at most, so that a flood does not delay the packets that are due.
 static void receive(Direction *direction) {
   static Packet packet;
-  packet.device = direction->device;
   for (int count = 0; count < batch_size; count++) {
-    packet.length = read(packet.device, packet.bytes, mtu);
+    packet.length = read(direction->device, packet.bytes, mtu);
     if (packet.length <= 0) return;
     if (queued < packets_limit && lrand48() % million >= direction->loss) schedule(&packet, direction);
   }
 }
 
-static void send_due_packets(void) {
+static void send_due_packets(int device) {
   for (int64_t behind; queued > 0 && (behind = now() - heap[0]->due) >= 0;) {
     Packet *packet = pop();
-    passed += write(packet->device, packet->bytes, (size_t)packet->length) > 0;
+    passed += write(device, packet->bytes, (size_t)packet->length) > 0;
     late += behind > late_us;
     free(packet);
   }
@@ -131,27 +129,16 @@ static Direction open_direction(const char *argument) {
 }
 
 int main(int count, char **arguments) {
-  // Both have the indexes of the arguments. Index 0 is the standard input.
-  static Direction directions[devices_limit + 1];
-  static struct pollfd files[devices_limit + 1] = {{.fd = STDIN_FILENO, .events = POLLIN}};
-  if (count > devices_limit + 1) {
-    fprintf(stderr, "relay: at most %d devices are allowed\n", devices_limit);
-    return 1;
-  }
-  for (int index = 1; index < count; index++) {
-    directions[index] = open_direction(arguments[index]);
-    files[index] = (struct pollfd){.fd = directions[index].device, .events = POLLIN};
-  }
+  Direction direction = open_direction(count == 2 ? arguments[1] : "");
+  struct pollfd files[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = direction.device, .events = POLLIN}};
   srand48((long)now());
   prctl(PR_SET_TIMERSLACK, 1000);
   dprintf(STDOUT_FILENO, "ready\n");
   while (files[0].revents == 0) {
     struct timespec timeout = time_until_due();
-    ppoll(files, (nfds_t)count, &timeout, NULL);
-    for (int index = 1; index < count; index++) {
-      if (files[index].revents) receive(&directions[index]);
-    }
-    send_due_packets();
+    ppoll(files, 2, &timeout, NULL);
+    if (files[1].revents) receive(&direction);
+    send_due_packets(direction.device);
   }
   printf("%ld %ld\n", passed, late);
   return 0;
