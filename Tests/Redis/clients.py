@@ -11,8 +11,9 @@ from pathlib import Path
 
 import redis
 
+from Bed import until
+from Bed.resp import Closed, encode
 from replies import PASSWORD
-from servers import Closed, encode, until
 
 
 def the_first_steps_of_the_manual_work(cluster):
@@ -42,13 +43,9 @@ def the_first_steps_of_the_manual_work(cluster):
 def redis_cli_and_the_commands_of_grapevine_share_topics(cluster):
     first, second = cluster.add(count=2)
 
-    def start(*words):
-        process = subprocess.Popen(words, stdout=subprocess.PIPE, text=True)
-        cluster.callback(process.kill)
-        return process.stdout
-
     def cli(agent, *words):
-        return start("redis-cli", "-u", f"redis://{agent.address}", *words)
+        url = f"redis://{agent.redis}"
+        return cluster.spawn("redis-cli", "-u", url, *words, stdout=subprocess.PIPE, text=True).stdout
 
     heard = cli(second, "subscribe", "orders")
     assert [heard.readline() for _ in range(3)] == ["subscribe\n", "orders\n", "1\n"]
@@ -65,14 +62,14 @@ def redis_cli_and_the_commands_of_grapevine_share_topics(cluster):
         agent.run("send", "--topic", "orders", "from send")
         assert [heard.readline() for _ in range(3)][2] == "from send\n"
     assert "Grapevine only publishes and subscribes" in cli(first, "incr", "n").read()
-    assert f"{second.address}: connections 1" in second.run("info")
+    assert f"{second.redis}: connections 1" in second.run("info")
     assert "grapevine_redis_subscriptions 1\n" in second.run("info", "--openmetrics")
     assert "grapevine_redis_published_total 1\n" in first.run("info", "--openmetrics")
 
 
 def redis_py_gets_every_length_in_order_despite_loss(cluster):
     agents = cluster.add("--loss", "0.02", count=3)
-    clients = [redis.from_url(f"redis://{agent.address}", socket_timeout=120) for agent in agents]
+    clients = [redis.from_url(f"redis://{agent.redis}", socket_timeout=120) for agent in agents]
     feeds = [client.pubsub() for client in clients]
     for feed in feeds:
         feed.psubscribe(b"\xff*")
@@ -94,7 +91,7 @@ def bursts_of_large_messages_pass_between_agents_with_little_memory(cluster):
 
     def publish(agent):
         client = agent.client()
-        return [client("PUBLISH", "c", f"{agent.home.name} {number} ".ljust(length))
+        return [client("PUBLISH", "c", f"{agent.name} {number} ".ljust(length))
                 for number, length in enumerate(lengths)]
 
     with ThreadPoolExecutor(len(senders)) as pool:
@@ -102,7 +99,7 @@ def bursts_of_large_messages_pass_between_agents_with_little_memory(cluster):
         got = [subscriber.read()[2].decode().split() for _ in lengths * len(senders)]
         assert list(replies) == [[0] * len(lengths)] * len(senders)
     for agent in senders:
-        assert [int(number) for name, number in got if name == agent.home.name] == list(range(len(lengths)))
+        assert [int(number) for name, number in got if name == agent.name] == list(range(len(lengths)))
     assert all(agent.peak_memory() < 64 << 20 for agent in cluster.agents)
 
 
@@ -157,7 +154,7 @@ def stalled_subscribers_of_both_kinds_of_sockets_stay_within_the_memory(cluster)
 
 def unsent_bytes(agent):
     """Returns what the system holds in the sending buffers of an agent's connections."""
-    kind = "-x" if agent.address.startswith("unix:") else "-t"
+    kind = "-x" if agent.redis.startswith("unix:") else "-t"
     lines = subprocess.check_output(["ss", "-Hnp", kind], text=True).splitlines()
     own = [line.split() for line in lines if f"pid={agent.process.pid}," in line]
     return sum(int(fields[3 if kind == "-x" else 2]) for fields in own)
@@ -176,7 +173,7 @@ def a_password_guards_an_agent_and_costs_strangers_their_connection(cluster):
         stranger.socket.sendall(data)
         assert stranger.is_closed()
     assert silent.is_closed() and known("PING") == "PONG"
-    assert PASSWORD[:-1] not in agent.log.read_text()
+    assert PASSWORD[:-1] not in agent.output()
     refused = subprocess.run(
         [cluster.program, "agent", "--check", "--redis", "0.0.0.0:6379"], capture_output=True, text=True)
     assert refused.returncode == 64 and "add --redis-password FILE" in refused.stderr
@@ -210,11 +207,10 @@ def counters_include_what_a_client_has_seen(cluster):
         invalid = agent.client()
         assert invalid("PING") == "PONG"
         # The agent finds all input at once, and still works for the others when it has closed the first.
-        agent.process.send_signal(signal.SIGSTOP)
-        invalid.socket.sendall(b"*1\r\n*1\r\n")
-        for member in crowd:
-            member.socket.sendall(b"PING\r\n" * 200)
-        agent.process.send_signal(signal.SIGCONT)
+        with agent.paused():
+            invalid.socket.sendall(b"*1\r\n*1\r\n")
+            for member in crowd:
+                member.socket.sendall(b"PING\r\n" * 200)
         assert invalid.is_closed() and agent.counters()["closedInvalid"] == count
         assert all(member.read() == "PONG" for member in crowd for _ in range(200))
 
@@ -222,7 +218,7 @@ def counters_include_what_a_client_has_seen(cluster):
 def input_past_each_limit_is_refused_in_an_agent_of_64_mib(cluster):
     resource.setrlimit(resource.RLIMIT_NOFILE, (4_096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     agent, other = cluster.add("--memory", "64MiB", count=2)
-    client, longest = agent.client(), agent.ask("info")["redis"]["messageLimit"]
+    client, longest = agent.client(), agent.request("info")["redis"]["messageLimit"]
     for data in (b"*1\r\n*1\r\n", b"*131073\r\n", b"*1\r\n$-5\r\n", b"*" + b"9" * 30, b"a" * 70_000, b'"a\n',
                  b"GET / HTTP/1.1\r\n", b"POST / HTTP/1.1\r\nHost: x\r\n\r\nPUBLISH a b\r\n"):
         invalid = agent.client()

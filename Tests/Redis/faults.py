@@ -6,7 +6,8 @@ import signal
 import threading
 import time
 
-from servers import Closed, until
+from Bed import until
+from Bed.resp import Closed
 
 
 class Subscriber(threading.Thread):
@@ -88,7 +89,7 @@ def a_cut_of_twenty_seconds_and_a_restart_close_nobody(cluster):
     for number in (signal.SIGTERM, signal.SIGKILL):
         time.sleep(2)
         agents[1].stop(number)
-        subscribers.append(Subscriber(agents[1].start(agents[0])))
+        subscribers.append(Subscriber(agents[1].start(join=agents[:1])))
     for publisher in publishers:
         publisher.stop()
     check(subscribers, publishers)
@@ -99,16 +100,16 @@ def a_gap_closes_those_that_had_subscribed_before_it(cluster):
     first, second = cluster.add("--keep", "0", count=2)
     early, writer, bystander = second.subscriber("numbers"), first.client(), second.client()
     cluster.cut([second])
-    until(lambda: first.ask("info")["neighbours"] == 0 == second.ask("info")["neighbours"])
+    until(lambda: first.request("info")["neighbours"] == 0 == second.request("info")["neighbours"])
     for _ in range(100):
         writer("PUBLISH", "other", bytes(100_000))
-    until(lambda: first.ask("counters")["broadcasts"] >= 100)
+    until(lambda: first.request("counters")["broadcasts"] >= 100)
     time.sleep(3)
     late = second.subscriber("numbers")
     cluster.cut([])
     assert early.is_closed() and writer("PUBLISH", "numbers", "1") == 0 and late.read()[2] == b"1"
     assert bystander("PING") == "PONG" and second.counters()["closedForLoss"] == 1
-    until(lambda: "1 Redis subscriber was closed, as a sign of loss" in second.log.read_text())
+    until(lambda: "1 Redis subscriber was closed, as a sign of loss" in second.output())
 
 
 def an_agent_that_is_cut_off_says_so_and_hands_its_messages_over_afterwards(cluster):
@@ -119,7 +120,8 @@ def an_agent_that_is_cut_off_says_so_and_hands_its_messages_over_afterwards(clus
     cluster.cut([lenient])
     assert here.is_closed() and strict.client()("PUBLISH", "numbers", "0").code == "CLUSTERDOWN"
     until(lambda: b"grapevine_cut_off:1" in client("INFO"))
-    assert "grapevine_cut_off 1" in lenient.run("info", "--prometheus") and not first.ask("info")["cutOff"]
+    assert "grapevine_cut_off 1" in lenient.run("info", "--prometheus")
+    assert not first.request("info")["cutOff"]
     assert client("PING") == "PONG" and client("PUBLISH", "numbers", "1") == 0
     lenient.process.terminate()
     time.sleep(4)
@@ -149,15 +151,14 @@ def random_faults_lose_nothing_in_silence(cluster, seed=1, rounds=6):
             time.sleep(seconds)
             cluster.cut([])
         elif fault == "pause":
-            agent.process.send_signal(signal.SIGSTOP)
-            time.sleep(seconds)
-            agent.process.send_signal(signal.SIGCONT)
+            with agent.paused():
+                time.sleep(seconds)
         else:
             agent.stop(fault)
             for publisher in present.pop(agent):
-                publisher.may_lose = fault == signal.SIGKILL or "NotHandedOver" in agent.log.read_text()
+                publisher.may_lose = fault == signal.SIGKILL or "NotHandedOver" in agent.output()
             time.sleep(seconds)
-            attend(agent.start(next(other for other in agents if other != agent)))
+            attend(agent.start(join=[other for other in agents if other != agent][:1]))
         subscribers.extend(Subscriber(other) for other in agents if draw.random() < 0.5)
     for publisher in publishers:
         publisher.stop()

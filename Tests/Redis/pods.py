@@ -1,52 +1,46 @@
 """Five agents with the options of Kubernetes/sidecar.yaml, in a network namespace of their own."""
 
-import ctypes
 import os
 import re
 import signal
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
+from Bed import ROOT, Host, run, until
+from Bed.resp import encode
 from faults import Publisher, Subscriber, check
-from servers import encode, until
 
-CLONE_NEWNET = 0x4000_0000
 # About 200 KB/s, a third of it in large messages.
 LENGTHS, PAUSE = [20, 200, 900, 2_000, 10_000] * 40 + [300_000], 0.02
 
 
 def sidecars(cluster):
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
-        raise OSError(ctypes.get_errno(), "there is no network namespace for the pods")
-    subprocess.run("ip link set lo up mtu 1500".split(), check=True)
+    cluster.host = Host(cluster)
+    cluster.host.configure("link set lo mtu 1500")
+    cluster.enter_context(cluster.host.entered())
     # The bounds are times, so other programs of this machine must not take the processors.
     os.nice(-20)
-    manifest = (Path(__file__).parents[2] / "Kubernetes/sidecar.yaml").read_text()
+    manifest = (ROOT / "Kubernetes/sidecar.yaml").read_text()
     own = ("--bind=", "--name=", "--join=", "--keys=", "--control=", "--redis=")
     options = [word for word in re.findall(r"(?m)^ +- (--\S+)$", manifest) if not word.startswith(own)]
     keys = cluster.folder / "keys"
-    subprocess.run([cluster.program, "keygen", keys], check=True, capture_output=True)
+    run(cluster.program, "keygen", keys)
     memory = re.search(r"memory: (\w+)", manifest)[1]
     return cluster.add(*options, "--keys", keys, "--memory", memory, count=5)
 
 
 def slow(cluster, pod, seconds):
-    rule = f"udp dport {pod.bind.split(':')[1]} limit rate over 50 kbytes/second drop"
-    chain = "add table ip f; add chain ip f in { type filter hook input priority 0; }"
-    subprocess.run(["nft", f"{chain}; add rule ip f in {rule}"], check=True)
+    cluster.host.drop(f"udp dport {pod.address.split(':')[1]} limit rate over 50 kbytes/second")
     time.sleep(seconds)
-    subprocess.run(["nft", "delete table ip f"], check=True)
+    cluster.host.drop(None)
 
 
 def running(time_on, time_off):
     """Returns a fault in which the agent runs for a time after each pause."""
     def fault(cluster, pod, seconds):
         for _ in range(max(1, round(seconds / (time_on + time_off)))):
-            pod.process.send_signal(signal.SIGSTOP)
-            time.sleep(min(seconds, time_off))
-            pod.process.send_signal(signal.SIGCONT)
+            with pod.paused():
+                time.sleep(min(seconds, time_off))
             time.sleep(time_on)
     return fault
 
@@ -59,18 +53,16 @@ def cut(cluster, pod, seconds):
 
 def killed(cluster, pod, seconds):
     """Kills it when the others have the announcement of a large message, and a part of the content."""
-    rule = f"udp sport {pod.bind.split(':')[1]} limit rate over 2000 kbytes/second drop"
-    chain = "add table ip f; add chain ip f in { type filter hook input priority 0; }"
-    subprocess.run(["nft", f"{chain}; add rule ip f in {rule}"], check=True)
+    cluster.host.drop(f"udp sport {pod.address.split(':')[1]} limit rate over 2000 kbytes/second")
     assert pod.client()("PUBLISH", "reports", bytes(5_000_000)) == 0
 
     def all_wait():
-        return all(other.ask("info")["waiting"]["largeMessages"] > 0 for other in cluster.agents[:-1])
+        return all(other.request("info")["waiting"]["largeMessages"] > 0 for other in cluster.agents[:-1])
 
     time.sleep(0.3)
     # After a cut, all may list the pod as alive a second before it has a neighbour again.
     until(all_wait)
-    pod.stop()
+    pod.stop(signal.SIGKILL)
     time.sleep(seconds)
     assert all_wait()
 
@@ -89,7 +81,7 @@ def a_bad_pod_hurts_only_itself(cluster, seconds=12):
         # Each fault begins with a pod that senders wait for.
         if fault != killed:
             until(lambda: all(info["counts"]["alive"] == 5 and info["slowMembers"] == 0
-                              for info in (one.ask("info") for one in agents)))
+                              for info in (one.request("info") for one in agents)))
         waits = [wait for one in publishers[:-1] for wait in one.waits() if wait[1] > start]
         longest = max(answered - sent for sent, answered in waits)
         later = max(answered - max(sent, start + 5) for sent, answered in waits)
@@ -122,4 +114,4 @@ def floods_among_healthy_pods_close_nobody(cluster, seconds=4):
             until(lambda due=due: all(
                 one.is_closed or sum(map(len, one.numbers.values())) == due for one in subscribers))
     assert not any(subscriber.is_closed for subscriber in subscribers)
-    print("left behind:", sum("left behind" in agent.log.read_text() for agent in agents))
+    print("left behind:", sum("left behind" in agent.output() for agent in agents))

@@ -2,7 +2,7 @@
 
 import random
 
-from servers import Client, Closed, Error, encode
+from Bed.resp import Client, Closed, Error, encode
 
 # A Redis that refuses what the agent refuses.
 RULES = "--user default on {} ~* &* -@all +@pubsub +@connection +multi +exec +discard"
@@ -139,7 +139,7 @@ def compare(addresses, seed, has_password, steps=1_500):
 
 
 def replies_are_those_of_redis(cluster, first=1):
-    addresses = [cluster.add()[0].address, cluster.redis(*RULES.format("nopass").split())]
+    addresses = [cluster.add()[0].redis, cluster.redis(*RULES.format("nopass").split())]
     for seed in range(first, first + 8):
         compare(addresses, seed, False)
 
@@ -149,6 +149,6 @@ def replies_are_those_of_redis_with_a_password(cluster, first=1):
     secret.touch(0o600)
     secret.write_text(PASSWORD + "\n")
     agent, = cluster.add("--redis-password", secret)
-    addresses = [agent.address, cluster.redis(*RULES.format(">" + PASSWORD).split())]
+    addresses = [agent.redis, cluster.redis(*RULES.format(">" + PASSWORD).split())]
     for seed in range(first, first + 8):
         compare(addresses, seed, True)

@@ -1,6 +1,6 @@
 """Runs one check of `grapevine agent --redis`. `make test` runs them all.
 
-Usage: run.py GRAPEVINE CHECK [SEED]
+Usage: PYTHONPATH=Tests run.py GRAPEVINE CHECK [SEED]
 """
 
 import sys
@@ -15,9 +15,4 @@ program, name, *seed = sys.argv[1:]
 checks = {**vars(clients), **vars(faults), **vars(pods), **vars(replies)}
 check = checks[name.replace(",", "").replace(" ", "_").replace("-", "_").lower()]
 with Cluster(program) as cluster:
-    try:
-        check(cluster, *map(int, seed))
-    except BaseException:
-        for agent in cluster.agents:
-            print(f"{agent.home.name}:", *agent.log.read_text().split("\n")[-15:], sep="\n", file=sys.stderr)
-        raise
+    check(cluster, *map(int, seed))
