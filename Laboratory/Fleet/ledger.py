@@ -4,9 +4,8 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 
-from agents import Record, request
+from Bed import Record, now
 from fleet import Member
-from system import now
 
 # Bytes of the messages, in turn. Those above 1,000 travel in fragments.
 LENGTHS = (16, 200, 1000, 64, 5000, 16, 200, 1000, 64, 20_000)
@@ -51,7 +50,7 @@ class Ledger:
         """Broadcasts a message that all other members must deliver, also those that are stopped."""
         sender = senders[self.messages % len(senders)]
         payload = str(self.messages).ljust(LENGTHS[self.messages % len(LENGTHS)], "x")
-        request(sender.control, f"broadcast {len(payload)}", payload.encode())
+        sender.request(f"broadcast {len(payload)}", payload.encode())
         self._next_message = now() + MESSAGE_INTERVAL
         self.messages += 1
         for member, pending in self._pending.items():

@@ -1,27 +1,24 @@
 """Runs real agents through a start, a rolling deploy, a lost zone and a mass failure.
 
 Prints a Markdown table. Each agent has a network namespace, a key, a data directory in memory and the
-settings of the packaged service. This needs Linux, root, iproute2, and Laboratory/Networks in PYTHONPATH.
+settings of the packaged service. This needs Linux, root, iproute2, and PYTHONPATH=Tests:Laboratory/Networks.
 
 Exit codes: 0 all passed, 1 it could not run, 64 usage,
 2 a gap, a missing message, a false failure, or a phase that did not complete.
 """
 
 import argparse
-import multiprocessing
 import os
-import signal
+import resource
 import sys
-import tempfile
 from pathlib import Path
 
+from Bed import Bed, Failure
+from Bed.isolation import isolate
 from fleet import ZONES, Fleet
-from measure import Parser, exit_on_signals
+from measure import Parser
 from phases import PHASES, Outcome, Step, measure
-from system import Failure, call
-from workers import PR_SET_PDEATHSIG, isolate
 
-CLONE_NEWPID = 0x2000_0000
 MOST_AGENTS = 10_000
 # All namespaces share this limit of ARP entries.
 ARP_LIMIT = Path("/proc/sys/net/ipv4/neigh/default/gc_thresh3")
@@ -54,8 +51,6 @@ def log(text: str) -> None:
 
 
 def check_machine(options: argparse.Namespace) -> None:
-    if sys.platform != "linux" or os.geteuid() != 0:
-        raise Failure("creating network namespaces needs Linux and root. Run this there with sudo.")
     for name in "grapevine", "grapevine-simulate":
         if not os.access(options.programs / name, os.X_OK):
             raise Failure(f"{options.programs / name} is not a program. Run `make fleet` without BUILT.")
@@ -64,9 +59,8 @@ def check_machine(options: argparse.Namespace) -> None:
         raise Failure(f"the ARP table is too small. Run `echo {4 * options.agents} >{ARP_LIMIT}`.")
 
 
-def run_phases(options: argparse.Namespace, folder: Path) -> list[Outcome]:
+def run_phases(options: argparse.Namespace, fleet: Fleet) -> list[Outcome]:
     """Stops at a step that does not complete, since the next one depends on it."""
-    fleet = Fleet(options.programs.resolve() / "grapevine", folder, options.agents)
     steps = [step for name in PHASES if name in ("start", *options.phases) for step in PHASES[name]]
     outcomes: list[Outcome] = []
     for step in steps:
@@ -74,8 +68,6 @@ def run_phases(options: argparse.Namespace, folder: Path) -> list[Outcome]:
         outcomes.append(measure(step(fleet, options.timeout)))
         if outcomes[-1].failure:
             break
-    for member in fleet.members:
-        member.send_signal(signal.SIGKILL)
     return outcomes
 
 
@@ -106,42 +98,20 @@ def print_report(outcomes: list[Outcome], options: argparse.Namespace) -> None:
             print(f"\nIncomplete ({outcome.step.title}): {outcome.failure}")
 
 
-def operate(options: argparse.Namespace, folder: Path) -> None:
-    """Runs as the first process of a PID namespace. When it exits, the kernel kills all others there."""
-    try:
-        call("prctl", PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
-        isolate(folder)
-        # libdispatch looks up its threads there by their ids, and crashes on those of another namespace.
-        call("mount", b"proc", b"/proc", b"proc", 0, None)
-        outcomes = run_phases(options, folder)
-        print_report(outcomes, options)
-    except (Failure, OSError) as failure:
-        log(str(failure))
-        sys.exit(1)
-    sys.exit(0 if all(outcome.has_passed for outcome in outcomes) else 2)
-
-
 def main() -> int:
     options = parse_arguments()
     try:
         check_machine(options)
-        call("unshare", CLONE_NEWPID)
-    except PermissionError as error:
-        log(f"cannot create namespaces ({error.strerror}). In a container, use --privileged.")
-        return 1
+        with Bed(options.programs / "grapevine", below=isolate()) as bed:
+            # Each host is an open file.
+            soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+            resource.setrlimit(resource.RLIMIT_NOFILE, (min(soft + options.agents, hard), hard))
+            outcomes = run_phases(options, Fleet(bed, options.agents))
+        print_report(outcomes, options)
     except (Failure, OSError) as failure:
         log(str(failure))
         return 1
-    exit_on_signals()
-    with tempfile.TemporaryDirectory(prefix="grapevine-fleet-") as folder:
-        worker = multiprocessing.get_context("fork").Process(target=operate, args=(options, Path(folder)))
-        worker.start()
-        try:
-            worker.join()
-        finally:
-            worker.kill()
-            worker.join()
-    return worker.exitcode if worker.exitcode is not None and worker.exitcode >= 0 else 1
+    return 0 if all(outcome.has_passed for outcome in outcomes) else 2
 
 
 if __name__ == "__main__":

@@ -7,10 +7,10 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
+from Bed import Failure, holds, now, until
 from fleet import Fleet, Member
 from ledger import Ledger
 from simulated import Scenario
-from system import Failure, now, wait_until
 
 BATCHES = 10
 # Seconds for which a batch is stopped, so that it has messages to catch up on.
@@ -41,16 +41,16 @@ class Step:
         sizes = {member: len(group) for group in groups for member in group}
         self.wait_for_each(list(sizes), lambda member: member.lists(sizes[member]), "list the right members")
 
-    def wait_for_each(self, members: Sequence[Member], holds: Callable[[Member], bool], what: str) -> None:
+    def wait_for_each(self, members: Sequence[Member], is_done: Callable[[Member], bool], what: str) -> None:
         """Polls one agent at a time, since polling all would take their processors."""
+        def poll() -> bool:
+            self.meanwhile()
+            return is_done(member)
+
         deadline = now() + self.timeout
         for member in members:
-            self.meanwhile()
-            while not holds(member):
-                if now() > deadline:
-                    raise Failure(f"{member.name} did not {what} in {self.timeout:g} s")
-                time.sleep(0.05)
-                self.meanwhile()
+            if not holds(poll, deadline - now()):
+                raise Failure(f"{member.name} did not {what} in {self.timeout:g} s")
 
     def meanwhile(self) -> None:
         """Runs repeatedly during waits."""
@@ -63,7 +63,7 @@ class Start(Step):
     def perform(self) -> None:
         begin = now()
         for member in self.fleet.members:
-            member.start()
+            member.start(waits=False)
         self._launch_seconds = now() - begin
         self.wait_for_each(self.fleet.members, Member.is_ready, "become ready")
         self.wait_for_agreement(self.fleet.members)
@@ -81,22 +81,21 @@ class Deploy(Step):
         members = self.fleet.members
         for first in range(min(BATCHES, len(members))):
             self._restart(members[first::BATCHES])
-        if not wait_until(self.ledger.is_delivered, self.timeout, step=0.5):
-            raise Failure(f"messages were still missing after {self.timeout:g} s")
+        until(self.ledger.is_delivered, "all messages arrive", self.timeout, step=0.5)
 
     def _restart(self, batch: Sequence[Member]) -> None:
         self._senders = self.fleet.others(batch)
         # A message is in flight when its sender stops.
         self.ledger.send(batch)
         for member in batch:
-            member.send_signal(signal.SIGTERM)
+            member.process.send_signal(signal.SIGTERM)
         self.wait_for_each(batch, Member.has_left, "stop")
         restart = now() + DOWNTIME
         while now() < restart:
             self.meanwhile()
             time.sleep(0.05)
         for member in batch:
-            member.start()
+            member.start(waits=False)
         self.wait_for_each(batch, Member.is_ready, "become ready")
         self.wait_for_agreement(self.fleet.members)
 
@@ -134,7 +133,7 @@ class KillHalf(Step):
         self.survivors = self.fleet.others(killed)
         self.ledger.expect_failures(self.survivors, lost=killed)
         for member in killed:
-            member.send_signal(signal.SIGKILL)
+            member.process.send_signal(signal.SIGKILL)
         self.wait_for_agreement(self.survivors)
 
     def scenario(self) -> Scenario:

@@ -5,7 +5,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from system import Failure
+from Bed import Failure
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Checks that this machine can run the test bed, and compiles the relay."""
+"""Checks that this machine can run the measurements."""
 
 import os
 import shutil
@@ -6,10 +6,7 @@ import sys
 from pathlib import Path
 
 import tcp
-from system import Failure, run
-
-RELAY_SOURCE = Path(__file__).resolve().with_name("relay.c")
-RELAY = RELAY_SOURCE.parents[2] / ".build" / "networks" / "relay"
+from Bed import Failure
 
 
 def check(program: Path) -> None:
@@ -30,13 +27,3 @@ def check(program: Path) -> None:
                       "or start the container with --device /dev/net/tun.")
     if not tcp.is_available("cubic"):
         raise Failure("the kernel lacks TCP cubic. Run `modprobe tcp_cubic`.")
-
-
-def build_relay() -> Path:
-    if not RELAY.exists() or RELAY.stat().st_mtime < RELAY_SOURCE.stat().st_mtime:
-        RELAY.parent.mkdir(parents=True, exist_ok=True)
-        # Another run may be using the old file.
-        draft = RELAY.with_suffix(f".{os.getpid()}")
-        run("cc", "-std=gnu11", "-O2", "-Wall", "-Wextra", "-o", str(draft), str(RELAY_SOURCE))
-        draft.replace(RELAY)
-    return RELAY

@@ -1,15 +1,13 @@
-#!/usr/bin/env -S python3 -B
 """Measures Grapevine beside Linux TCP on links with a rate, a queue, a delay and losses.
 
 Prints a Markdown table with each row's target. All rows take about 4 minutes. The agents run in network
-namespaces, so this needs Linux, root, iproute2, tun and a C compiler.
+namespaces, so this needs Linux, root, iproute2, tun, a C compiler, and Tests in PYTHONPATH.
 
 Exit codes: 0 all targets are met, 2 some are missed, 1 a measurement could not run, 64 usage.
 """
 
 import argparse
 import re
-import signal
 import sys
 from pathlib import Path
 from typing import NoReturn
@@ -18,10 +16,12 @@ import machine
 import report
 import tcp
 import workers
+from Bed import Failure
+from Bed.isolation import isolate
+from Bed.link import build_relay
 from report import Result, Verdict
 from rows import Row, all_rows
 from situations import Situation
-from system import Failure
 
 
 class Parser(argparse.ArgumentParser):
@@ -69,7 +69,8 @@ def measure(program: Path, rows: list[Row]) -> list[Result]:
     machine.check(program)
     situations = runnable_situations(rows)
     log(f"measuring {len(rows)} of {len(all_rows())} rows; all take about 4 minutes")
-    outcomes = workers.measure_all(situations, program.resolve(), machine.build_relay())
+    build_relay()
+    outcomes = workers.measure_all(situations, program.resolve(), isolate())
     return [Result(row, outcomes) for row in rows]
 
 
@@ -87,19 +88,11 @@ def conclude(results: list[Result]) -> int:
     return 2 if any(result.verdict is Verdict.MISSED for result in results) else 0
 
 
-def exit_on_signals() -> None:
-    # Exiting by an exception runs the cleanup. A signal that is ignored, as under nohup, stays ignored.
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        if signal.getsignal(number) != signal.SIG_IGN:
-            signal.signal(number, lambda received, _: sys.exit(128 + received))
-
-
 def main() -> int:
     options, rows = parse_arguments()
     if options.list:
         print("\n".join(f"{row.id:<24}{row.title}" for row in rows))
         return 0
-    exit_on_signals()
     try:
         results = measure(options.program, rows)
     except (Failure, OSError) as failure:

@@ -5,9 +5,9 @@ import json
 import math
 from collections.abc import Iterable, Mapping
 
+from Bed import Failure
 from rows import Row, Target
 from situations import Figure, Situation
-from system import Failure
 from workers import Measurement, Outcome
 
 UNITS = {

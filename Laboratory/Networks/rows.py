@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from network import Direction
+from Bed import Direction
 from situations import Figure, Link, Load, LongValue, Newcomer, QuietPairs, SharedLink, Situation, Transfer
 
 THIN = Link(Direction(rate=1, queue=12_000, delay=20), amount=2_000_000, timeout=25)

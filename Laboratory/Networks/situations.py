@@ -10,9 +10,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 import tcp
-from agents import Launcher, wait_for_members
-from network import Direction, Host, Network
-from system import Failure, now, wait_until
+from agents import Peer, start_cluster
+from Bed import Bed, Direction, Host, Network, holds, now, until
 
 # Seconds for a new cluster to form its links.
 SETTLE_TIME = 3
@@ -75,8 +74,8 @@ class Situation(abc.ABC):
         return False
 
     @abc.abstractmethod
-    def measure(self, network: Network, launcher: Launcher) -> Figures:
-        """Adds hosts to the empty network, starts it, and runs the load."""
+    def measure(self, network: Network, bed: Bed) -> Figures:
+        """Adds hosts to the empty network, and runs the load."""
 
 
 @dataclass(frozen=True)
@@ -97,30 +96,30 @@ class Transfer(Situation):
     def needs_bbr(self) -> bool:
         return self.load is Load.BBR
 
-    def measure(self, network: Network, launcher: Launcher) -> Figures:
-        source, target = network.add_host(self.link.up, self.link.down), network.add_host()
-        network.start()
-        send, progress = self._connect(launcher, source, target)
-        sent, traffic, begin = source.bytes_sent(), source.site.uplink_traffic(), now()
+    def measure(self, network: Network, bed: Bed) -> Figures:
+        home = network.add_site(self.link.up, self.link.down)
+        source, target, queue = home.add_host(), network.add_host(), home.devices["up"]
+        send, progress = self._connect(bed, source, target)
+        sent, traffic, begin = source.bytes_sent(), queue.traffic(), now()
         send(self.link.amount)
-        is_complete = wait_until(lambda: progress() >= self.link.amount, self.duration)
+        is_complete = holds(lambda: progress() >= self.link.amount, self.duration)
         seconds, received = now() - begin, progress()
+        sent = source.bytes_sent() - sent
+        passed, dropped = (after - before for before, after in zip(traffic, queue.traffic()))
         return {
             Figure.GOODPUT: _megabits(received, seconds),
-            Figure.OVERHEAD: (source.bytes_sent() - sent) / max(1, received),
-            Figure.DROPS: source.site.uplink_traffic().drop_percent(since=traffic),
+            Figure.OVERHEAD: sent / max(1, received),
+            Figure.DROPS: 100 * dropped / max(1, dropped + passed),
             Figure.TIME: seconds if is_complete else math.inf,
         }
 
-    def _connect(
-        self, launcher: Launcher, source: Host, target: Host
-    ) -> tuple[Callable[[int], None], Progress]:
+    def _connect(self, bed: Bed, source: Host, target: Host) -> tuple[Callable[[int], None], Progress]:
         """Returns a function that starts to send some bytes, and their progress."""
         if self.load in (Load.CUBIC, Load.BBR):
             connection = tcp.Connection(source, target, self.load.value)
             return connection.flood, connection.bytes_received
-        sender, receiver = cluster = launcher.start_cluster([source, target])
-        wait_for_members(cluster)
+        sender, receiver = cluster = start_cluster(bed, [source, target])
+        bed.await_members(*cluster, seconds=30)
         time.sleep(SETTLE_TIME)
         if self.load is Load.LINES:
             return sender.flood, receiver.line_bytes_received
@@ -145,12 +144,11 @@ class SharedLink(Situation):
     def needs_bbr(self) -> bool:
         return Load.BBR in (self.load, self.upload)
 
-    def measure(self, network: Network, launcher: Launcher) -> Figures:
+    def measure(self, network: Network, bed: Bed) -> Figures:
         home = network.add_site(self.link.up, self.link.down)
         source, uploader, server = home.add_host(), home.add_host(), network.add_host()
         targets = [network.add_host() for _ in range(self.neighbours)]
-        network.start()
-        floods, progresses = self._connect(launcher, source, targets)
+        floods, progresses = self._connect(bed, source, targets)
         upload = tcp.Connection(uploader, server, self.upload.value)
         # The upload fills the link first. The flood's slow start is not measured.
         upload.flood(ENDLESS)
@@ -162,14 +160,14 @@ class SharedLink(Situation):
         return {Figure.UPLOAD: kept, Figure.GOODPUT: statistics.mean(rates)}
 
     def _connect(
-        self, launcher: Launcher, source: Host, targets: list[Host]
+        self, bed: Bed, source: Host, targets: list[Host]
     ) -> tuple[list[Callable[[int], None]], list[Progress]]:
         """Returns the functions that start the flood, and the progress at each target."""
         if self.load is not Load.LINES:
             connections = [tcp.Connection(source, target, self.load.value) for target in targets]
             return [each.flood for each in connections], [each.bytes_received for each in connections]
-        *receivers, sender = cluster = launcher.start_cluster([*targets, source])
-        wait_for_members(cluster)
+        *receivers, sender = cluster = start_cluster(bed, [*targets, source])
+        bed.await_members(*cluster, seconds=30)
         time.sleep(SETTLE_TIME)
         # A few messages shape the broadcast tree.
         for _ in range(6):
@@ -189,21 +187,18 @@ class Newcomer(Situation):
     def duration(self) -> float:
         return 30
 
-    def measure(self, network: Network, launcher: Launcher) -> Figures:
+    def measure(self, network: Network, bed: Bed) -> Figures:
         near, far = _add_pair(network, self.round_trip)
-        network.start()
-        data = ("--data", str(launcher.folder / "data"))
-        writer = launcher.start(near, *data)
+        contact = Peer(bed, near).start("--data", "data")
         for number in range(self.tuples):
-            writer.put_tuple(f"key/{number}", b"value")
+            contact.put_tuple(f"key/{number}", b"value")
         # After a restart the tuples are in the map and not in the log, like all that are over a minute old.
-        writer.leave()
-        contact = launcher.start(near, *data)
-        if not wait_until(lambda: contact.tuple_count() == self.tuples, 10):
-            raise Failure("a restarted agent did not load its tuples")
-        newcomer = launcher.start(far, "--join", contact.address)
-        begin = newcomer.events("listening")[0]["at"] / 1e9
-        is_complete = wait_until(
+        contact.stop()
+        contact.start("--data", "data")
+        until(lambda: contact.tuple_count() == self.tuples, "a restarted agent loads its tuples", 10)
+        newcomer = Peer(bed, far).start(join=[contact])
+        begin = newcomer.await_event("listening")["at"] / 1e9
+        is_complete = holds(
             lambda: newcomer.tuple_count() == self.tuples and newcomer.is_ready(), self.duration)
         return {Figure.TIME: now() - begin if is_complete else math.inf}
 
@@ -218,12 +213,11 @@ class QuietPairs(Situation):
     def duration(self) -> float:
         return 30
 
-    def measure(self, network: Network, launcher: Launcher) -> Figures:
+    def measure(self, network: Network, bed: Bed) -> Figures:
         pairs = [_add_pair(network, self.round_trip) for _ in range(self.pairs)]
-        network.start()
-        clusters = [launcher.start_cluster(pair) for pair in pairs]
+        clusters = [start_cluster(bed, pair) for pair in pairs]
         for cluster in clusters:
-            wait_for_members(cluster)
+            bed.await_members(*cluster, seconds=30)
         time.sleep(SETTLE_TIME)
         for _ in range(int(self.duration - SETTLE_TIME) // 3):
             for sender, _receiver in clusters:
@@ -242,11 +236,10 @@ class LongValue(Situation):
     def duration(self) -> float:
         return 30
 
-    def measure(self, network: Network, launcher: Launcher) -> Figures:
+    def measure(self, network: Network, bed: Bed) -> Figures:
         near, far = _add_pair(network, self.round_trip)
-        network.start()
-        writer, reader = cluster = launcher.start_cluster([near, far])
-        wait_for_members(cluster)
+        writer, reader = cluster = start_cluster(bed, [near, far])
+        bed.await_members(*cluster, seconds=30)
         # The first comparison of the maps must not fetch a value too.
         time.sleep(8)
         overheads = []
@@ -255,7 +248,7 @@ class LongValue(Situation):
             writer.put_tuple(f"key/{count}", os.urandom(self.size))
             # Needless copies may still follow when the value has arrived.
             time.sleep(4)
-            has_arrived = wait_until(lambda: reader.tuple_count() == count, 6)
+            has_arrived = holds(lambda: reader.tuple_count() == count, 6)
             overheads.append((near.bytes_sent() - sent) / self.size if has_arrived else math.inf)
         return {Figure.OVERHEAD: statistics.median(overheads)}
 

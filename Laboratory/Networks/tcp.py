@@ -1,12 +1,21 @@
 """Connections of Linux TCP: the reference for each figure, and the competing traffic."""
 
+import contextlib
 import socket
+from collections.abc import Callable
 
-from network import Host
-from system import background
+from Bed import Host, beside
 
 # The value on Linux. The type stubs of some versions of mypy lack the name.
 TCP_CONGESTION = 13
+
+
+def background(work: Callable[[], None]) -> None:
+    """Runs work in a thread, which ends quietly when its socket or pipe breaks."""
+    def work_quietly() -> None:
+        with contextlib.suppress(OSError):
+            work()
+    beside(work_quietly)
 
 
 def is_available(controller: str) -> bool:
@@ -28,10 +37,11 @@ class Connection:
 
     def __init__(self, source: Host, target: Host, controller: str) -> None:
         self._received = 0
-        self._sender = source.tcp_socket()
+        with source.entered():
+            self._sender = socket.socket()
         _select(self._sender, controller)
         self._sender.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        with target.tcp_socket() as listener:
+        with target.entered(), socket.socket() as listener:
             listener.bind((target.ip, 0))
             listener.listen()
             self._sender.connect(listener.getsockname())

@@ -5,7 +5,6 @@ Usage: beside_redis.py GRAPEVINE BROKERS
 One process sends messages of 100 bytes, and another receives them. Exit code 2 means a missed target.
 """
 
-import contextlib
 import functools
 import importlib
 import multiprocessing
@@ -14,13 +13,13 @@ import socket
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Protocol
 
 import grapevine
+from Bed import Bed
 
 ROUNDS: int = 5
 PAYLOAD: bytes = b"x" * 100
@@ -113,33 +112,31 @@ def measure(client: Client, replies: Iterator[bytes], read: Callable[[], object]
     }
 
 
-def start_redis(stack: contextlib.ExitStack, brokers: Path) -> int:
+def start_redis(bed: Bed, brokers: Path) -> int:
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
     libraries: str = ":".join(map(str, brokers.glob("usr/lib/*-linux-gnu")))
-    server: subprocess.Popen[bytes] = stack.enter_context(subprocess.Popen(
-        [str(brokers / "usr/bin/redis-server"), "--bind", "127.0.0.1", "--port", str(port), "--save", ""],
-        env={**os.environ, "LD_LIBRARY_PATH": libraries}, stdout=subprocess.PIPE,
-        cwd=stack.enter_context(tempfile.TemporaryDirectory())))
-    stack.callback(server.terminate)
+    server: subprocess.Popen[bytes] = bed.spawn(
+        brokers / "usr/bin/redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "",
+        env={**os.environ, "LD_LIBRARY_PATH": libraries}, stdout=subprocess.PIPE)
     if not any(b"Ready to accept" in line for line in server.stdout or []):
         sys.exit("Redis has not started: run 'make brokers'")
     return port
 
 
 def main(program: str, brokers: Path) -> int:
-    with contextlib.ExitStack() as stack:
-        port: int = start_redis(stack, brokers)
-        first: grapevine.Node = stack.enter_context(grapevine.start(program=program, bind="127.0.0.1:0"))
-        second: grapevine.Node = stack.enter_context(
+    with Bed() as bed:
+        port: int = start_redis(bed, brokers)
+        first: grapevine.Node = bed.enter_context(grapevine.start(program=program, bind="127.0.0.1:0"))
+        second: grapevine.Node = bed.enter_context(
             grapevine.start(program=program, bind="127.0.0.1:0", join=first.members()[0].address))
         for connect in functools.partial(Package, second.path), functools.partial(RedisPy, port):
             context = multiprocessing.get_context("spawn")
             is_listening = context.Event()
             process = context.Process(target=echo, args=(connect, is_listening))
             process.start()
-            stack.callback(process.kill)
+            bed.callback(process.kill)
             is_listening.wait(30)
         clients: list[Client] = [Package(first.path), RedisPy(port)]
         ends = [(client, client.listen("back"), client.reader()) for client in clients]
