@@ -23,7 +23,7 @@ def fetch(url):
 
 def two_servers_share_a_chat(page, shell, ann, bob):
     shell.run(page.next("sh"))
-    until("both agents", lambda: redis(6379, "ping") and redis(6380, "ping"))
+    until(lambda: redis(6379, "ping") and redis(6380, "ping"), "both agents")
     members = page.next("sh")
 
     def are_alive():
@@ -31,7 +31,7 @@ def two_servers_share_a_chat(page, shell, ann, bob):
         output, _ = shell.status()
         return all(re.search(rf"\b{name}\b.*{page.quoted('alive')}", output) for name in ("one", "two"))
 
-    until("both members", are_alive)
+    until(are_alive, "both members")
     check_excerpt(page.next("python"), "server.py")
     shell.run(page.next("sh"))
     for client in ann, bob:
@@ -39,7 +39,7 @@ def two_servers_share_a_chat(page, shell, ann, bob):
     for client in ann, bob:
         client.read(page.quoted("Connected.") + "\n")
     # A server subscribes when its first client connects, sooner than a person can type.
-    until("both subscriptions", lambda: redis(6379, "pubsub", "numsub", "socketio").endswith("\n2"))
+    until(lambda: redis(6379, "pubsub", "numsub", "socketio").endswith("\n2"), "both subscriptions")
     ann.type(page.quoted("hello") + "\n")
     bob.sees(page.next("text"))
 
@@ -50,13 +50,13 @@ def messages_arrive_after_a_pause(page, shell, ann, bob):
     shell.type(top)
     shell.read(rf"two\b[^\n]{{0,80}}{page.quoted('failed')}")
     url = re.search(r"<(http://127\.0\.0\.1:.*?)>", page.text)[1]
-    until("the web page", lambda: b"<html" in fetch(url))
-    until("the failure in the metrics", lambda: re.search(rb'"failed"\} 1\n', fetch(url + "metrics")))
+    until(lambda: b"<html" in fetch(url), "the web page")
+    until(lambda: re.search(rb'"failed"\} 1\n', fetch(url + "metrics")), "the failure in the metrics")
     for line in "are you there?", "lunch at noon":
         ann.type(page.quoted(line) + "\n")
     shell.type(page.quoted("q"))
     assert shell.status()[1] == 0
-    until("Ann's three messages", lambda: re.search(rb"redis_published\S* 3\n", fetch(url + "metrics")))
+    until(lambda: re.search(rb"redis_published\S* 3\n", fetch(url + "metrics")), "Ann's three messages")
     assert bob.unread() == ""
     shell.run(page.next("sh"))
     bob.sees(page.next("text"))
@@ -90,6 +90,6 @@ def follow(reader):
         client.interrupt()
         assert f"Usage: {name}" in client.run(f"! venv/bin/python {name}")
     shell.run(page.next("sh"))
-    until("the end of all jobs", lambda: not re.search("Running|Stopped", shell.run("jobs")))
+    until(lambda: not re.search("Running|Stopped", shell.run("jobs")), "the end of all jobs")
     assert not page.blocks, f"these blocks have not run: {page.blocks}"
     yield "the last line ends all programs"

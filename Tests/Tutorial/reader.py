@@ -1,5 +1,6 @@
 """A reader of the manual: a page, an empty folder, and terminals whose PATH has no Swift."""
 
+import functools
 import os
 import re
 import select
@@ -7,27 +8,18 @@ import shutil
 import subprocess
 import sys
 import termios
-import time
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+import Bed
+from Bed import ROOT
+
 # Chosen here: far beyond what a step takes on a busy machine.
 TIMEOUT = 180
-
-
-def until(claim, condition):
-    """Waits for a condition, and returns its value."""
-    end = time.monotonic() + TIMEOUT
-    while not (value := condition()):
-        assert time.monotonic() < end, f"timeout while waiting for {claim}"
-        time.sleep(0.1)
-    return value
+until = functools.partial(Bed.until, seconds=TIMEOUT, step=0.1)
 
 
 def redis(port, *words):
     """Returns an agent's reply, which is empty while the agent does not listen."""
-    command = ["redis-cli", "-p", str(port), *words]
-    return subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT).stdout.strip()
+    return Bed.run("redis-cli", "-p", str(port), *words, check=False, timeout=TIMEOUT).strip()
 
 
 class Page:
@@ -77,7 +69,7 @@ class Terminal:
 
     def read(self, pattern):
         """Waits for a pattern, and returns the output up to its end."""
-        match = until(repr(pattern), lambda: re.search(pattern, self.unread()))
+        match = until(lambda: re.search(pattern, self.unread()), repr(pattern))
         self.position += match.end()
         return match.string[:match.end()]
 

@@ -35,16 +35,16 @@ def exchange(reader, file, settings, command):
     """Starts a program at each agent with the page's settings, and requires that each hears the other."""
     terminals = {port: reader.terminal() for port in ("6379", "6380")}
     for port, terminal in terminals.items():
-        until("the end of earlier subscriptions", lambda: not redis(port, "pubsub", "channels"))
+        until(lambda: not redis(port, "pubsub", "channels"), "the end of earlier subscriptions")
         (reader.folder / port).mkdir(exist_ok=True)
         (reader.folder / port / file).write_text(settings.replace("6379", port))
         terminal.type(f"cd {port} && {command}\n")
     for port in terminals:
-        until("the subscription", lambda: "room" in redis(port, "pubsub", "channels"))
+        until(lambda: "room" in redis(port, "pubsub", "channels"), "the subscription")
     for port, terminal in terminals.items():
         terminal.type(f"{port}\n")
     for terminal in terminals.values():
-        until("both messages", lambda: all(f"received {port}" in terminal.unread() for port in terminals))
+        until(lambda: all(f"received {port}" in terminal.unread() for port in terminals), "both messages")
     for terminal in terminals.values():
         terminal.interrupt()
 
@@ -55,9 +55,9 @@ def follow(reader):
     for line in page.block_with("--join").splitlines():
         if line.startswith("grapevine agent"):
             shell.run(line)
-    until("both agents", lambda: redis(6379, "ping") and redis(6380, "ping"))
+    until(lambda: redis(6379, "ping") and redis(6380, "ping"), "both agents")
     for port in 7946, 7947:
-        until("both members", lambda: shell.run(f"grapevine members --agent {port} || :").count("alive") >= 2)
+        until(lambda: shell.run(f"grapevine members --agent {port} || :").count("alive") >= 2, "both members")
     (reader.folder / "room.py").write_text(DJANGO)
     exchange(reader, "settings.py", page.block_with("CHANNEL_LAYERS"),
              "PYTHONPATH=. DJANGO_SETTINGS_MODULE=settings ../venv/bin/python ../room.py")
@@ -70,12 +70,12 @@ def follow(reader):
     secret, agent = page.block_with("--redis-password").splitlines(keepends=True)
     shell.run(secret)
     shell.type(agent)
-    until("a refusal", lambda: "NOAUTH" in redis(6379, "publish", "chat", "hello"))
+    until(lambda: "NOAUTH" in redis(6379, "publish", "chat", "hello"), "a refusal")
     assert redis(6379, "-a", (reader.folder / "password").read_text().strip(), "ping") == "PONG"
     shell.interrupt()
     yield "an agent requires its password"
 
     shell.type(page.block_with("--redis-min-members"))
-    until("a refusal", lambda: "CLUSTERDOWN" in redis(6379, "ping"))
+    until(lambda: "CLUSTERDOWN" in redis(6379, "ping"), "a refusal")
     shell.interrupt()
     yield "an agent with too few members refuses its clients"
