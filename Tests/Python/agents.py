@@ -1,31 +1,27 @@
 """Real agents on loopback addresses of their own, and the programs beside them."""
 
 import contextlib
-import json
+import functools
 import os
 import random
-import signal
-import socket
 import subprocess
 import sys
 import textwrap
-import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from Bed import Agent, Bed, wait
+
 # Far beyond what a step takes on a busy machine.
 PATIENCE = 90
+until = functools.partial(wait.until, seconds=PATIENCE, step=0.02)
 
 
-def until(condition):
-    """Waits for a true result, and returns it."""
-    end = time.monotonic() + PATIENCE
-    while True:
+def once_served(condition):
+    """Returns a condition that is false while its server does not listen yet."""
+    def attempt():
         with contextlib.suppress(OSError):
-            if result := condition():
-                return result
-        assert time.monotonic() < end, "the condition has not come true"
-        time.sleep(0.02)
+            return condition()
+    return attempt
 
 
 def host():
@@ -42,63 +38,33 @@ def processes(marker):
     return found
 
 
-class Agent:
-    def __init__(self, bed, name, options, program, user):
-        self.bed, self.name, self.user = bed, name, user
-        self.address, self.path = f"{host()}:7946", str(bed.home / f"{name}.ctl")
-        self.command = [program, "agent", "--name", name, "--bind", self.address, "--no-deliveries", *options]
+class Member(Agent):
+    # The package's name for the socket.
+    path = property(lambda self: self.control, lambda self, path: setattr(self, "control", path))
 
     def start(self, waits=True):
-        contacts = [f"--join={other.address}" for other in self.bed.agents if other is not self]
-        self.process = self.bed.spawn(*self.command, "--control", self.path, *contacts, **self.user)
-        until(lambda: self.ask("health")[0]["ready"] or not waits)
-
-    def stop(self, number=signal.SIGTERM):
-        self.process.send_signal(number)
-        self.process.wait(PATIENCE)
-
-    def ask(self, line, value=b""):
-        with socket.socket(socket.AF_UNIX) as control:
-            control.connect(self.path)
-            control.sendall(line.encode() + b"\n" + value)
-            with control.makefile("rb") as answer:
-                return [json.loads(line) for line in answer] or [{"ready": False}]
-
-    def tuples(self):
-        return {line["key"]: line["value"] for line in self.ask("tuple-list") if "key" in line}
-
-    @contextlib.contextmanager
-    def paused(self):
-        self.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
-        try:
-            yield
-        finally:
-            self.process.send_signal(signal.SIGCONT)
+        super().start(join=[other for other in self.bed.agents if other is not self])
+        until(lambda: not waits or self.is_ready())
+        return self
 
 
-class Bed:
-    def __init__(self, home, program):
-        self.home, self.program, self.agents, self.started = home, program, [], []
+class PythonBed(Bed):
+    def __init__(self):
+        super().__init__()
+        self.home, self.pipes = self.folder, self.enter_context(contextlib.ExitStack())
 
-    def agent(self, *options, program=None, **user):
-        agent = Agent(self, f"m{len(self.agents) + 1}", options, program or self.program, user)
-        agent.start()
-        self.agents.append(agent)
-        return agent
+    def agent(self, *options, **settings):
+        """Starts a further member, and waits until it is ready."""
+        name = f"m{len(self.agents) + 1}"
+        agent = Member(self, name, "--no-deliveries", *options, address=f"{host()}:7946", **settings)
+        agent.path = str(self.home / f"{name}.ctl")
+        return agent.start()
 
     def spawn(self, *words, **more):
-        self.started.append(subprocess.Popen(
-            words, **{"stdin": subprocess.DEVNULL, "cwd": self.home, "text": True, **more}))
-        return self.started[-1]
+        return self.pipes.enter_context(super().spawn(*words, **{"text": True, **more}))
 
     def python(self, text, *words, **more):
         """Starts a program whose standard input and output are pipes."""
         program = "import os, sys, time, grapevine\n" + textwrap.dedent(text)
         return self.spawn(
             sys.executable, "-uc", program, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **more)
-
-    def end(self):
-        for process in self.started:
-            with process:
-                process.kill()

@@ -7,7 +7,8 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from agents import ROOT, Bed, processes, until
+from agents import PythonBed, processes, until
+from Bed import ROOT
 
 import grapevine
 
@@ -23,23 +24,26 @@ def pytest_addoption(parser):
 
 @pytest.fixture
 def bed(request, monkeypatch):
-    with tempfile.TemporaryDirectory(prefix="grapevine-python-", dir="/tmp") as folder:
-        home = Path(folder)
+    with PythonBed() as bed:
+        home, folder = bed.home, str(bed.home)
         for name in "bin", "tmp", "run":
             (home / name).mkdir()
         (home / "bin/grapevine").symlink_to(Path(request.config.getoption("grapevine")).resolve())
         for name, value in {
             "PATH": f"{home}/bin:{os.environ['PATH']}", "TMPDIR": f"{home}/tmp",
             "XDG_RUNTIME_DIR": f"{home}/run",
-            "PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": str(ROOT / "Python"),
+            "PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": f"{ROOT}/Python:{ROOT}/Tests",
         }.items():
             monkeypatch.setenv(name, value)
         monkeypatch.delenv("GRAPEVINE_AGENT", raising=False)
         monkeypatch.setattr(tempfile, "tempdir", f"{home}/tmp")
-        bed = Bed(home, str(home / "bin/grapevine"))
+        bed.program = str(home / "bin/grapevine")
         try:
             yield bed
-            bed.end()
+            bed.kill_all()
+            # Forks end with their input.
+            bed.pipes.close()
+            print(*bed.log_ends(), sep="\n")
             until(lambda: not processes(folder))
             assert not list((home / "tmp").iterdir())
         finally:

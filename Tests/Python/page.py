@@ -6,7 +6,8 @@ import os
 import re
 from pathlib import Path
 
-from agents import ROOT, until
+from agents import until
+from Bed import ROOT
 
 import grapevine
 

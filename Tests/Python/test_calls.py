@@ -10,7 +10,8 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from agents import PATIENCE, ROOT, host, until
+from agents import PATIENCE, host, until
+from Bed import ROOT
 
 import grapevine
 from grapevine import Change

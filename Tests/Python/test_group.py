@@ -8,7 +8,7 @@ import socket
 import subprocess
 
 import pytest
-from agents import ROOT
+from Bed import ROOT
 
 import grapevine
 

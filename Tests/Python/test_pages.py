@@ -11,7 +11,8 @@ import urllib.error
 import urllib.request
 
 import pytest
-from agents import PATIENCE, ROOT, host, until
+from agents import PATIENCE, host, once_served, until
+from Bed import ROOT
 from page import blocks
 
 NGINX = ROOT / ".build/proxies/usr/sbin/nginx"
@@ -75,12 +76,12 @@ def test_nginx_fails_no_request_through_a_kill_and_a_rolling_restart(bed):
             address = host()
             line = register.replace("$(hostname)", f"host{number}").replace("10.0.0.4", address)
             programs[f"{address}:8000"] = shell(agent, f"exec {line.strip()} --bind {address} 2>/dev/null")
-            until(lambda: get(f"{address}:8000"))
+            until(once_served(lambda: get(f"{address}:8000")))
         shell(agents[0], "exec nginx")
         until((home / "nginx.pid").exists)
         shell(agents[0], follow.replace("/etc/nginx", str(home)))
         agents[0].ask(f"tuple-put service/web/hostile {len(hostile)}", hostile.encode())
-        until(lambda: is_listed(programs) and all(get(front) for _ in range(20)))
+        until(once_served(lambda: is_listed(programs) and all(get(front) for _ in range(20))))
         requesting = threading.Thread(target=request_until_over)
         requesting.start()
         stack.callback(requesting.join)

@@ -10,7 +10,7 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from agents import PATIENCE, host, until
+from agents import PATIENCE, host, once_served, until
 
 import grapevine
 
@@ -74,7 +74,7 @@ def test_each_worker_of_a_server_follows_flags_and_ends_its_tuples(bed, monkeypa
         os.kill(first, signal.SIGCONT)
         return all(condition(*state) for state in workers.values())
 
-    until(lambda: all_see(lambda flag, heard, is_stale: not is_stale))
+    until(once_served(lambda: all_see(lambda flag, heard, is_stale: not is_stale)))
     with grapevine.connect() as node:
         node.put("flags/f", "on")
         until(lambda: node.broadcast("news", "") or all_see(lambda flag, heard, _: flag == "on" and heard))

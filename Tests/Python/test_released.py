@@ -8,7 +8,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from agents import PATIENCE, ROOT, Agent, Bed, until
+from agents import PATIENCE, PythonBed, host, until
+from Bed import ROOT, Agent
 
 import grapevine
 
@@ -26,6 +27,7 @@ class Release(NamedTuple):
     def unpack(self, folder: Path) -> None:
         """Writes its package, the tests, and the pages with samples into a folder."""
         paths: list[str] = ["Python", "Tests/Python", "Docs/python.md", "README.md"]
+        paths += ["Tests/Bed"] * (self.version > (0, 7, 0))
         archive: bytes = subprocess.check_output(
             ["git", "archive", self.program.parent.name, *paths], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
@@ -45,7 +47,9 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
             metafunc.parametrize(name, chosen, ids=[release.program.parent.name[:8] for release in chosen])
 
 
-def test_released_programs_work_with_either_package_and_either_agent(bed: Bed, release: Release) -> None:
+def test_released_programs_work_with_either_package_and_either_agent(
+    bed: PythonBed, release: Release
+) -> None:
     runs: dict[Path, subprocess.Popen[str]] = {}
     # The old agent may be built without optimization, so it gets no bursts.
     for package, agent, tests in ("old", "new", PROGRAMS), ("new", "new", PROGRAMS), ("new", "old", SAMPLES):
@@ -68,19 +72,20 @@ def test_released_programs_work_with_either_package_and_either_agent(bed: Bed, r
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL], ids=["stopped", "killed"])
 def test_a_running_hold_and_a_running_program_continue_through_an_upgrade_of_their_agent(
-    bed: Bed, release: Release, number: int, monkeypatch: pytest.MonkeyPatch
+    bed: PythonBed, release: Release, number: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     release.unpack(bed.home)
     monkeypatch.setenv("PYTHONPATH", str(bed.home / "Python"))
     witness: Agent = bed.agent()
-    agent: Agent = Agent(bed, "upgraded", ["--data=data", "--join", witness.address], release.program, {})
+    agent: Agent = Agent(bed, "upgraded", "--no-deliveries", "--data=data", "--join", witness.address)
+    agent.options += ["--name", agent.name, "--bind", f"{host()}:7946"]
     # The default socket: a running client does not search for it again.
-    agent.path = str(bed.home / "run/grapevine/7946.sock")
+    agent.control = str(bed.home / "run/grapevine/7946.sock")
 
     def start(program: Path | str) -> str:
         """Starts the agent, and returns its run."""
-        agent.process = bed.spawn(program, *agent.command[1:])
-        until(lambda: agent.ask("health")[0]["ready"])
+        agent.process = bed.spawn(program, "agent", *agent.options)
+        until(agent.is_ready)
         return agent.ask("health")[0]["member"]
 
     def versions() -> list[str]:
@@ -88,14 +93,14 @@ def test_a_running_hold_and_a_running_program_continue_through_an_upgrade_of_the
 
     start(release.program)
     hold: subprocess.Popen[str] = bed.spawn(
-        release.program, "tuples", "hold", "--agent", agent.path, "web/1", "up", "--", "sleep", "600")
+        release.program, "tuples", "hold", "--agent", agent.control, "web/1", "up", "--", "sleep", "600")
     worker: subprocess.Popen[str] = bed.python("""
         node = grapevine.connect(sys.argv[1], timeout=None)
         node.put("web/2", grapevine.__file__, ephemeral=True, timeout=None)
         flags = node.mirror("flags/", timeout=None)
         while flags.get("stop") != b"yes":
             time.sleep(0.02)
-        """, agent.path)
+        """, agent.control)
     held: dict[str, str] = {"web/1": "up", "web/2": str(bed.home / "Python/grapevine/__init__.py")}
     until(lambda: witness.tuples() == held)
 
@@ -136,7 +141,7 @@ def test_a_call_works_or_names_the_version(bed, without_package):
         assert "older than this command" in subprocess.run(hold, capture_output=True, text=True).stderr
         old.stop()
         other.remove("a/1")
-        old.command[0] = bed.program
+        old.program = bed.program
         old.start()
         node.put("a/2", "", ephemeral=True)
         until(lambda: mirror == {"2": b""} and not mirror.is_stale)
