@@ -70,7 +70,7 @@ class Project:
             self.containers[-1].start(self.service["command"])
         form, *check = self.service["healthcheck"]["test"]
         assert form == "CMD", "the image has no shell"
-        until("all containers are healthy", lambda: self.succeeds_everywhere(check))
+        until(lambda: self.succeeds_everywhere(check), "all containers are healthy")
 
     def succeeds_everywhere(self, words: list[str]) -> bool:
         return all(one.space.succeeds(one.script(words)) for one in self.containers)
@@ -85,7 +85,7 @@ def test_a_scaled_service_of_compose_is_one_cluster_for_tuples_and_redis_clients
         subprocess.run(["bash", "-ec", script], cwd=network.directory, check=True, capture_output=True)
         outputs: list[str] = [project.follow(line) for line in commands.splitlines()]
         assert outputs[-1] == "green", outputs
-        until("five are members", lambda: project.succeeds_everywhere("grapevine health --members 5".split()))
+        until(lambda: project.succeeds_everywhere("grapevine health --members 5".split()), "five are members")
 
         (url,) = re.findall(r"`(redis://.*?)`", (ROOT / "Docs/deploy.md").read_text())
         url = filled(url, {"PASSWORD": project.secrets["password"].read_text().strip()})
@@ -98,6 +98,6 @@ def test_a_scaled_service_of_compose_is_one_cluster_for_tuples_and_redis_clients
         heard: Path = network.directory / "subscriber.log"
         application.start(f"exec {last} subscribe chat >{heard} 2>&1")
         count: str = f"{first} pubsub numsub chat"
-        until("the subscriber is counted", lambda: application.run(count).split() == ["chat", "1"])
+        until(lambda: application.run(count).split() == ["chat", "1"], "the subscriber is counted")
         application.run(f"{first} publish chat hello")
-        until("the message arrives", lambda: "hello" in heard.read_text())
+        until(lambda: "hello" in heard.read_text(), "the message arrives")

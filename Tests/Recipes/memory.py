@@ -3,14 +3,13 @@
 import hashlib
 import json
 import os
-import socket
 import sqlite3
 import subprocess
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from pathlib import Path
 
+from Bed import Agent, Bed
 from machines import until
 from pages import manifests
 
@@ -47,53 +46,29 @@ def control_group():
         group.rmdir()
 
 
-class Agent:
+class LimitedAgent(Agent):
     """An agent in a control group and a network of its own. As in a pod, its commands share the group."""
 
-    def __init__(self, program, group, directory, has_store):
+    def __init__(self, bed, group, has_store):
+        super().__init__(
+            bed, "agent", "--log-level", "error", *["--data", "data"] * has_store, address="0.0.0.0:7946",
+            stdout=subprocess.DEVNULL)
         self.enter = ["sh", "-c", f'echo $$ >{group}/cgroup.procs && exec "$@"', "sh"]
-        self.program, self.socket = program, f"{directory}/control"
-        self.process = subprocess.Popen(
-            [
-                *self.enter,
-                "unshare",
-                "--net",
-                program,
-                "agent",
-                "--bind",
-                "0.0.0.0:7946",
-                "--control",
-                self.socket,
-                "--log-level",
-                "error",
-                *(["--data", f"{directory}/data"] * has_store),
-            ],
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-        )
-        until("the agent is ready", lambda: self.process.poll() is not None or self.run("health")[0] == 0)
-        assert self.process.poll() is None, f"the agent has ended with {self.process.returncode}"
+        self.wrapper = [*self.enter, "unshare", "--net"]
 
-    def start(self, *words, **streams):
-        return subprocess.Popen(
-            [*self.enter, self.program, *words, "--agent", self.socket],
+    def command(self, *words, **streams):
+        return self.bed.spawn(
+            *self.enter, self.program, *words, "--agent", self.control,
             **{"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, **streams},
         )
 
-    def run(self, *words, **streams):
-        process = self.start(*words, **streams)
+    def attempt(self, *words, **streams):
+        process = self.command(*words, **streams)
         output = process.communicate(timeout=600)[0]
         return process.returncode, output
 
     def put(self, key, value):
-        with socket.socket(socket.AF_UNIX) as client:
-            client.connect(self.socket)
-            client.sendall(f"tuple-put {key} {len(value)} no-wait\n{value}".encode())
-            return b'"version"' in client.recv(4096)
-
-    def stop(self):
-        self.process.terminate()
-        return self.process.wait()
+        return "version" in self.ask(f"tuple-put {key} {len(value)} no-wait", value.encode())[0]
 
 
 def value(key, length, generation):
@@ -113,7 +88,7 @@ def check_lines(lines, keys, length):
 
 
 def check_list(agent, keys, length):
-    process = agent.start("tuples", "list", "--json", stderr=None)
+    process = agent.command("tuples", "list", "--json", stderr=None)
     check_lines(process.stdout, keys, length)
     assert process.wait() == 0
 
@@ -138,7 +113,7 @@ def check_watch(watch, keys, length):
 def check_backup(agent, file, keys, length):
     """A restore writes in order of the keys. So at any one moment, the restored keys precede the others."""
     with open(file, "wb") as output:
-        assert agent.run("tuples", "backup", "-", stdout=output, stderr=None)[0] == 0
+        assert agent.attempt("tuples", "backup", "-", stdout=output, stderr=None)[0] == 0
     with closing(sqlite3.connect(file)) as backup:
         generations = []
         for key, (name, saved) in zip(
@@ -151,47 +126,43 @@ def check_backup(agent, file, keys, length):
 
 def check_restore(agent, file):
     with open(file, "rb") as source:
-        code, output = agent.run("tuples", "restore", "-", stdin=source)
+        code, output = agent.attempt("tuples", "restore", "-", stdin=source)
     assert code == 0, output
 
 
 def survive(packages, length, has_store):
-    with control_group() as group, tempfile.TemporaryDirectory(dir=packages.directory) as directory:
-        agent, watches = Agent(packages.image / "rootfs/usr/bin/grapevine", group, directory, has_store), []
-        try:
-            keys, saved = [], f"{directory}/saved"
-            while agent.put(key := f"service/{len(keys):06}", value(key, length, 0)):
-                keys.append(key)
-            assert agent.run("tuples", "backup", saved)[0] == 0
-            assert all(agent.put(key, value(key, length, 1)) for key in keys)
-            if has_store:
-                until("the disk has all", lambda: b'"pending":0' in agent.run("tuples", "count", "--json")[1])
-            watches = [agent.start("tuples", "watch", "--json", stderr=None) for _ in range(3)]
-            with ThreadPoolExecutor(12) as pool:
-                calls = [pool.submit(check_watch, watch, keys, length) for watch in watches[:2]]
-                for number in range(3):
-                    calls += [
-                        pool.submit(check_list, agent, keys, length),
-                        pool.submit(check_backup, agent, f"{directory}/{number}", keys, length),
-                        pool.submit(check_restore, agent, saved),
-                    ]
-                for call in calls[2:] + calls[:2]:
-                    if call.exception():
-                        agent.process.kill()
-                        call.result()
-            # This one has not been read so far.
-            check_watch(watches[2], keys, length)
-            for watch in watches:
-                watch.terminate()
-            assert [watch.wait() for watch in watches] == [0, 0, 0] and agent.stop() == 0
-            if has_store:
-                agent = Agent(agent.program, group, directory, has_store)
-                assert int(agent.run("tuples", "count")[1]) == len(keys)
-            return f"{len(keys)} tuples"
-        finally:
-            for process in [*watches, agent.process]:
-                process.kill()
-                process.wait()
+    with control_group() as group, Bed(packages.image / "rootfs/usr/bin/grapevine") as bed:
+        agent, directory = LimitedAgent(bed, group, has_store), bed.folder
+        until(agent.start().is_ready)
+        keys, saved = [], f"{directory}/saved"
+        while agent.put(key := f"service/{len(keys):06}", value(key, length, 0)):
+            keys.append(key)
+        assert agent.attempt("tuples", "backup", saved)[0] == 0
+        assert all(agent.put(key, value(key, length, 1)) for key in keys)
+        if has_store:
+            until(lambda: agent.request("tuple-count")["store"]["pending"] == 0, "the disk has all")
+        watches = [agent.command("tuples", "watch", "--json", stderr=None) for _ in range(3)]
+        with ThreadPoolExecutor(12) as pool:
+            calls = [pool.submit(check_watch, watch, keys, length) for watch in watches[:2]]
+            for number in range(3):
+                calls += [
+                    pool.submit(check_list, agent, keys, length),
+                    pool.submit(check_backup, agent, f"{directory}/{number}", keys, length),
+                    pool.submit(check_restore, agent, saved),
+                ]
+            for call in calls[2:] + calls[:2]:
+                if call.exception():
+                    agent.process.kill()
+                    call.result()
+        # This one has not been read so far.
+        check_watch(watches[2], keys, length)
+        for watch in watches:
+            watch.terminate()
+        assert [watch.wait() for watch in watches] == [0, 0, 0] and agent.stop() == 0
+        if has_store:
+            until(agent.start().is_ready)
+            assert int(agent.attempt("tuples", "count")[1]) == len(keys)
+        return f"{len(keys)} tuples"
 
 
 def test_a_full_agent_with_short_tuples_survives_three_of_each_command_at_once(packages):

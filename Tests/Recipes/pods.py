@@ -141,13 +141,13 @@ class Cluster:
     def agree(self, key, value):
         members = f"grapevine health --members {len(self.pods)}"
         until(
-            f"all pods have {key}",
             lambda: all(pod.attempt(members)[0] == 0 and pod.get(key) == value for pod in self.pods.values()),
+            f"all pods have {key}",
         )
 
     def begin(self):
         self.start(*range(self.object["spec"]["replicas"]))
-        until("all pods are ready", lambda: all(pod.is_ready() for pod in self.pods.values()))
+        until(lambda: all(pod.is_ready() for pod in self.pods.values()), "all pods are ready")
         assert self.pods[0].attempt("grapevine tuples put schema 42")[0] == 0
         self.agree("schema", "42")
 
@@ -159,7 +159,7 @@ def test_a_pod_with_an_empty_volume_waits_for_pending_ones_and_one_with_tuples_s
         cluster.stop(0, 1, 2)
         cluster.follow("rm -r data-grapevine-0-claim")
         cluster.start(0)
-        never("the empty pod is ready", cluster.pods[0].is_ready, 35)
+        never(cluster.pods[0].is_ready, "the empty pod is ready", 35)
         assert cluster.pods[0].attempt("grapevine tuples put --if-absent schema 1")[0] == 1
         cluster.stop(0)
         cluster.start(2)
@@ -179,7 +179,7 @@ def test_a_backup_gets_out_of_pods_with_both_families_and_into_others_with_anoth
         new = Cluster(other, packages)
         new.begin()
         new.pods[1].attempt("grapevine tuples remove schema")
-        until("the removal arrives", lambda: new.pods[0].attempt("grapevine tuples get schema")[0] == 3)
+        until(lambda: new.pods[0].attempt("grapevine tuples get schema")[0] == 3, "the removal arrives")
         assert "1 tuple was written" in new.follow(restore)
         new.agree("schema", "42")
 
@@ -190,7 +190,7 @@ def test_a_deployment_keeps_its_tuples_through_an_update_and_its_messages_out_of
         cluster.begin()
         for old in range(3):
             cluster.start(old + 3)
-            until("the new pod is ready", cluster.pods[old + 3].is_ready)
+            until(cluster.pods[old + 3].is_ready, "the new pod is ready")
             cluster.stop(old)
         cluster.agree("schema", "42")
         code, text = cluster.pods[3].attempt("grapevine send --count 10s confidential")
@@ -207,9 +207,9 @@ def test_redis_clients_in_pods_with_the_sidecar_hear_each_other(packages):
         cli, heard = f"redis-cli -u {server['env'][0]['value']}", network.directory / "heard"
         cluster.pods[2].space.start(f"exec {cli} subscribe chat >{heard}")
         count = f"{cli} pubsub numsub chat"
-        until("the subscriber is counted", lambda: cluster.pods[0].space.run(count).split() == ["chat", "1"])
+        until(lambda: cluster.pods[0].space.run(count).split() == ["chat", "1"], "the subscriber is counted")
         cluster.pods[0].space.run(f"{cli} publish chat hello")
-        until("the message arrives", lambda: "hello" in heard.read_text())
+        until(lambda: "hello" in heard.read_text(), "the message arrives")
         # The application's container has another user, and the pod's fsGroup.
         pod = cluster.pods[0]
         own = pod.enter.replace("--userspec=7946:7946", "--userspec=1234:1234 --groups=7946")
@@ -226,7 +226,7 @@ def test_the_page_names_the_image_that_is_built_and_a_command_names_the_missing_
         agent = f"chroot --userspec=1234:1234 {packages.image}/rootfs grapevine agent --control none"
         space.start(f"{agent} --bind 127.0.0.1:7946 --on joined=true >{log} 2>&1")
         space.start(f"{agent} --bind 127.0.0.1:7947 --join 127.0.0.1:7946")
-        until("the cause is logged", lambda: log.exists() and "there is no /bin/sh" in log.read_text())
+        until(lambda: log.exists() and "there is no /bin/sh" in log.read_text(), "the cause is logged")
 
 
 def test_the_image_writes_to_its_directories_and_is_healthy_without_volumes(packages):
@@ -235,6 +235,6 @@ def test_the_image_writes_to_its_directories_and_is_healthy_without_volumes(pack
         space.run(f"cp -a {packages.image}/rootfs {root}; mount -t proc proc {root}/proc")
         enter = f"chroot --userspec=7946:7946 {root} grapevine"
         space.start(f"{enter} agent --data /var/lib/grapevine --redis unix:/run/grapevine/redis")
-        until("the agent is healthy", lambda: space.succeeds(f"{enter} health"))
+        until(lambda: space.succeeds(f"{enter} health"), "the agent is healthy")
         space.run(f"{enter} tuples put schema 42; redis-cli -s {root}/run/grapevine/redis ping")
         assert (root / "usr/share/doc/grapevine/libc6.txt").exists()

@@ -1,6 +1,6 @@
 """Runs the recipes of the manual from its own text, with the packages and the image that users get.
 
-Usage: run.py OUT RELEASED-AGENT [PATTERN]
+Usage: PYTHONPATH=Tests run.py OUT RELEASED-AGENT [PATTERN]
 
 Machines are namespaces, so all traffic stays among them, and this machine's system is not changed.
 systemctl.py, pods.py and compose.py play the parts of systemd, Kubernetes and Docker Compose.

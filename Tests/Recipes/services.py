@@ -118,15 +118,15 @@ def deploy(network, packages, joins=None, count=3):
 
 def agree(machines, tuples):
     until(
-        f"all have {tuples}",
         lambda: all(
             machine.has_company(len(machines)) and machine.tuples() == tuples for machine in machines
         ),
+        f"all have {tuples}",
     )
 
 
 def write(machines, **tuples):
-    until("all are members", lambda: all(machine.has_company(len(machines)) for machine in machines))
+    until(lambda: all(machine.has_company(len(machines)) for machine in machines), "all are members")
     for key, value in tuples.items():
         machines[0].run(f"grapevine tuples put {key} {value}")
     agree(machines, machines[0].tuples())
@@ -135,10 +135,10 @@ def write(machines, **tuples):
 def switch_off(machine, others):
     machine.run("systemctl kill grapevine")
     until(
-        "the others notice",
         lambda: all(
             machine.name in other.attempt("grapevine members --status failed")[1] for other in others
         ),
+        "the others notice",
     )
 
 
@@ -170,7 +170,7 @@ def test_a_new_cluster_waits_for_a_machine_that_is_off_and_an_empty_volume_is_fi
     with Network() as network:
         machines = prepare(network, packages)
         starts = [machine.space.start(blocks("deploy.md", "Start")[0]) for machine in machines[:2]]
-        never("two of three are ready", lambda: any(machine.has_company(1) for machine in machines), 12)
+        never(lambda: any(machine.has_company(1) for machine in machines), "two of three are ready", 12)
         machines[2].run(blocks("deploy.md", "Start")[0])
         assert [finish(start)[0] for start in starts] == [0, 0]
         write(machines, schema="42")
@@ -190,7 +190,7 @@ def test_the_last_machine_serves_its_own_disk_and_takes_the_others_back(packages
         assert last.tuples() == {"schema": "42", "old": "1"} and not last.succeeds(
             "grapevine health --members 2"
         )
-        until("it is logged", lambda: "serves the tuples of its store alone" in last.journal.read_text())
+        until(lambda: "serves the tuples of its store alone" in last.journal.read_text(), "it is logged")
         last.run("grapevine tuples remove old")
         each(machines[:2], lambda machine: machine.run("systemctl start grapevine"))
         agree(machines, {"schema": "42"})
@@ -246,7 +246,7 @@ def test_a_restore_after_a_change_of_the_key_locks_nobody_out(packages):
         agree(machines, {"schema": "42", "old": "1"})
         # What the page warns of.
         first.run("install -o grapevine -m 600 /var/backups/old-keys /var/lib/grapevine/keys")
-        until("the agent warns", lambda: "has other keys than those in use" in first.journal.read_text())
+        until(lambda: "has other keys than those in use" in first.journal.read_text(), "the agent warns")
         first.run(re.search(r"'(grapevine keys use \w+)'", first.journal.read_text())[1])
         first.run("systemctl restart grapevine")
         agree(machines, {"schema": "42", "old": "1"})
@@ -259,7 +259,7 @@ def test_a_restart_lets_a_command_finish_and_files_are_those_of_the_caller(packa
             "echo 'on tuple:schema=cd /var/lib/grapevine; echo begun >>ran; sleep 3; echo done >>ran' "
             ">>/etc/grapevine/agent.conf; rm -f /bin/kill; systemctl reload grapevine"
         )
-        until("the command runs", lambda: first.succeeds("test -e /var/lib/grapevine/ran"))
+        until(lambda: first.succeeds("test -e /var/lib/grapevine/ran"), "the command runs")
         assert first.run("systemctl restart grapevine; cat /var/lib/grapevine/ran") == "begun\ndone\n"
         agree(machines, {"schema": "42", "old": "1"})
         first.run(
@@ -289,8 +289,8 @@ def test_going_back_keeps_a_removal_and_a_new_key_and_an_upgrade_waits_for_a_mac
         assert not machines[0].succeeds(filled(upgrade, {"grapevine*_": "grapevine_"}))
         assert machines[0].version() == packages.released
         waiting = machines[0].space.start(upgrade)
-        until("the new agent runs", lambda: machines[0].succeeds("grapevine health --members 2"))
-        never("the upgrade ends without the third machine", lambda: waiting.poll() is not None, 5)
+        until(lambda: machines[0].succeeds("grapevine health --members 2"), "the new agent runs")
+        never(lambda: waiting.poll() is not None, "the upgrade ends without the third machine", 5)
         machines[2].run("systemctl start grapevine")
         assert finish(waiting)[0] == 0
         for machine in machines[1:]:
@@ -309,7 +309,7 @@ def test_a_service_that_has_crashed_marks_no_message_that_it_never_had(packages)
         crashed.run("systemctl start grapevine")
         heard = network.directory / "heard"
         crashed.space.start(f"exec grapevine listen --json --from start >{heard}")
-        until("all arrive", lambda: heard.exists() and heard.read_text().count("missed-") == 20)
+        until(lambda: heard.exists() and heard.read_text().count("missed-") == 20, "all arrive")
         assert "repeated" not in heard.read_text(), heard.read_text()
 
 
@@ -320,7 +320,7 @@ def test_a_machine_that_missed_a_change_of_the_key_is_named_and_does_not_serve_a
         switch_off(off, machines[:2])
         assert off.name in change_key(machines[0]).split("are away")[-1].splitlines()[0]
         assert not off.succeeds("systemctl start grapevine")
-        until("the cause is logged", lambda: "keys" in off.journal.read_text())
+        until(lambda: "keys" in off.journal.read_text(), "the cause is logged")
         assert "alone" not in off.journal.read_text()
         off.run("systemctl stop grapevine")
         mend_keys(off, machines[0])

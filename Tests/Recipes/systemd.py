@@ -54,9 +54,9 @@ def boot(network, space, name, packages):
     shared = network.directory
     space.start(BOOT.format(name=name, shared=shared, packages=packages, groups=" ".join(map(str, groups))))
     processes = groups[-1] / "payload/init.scope/cgroup.procs"
-    until("systemd runs", lambda: processes.exists() and len(processes.read_text().split()) == 1)
+    until(lambda: processes.exists() and len(processes.read_text().split()) == 1, "systemd runs")
     pid = processes.read_text().strip()
     (shared / f"{name}.pid").write_text(pid)
     space.enter = ["nsenter", f"--target={pid}", "--net", "--mount", "--uts", "--ipc", "--pid"]
-    until("systemd has booted", lambda: space.succeeds("systemctl is-active basic.target"))
+    until(lambda: space.succeeds("systemctl is-active basic.target"), "systemd has booted")
     space.start("exec journalctl --follow --unit=grapevine --output=cat >>/var/log/grapevine.log")
