@@ -113,11 +113,12 @@ class Agent:
 
     def ask(self, line: str, value: bytes = b"") -> list[Record]:
         """Returns the whole lines of the answer. Raises OSError when the agent is not there."""
-        with socket.socket(socket.AF_UNIX) as control, control.makefile("rb") as answer:
+        with socket.socket(socket.AF_UNIX) as control:
             control.settimeout(TIMEOUT)
             control.connect(self.control)
             control.sendall(line.encode() + b"\n" + value)
-            return [json.loads(each) for each in answer if each.endswith(b"\n")]
+            answer = b"".join(iter(lambda: control.recv(1 << 16), b""))
+        return [json.loads(each.decode()) for each in answer.split(b"\n")[:-1]]
 
     def request(self, line: str, value: bytes = b"") -> Record:
         """Returns the last line of the answer, and fails unless that is a success."""
