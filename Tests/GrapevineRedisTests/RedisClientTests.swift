@@ -10,10 +10,10 @@ private let hasClients = ["/usr/bin/redis-cli", "/usr/lib/python3/dist-packages/
 
 private func run(_ check: String) throws {
   let script = Repository.root.appending(path: "Tests/Redis/run.py").path
-  let modules = "PYTHONPATH=" + Repository.root.appending(path: "Tests").path
   let running = try RunningProgram(
-    [modules, "/usr/bin/python3", "-B", script, RunningProgram.grapevine.path, check],
-    program: URL(filePath: "/usr/bin/env"))
+    ["-B", script, RunningProgram.grapevine.path, check],
+    environment: ["PYTHONPATH": Repository.root.appending(path: "Tests").path],
+    program: URL(filePath: "/usr/bin/python3"))
   let result = running.finish()
   #expect(result.code == 0, "\(result.output)\(result.error)")
 }
