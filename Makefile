@@ -183,7 +183,7 @@ bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure: Measure
 bench-python: linux agent-packages brokers  ## Measure: Measure the Python package beside redis-py (Linux)
 	@Scripts/need python3 python3-redis
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
-	PYTHONPATH=Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers
+	PYTHONPATH=Tests:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers
 
 BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARGUMENTS),,all)),$(MAKE) networks,\
   echo "For the rows on slow, far and lossy links, run 'make networks' on Linux as root." >&2)
@@ -192,14 +192,14 @@ BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARG
 networks: linux agent-packages  ## Measure: Measure on slow, far and lossy links, beside TCP (Linux, as root; NETWORK_ARGUMENTS="...")
 	Scripts/need iproute2 python3 gcc
 	$(RELEASE) --product grapevine
-	Laboratory/Networks/measure.py $(RELEASE_BIN)/grapevine $(NETWORK_ARGUMENTS)
+	PYTHONPATH=Tests python3 -B Laboratory/Networks/measure.py $(RELEASE_BIN)/grapevine $(NETWORK_ARGUMENTS)
 
 .PHONY: fleet
 fleet: linux agent-packages  ## Measure: Start, deploy, partition and kill 100 real agents (Linux, as root; FLEET_ARGUMENTS="...")
 	Scripts/need iproute2 python3
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
 	$(if $(BUILT),,$(RELEASE) --product grapevine-simulate)
-	PYTHONPATH=Laboratory/Networks python3 -B Laboratory/Fleet/operate.py $(RELEASE_BIN) $(FLEET_ARGUMENTS)
+	PYTHONPATH=Tests:Laboratory/Networks python3 -B Laboratory/Fleet/operate.py $(RELEASE_BIN) $(FLEET_ARGUMENTS)
 
 # The brokers that `bench` measures fan-out beside. Their packages would start servers, so they are only unpacked.
 brokers:
@@ -332,18 +332,19 @@ life: toolchain  ## Simulate: Simulate months of deploys, restarts and faults (L
 	$(SIMULATE) --life $(LIFE_ARGUMENTS)
 
 wall: linux agent-packages  ## Test: Show agents getting around a wall that really drops UDP (Linux, as root)
-	Scripts/need iproute2 nftables
+	Scripts/need iproute2 nftables python3
 	$(RELEASE) --product grapevine
-	Scripts/udp-wall $(RELEASE_BIN)/grapevine
+	PYTHONPATH=Tests python3 -B Laboratory/Networks/udp_wall.py $(RELEASE_BIN)/grapevine
 
 limits: linux agent-packages  ## Measure: Measure --rate-limit and urgent messages (Linux, as root)
-	Scripts/need iproute2
+	Scripts/need iproute2 python3
 	$(RELEASE) --product grapevine
-	Scripts/rate-limit $(RELEASE_BIN)/grapevine
+	PYTHONPATH=Tests python3 -B Laboratory/Networks/rate_limit.py $(RELEASE_BIN)/grapevine
 
 compression: agent-packages  ## Measure: Measure --compress
+	Scripts/need python3
 	$(RELEASE) --product grapevine
-	Scripts/compression $(RELEASE_BIN)/grapevine
+	PYTHONPATH=Tests python3 -B Laboratory/Networks/compressed.py $(RELEASE_BIN)/grapevine
 
 user-package: toolchain  ## Measure: Measure the builds of a package that depends on this one, and its debug build's speed
 	Scripts/user-package
@@ -397,7 +398,7 @@ wheel: linux agent-packages  ## Release: Build a wheel and an archive of agent a
 	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
 	Packaging/link $(RELEASE_BIN) .build/portable
 	/usr/bin/python3 -B Packaging/pack.py .build/portable out
-	/usr/bin/python3 -B Packaging/check.py $(WHEEL) $(ARCHIVE)
+	PYTHONPATH=Tests /usr/bin/python3 -B Packaging/check.py $(WHEEL) $(ARCHIVE)
 
 # A release has these files for each architecture, so their names in out/dist must differ: see .github/workflows/release.yml.
 WHEEL = out/grapevine_agent-$(shell Scripts/version)-*.whl
@@ -413,7 +414,7 @@ dist: $(if $(BUILT),,deb wheel image)  ## Release: Collect wheel, archive, packa
 # With BUILT=1, `deb` has run before.
 recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Test: Run the manual's recipes from its own text (Debian, as root; ONLY=pattern SYSTEMD=1)
 	@Scripts/need adduser curl iproute2 python3 python3-yaml redis-tools $(if $(SYSTEMD),systemd-container)
-	/usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
+	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
 
 .PHONY: doors
 doors: linux agent-packages  ## Test: Check what programs see at each interface through restarts and faults (Linux, as root; DOOR_RUNS=30 SEED=1)
@@ -428,7 +429,7 @@ tutorial: $(if $(BUILT),,wheel)  ## Test: Run the chat tutorial and the samples 
 	@Scripts/need iproute2 openssl python3 python3-venv redis-tools nodejs node-redis ruby ruby-actioncable ruby-redis
 	@Scripts/unpack .build/go golang-github-gomodule-redigo-dev $$(apt-cache depends golang-go | \
 	  sed -n 's/.*: \(golang-[0-9.]*\)-go$$/\1-go \1-src/p')
-	/usr/bin/python3 -B Tests/Tutorial/run.py $(WHEEL) .build/tutorial
+	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Tutorial/run.py $(WHEEL) .build/tutorial
 
 release:  ## Release: Tag the commit with its version, once code and changelog agree on it
 	@Scripts/release
