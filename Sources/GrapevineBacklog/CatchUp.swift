@@ -24,7 +24,8 @@ package struct CatchUp {
 
   /// Counts the bytes of a message, or of several short ones.
   package mutating func didQueue(_ count: Int, isLate: Bool) {
-    if isLate { late += count } else if count >= Self.longMessage { longest = max(longest, count) }
+    if isLate { late += count }
+    if count >= Self.longMessage { longest = max(longest, count) }
   }
 
   package mutating func didRead(leaving unread: Int) {

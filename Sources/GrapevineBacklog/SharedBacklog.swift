@@ -7,15 +7,19 @@ import Synchronization
 /// Counts the memory of a backlog.
 package final class BacklogMeter: Sendable {
   private let count: Atomic<Int> = Atomic(0)
+  private let whole: BacklogMeter?
 
   /// The bytes of an agent's backlog when its memory has no limit. Chosen here: as Redis allows the input of one client.
   package static var defaultLimit: Int { 1 << 30 }
 
-  package init() {}
+  package init(partOf whole: BacklogMeter? = nil) { self.whole = whole }
 
   package var bytes: Int { count.load(ordering: .relaxed) }
 
-  package func add(_ bytes: Int) { count.wrappingAdd(bytes, ordering: .relaxed) }
+  package func add(_ bytes: Int) {
+    count.wrappingAdd(bytes, ordering: .relaxed)
+    whole?.add(bytes)
+  }
 }
 
 /// Some records in a row.
@@ -98,7 +102,7 @@ package struct SharedBacklog {
   private let sizes: ClosedRange<Int>
   private weak var newest: Page?
 
-  /// - Parameter sizes: Pages begin at the least size, and double while readers are behind.
+  /// - Parameter sizes: The sizes of the pages that records share.
   package init(sizes: ClosedRange<Int>) { self.sizes = sizes }
 
   /// Adds a record, whose body `write` fills. A long record gets a page of its own.
@@ -108,9 +112,11 @@ package struct SharedBacklog {
     guard length <= sizes.upperBound / 4 else {
       return Page(length: length, meter).append(length: length, write)
     }
-    let last: Page? = newest
-    if let last, last.used + 4 + length <= last.capacity { return last.append(length: length, write) }
-    let size: Int = min(max(sizes.lowerBound, 2 * (last?.capacity ?? 0)), sizes.upperBound)
+    if let last = newest, last.used + 4 + length <= last.capacity {
+      return last.append(length: length, write)
+    }
+    // One unread record holds its whole page. Chosen here: beyond 2 KiB, a page is an eighth of what the meter counts.
+    let size: Int = min(max(sizes.lowerBound, min(meter.bytes, 2 << 10), meter.bytes / 8), sizes.upperBound)
     // A multiple of the record, so that messages of one length leave nothing unused.
     let page = Page(length: max(1, size / (4 + length)) * (4 + length) - 4, meter)
     newest = page

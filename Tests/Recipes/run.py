@@ -21,6 +21,7 @@ from pathlib import Path
 import compose
 import memory
 import pods
+import readers
 import services
 from pages import ROOT
 
@@ -99,7 +100,7 @@ def main(out, released, pattern=""):
         # These mostly wait. Those of the memory need the processors.
         with ThreadPoolExecutor(4) as pool:
             results = list(pool.map(lambda test: run(test, packages), tests(compose, pods, services)))
-        results += [run(test, packages) for test in tests(memory)]
+        results += [run(test, packages) for test in tests(memory, readers)]
     return int(not results or not all(results))
 
 

@@ -36,7 +36,7 @@ struct MemoryWatch {
         guard let allowance = readAllowance() else { continue }
         held = await node.limitKeptGrowth(to: allowance)
         if held + allowance < 0 {
-          backlog.fit(into: max(Self.leastBacklog, backlog.bytes + held + allowance))
+          backlog.fit(into: 0, least: max(Self.leastBacklog, backlog.bytes + held + allowance))
         }
         guard held > 0, allowance < 4 << 20, !exchange(&hasWarned, with: true) else { continue }
         warn(

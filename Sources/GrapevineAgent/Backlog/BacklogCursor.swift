@@ -58,8 +58,7 @@ final class BacklogCursor: @unchecked Sendable {
   /// The memory that `shrink` can release. A follower of tuples queues no more than its commands run at once, and loses nothing.
   var heldBytes: Int { intake?.isPaced == true ? 0 : unread + (current?.bytes ?? 0) }
 
-  /// A handler never stands still: its commands have a timeout.
-  func standsStill(now: Instant) -> Bool { intake == nil && now.since(readAt) >= CatchUp.delay }
+  func standsStill(now: Instant) -> Bool { now.since(readAt) >= CatchUp.delay }
 
   /// Queues records, and drops the oldest ones if the reader is too slow.
   func append(_ records: SharedRecords, isLate: Bool, limit: Int, now: Instant) {
@@ -69,7 +68,8 @@ final class BacklogCursor: @unchecked Sendable {
     if let number = intake?.didQueue(records) { numbers.append(number) }
     tally(records, 1)
     catchUp.didQueue(unread - before, isLate: isLate)
-    if intake != nil { didRead(now: now) }
+    // A running command counts as reading, since it has a timeout.
+    if intake != nil { catchUp.didRead(leaving: unread) }
     while runs.count > 1, heldBytes > 0, catchUp.isTooSlow(unread: unread, limit: limit, now: now) {
       dropFirst()
     }

@@ -1,7 +1,7 @@
 // The entries of the backlog as records.
 //
 // The body of a message's record is  head topic payload.  Large payloads, gaps and the other events of commands are attached to
-// a page of their own.
+// a page of their own. A body that is shorter than a head names a file of the spool.
 
 import GrapevineBacklog
 import GrapevineControl
@@ -12,6 +12,7 @@ enum BacklogEntry: Sendable {
   /// With the position from which a listener continues after it; nil when that has not changed.
   case gap(MessageLoss, position: Int?)
   case event(HandlerEvent)
+  case spooled(CommandSpool.File)
 
   fileprivate final class Attachment: Sendable {
     let entry: BacklogEntry
@@ -28,7 +29,7 @@ enum BacklogEntry: Sendable {
       switch self {
       case .message(let message): message.content.count
       case .event(let event): event.input.count
-      case .gap: 0
+      case .gap, .spooled: 0
       }
     return SharedBacklog.Page(
       length: 0, meter, attaching: Attachment(self), of: length + Self.attachmentBytes
@@ -38,6 +39,12 @@ enum BacklogEntry: Sendable {
 }
 
 extension SharedBacklog {
+  mutating func append(_ file: CommandSpool.File, _ meter: BacklogMeter) -> SharedRecords {
+    append(length: MemoryLayout.size(ofValue: file), meter) {
+      $0.storeBytes(of: file, as: CommandSpool.File.self)
+    }
+  }
+
   mutating func append(_ message: HeardMessage, _ meter: BacklogMeter) -> SharedRecords {
     guard message.content.isCopied else { return BacklogEntry.message(message).attached(meter) }
     var (head, topic): (HeardMessage.Head, String) = (message.head, message.topic ?? "")
@@ -55,6 +62,9 @@ extension SharedRecords {
   var entry: BacklogEntry {
     if let object = page.attachment { return unsafeDowncast(object, to: BacklogEntry.Attachment.self).entry }
     return withFirst { body in
+      guard body.count >= HeardMessage.Head.size else {
+        return .spooled(body.loadUnaligned(as: CommandSpool.File.self))
+      }
       let head: HeardMessage.Head = body.loadUnaligned(as: HeardMessage.Head.self)
       let topic = UnsafeRawBufferPointer(rebasing: body[HeardMessage.Head.size..<head.payloadOffset])
       return .message(

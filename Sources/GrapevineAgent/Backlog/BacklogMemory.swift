@@ -20,6 +20,6 @@ struct BacklogMemory: MemoryBorrower {
     guard let limit, let spare else { return backlog.fit(into: BacklogMeter.defaultLimit) }
     // Chosen here: a sixteenth stays free for the allocator and the program's code.
     let idle: Int = (redis?.spareMemory ?? 0) - limit / 16
-    return max(0, backlog.fit(into: max(Self.least, spare + idle)) - idle)
+    return max(0, backlog.fit(into: spare + idle, least: Self.least) - idle)
   }
 }

@@ -19,9 +19,14 @@ final class ReaderBacklog: Sendable {
     /// The listeners that receive every message, and the readers that choose.
     @exclusivity(unchecked) var listeners: [BacklogCursor] = []
     @exclusivity(unchecked) var choosers: [BacklogCursor] = []
-    @exclusivity(unchecked) var pages: SharedBacklog
+    @exclusivity(unchecked) private var pages: SharedBacklog
+    private let meter: BacklogMeter
 
-    init(pageBytes: Int) { pages = SharedBacklog(sizes: 0...pageBytes) }
+    init(pageBytes: Int, _ whole: BacklogMeter) {
+      (pages, meter) = (SharedBacklog(sizes: 0...pageBytes), BacklogMeter(partOf: whole))
+    }
+
+    func store(_ message: HeardMessage) -> SharedRecords { pages.append(message, meter) }
   }
 
   fileprivate struct State: @unchecked Sendable {
@@ -40,6 +45,8 @@ final class ReaderBacklog: Sendable {
     /// Records in a row, which their listeners get in one step.
     var row: (records: SharedRecords, audience: Audience, isLate: Bool)?
     var samples = LeakyBucket()
+    /// The pages of the commands of an earlier run.
+    var restored = SharedBacklog(sizes: 0...4_096)
   }
 
   private let meter = BacklogMeter()
@@ -82,13 +89,15 @@ final class ReaderBacklog: Sendable {
   /// Drops entries until they fit into some memory beside the listeners' connections, and returns the memory of both.
   ///
   /// Readers that stand still lose first, and among them those that hold the most. Each reader keeps a small share.
+  ///
+  /// - Parameter least: The bytes of entries that stay in any case.
   @discardableResult
-  func fit(into memory: Int) -> Int {
+  func fit(into memory: Int, least: Int = 0) -> Int {
     state.withLock { state in
       let full: Int = state.behind.values.count {
         $0.intake == nil && $0.heldBytes > Self.connectionBytes / 4
       }
-      let room: Int = max(memory / 2, memory - full * Self.connectionBytes)
+      let room: Int = max(least, memory / 2, memory - full * Self.connectionBytes)
       for standsStill in [true, false] where bytes > room {
         let (now, share): (Instant, Int) = (clock(), room / 4 / max(1, state.behind.count))
         let cursors: [BacklogCursor] = state.behind.values.filter { !standsStill || $0.standsStill(now: now) }
@@ -126,11 +135,16 @@ extension ReaderBacklog {
     }
   }
 
-  /// Adds an event for one handler. The events of an earlier run are late.
+  /// Adds a command of an earlier run. Its event stays on the disk, so it takes less memory than in that run.
+  func post(_ file: CommandSpool.File, to cursor: BacklogCursor) {
+    change { $0.queue($0.restored.append(file, meter), at: cursor, isLate: true, now: clock()) }
+  }
+
+  /// Adds an event for one handler.
   func post(_ event: HandlerEvent, to cursor: BacklogCursor) {
     change {
       $0.queue(
-        BacklogEntry.event(event).attached(meter), at: cursor, isLate: event.number != nil, now: clock())
+        BacklogEntry.event(event).attached(meter), at: cursor, isLate: false, now: clock())
     }
   }
 }
@@ -211,7 +225,8 @@ extension ReaderBacklog.State {
     for topic in topics(of: cursor) {
       // A slow reader loses a page at a time, which must be a small part of its limit.
       let audience: ReaderBacklog.Audience =
-        audiences[topic] ?? ReaderBacklog.Audience(pageBytes: min(SharedBacklog.pageBytes, limit / 128))
+        audiences[topic]
+        ?? ReaderBacklog.Audience(pageBytes: min(SharedBacklog.pageBytes, limit / 128), meter)
       if case .listener = cursor.reader {
         audience.listeners.append(cursor)
       } else {
@@ -252,7 +267,7 @@ extension ReaderBacklog.State {
     // A record that may outlast its neighbours has a page of its own.
     var apart = SharedBacklog(sizes: 0...0)
     let record: SharedRecords =
-      (isKept || isSample ? nil : audience)?.pages.append(message, meter) ?? apart.append(message, meter)
+      (isKept || isSample ? nil : audience)?.store(message) ?? apart.append(message, meter)
     if isKept { start.add(record, own: own) } else { start.skip(1) }
     for cursor in choosers where cursor.intake?.admits(message.head) ?? isSample {
       queue(record, at: cursor, isLate: message.head.isLate, now: now)

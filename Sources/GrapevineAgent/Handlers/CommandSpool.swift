@@ -17,6 +17,12 @@ import Synchronization
 
 /// Keeps queued commands in a directory.
 actor CommandSpool {
+  /// The name of a command's file.
+  struct File: BitwiseCopyable {
+    let number: UInt64
+    let starts: Int
+  }
+
   /// A command whose event is in the backlog.
   private struct Entry {
     let record: SharedRecords
@@ -78,9 +84,9 @@ actor CommandSpool {
 extension CommandSpool {
   /// Keeps a command until `remove`.
   ///
-  /// - Parameter restored: Its event, if that has a file already.
+  /// - Parameter restored: Its file of an earlier run.
   /// - Returns: Its number.
-  nonisolated func add(_ record: SharedRecords, of intake: HandlerIntake, restoring restored: HandlerEvent?)
+  nonisolated func add(_ record: SharedRecords, of intake: HandlerIntake, restoring restored: File?)
     -> UInt64
   {
     let entry = Entry(record: record, intake: intake, starts: restored?.starts ?? 0)
@@ -134,7 +140,7 @@ extension CommandSpool {
         interrupted[command.on, default: 0] += 1
         return remove(number)
       }
-      handler.queue(command.event)
+      handler.restore(command.event, from: File(number: number, starts: command.event.starts))
     }
     return unhandled.map { HandlerReport(handler: $0, what: .missed($1, .unhandled)) }
       + interrupted.map { HandlerReport(handler: $0, what: .missed($1, .interrupted)) }
@@ -154,18 +160,36 @@ extension CommandSpool {
       queue.withLock { $0.lastNumber = max($0.lastNumber, number) }
       let path = path(number, starts)
       guard let bytes = try? readFile(path, limit: Self.fileLimit) else { continue }
-      guard var command = QueuedCommand(bytes) else {
+      guard let command = Self.command(bytes, in: File(number: number, starts: starts)) else {
         rename(path, path + ".damaged")
         damaged += 1
         continue
       }
-      (command.event.number, command.event.starts) = (number, starts)
-      command.event.variables.isRepeated = true
       take(number, command)
     }
     if damaged > 0 {
       warn("\(counted(damaged, "queued command")) in \(directory) cannot be read: see *.damaged")
     }
+  }
+
+  /// Reads the event of an earlier run when its turn has come. Warns when the file was deleted or damaged since the start.
+  nonisolated func event(in file: File) -> HandlerEvent? {
+    let path: String = path(file.number, file.starts)
+    if let bytes = try? readFile(path, limit: Self.fileLimit), let command = Self.command(bytes, in: file) {
+      return command.event
+    }
+    queue.withLock { $0.commands[file.number] = nil }
+    warn(
+      "a queued command was left out, since \(path) cannot be read: the next start retries, if the file exists"
+    )
+    return nil
+  }
+
+  private static func command(_ bytes: [UInt8], in file: File) -> QueuedCommand? {
+    guard var command = QueuedCommand(bytes) else { return nil }
+    (command.event.number, command.event.starts) = (file.number, file.starts)
+    command.event.variables.isRepeated = true
+    return command
   }
 
   /// Returns the number and the starts in a file's name; nil for other files.
@@ -175,7 +199,9 @@ extension CommandSpool {
     return (number, starts)
   }
 
-  private func path(_ number: UInt64, _ starts: Int) -> String { "\(directory)/\(number).\(starts)" }
+  private nonisolated func path(_ number: UInt64, _ starts: Int) -> String {
+    "\(directory)/\(number).\(starts)"
+  }
 }
 
 // The files.
@@ -229,7 +255,7 @@ extension CommandSpool {
       files[number] = command.starts
       return 0
     }
-    guard var event = HandlerEvent(command.record.entry) else { return 0 }
+    guard var event = HandlerEvent(command.record.entry) else { return ENOENT }
     if let label = sender ?? event.sender.flatMap(names.known) { event.take(label) }
     let error = create(path, QueuedCommand(command.intake.option, event).encoded)
     guard error == 0 else { return error }

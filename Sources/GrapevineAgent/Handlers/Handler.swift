@@ -28,10 +28,10 @@ struct HandlerEvent: Sendable {
 }
 
 extension HandlerEvent {
-  /// Returns nil for a gap.
+  /// Returns nil for a gap, and for an event on the disk.
   init?(_ entry: BacklogEntry) {
     switch entry {
-    case .gap: return nil
+    case .gap, .spooled: return nil
     case .event(let event): self = event
     case .message(let message):
       self.init(
@@ -114,30 +114,39 @@ final class Handler: Sendable {
     backlog.post(event, to: cursor)
   }
 
+  /// Queues an event of an earlier run.
+  func restore(_ event: HandlerEvent, from file: CommandSpool.File) {
+    if intake.isPaced { queue(event) } else { backlog.post(file, to: cursor) }
+  }
+
   /// Waits for the next event; returns nil when the thread is to end.
-  private func next() async -> HandlerEvent? {
+  private func next() async -> BacklogCursor.Step? {
     while true {
       let (epoch, isFinished): (UInt64, Bool) = (cursor.signal.epoch, cursor.signal.isFinished)
-      let event: HandlerEvent? = state.withLock { state in
+      let step: BacklogCursor.Step? = state.withLock { state in
         guard state.lastStarts != 0 else { return nil }
         state.lastStarts? -= 1
-        guard case .entry(let entry, let number)? = backlog.next(for: cursor), var event = HandlerEvent(entry)
-        else {
-          return nil
-        }
-        (event.number, state.running) = (number, state.running + 1)
-        return event
+        guard let step = backlog.next(for: cursor) else { return nil }
+        state.running += 1
+        return step
       }
       // After the stop, `Handlers.finish` reports them.
       let missed: Int = state.withLock { $0.isStopped } ? 0 : takeMissed()
       if missed > 0 { log.add([.missed(missed, .queueFull)]) }
-      guard event == nil, !isFinished else { return event }
+      guard step == nil, !isFinished else { return step }
       await cursor.signal.wait(epoch)
     }
   }
 
   private func work(_ names: MemberNames) async {
-    while var event = await next() {
+    while case .entry(let entry, let number)? = await next() {
+      let found: HandlerEvent? =
+        if case .spooled(let file) = entry { intake.spool?.event(in: file) } else { HandlerEvent(entry) }
+      guard var event = found else {
+        state.withLock { $0.running -= 1 }
+        continue
+      }
+      event.number = number
       if let sender = event.sender, let label = await names.label(of: sender) { event.take(label) }
       var output = HandlerOutput()
       let end = run(event, &output)

@@ -43,9 +43,15 @@ final class HandlerIntake: Sendable {
   /// Spools an event, and returns its number there.
   func didQueue(_ record: SharedRecords) -> UInt64? {
     guard let spool else { return nil }
-    let restored: HandlerEvent? =
-      if case .event(let event) = record.entry, event.number != nil { event } else { nil }
-    return isPaced && restored == nil ? nil : spool.add(record, of: self, restoring: restored)
+    switch record.entry {
+    case .spooled(let file): return spool.add(record, of: self, restoring: file)
+    case .event(let event) where isPaced:
+      // Only 0.6.0 has spooled events of tuples.
+      return event.number.map {
+        spool.add(record, of: self, restoring: CommandSpool.File(number: $0, starts: event.starts))
+      }
+    default: return spool.add(record, of: self, restoring: nil)
+    }
   }
 
   /// Removes an event from the spool.

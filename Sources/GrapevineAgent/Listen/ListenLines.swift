@@ -82,7 +82,7 @@ final class ListenLines: @unchecked Sendable {
       var label: MemberLabel?
       if let sender = gap.sender { label = await listeners.names.label(of: sender) }
       gap.write(label, position: position(number), knowsGaps: words.from != nil, to: &writer)
-    case .entry(.event, _): break
+    case .entry(.event, _), .entry(.spooled, _): break
     }
   }
 

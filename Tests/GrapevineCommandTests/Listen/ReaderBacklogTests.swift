@@ -63,6 +63,7 @@ private final class Bench {
       switch step {
       case .missed(let count): all.append("missed \(count)")
       case .entry(.gap(let gap, _), _): all.append("\(gap.reason) \(gap.count.map(String.init) ?? "?")")
+      case .entry(.spooled(let file), _): all.append("\(file.number)")
       case .entry(.event(let event), _): all.append(event.variables.key ?? "")
       case .entry(.message(let message), _):
         all.append("\(message.content.withUnsafeBytes { $0.loadUnaligned(as: Int.self) })")
@@ -142,10 +143,14 @@ struct ReaderBacklogTests {
     #expect(bench.read(slow) == ["missed 9", merged, "9"])
   }
 
-  @Test func `a message beyond the limit evicts none of its neighbours, and they do not evict it`() {
+  @Test(arguments: [false, true])
+  func `a message beyond the limit evicts none of its neighbours, and they do not evict it`(isLate: Bool) {
     let bench = Bench(limit: 1 << 20)
     let listener = bench.listen()
-    for (number, length) in [8, 2 << 20, 8].enumerated() { bench.send(number...number, length: length) }
+    for (number, length) in [8, 2 << 20, 8].enumerated() {
+      bench.send(number...number, length: length, isLate: isLate)
+      bench.wait(seconds: 5)
+    }
     #expect(bench.read(listener) == texts(0...2))
   }
 
@@ -224,6 +229,29 @@ struct ReaderBacklogTests {
     bench.send(1...600, topic: "c", length: 10_000, isLate: true)
     #expect(bench.backlog.fit(into: 9_000_000) <= 9_000_000 && bench.readsOnlyTheEnd(still, of: 400))
     #expect(bench.read(quiet) == texts(1...3) && bench.read(reading) == texts(1...600))
+  }
+
+  @Test func `a listener of many topics that stands still holds no long page for each`() {
+    let bench = Bench()
+    let topics = texts(1...40)
+    let still = bench.backlog.begin(Set(topics)).cursor
+    for number in 1...60 {
+      for topic in topics { bench.send(number...number, topic: topic, length: 8_000) }
+      #expect(bench.backlog.fit(into: 2_000_000) <= 2_000_000)
+    }
+    #expect(bench.read(still).suffix(40).allSatisfy { $0 == "60" })
+  }
+
+  @Test func `commands of an earlier run take less memory than their messages took`() throws {
+    let bench = Bench()
+    let command = try bench.handle("message")
+    bench.send(1...2_000)
+    let before = bench.backlog.bytes
+    _ = bench.read(command)
+    for number in 1...2_000 {
+      bench.backlog.post(CommandSpool.File(number: UInt64(number), starts: 0), to: command)
+    }
+    #expect(bench.backlog.bytes < before / 2 && bench.read(command) == texts(1...2_000))
   }
 
   @Test func `a message that a listener has stopped within is dropped last`() {
