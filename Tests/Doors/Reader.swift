@@ -9,11 +9,14 @@ func say(_ words: String...) {
 }
 
 func say(_ door: String, _ delivery: GossipNode.Delivery) {
-  guard case .message(let message) = delivery else { return say(door, "loss") }
-  guard door != "plain" || message.topic == nil else { return }
-  say(
-    door, "message", String(message.text.prefix { $0 != " " }),
-    message.isHistory ? "history" : message.mayBeRepeated ? "repeated" : "new")
+  switch delivery {
+  case .loss(let loss): say(door, "loss", "\(loss.reason)", "\(loss)")
+  case .message(let message):
+    guard door != "plain" || message.topic == nil else { return }
+    say(
+      door, "message", String(message.text.prefix { $0 != " " }),
+      message.isHistory ? "history" : message.mayBeRepeated ? "repeated" : "new")
+  }
 }
 
 @main

@@ -1,141 +1,301 @@
-"""What happens to a server. Each event returns when all servers run again."""
+"""What happens to a server. Each event returns when all servers that remain run again."""
 
+import contextlib
+import math
 import signal
 import time
+from collections.abc import Callable, Iterator
 
-from server import beside
-from servers import until
+import traffic
+from Bed import Direction, beside, now, until
+from cluster import Cluster
+from oracle import LONGEST_DELAY
+from server import Kind, Server
+
+Event = Callable[[Cluster, Server], None]
+Absence = Callable[[Server], contextlib.AbstractContextManager[None]]
 
 
-def start(bed, server, contact_pause=0):
-    bed.oracle.troubled.add(server)
-    contacts = bed.others(server)
+# Restarts.
+
+def start(cluster, server, contact_pause=0):
+    contacts = cluster.others(server)
     for contact in contacts * bool(contact_pause):
         contact.send_signal(signal.SIGSTOP)
     server.start(contacts)
-    probing = beside(lambda: bed.has_anchor and server.is_judged and bed.probe(server))
+    probing = beside(lambda: cluster.has_anchor and server.is_judged and cluster.probe(server))
     time.sleep(contact_pause)
-    for contact in contacts:
+    for contact in contacts * bool(contact_pause):
         contact.send_signal(signal.SIGCONT)
     server.await_readiness()
     probing.join()
 
 
-def resume(bed, server):
-    if server.has_data:
-        names = "--on message", "Swift plain", "Swift news"
-        bed.oracle.resuming |= {server.readers[name] for name in names}
-
-
-def go_away(bed, server, number):
+def go_away(cluster, server, number):
     """Ends a server just after it has applied some tuples. They end or are taken back while it is away."""
-    other, tag = bed.others(server)[0], next(bed.numbers)
-    # A killed sender can leave a hole at any member.
-    bed.oracle.troubled |= set(bed.servers) if number == signal.SIGKILL else {server}
-    if number == signal.SIGTERM:
-        resume(bed, server)
-    bed.set(other, "k-flag", "off")
-    bed.set(other, f"k-backend{tag}", "up", "ephemeral")
+    other, tag, flag = cluster.bystanders()[0], server.chance.getrandbits(32), f"k-flag-{server.name}"
+    server.set_health(False)
+    cluster.set(other, flag, "off")
+    cluster.set(other, f"k-backend{tag}", "up", "ephemeral")
     other.put(f"k-lease{tag}", "up", "expires=2500")
     (server.home / "hold").touch()
-    until((server.home / "held").exists)
+    until((server.home / "held").exists, "a command runs")
     server.put(f"k-own{tag}", "up", "ephemeral")
-    for key in "k-flag", f"k-new{tag}":
-        bed.set(other, key, "on")
-    until(lambda: (server.applied() or {}).get(f"k-new{tag}") == "on")
+    for key in flag, f"k-new{tag}":
+        cluster.set(other, key, "on")
+    until(lambda: (server.applied() or {}).get(f"k-new{tag}") == "on", "a command applies a tuple")
+    if number == signal.SIGKILL:
+        # Members report a hole within seconds of its sender's return.
+        cluster.oracle.will_kill(server.run, lasts_until=now() + LONGEST_DELAY)
     server.stop(number)
     for name in "hold", "held":
         (server.home / name).unlink()
-    for key, value in ("k-flag", "off"), (f"k-new{tag}", None), (f"k-backend{tag}", None):
-        bed.set(other, key, value)
-    time.sleep(bed.chance.choice([0.5, 3, 8]))
+    for key, value in (flag, "off"), (f"k-new{tag}", None), (f"k-backend{tag}", None):
+        cluster.set(other, key, value)
+    time.sleep(server.chance.choice([0.5, 3, 8]))
 
 
-def restart(bed, server):
-    go_away(bed, server, signal.SIGTERM)
-    start(bed, server)
+def restart(cluster, server):
+    go_away(cluster, server, signal.SIGTERM)
+    start(cluster, server)
 
 
-def slow_contact(bed, server):
-    go_away(bed, server, signal.SIGTERM)
-    start(bed, server, contact_pause=bed.chance.choice([1, 3.5]))
+def slow_contact(cluster, server):
+    go_away(cluster, server, signal.SIGTERM)
+    start(cluster, server, contact_pause=server.chance.choice([1, 3.5]))
 
 
-def kill(bed, server):
-    go_away(bed, server, signal.SIGKILL)
-    start(bed, server)
+def kill(cluster, server):
+    go_away(cluster, server, signal.SIGKILL)
+    start(cluster, server)
 
 
-def power_cut(bed, server):
+def power_cut(cluster, server):
     """The programs find another boot. The disk keeps their unsynchronised writes."""
-    go_away(bed, server, signal.SIGKILL)
+    go_away(cluster, server, signal.SIGKILL)
     server.boot()
-    start(bed, server)
+    start(cluster, server)
 
 
-def reboot(bed, server):
-    go_away(bed, server, signal.SIGTERM)
+def reboot(cluster, server):
+    go_away(cluster, server, signal.SIGTERM)
     server.boot()
-    start(bed, server)
+    start(cluster, server)
 
 
-def new_disk(bed, server):
-    go_away(bed, server, signal.SIGKILL)
+def new_disk(cluster, server):
+    go_away(cluster, server, signal.SIGKILL)
     server.replace_disk()
     server.boot()
-    start(bed, server)
+    start(cluster, server)
 
 
-def cut(bed, server):
-    server.set_link(is_up=False)
-    time.sleep(bed.chance.choice([2, 10]))
-    server.set_link(is_up=True)
-
-
-def pause(bed, server):
-    server.send_signal(signal.SIGSTOP)
-    time.sleep(bed.chance.choice([2, 8]))
-    server.send_signal(signal.SIGCONT)
-
-
-def reader_restart(bed, server):
-    bed.oracle.troubled.add(server)
-    resume(bed, server)
+def reader_restart(cluster, server):
+    server.set_health(False)
+    server.permit("earlier", "listen")
+    server.permit("undated", "Swift plain", "Swift news", before=0)
     server.stop_readers()
     server.end(["python"], signal.SIGKILL)
-    until(lambda: not any(server.held().keys() & each.tuples().keys() for each in bed.servers))
+    reached = [server, *cluster.bystanders()]
+    until(lambda: not any(server.held().keys() & each.tuples().keys() for each in reached), "held tuples end")
     time.sleep(2)
     server.start_python()
-    server.start_readers(bed.others(server))
+    server.start_readers(cluster.others(server))
     server.await_readiness()
 
 
-def stop_of_all(bed, first, boots=False):
+def stop_of_all(cluster, first, boots=False):
     """One server returns first, and founds a cluster if it has no memory. The others follow much later."""
     # A message is lost without a gap when all members that knew it lose their memory (Docs/concepts.md).
-    if not all(server.has_data for server in bed.servers):
-        bed.is_publishing = False
-        bed.judge(with_state=False)
-    bed.oracle.troubled, bed.has_anchor = set(bed.servers), False
-    for stopping in [beside(server.stop) for server in bed.servers]:
+    if not all(server.kind.has_data for server in cluster.servers):
+        cluster.is_publishing = False
+        cluster.judge(with_state=False)
+    cluster.has_anchor = False
+    for stopping in [beside(server.stop) for server in cluster.servers]:
         stopping.join()
     time.sleep(4)
-    first.start(bed.others(first) * first.has_data)
+    first.start(cluster.others(first) * first.kind.has_data)
     time.sleep(10)
-    for server in bed.others(first):
+    for server in cluster.others(first):
         if boots:
             server.boot()
-        server.start(bed.others(server))
-    for server in bed.servers:
+        server.start(cluster.others(server))
+    for server in cluster.servers:
         server.await_readiness()
-    bed.is_publishing = True
+    cluster.is_publishing = True
 
 
-def reboot_of_all(bed, first):
-    stop_of_all(bed, first, boots=True)
+def reboot_of_all(cluster, first):
+    stop_of_all(cluster, first, boots=True)
 
 
-ALL = [
-    restart, slow_contact, kill, power_cut, reboot, new_disk, cut, pause, reader_restart, stop_of_all,
-    reboot_of_all,
-]
+# Absences.
+
+@contextlib.contextmanager
+def cut_off(server: Server) -> Iterator[None]:
+    server.set_health(False)
+    server.site.cut()
+    yield
+    server.site.heal()
+    server.set_health(True)
+
+
+@contextlib.contextmanager
+def paused(server: Server) -> Iterator[None]:
+    server.set_health(False)
+    server.send_signal(signal.SIGSTOP)
+    yield
+    server.send_signal(signal.SIGCONT)
+    server.set_health(True)
+
+
+@contextlib.contextmanager
+def hole(cluster: Cluster, server: Server) -> Iterator[None]:
+    """The other servers get messages of this one, but not the one before them."""
+    others = cluster.others(server)
+    # Other traffic could fill the datagram of the later message.
+    with server.sending:
+        time.sleep(0.3)
+        for other in others:
+            other.host.drop(f"ip saddr {server.host.ip} udp length > 900")
+        for length in 1000, 30, 30, 30:
+            traffic.send(server, "news", length)
+            time.sleep(0.07)
+    yield
+    for other in others:
+        other.host.drop(None)
+
+
+def cut(cluster: Cluster, server: Server) -> None:
+    with cut_off(server):
+        time.sleep(server.chance.choice([2, 10]))
+
+
+def pause(cluster: Cluster, server: Server) -> None:
+    with paused(server):
+        time.sleep(server.chance.choice([2, 8]))
+
+
+def long_cut_after_a_hole(cluster: Cluster, server: Server) -> None:
+    """The hole lasts longer than `order.patience` (Docs/limits.md)."""
+    with hole(cluster, server), cut_off(server):
+        time.sleep(35)
+
+
+# Much traffic.
+
+def backlog(topic: str, length: int, megabytes: int) -> Event:
+    """A cut under a flood. Members keep 64 MiB, and nobody reads the topic `unread`."""
+    def event(cluster: Cluster, server: Server) -> None:
+        others = cluster.others(server)
+        readers = [reader for other in others if other.is_judged for reader in other.readers.values()]
+        with cut_off(server):
+            traffic.flood(server.chance.choice(others), topic, length, megabytes * 1_000_000, readers)
+            # As in a long cut, the messages are to come over 4 s late (Docs/redis.md, "Limits").
+            time.sleep(4)
+        # The time for catching up depends on the processors.
+        server.set_health(False)
+        cluster.judge(with_state=False)
+        server.set_health(True)
+    return named(f"backlog of {megabytes} MB in `{topic}`, {length} bytes each,", event)
+
+
+def large_messages(cluster: Cluster, server: Server) -> None:
+    traffic.burst(server, "news", 1_000_000, 20)
+
+
+def busy_topic(cluster: Cluster, server: Server) -> None:
+    """A listener is busy with a few messages, while a topic that nobody reads exceeds any reader's limit."""
+    traffic.burst(server, "news", 100_000, 60)
+    traffic.burst(server, "unread", 20_000, 2_000)
+
+
+# Servers that come and go.
+
+def join(cluster: Cluster, kind: Kind) -> None:
+    start(cluster, server := cluster.add(kind))
+    cluster.affected.remove(server)
+
+
+def remove(cluster: Cluster, server: Server, number: int) -> None:
+    server.stop(number)
+    server.discard()
+    cluster.servers.remove(server)
+    for reader in server.readers.values():
+        reader.judge(before=0)
+
+
+def die(cluster: Cluster, server: Server) -> None:
+    # Each member reports the hole at its own time, also after a restart.
+    cluster.oracle.will_kill(server.run, lasts_until=math.inf)
+    with hole(cluster, server):
+        remove(cluster, server, signal.SIGKILL)
+
+
+def death(cluster: Cluster, server: Server) -> None:
+    """Two servers remain, and the tuples stay on a disk."""
+    if len(others := cluster.others(server)) < 2 or not any(other.kind.has_data for other in others):
+        join(cluster, server.kind)
+        cluster.judge()
+    die(cluster, server)
+
+
+def death_and_replacement(cluster: Cluster, server: Server) -> None:
+    die(cluster, server)
+    time.sleep(server.chance.choice([1, 10]))
+    join(cluster, server.kind)
+    # A newcomer waits 5 s for history (Docs/faults.md). The verdict is to cover what it sends afterwards.
+    time.sleep(6)
+
+
+def replacement(cluster: Cluster, server: Server) -> None:
+    """A deploy: a server with a new name joins, and this one leaves."""
+    join(cluster, server.kind)
+    remove(cluster, server, signal.SIGTERM)
+
+
+# Events made of others.
+
+def named(name: str, event: Event) -> Event:
+    event.__name__ = name
+    return event
+
+
+def choose_second(cluster: Cluster, server: Server) -> Server:
+    """Returns another server for an event, so that a third one stays healthy."""
+    if len(cluster.servers) < 3:
+        join(cluster, server.kind)
+        cluster.judge()
+    cluster.affected.append(second := server.chance.choice(cluster.bystanders()))
+    cluster.oracle.event += f"; the other is {second}"
+    return second
+
+
+def during(absence: Absence, inner: Event) -> Event:
+    def event(cluster: Cluster, server: Server) -> None:
+        with absence(choose_second(cluster, server)):
+            time.sleep(2)
+            inner(cluster, server)
+            time.sleep(1)
+    return named(f"while another is {absence.__name__}, {inner.__name__}", event)
+
+
+def together(first: Event, second: Event) -> Event:
+    def event(cluster: Cluster, server: Server) -> None:
+        other = beside(second, cluster, choose_second(cluster, server))
+        first(cluster, server)
+        other.join()
+    return named(f"{second.__name__} at another, and {first.__name__}", event)
+
+
+def on_bad_links(inner: Event, delay: float, loss: float) -> Event:
+    """All present servers send with so many milliseconds of delay, and per cent of loss."""
+    def event(cluster: Cluster, server: Server) -> None:
+        sites = [each.site for each in cluster.servers]
+        for site in sites:
+            site.shape(up=Direction(delay=delay, jitter=delay / 4, loss=loss))
+        inner(cluster, server)
+        cluster.judge()
+        for site in sites:
+            site.shape()
+    return named(f"with {delay} ms and {loss} % loss, {inner.__name__}", event)

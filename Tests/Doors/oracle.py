@@ -5,109 +5,254 @@
 2. In a quiet cluster, what a reader has built equals the map, or the list of members.
 3. A partial state never passes for the whole, and decides no condition.
 4. What was confirmed is done.
-5. A reader at a member that keeps running gets no sign of loss for a deploy, a cut or a pause.
-6. A held tuple is in the map while its program runs, and ends with that program.
+5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
+   and a backlog within the budget are no cause at a member that keeps running.
+6. Ordered messages come in their order, or a sign of loss comes first.
+7. Messages between two healthy servers do not wait for a third.
+8. A held tuple is in the map while its program runs, and ends with that program.
 """
 
 import math
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
-from time import monotonic as now
 
 # Ages omit the time in sockets, so a message that is on its way may reach a reader that came later.
 ON_ITS_WAY = 5
+# Chosen here: senders may wait for a member until it has failed, and a newcomer 5 s for history. The
+# shortest timeout for a missing message is 30 s (Docs/limits.md).
+LONGEST_DELAY = 25
+OUT_OF_ORDER = "messages came after later ones, without a sign"
+DELAYED = f"messages between healthy servers took over {LONGEST_DELAY} s"
 
 
-@dataclass
+@dataclass(eq=False)
+class Run:
+    """An agent from its start to its end. Runs with the same `series` keep one order."""
+
+    server: str
+    series: object = field(default_factory=object)
+    # A kill may have lost what it has sent since this time.
+    unsafe_from: float = math.inf
+    ended: float = math.inf
+    # In each topic, the last causal message of another server that it has delivered.
+    questions: "dict[str, Message]" = field(default_factory=dict)
+
+    def hear(self, message: "Message") -> None:
+        if message.order == "causal" and message.run.server != self.server:
+            self.questions[message.topic] = message
+
+
+@dataclass(eq=False, slots=True)
 class Message:
+    number: int
     topic: str
-    origin: object
-    run: tuple
+    run: Run
+    order: str
     sent: float
-    # Whether its agent has confirmed it, and has not been killed before it could pass it on.
-    is_safe: bool = False
-    seen_at: set = field(default_factory=set)
+    # A causal message of this topic that its sender had received from another server.
+    question: "Message | None"
+    # When the request ended. A paused agent sends a message long after its program has.
+    answered: float = math.inf
+    is_confirmed: bool = False
+    has_spread: bool = False
 
     @property
-    def is_owed(self):
-        return self.is_safe or bool(self.seen_at - {self.origin})
+    def is_owed(self) -> bool:
+        return self.has_spread or self.is_confirmed and not self.is_unsafe
+
+    @property
+    def is_unsafe(self) -> bool:
+        return self.answered > self.run.unsafe_from
+
+
+@dataclass(eq=False)
+class Cause:
+    """Something that permits signs with these reasons, at some readers or at all."""
+
+    reasons: Collection[str]
+    can_lose: Callable[[Message], bool]
+    reaches: "Callable[[Reader], bool]" = lambda _: True
+    # It ends with the first verdict after this time.
+    lasts_until: float = 0
 
 
 class Oracle:
-    def __init__(self):
-        self.messages, self.faults, self.deliveries = {}, [], 0
-        # The event under way, and the servers at which it may cause signs of loss.
-        self.event, self.troubled = "the start", set()
-        # The readers at those servers that must get all of their absence.
-        self.resuming = set()
+    """What was sent, and what has happened to the servers."""
 
-    def report(self, server, text):
-        if server.is_judged:
-            self.faults.append(f"{self.event}: {server.name}: {text}")
+    def __init__(self, now: Callable[[], float] = time.monotonic) -> None:
+        self.now, self.event, self.deliveries = now, "the start", 0
+        self.messages: list[Message] = []
+        self.causes: list[Cause] = []
+        # Breaches of rules 6 and 7 are findings, and all others are faults.
+        self.faults: list[str] = []
+        self.findings: list[str] = []
+        self.unjudged: set[str] = set()
+        # Since when each server is healthy; infinite while it is not.
+        self.healthy_since: dict[str, float] = defaultdict(float)
+        self.numbering = threading.Lock()
 
-    def did_kill(self, server):
-        for message in list(self.messages.values()):
-            if message.origin is server and message.sent > now() - ON_ITS_WAY:
-                message.is_safe = False
+    def send(self, run: Run, topic: str, order: str = "none") -> Message:
+        """Numbers a message. The messages of one run and topic must reach their agent in this order."""
+        question = run.questions.get(topic) if order == "causal" else None
+        with self.numbering:
+            self.messages.append(Message(len(self.messages), topic, run, order, self.now(), question))
+            return self.messages[-1]
+
+    def did_send(self, message: Message, is_confirmed: bool = True) -> None:
+        message.answered, message.is_confirmed = self.now(), is_confirmed
+
+    def report(self, server: str, text: str, is_finding: bool = False) -> None:
+        if server not in self.unjudged:
+            (self.findings if is_finding else self.faults).append(f"{self.event}: {server}: {text}")
+
+    def set_health(self, server: str, is_healthy: bool) -> None:
+        self.healthy_since[server] = self.now() if is_healthy else math.inf
+
+    def will_kill(self, run: Run, lasts_until: float = 0) -> None:
+        """Permits signs for the last messages of a run. They close no later subscriber (Docs/redis.md)."""
+        def can_lose(message: Message) -> bool:
+            return message.run is run and message.is_unsafe
+
+        run.unsafe_from = self.now() - ON_ITS_WAY
+        self.causes += [
+            Cause(["lost", "overtaken"], can_lose, lasts_until=lasts_until),
+            Cause(["closed"], can_lose, lambda reader: reader.born < run.ended + ON_ITS_WAY, lasts_until)]
+
+    def end_causes(self) -> None:
+        self.causes = [cause for cause in self.causes if cause.lasts_until > self.now()]
 
 
 class Reader:
     """What one reader of messages has seen, in all its runs."""
 
-    def __init__(self, oracle, server, name, topic):
+    def __init__(self, oracle: Oracle, server: str, name: str, topic: str) -> None:
         self.oracle, self.server, self.name, self.topic = oracle, server, name, topic
         # When it last got each message.
-        self.seen, self.wrong = {}, {}
+        self.seen: dict[int, float] = {}
+        self.wrong: dict[str, list[int]] = defaultdict(list)
+        self.needless: list[str] = []
+        # The number of the first message without a verdict.
+        self.judged = 0
+        # The time up to which its last runs have surely recorded what they handled.
+        self.recorded_at = -math.inf
         self.forget()
 
-    def forget(self):
-        """Begins a run that does not resume an earlier one."""
-        self.born, self.owed_from, self.excused = now(), math.inf, []
+    def forget(self, elder: "Reader | None" = None) -> None:
+        """Begins a run that does not resume an earlier one. The elder has read since the member joined."""
+        self.born, self.elder = self.oracle.now(), elder
+        self.owed_from, self.signed_at = math.inf, -math.inf
+        # The time of the last sign for each cause.
+        self.excuses: dict[Cause, float] = {}
+        # The highest number of each series, and questions whose answer has come; with `signed_at` then.
+        self.highest: dict[object, list[tuple[int, float]]] = {}
+        self.passed: dict[Message, float] = {}
 
-    def place(self):
-        self.owed_from = min(self.owed_from, now())
+    def place(self) -> None:
+        self.owed_from = min(self.owed_from, self.oracle.now())
 
-    def take(self, number, mark="new"):
-        message = self.oracle.messages[int(number)]
-        if mark == "new" and message.sent < self.born - ON_ITS_WAY:
-            self.wrong.setdefault("old messages passed for new", []).append(number)
-        elif mark == "new" and int(number) in self.seen:
-            self.wrong.setdefault("messages came twice without a mark", []).append(number)
-        elif mark == "repeated" and self.born < self.seen.get(int(number), 0) < self.server.recorded_at:
-            self.wrong.setdefault("messages were repeated long after they were handled", []).append(number)
+    def take(self, number: int, mark: str = "new") -> None:
+        message, last = self.oracle.messages[number], self.seen.get(number)
+        if message.topic != self.topic:
+            self.wrong["messages were meant for other readers"].append(number)
+        elif mark == "new" and self.is_old(message):
+            self.wrong["old messages passed for new"].append(number)
+        elif mark == "new" and last is not None:
+            self.wrong["messages came twice without a mark"].append(number)
+        elif mark == "repeated" and last is not None and self.born < last < self.recorded_at:
+            self.wrong["messages were repeated long after they were handled"].append(number)
         elif mark == "history" and message.sent > self.owed_from:
-            self.wrong.setdefault("new messages were marked as history", []).append(number)
-        self.seen[int(number)] = now()
-        message.seen_at.add(self.server)
+            self.wrong["new messages were marked as history"].append(number)
+        if last is None and mark != "history":
+            self.check_delay(message)
+            if message.order != "none":
+                self.check_order(message)
+        self.seen[number] = self.oracle.now()
+        message.has_spread |= self.server != message.run.server
         self.oracle.deliveries += 1
 
-    def lose(self, sign, until=None):
-        """Takes a sign of loss, which stands for the messages that were sent before it."""
-        self.excused.append((0, until or now()))
-        if self.server not in self.oracle.troubled or self in self.oracle.resuming:
-            self.oracle.report(self.server, f"{self.name}: a needless sign of loss: {sign}")
+    def is_old(self, message: Message) -> bool:
+        """Whether it is history for the member, or the member has delivered it before this reader began."""
+        if self.elder:
+            delivered = self.elder.seen.get(message.number, math.inf)
+            return self.elder.is_old(message) or delivered < self.born - ON_ITS_WAY
+        return message.answered < self.born - ON_ITS_WAY
 
-    def lacks(self, before):
-        return [
-            number
-            for number, message in self.oracle.messages.copy().items()
-            if number not in self.seen
-            and message.topic == self.topic
-            and self.owed_from < message.sent < before
-            and message.is_owed
-            and not any(start <= message.sent <= end for start, end in self.excused)
-        ]
+    def check_order(self, message: Message) -> None:
+        steps = self.highest.setdefault(message.run.series, [])
+        signed_at = self.passed.pop(message, math.inf)
+        if steps and steps[-1][0] > message.number:
+            signed_at = min(signed_at, next(at for number, at in steps if number > message.number))
+        elif steps and steps[-1][1] == self.signed_at:
+            steps[-1] = message.number, self.signed_at
+        else:
+            steps.append((message.number, self.signed_at))
+        if max(signed_at, self.owed_from) < message.sent:
+            self.wrong[OUT_OF_ORDER].append(message.number)
+        if message.question and message.question.number not in self.seen:
+            self.passed.setdefault(message.question, self.signed_at)
 
-    def end(self):
-        """Ends a run of an ordered reader. Its end excuses no message that a later one has passed."""
-        messages, last = self.oracle.messages, {}
-        for number in sorted(self.seen):
-            last[messages[number].run] = number
-        if holes := [number for number in self.lacks(now()) if number < last.get(messages[number].run, 0)]:
-            self.wrong["messages were skipped"] = holes
+    def check_delay(self, message: Message) -> None:
+        since = self.oracle.healthy_since
+        start = max(message.sent, since[self.server], since[message.run.server])
+        is_late = self.oracle.now() > start + LONGEST_DELAY
+        if is_late and self.owed_from < message.sent and not message.is_unsafe:
+            self.wrong[DELAYED].append(message.number)
 
-    def judge(self, before):
-        wrong, self.wrong = {**self.wrong, "messages were lost in silence": self.lacks(before)}, {}
-        self.excused.append((0, before))
+    def lose(self, reason: str, text: str = "") -> None:
+        """Takes a sign of loss, which stands for what its causes have lost before it."""
+        self.signed_at = self.oracle.now()
+        causes = [cause for cause in self.oracle.causes if reason in cause.reasons and cause.reaches(self)]
+        self.excuses = self.excuses | dict.fromkeys(causes, self.signed_at)
+        if not causes:
+            self.needless.append(f"{reason} {text}".strip())
+
+    def exempt(self, condition: Callable[[Message], bool], before: float = math.inf) -> None:
+        """Excuses messages without a cause."""
+        self.excuses = self.excuses | {Cause((), condition): before}
+
+    def misses(self, message: Message) -> bool:
+        return (
+            message.topic == self.topic and message.number not in self.seen
+            and self.owed_from < message.sent and message.is_owed
+            and not any(message.sent <= at and cause.can_lose(message) for cause, at in self.excuses.items()))
+
+    def lacks(self, before: float) -> Iterator[Message]:
+        recent = self.oracle.messages[self.judged:]
+        return (message for message in recent if message.sent < before and self.misses(message))
+
+    def is_waiting(self, before: float) -> bool:
+        """Whether more time can change its verdict."""
+        return not self.needless and any(self.lacks(before))
+
+    def end(self) -> None:
+        """Ends a run of an ordered reader. That excuses no stall, and no message that a later one passed."""
+        recent = self.oracle.messages[self.judged:]
+        last = {message.run: message.number for message in recent if message.number in self.seen}
+        for message in self.lacks(math.inf):
+            self.check_delay(message)
+            if message.number < last.get(message.run, 0):
+                self.wrong["messages were skipped"].append(message.number)
+        self.owed_from = math.inf
+
+    def judge(self, before: float) -> None:
+        """Reports what was wrong since the last verdict, and what it lacks of the messages before a time."""
+        messages, lacking = self.oracle.messages, [message.number for message in self.lacks(before)]
+        wrong, needless, self.wrong, self.needless = self.wrong, self.needless, defaultdict(list), []
+        if needless:
+            self.oracle.report(self.server, f"{self.name}: {len(needless)} needless signs of loss, "
+                               f"with {len(lacking)} messages missing: {needless[0]}")
+            # The next verdict is not to wait for the rest of this loss.
+            self.exempt(lambda _: True, self.signed_at)
+        elif lacking:
+            wrong["messages were lost without a sign that stands for them"] = lacking
         for text, numbers in wrong.items():
-            if numbers:
-                self.oracle.report(self.server, f"{self.name}: {len(numbers)} {text}, such as {numbers[:3]}")
+            first = messages[numbers[0]]
+            self.oracle.report(
+                self.server, f"{self.name}: {len(numbers)} {text}, such as {numbers[:3]}; the first is of "
+                f"{first.run.server}, {self.oracle.now() - first.sent:.1f} s old",
+                is_finding=text in (OUT_OF_ORDER, DELAYED))
+        while self.judged < len(messages) and messages[self.judged].sent < before:
+            self.judged += 1

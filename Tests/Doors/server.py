@@ -4,19 +4,23 @@ import contextlib
 import json
 import math
 import os
+import random
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import threading
 import time
 import uuid
 from pathlib import Path
-from time import monotonic as now
+from typing import TYPE_CHECKING, NamedTuple
 
-from oracle import Reader
-from servers import Client, Closed, until
+from Bed import beside, now, until
+from Bed.resp import Client, Closed
+from oracle import Cause, Reader, Run
+
+if TYPE_CHECKING:
+    from cluster import Cluster
 
 ON_MESSAGE = (
     "message:deploy=read -r number _; while [ -e hold ]; do : >held; sleep 0.05; done; "
@@ -32,49 +36,81 @@ READERS = {
 }
 
 
-def beside(work, *arguments):
-    thread = threading.Thread(target=work, args=arguments, daemon=True)
-    thread.start()
-    return thread
+class Kind(NamedTuple):
+    has_data: bool
+    has_redis: bool
 
 
 class Server:
-    def __init__(self, bed, number, agent, has_data):
-        self.bed, self.agent, self.has_data = bed, agent, has_data
-        self.name, self.is_judged = f"server{number}", agent == bed.agent
-        self.space, self.port = bed.network.connect(number), f"port{len(bed.network.spaces)}"
-        self.address, self.home = bed.network.addresses(number)[0], bed.network.directory / self.name
-        self.control, self.redis = str(self.home / "control"), f"unix:{self.home}/redis"
-        self.readers = {name: Reader(bed.oracle, self, name, topic) for name, topic in READERS.items()}
+    def __init__(self, cluster: "Cluster", name: str, kind: Kind, released: str | None) -> None:
+        self.cluster, self.oracle, self.name, self.kind = cluster, cluster.oracle, name, kind
+        self.is_judged, self.chance = not released, random.Random(f"{cluster.seed} events of {name}")
+        if released:
+            self.oracle.unjudged.add(name)
+        self.site = cluster.network.add_site()
+        self.host = self.site.add_host()
+        self.agent = cluster.bed.agent(
+            name, "--no-deliveries", "--topic", "news", "--on", ON_MESSAGE, "--on-missed", "run",
+            "--on", ON_TUPLE, "--keep", "64MiB", program=released, host=self.host)
+        self.home, self.redis = self.agent.home, f"unix:{self.agent.home}/redis"
+        self.agent.options += ["--data", "agent-data"] * kind.has_data
+        self.agent.options += ["--redis", self.redis] * kind.has_redis
+        self.readers = {
+            door: Reader(self.oracle, name, door, topic) for door, topic in READERS.items()
+            if door != "Redis" or kind.has_redis}
         self.processes, self.built, self.subscriber = {}, {}, None
-        self.is_serving, self.ended_at, self.position = False, 0, "start"
-        # The time up to which its last runs have surely recorded what their readers handled.
-        self.recorded_at = 0
-        self.home.mkdir()
-        self.log = open(f"{self.home}.log", "a", buffering=1)
+        self.is_serving, self.position, self.run = False, "start", Run(name)
+        self.sending, self.following, self.gone = threading.RLock(), threading.Lock(), threading.Event()
+        self.log = open(f"{self.home}-readers.log", "a", buffering=1)
         self.ran = open(self.home / "ran", "w+")
         self.boot(uptime=int(now()))
+        self.set_health(False)
+        beside(self.follow_commands)
+
+    def __str__(self) -> str:
+        return self.name + " --data" * self.kind.has_data + " --redis" * self.kind.has_redis
+
+    def note(self, text: str) -> None:
+        """Writes a heading into the readers' log, with the `time` of the agent's log."""
+        self.log.write(f"== {time.time() * 1000:.0f} {text}\n")
+
+    def report(self, text: str) -> None:
+        self.oracle.report(self.name, text)
+
+    def set_health(self, is_healthy: bool) -> None:
+        self.oracle.set_health(self.name, is_healthy)
+
+    def permit(self, reason: str, *names: str, before: float = math.inf) -> None:
+        """Permits a sign at some readers until the next verdict, for the messages before a time."""
+        self.oracle.causes.append(Cause(
+            [reason], lambda message: message.sent < before,
+            lambda reader: reader.server == self.name and reader.name in names))
 
     # The machine.
 
     def boot(self, uptime=2):
         self.end(["python"], signal.SIGKILL)
         (self.home / "boot").write_text(f"{uuid.uuid4()}\n")
-        self.booted_at = int(now()) - uptime
+        self.agent.wrapper = [
+            "unshare", "--mount", sys.executable, "-S", Path(__file__).with_name("booted.py"), "boot",
+            str(int(now()) - uptime)]
 
     def replace_disk(self):
         for name in "agent-data", "swift-data":
             shutil.rmtree(self.home / name, ignore_errors=True)
 
-    def set_link(self, is_up):
-        self.bed.network.spaces[0].run(f"ip link set {self.port} {'master switch' if is_up else 'nomaster'}")
+    def discard(self) -> None:
+        """Ends the machine for good."""
+        self.is_subscribing = False
+        self.gone.set()
+        (self.home / "hold").unlink(missing_ok=True)
+        self.end(list(self.processes), signal.SIGKILL)
 
     def spawn(self, name, command, take):
         """Starts a program, and passes each whole line of its output to `take`."""
-        enter = ["nsenter", f"--target={self.space.pid}", "--net", "unshare", "--mount", sys.executable, "-S"]
-        process = subprocess.Popen(
-            [*enter, Path(__file__).with_name("booted.py"), "boot", str(self.booted_at), *command],
-            cwd=self.home, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self.log, text=True)
+        process = self.cluster.bed.spawn(
+            *self.agent.wrapper, *command, host=self.host, cwd=self.home, stdout=subprocess.PIPE,
+            stderr=self.log, text=True)
         reading = beside(lambda: [take(line) for line in process.stdout if line.endswith("\n")])
         self.processes[name] = process, reading
 
@@ -93,16 +129,26 @@ class Server:
                     os.killpg(int(command), number)
         for process, reading in ending:
             code = process.wait(120)
-            reading.join()
+            if reading:
+                reading.join()
             assert code in (0, -number) or "--agent" in process.args, f"exit code {code} of {process.args}"
 
     def stop(self, number=signal.SIGTERM):
-        self.is_serving, self.recorded_at = False, now() - 5
+        self.is_serving = False
+        self.set_health(False)
+        for reader in self.readers.values():
+            reader.recorded_at = now() - 5
+        self.permit("closed", "Redis", before=0)
+        self.permit("disconnected", "Python listen", before=0)
+        if not self.kind.has_data:
+            self.permit("stopped", "--on message", before=0)
         self.end(["agent", "swift"], number)
+        self.run.ended = now()
+        self.permit("restart", "listen", "Python listen", before=self.run.ended)
         self.stop_readers()
-        self.ended_at = now()
-        if number == signal.SIGKILL:
-            self.bed.oracle.did_kill(self)
+        # Only a data directory links two runs, and only over an orderly stop.
+        is_linked = self.kind.has_data and number == signal.SIGTERM
+        self.run = Run(self.name, self.run.series) if is_linked else Run(self.name)
 
     # The agent.
 
@@ -115,25 +161,19 @@ class Server:
             (self.home / "applied").mkdir()
             for name in "--on message", "listen", "Python listen":
                 self.readers[name].forget()
-        options = [word for contact in contacts for word in ("--join", f"{contact.address}:7946")]
-        options += ["--join-timeout", "forever"] * bool(contacts)
-        self.spawn("agent", [
-            self.agent, "agent", "--json", "--no-deliveries", "--name", self.name, "--control", self.control,
-            "--bind", f"{self.address}:7946", "--redis", self.redis, "--topic", "news", "--on", ON_MESSAGE,
-            "--on-missed", "run", "--on", ON_TUPLE, *["--data", "agent-data"] * self.has_data, *options,
-        ], self.take_event)
-        until(lambda: self.ask("health"))
+        # An agent keeps only its first messages for a listener that connects later.
+        self.permit("earlier", "listen", "Python listen")
+        self.permit("undated", *READERS, before=0)
+        self.agent.start(*["--join-timeout", "forever"] * bool(contacts), join=[c.agent for c in contacts])
+        self.processes["agent"] = self.agent.process, None
         if "python" not in self.processes:
             self.start_python()
         self.start_readers(contacts)
 
     def ask(self, line, value=b""):
         """Returns the lines of the agent's answer; none when it does not run."""
-        with socket.socket(socket.AF_UNIX) as control, contextlib.suppress(OSError, ValueError):
-            control.settimeout(120)
-            control.connect(self.control)
-            control.sendall(line.encode() + b"\n" + value)
-            return [json.loads(line) for line in control.makefile()]
+        with contextlib.suppress(OSError):
+            return self.agent.ask(line, value)
         return []
 
     def put(self, key, value, words=""):
@@ -141,30 +181,36 @@ class Server:
         return any("end" in line for line in lines)
 
     def tuples(self):
-        return {line["key"]: line["value"] for line in self.ask("tuple-list k-") if "key" in line}
+        return self.agent.tuples("k-")
 
     def living(self):
         return {line["name"]: line["member"] for line in self.ask("members") if line.get("status") == "alive"}
 
     def await_readiness(self):
-        until(lambda: self.ask("health")[-1]["ready"])
+        until(self.agent.is_ready, f"{self.name} is ready")
         for name in ["--on message", "listen"] + ["Python listen"] * self.is_python_placed:
             self.readers[name].place()
         self.is_serving = True
-        until(lambda: self.is_warm and all(reader.owed_from < math.inf for reader in self.readers.values()))
+        until(lambda: self.is_warm and all(reader.owed_from < math.inf for reader in self.readers.values()),
+              f"the readers of {self.name} have begun")
+        self.set_health(True)
 
-    def take_event(self, line):
-        event = json.loads(line)
-        if event["event"] == "gap" or event["event"] == "handler" and "missed" in event:
-            self.readers["--on message"].lose(line)
-        if event["event"] not in ("handler", "counters", "transfer") or "fault" in event:
-            self.log.write(line)
+    def follow_commands(self) -> None:
+        while not self.gone.wait(0.2):
+            self.read_commands()
 
     def read_commands(self):
-        for line in self.ran.readlines():
-            # A command that outlives a killed agent may find its input empty.
-            if line[0].isdigit():
-                self.readers["--on message"].take(*line.split())
+        with self.following:
+            reader, lines = self.readers["--on message"], self.ran.readlines()
+            for event in self.agent.new_events():
+                if event["event"] == "gap":
+                    reader.lose("lost", str(event))
+                elif event["event"] == "handler" and "missed" in event:
+                    reader.lose(event["reason"], str(event))
+            for number, *mark in filter(None, map(str.split, lines)):
+                # A command that outlives a killed agent may find its input empty.
+                if number.isdigit():
+                    reader.take(int(number), *mark)
 
     def applied(self):
         with contextlib.suppress(FileNotFoundError):
@@ -175,7 +221,8 @@ class Server:
     def start_readers(self, contacts):
         self.built |= {"tuples watch": {}, "Swift watch": {}, "members --watch": {}}
         self.is_warm, self.started_at = False, now()
-        for name in READERS:
+        self.permit("subscribedLate", "Swift late", before=self.started_at)
+        for name in self.readers:
             if name == "Redis" or "Swift" in name and not (self.home / "swift-data").exists():
                 self.readers[name].forget()
         for name, words, take in (
@@ -183,21 +230,22 @@ class Server:
             ("tuples", ["tuples", "watch", "k-"], self.take_tuple),
             ("members", ["members", "--watch"], self.take_member),
         ):
-            self.spawn(name, [self.agent, *words, "--json", "--agent", self.control], take)
+            self.spawn(name, [self.agent.program, *words, "--json", "--agent", self.agent.control], take)
         self.spawn("swift", [
-            self.bed.reader, f"{self.name}-swift", f"{self.address}:7947", "swift-data" * self.has_data,
-            *[f"{contact.address}:7946" for contact in contacts or [self]],
+            self.cluster.reader, f"{self.name}-swift", f"{self.host.ip}:7947",
+            "swift-data" * self.kind.has_data, *[contact.agent.address for contact in contacts or [self]],
         ], self.take_swift)
-        self.is_subscribing = True
-        self.subscribing = beside(self.subscribe)
+        if self.kind.has_redis:
+            self.is_subscribing = True
+            self.subscribing = beside(self.subscribe)
 
     def start_python(self):
         """Starts a program that outlasts the restarts of its agent, and ends with its machine."""
         self.built["Python mirror"], self.holding = {}, f"k-held-{self.name}"
-        self.readers["Python listen"].forget()
+        self.readers["Python listen"].forget(elder=self.readers["listen"])
         self.is_python_placed = False
-        program = [sys.executable, Path(__file__).with_name("program.py"), self.control, self.holding]
-        hold = [self.agent, "tuples", "hold", "--agent", self.control, "--wait-ready", "5m"]
+        program = [sys.executable, Path(__file__).with_name("program.py"), self.agent.control, self.holding]
+        hold = [self.agent.program, "tuples", "hold", "--agent", self.agent.control, "--wait-ready", "5m"]
         if self.is_judged:
             program = [*hold, self.holding + "-command", "up", "--", *program]
         self.spawn("python", program + ["released"] * (not self.is_judged), self.take_python)
@@ -211,13 +259,13 @@ class Server:
         reader = self.readers["Python listen"]
         if kind == "mirror":
             self.built["Python mirror"], is_stale = rest
-            if not is_stale and self.bed.has_anchor and "k-anchor" not in rest[0]:
-                self.bed.oracle.report(self, "Python mirror: a partial map passed for the whole")
+            if not is_stale and self.cluster.has_anchor and "k-anchor" not in rest[0]:
+                self.report("Python mirror: a partial map passed for the whole")
             self.built["Python mirror"] |= {"stale": "yes"} if is_stale else {}
         elif kind == "message":
             reader.take(*rest)
         elif kind == "loss":
-            reader.lose(line, self.ended_at if rest == ["restart"] else None)
+            reader.lose(*rest)
         else:
             self.is_python_placed = True
             reader.place()
@@ -238,7 +286,7 @@ class Server:
                 reader.forget()
                 reader.place()
                 while self.is_subscribing:
-                    reader.take(self.subscriber.read()[2].split(b" ")[0])
+                    reader.take(int(self.subscriber.read()[2][:20].split()[0]))
             reader.end()
             if self.is_subscribing:
                 reader.lose("closed")
@@ -248,9 +296,11 @@ class Server:
         heard, reader = json.loads(line), self.readers["listen"]
         if heard.get("event") == "delivery":
             mark = next((mark for mark in ("history", "repeated") if heard.get(mark)), "new")
-            reader.take(heard["payload"].split(" ")[0], mark)
+            reader.take(number := int(heard["payload"][:20].split()[0]), mark)
+            if mark == "new":
+                self.run.hear(self.oracle.messages[number])
         elif heard.get("event") in ("gap", "missed"):
-            reader.lose(line, self.ended_at if heard.get("reason") == "restart" else None)
+            reader.lose(heard.get("reason", "unread"), line)
         self.position = heard.get("position", self.position)
 
     def build(self, name, key, value):
@@ -260,8 +310,9 @@ class Server:
         news = json.loads(line)
         if "key" in news:
             self.build("tuples watch", news["key"], news.get("value"))
-        elif news.get("ready", True) and self.bed.has_anchor and "k-anchor" not in self.built["tuples watch"]:
-            self.bed.oracle.report(self, "tuples watch: a partial map passed for the whole")
+        elif news.get("ready", True) and self.cluster.has_anchor:
+            if "k-anchor" not in self.built["tuples watch"]:
+                self.report("tuples watch: a partial map passed for the whole")
 
     def take_member(self, line):
         if "status" in (member := json.loads(line)):
@@ -274,14 +325,15 @@ class Server:
         elif door == "log":
             self.log.write(line)
             if kind in ("gap", "subscribedLate"):
-                self.readers["Swift late"].lose(line)
+                self.readers["Swift late"].lose("lost" if kind == "gap" else kind, line)
         elif kind == "message":
-            self.readers[f"Swift {door}"].take(*rest)
+            self.readers[f"Swift {door}"].take(int(rest[0]), rest[1])
         elif kind == "loss":
-            self.readers[f"Swift {door}"].lose(line)
+            self.readers[f"Swift {door}"].lose(rest[0], line)
         else:
             self.readers[f"Swift {door}"].place()
             if door == "late":
                 # While it warms up, it is a room that has not opened.
-                self.readers["Swift late"].excused.append((self.started_at, now()))
+                started_at = self.started_at
+                self.readers["Swift late"].exempt(lambda message: message.sent >= started_at, now())
                 self.is_warm = True

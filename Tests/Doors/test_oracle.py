@@ -1,0 +1,139 @@
+"""The oracle's verdicts on invented histories."""
+
+import unittest
+
+from oracle import DELAYED, LONGEST_DELAY, ON_ITS_WAY, OUT_OF_ORDER, Cause, Oracle, Reader, Run
+
+
+class Verdicts(unittest.TestCase):
+    def setUp(self) -> None:
+        self.time = 0.0
+        self.oracle, self.one, self.other = Oracle(self.tick), Run("one"), Run("other")
+        self.reader = Reader(self.oracle, "here", "listen", "news")
+        self.reader.place()
+
+    def tick(self) -> float:
+        self.time += 0.001
+        return self.time
+
+    def send(self, run: Run, order: str = "fifo") -> int:
+        message = self.oracle.send(run, "news", order)
+        self.oracle.did_send(message)
+        message.has_spread = True
+        return message.number
+
+    def take(self, *numbers: int) -> None:
+        for number in numbers:
+            self.reader.take(number)
+
+    def expect(self, fault: str = "", finding: str = "") -> None:
+        self.reader.judge(self.tick())
+        for text, reports in (fault, self.oracle.faults), (finding, self.oracle.findings):
+            self.assertEqual([text in report for report in reports], [True] * bool(text), reports)
+            reports.clear()
+
+    def test_messages_in_reverse_are_found_if_they_are_ordered(self) -> None:
+        self.take(*reversed([self.send(self.one, "none") for _ in range(100)]))
+        self.expect()
+        self.take(*reversed([self.send(self.one) for _ in range(100)]))
+        self.expect(finding=f"99 {OUT_OF_ORDER}")
+
+    def test_senders_have_no_common_order(self) -> None:
+        self.take(*reversed([self.send(self.one, "causal"), self.send(self.other, "causal")]))
+        self.expect()
+
+    def test_an_answer_must_follow_its_question(self) -> None:
+        question = self.send(self.one, "causal")
+        self.other.hear(self.oracle.messages[question])
+        self.take(self.send(self.other, "causal"), question)
+        self.expect(finding=OUT_OF_ORDER)
+
+    def test_a_new_run_must_follow_the_old_one(self) -> None:
+        self.take(*reversed([self.send(self.one), self.send(Run("one", self.one.series))]))
+        self.expect(finding=OUT_OF_ORDER)
+
+    def test_a_sign_excuses_disorder_only_if_it_comes_first(self) -> None:
+        first, second, third, fourth = (self.send(self.one) for _ in range(4))
+        self.oracle.will_kill(self.one)
+        self.take(second)
+        self.reader.lose("lost")
+        self.take(fourth, third, first)
+        self.expect(finding=f"1 {OUT_OF_ORDER}, such as [{first}]")
+
+    def test_a_kill_excuses_only_the_last_messages_of_its_run(self) -> None:
+        early = self.send(self.one)
+        self.time += ON_ITS_WAY
+        _, healthy = self.send(self.one), self.send(self.other)
+        self.oracle.will_kill(self.one)
+        restarted = self.send(Run("one"))
+        self.reader.lose("lost")
+        self.expect(f"3 messages were lost without a sign that stands for them, "
+                    f"such as {[early, healthy, restarted]}")
+
+    def test_a_cause_excuses_nothing_without_a_later_sign(self) -> None:
+        self.oracle.will_kill(self.one)
+        self.reader.lose("lost")
+        self.send(self.one)
+        self.expect("1 messages were lost")
+
+    def test_a_sign_needs_a_present_cause_with_its_reason_and_reader(self) -> None:
+        self.oracle.will_kill(self.one)
+        self.oracle.causes.append(Cause(["restart"], lambda _: True, reaches=lambda _: False))
+        self.reader.lose("unread")
+        self.reader.lose("restart")
+        self.oracle.end_causes()
+        self.reader.lose("lost")
+        self.expect("3 needless signs")
+
+    def test_a_kill_closes_no_later_subscriber(self) -> None:
+        self.oracle.will_kill(self.one)
+        self.one.ended = self.tick()
+        self.time += ON_ITS_WAY
+        self.reader.lose("closed")
+        self.reader.forget()
+        self.reader.lose("closed")
+        self.expect("1 needless signs")
+
+    def test_a_stall_is_found_also_while_a_third_server_is_dead(self) -> None:
+        self.oracle.set_health("other", False)
+        number = self.send(self.one)
+        self.time += LONGEST_DELAY
+        self.take(number)
+        self.expect(finding=DELAYED)
+
+    def test_a_delay_counts_from_the_return_of_either_server(self) -> None:
+        for server in "one", "here":
+            first, second = self.send(self.one), self.send(self.one)
+            self.time += 60
+            self.oracle.set_health(server, True)
+            self.take(first)
+            self.time += LONGEST_DELAY
+            self.take(second)
+            self.expect(finding=f"1 {DELAYED}, such as [{second}]")
+
+    def test_a_closed_connection_hides_no_stall_and_no_hole(self) -> None:
+        self.send(self.other)
+        self.time += LONGEST_DELAY
+        self.send(self.one)
+        self.take(self.send(self.one))
+        self.reader.end()
+        self.expect("1 messages were skipped", f"1 {DELAYED}")
+
+    def test_a_repetition_needs_its_mark(self) -> None:
+        self.take(number := self.send(self.one))
+        self.reader.take(number, "repeated")
+        self.expect()
+        self.take(number)
+        self.expect("twice")
+
+    def test_history_needs_its_mark(self) -> None:
+        first, second = self.send(self.one), self.send(self.one)
+        self.time += ON_ITS_WAY
+        self.reader.forget()
+        self.reader.take(first, "history")
+        self.take(second)
+        self.expect("1 old messages passed for new")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,97 @@
+"""What the programs of a server send: messages and writes all the time, and bursts."""
+
+import contextlib
+import itertools
+import logging
+import random
+import time
+from collections.abc import Sequence
+
+import grapevine
+from Bed import holds, now
+from Bed.resp import Client, Closed
+from oracle import Message, Reader
+from server import Server
+
+# In one datagram, in slices, and as a transfer.
+LENGTHS = {30: 150, 700: 40, 5_000: 8, 80_000: 1.5, 300_000: 0.5}
+TOPICS = ["news"] * 3 + ["late", ""] + ["news"] * 3 + ["late", "", "deploy"]
+# The bytes a second of a flood: half of what program.py reads.
+FLOOD_RATE = 5_000_000
+BURST_BYTES = 1_000_000
+# On an overloaded machine, a cut would otherwise outlast the five minutes for which members keep messages.
+FLOOD_SECONDS = 90
+
+# The package would repeat the warnings of the agents' logs.
+logging.getLogger("grapevine").disabled = True
+
+
+def order(server: Server, topic: str) -> str:
+    """Returns the order of PUBLISH, the default of the Python package, or that of the control socket."""
+    if topic == "news" and server.kind.has_redis:
+        return "causal"
+    return "none" if topic in ("", "late") else "fifo"
+
+
+def payload(message: Message, length: int) -> bytes:
+    return (b"%d \n" % message.number).ljust(length, b"x")
+
+
+def send(server: Server, topic: str, length: int) -> None:
+    """Sends a message through an agent that may be ending."""
+    with server.sending:
+        message, is_confirmed = server.oracle.send(server.run, topic, order(server, topic)), False
+        if message.order == "causal":
+            with contextlib.suppress(OSError, Closed), contextlib.closing(Client(server.redis)) as client:
+                is_confirmed = isinstance(client("PUBLISH", topic, payload(message, length)), int)
+        else:
+            request = f"broadcast {length} order={message.order}" + f" topic={topic}" * bool(topic)
+            answer = server.ask(request, payload(message, length))
+            is_confirmed = any("end" in line for line in answer)
+        server.oracle.did_send(message, is_confirmed)
+
+
+def burst(server: Server, topic: str, length: int, count: int) -> Message:
+    """Sends messages in one call, and returns the last."""
+    with server.sending, grapevine.connect(server.agent.control, timeout=server.cluster.timeout) as node:
+        messages = [server.oracle.send(server.run, topic, order(server, topic)) for _ in range(count)]
+        payloads = [payload(message, length) for message in messages]
+        node.broadcast(topic, *payloads, order=messages[0].order, timeout=server.cluster.timeout)
+    for message in messages:
+        server.oracle.did_send(message)
+    return messages[-1]
+
+
+def flood(server: Server, topic: str, length: int, total: int, readers: Sequence[Reader]) -> None:
+    """Sends so many bytes. It stays close to the readers, so that they keep up on a busy machine too."""
+    previous: list[Message] = []
+    end = now() + FLOOD_SECONDS
+
+    def have_kept_up() -> bool:
+        return not any(reader.misses(message) for reader in readers for message in previous[-4:-3])
+
+    for _ in range(total // BURST_BYTES):
+        due = now() + BURST_BYTES / FLOOD_RATE
+        previous.append(burst(server, topic, length, BURST_BYTES // length))
+        if not holds(have_kept_up, end - now()) or now() > end:
+            return print(f"Doors: {server.cluster.seed}: a slow flood ends after {len(previous)} MB.")
+        time.sleep(max(0, due - now()))
+
+
+def publish(server: Server, chance: random.Random) -> None:
+    topics, cluster = itertools.cycle(TOPICS), server.cluster
+    while not server.gone.wait(cluster.interval):
+        if server.is_serving and cluster.is_publishing:
+            send(server, next(topics), chance.choices(list(LENGTHS), list(LENGTHS.values()))[0])
+
+
+def write(server: Server, chance: random.Random) -> None:
+    while not server.gone.wait(0.4):
+        key = f"k-{chance.randrange(12)}"
+        lifetime = chance.choice(["", "", "ephemeral", "expires=2000", "renewed=3000", None])
+        if not (server.is_serving and server.cluster.is_writing):
+            continue
+        if lifetime is None:
+            server.ask(f"tuple-remove {key}")
+        else:
+            server.put(key, str(chance.randrange(3)), lifetime)
