@@ -39,6 +39,10 @@ class Cluster:
     def bystanders(self) -> list[Server]:
         return [server for server in self.servers if server not in self.affected]
 
+    def will_kill(self, server: Server, lasts_until: float) -> None:
+        survivors = [reader for other in self.bystanders() for reader in other.readers.values()]
+        self.oracle.will_kill(server.run, survivors, lasts_until)
+
     def set(self, server, key, value, lifetime=""):
         """Writes or removes a key that no traffic touches."""
         assert server.put(key, value, lifetime) if value else server.ask(f"tuple-remove {key}")[-1]["found"]

@@ -46,7 +46,7 @@ def go_away(cluster, server, number):
     until(lambda: (server.applied() or {}).get(f"k-new{tag}") == "on", "a command applies a tuple")
     if number == signal.SIGKILL:
         # Members report a hole within seconds of its sender's return.
-        cluster.oracle.will_kill(server.run, lasts_until=now() + LONGEST_DELAY)
+        cluster.will_kill(server, lasts_until=now() + LONGEST_DELAY)
     server.stop(number)
     for name in "hold", "held":
         (server.home / name).unlink()
@@ -227,7 +227,7 @@ def remove(cluster: Cluster, server: Server, number: int) -> None:
 
 def die(cluster: Cluster, server: Server) -> None:
     # Each member reports the hole at its own time, also after a restart.
-    cluster.oracle.will_kill(server.run, lasts_until=math.inf)
+    cluster.will_kill(server, lasts_until=math.inf)
     with hole(cluster, server):
         remove(cluster, server, signal.SIGKILL)
 

@@ -34,8 +34,9 @@ class Run:
 
     server: str
     series: object = field(default_factory=object)
-    # A kill may have lost what it has sent since this time.
+    # A kill may have lost what it has sent since this time, and what was still on its way then.
     unsafe_from: float = math.inf
+    on_their_way: Collection[int] = ()
     ended: float = math.inf
     # In each topic, the last causal message of another server that it has delivered.
     questions: "dict[str, Message]" = field(default_factory=dict)
@@ -65,7 +66,7 @@ class Message:
 
     @property
     def is_unsafe(self) -> bool:
-        return self.answered > self.run.unsafe_from
+        return self.answered > self.run.unsafe_from or self.number in self.run.on_their_way
 
 
 @dataclass(eq=False)
@@ -111,12 +112,13 @@ class Oracle:
     def set_health(self, server: str, is_healthy: bool) -> None:
         self.healthy_since[server] = self.now() if is_healthy else math.inf
 
-    def will_kill(self, run: Run, lasts_until: float = 0) -> None:
-        """Permits signs for the last messages of a run. They close no later subscriber (Docs/redis.md)."""
+    def will_kill(self, run: Run, survivors: "Collection[Reader]", lasts_until: float = 0) -> None:
+        """Permits signs for what survivors lack of a run. They close no later subscriber (Docs/redis.md)."""
         def can_lose(message: Message) -> bool:
             return message.run is run and message.is_unsafe
 
-        run.unsafe_from = self.now() - ON_ITS_WAY
+        run.unsafe_from = self.now()
+        run.on_their_way = {message.number for reader in survivors for message in reader.lacks(math.inf)}
         self.causes += [
             Cause(["lost", "overtaken"], can_lose, lasts_until=lasts_until),
             Cause(["closed"], can_lose, lambda reader: reader.born < run.ended + ON_ITS_WAY, lasts_until)]

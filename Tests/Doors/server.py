@@ -22,8 +22,9 @@ from oracle import Cause, Reader, Run
 if TYPE_CHECKING:
     from cluster import Cluster
 
+# The command is faster than any traffic, and slower than an agent fetches after a cut.
 ON_MESSAGE = (
-    "message:deploy=read -r number _; while [ -e hold ]; do : >held; sleep 0.05; done; "
+    "message:deploy=read -r number _; sleep 0.02; while [ -e hold ]; do : >held; sleep 0.05; done; "
     "echo $number ${GRAPEVINE_REPEATED:+repeated} >>ran"
 )
 ON_TUPLE = (

@@ -10,7 +10,9 @@ class Verdicts(unittest.TestCase):
         self.time = 0.0
         self.oracle, self.one, self.other = Oracle(self.tick), Run("one"), Run("other")
         self.reader = Reader(self.oracle, "here", "listen", "news")
+        self.survivor = Reader(self.oracle, "other", "listen", "news")
         self.reader.place()
+        self.survivor.place()
 
     def tick(self) -> float:
         self.time += 0.001
@@ -54,30 +56,29 @@ class Verdicts(unittest.TestCase):
 
     def test_a_sign_excuses_disorder_only_if_it_comes_first(self) -> None:
         first, second, third, fourth = (self.send(self.one) for _ in range(4))
-        self.oracle.will_kill(self.one)
+        self.oracle.will_kill(self.one, [self.survivor])
         self.take(second)
         self.reader.lose("lost")
         self.take(fourth, third, first)
         self.expect(finding=f"1 {OUT_OF_ORDER}, such as [{first}]")
 
-    def test_a_kill_excuses_only_the_last_messages_of_its_run(self) -> None:
-        early = self.send(self.one)
-        self.time += ON_ITS_WAY
+    def test_a_kill_excuses_only_what_survivors_lack_of_its_run(self) -> None:
+        self.survivor.take(early := self.send(self.one))
         _, healthy = self.send(self.one), self.send(self.other)
-        self.oracle.will_kill(self.one)
+        self.oracle.will_kill(self.one, [self.survivor])
         restarted = self.send(Run("one"))
         self.reader.lose("lost")
         self.expect(f"3 messages were lost without a sign that stands for them, "
                     f"such as {[early, healthy, restarted]}")
 
     def test_a_cause_excuses_nothing_without_a_later_sign(self) -> None:
-        self.oracle.will_kill(self.one)
+        self.oracle.will_kill(self.one, [self.survivor])
         self.reader.lose("lost")
         self.send(self.one)
         self.expect("1 messages were lost")
 
     def test_a_sign_needs_a_present_cause_with_its_reason_and_reader(self) -> None:
-        self.oracle.will_kill(self.one)
+        self.oracle.will_kill(self.one, [self.survivor])
         self.oracle.causes.append(Cause(["restart"], lambda _: True, reaches=lambda _: False))
         self.reader.lose("unread")
         self.reader.lose("restart")
@@ -86,7 +87,7 @@ class Verdicts(unittest.TestCase):
         self.expect("3 needless signs")
 
     def test_a_kill_closes_no_later_subscriber(self) -> None:
-        self.oracle.will_kill(self.one)
+        self.oracle.will_kill(self.one, [self.survivor])
         self.one.ended = self.tick()
         self.time += ON_ITS_WAY
         self.reader.lose("closed")
