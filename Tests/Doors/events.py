@@ -184,7 +184,7 @@ def long_cut_after_a_hole(cluster: Cluster, server: Server) -> None:
 
 # Much traffic.
 
-def backlog(topic: str, length: int, megabytes: int) -> Event:
+def backlog(topic: str, length: int, megabytes: int, further_seconds: float = 4) -> Event:
     """A cut under a flood. Members keep 64 MiB, and nobody reads the topic `unread`."""
     def event(cluster: Cluster, server: Server) -> None:
         others = cluster.others(server)
@@ -192,7 +192,7 @@ def backlog(topic: str, length: int, megabytes: int) -> Event:
         with cut_off(server):
             traffic.flood(server.chance.choice(others), topic, length, megabytes * 1_000_000, readers)
             # As in a long cut, the messages are to come over 4 s late (Docs/redis.md, "Limits").
-            time.sleep(4)
+            time.sleep(further_seconds)
         # The time for catching up depends on the processors.
         server.set_health(False)
         cluster.judge(with_state=False)
