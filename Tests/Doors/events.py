@@ -144,7 +144,9 @@ def cut_off(server: Server) -> Iterator[None]:
 def paused(server: Server) -> Iterator[None]:
     server.set_health(False)
     server.send_signal(signal.SIGSTOP)
+    paused_at = now()
     yield
+    server.oracle.will_resume(server.run, paused_at)
     server.send_signal(signal.SIGCONT)
     server.set_health(True)
 

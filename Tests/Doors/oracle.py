@@ -123,6 +123,12 @@ class Oracle:
             Cause(["lost", "overtaken"], can_lose, lasts_until=lasts_until),
             Cause(["closed"], can_lose, lambda reader: reader.born < run.ended + ON_ITS_WAY, lasts_until)]
 
+    def will_resume(self, run: Run, paused_at: float) -> None:
+        """Dates the messages anew that a paused agent may only have queued: no other server has them."""
+        for message in self.messages[:]:
+            if message.run is run and message.sent > paused_at - ON_ITS_WAY and not message.has_spread:
+                message.answered = max(message.answered, self.now())
+
     def end_causes(self) -> None:
         self.causes = [cause for cause in self.causes if cause.lasts_until > self.now()]
 

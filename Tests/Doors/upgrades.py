@@ -32,6 +32,8 @@ class Member:
         self.agent = bed.agent(name, "--data", bed.folder / name / "data", *options)
         # For the oracle, a direct message has its receiver as its topic.
         self.topics = {"delivery": "", "direct": name}
+        # Its output is read only for a verdict, so it shows no delays.
+        oracle.set_health(name, False)
 
     def start(self, program: str, contacts: Sequence["Member"] = ()) -> None:
         self.agent.program, self.run = program, Run(self.name)
