@@ -246,22 +246,26 @@ api: all-packages released  ## Release: Check that nothing of the released publi
 api-newest:
 	$(MAKE) api RELEASED=$(lastword $(RELEASED))
 
+DOORS := PYTHONPATH=Tests:$(CURDIR)/Python PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 Tests/Doors
+
 upgrade: agent-packages $(RELEASED_AGENTS)  ## Release: Replace clusters of released agents one by one, and count what arrives
+	@Scripts/need python3
 	$(RELEASE) --product grapevine
 	@status=0; for commit in $(RELEASED); do \
 	  printf '\nAgents of the released commit %.7s:\n' $$commit; \
-	  Scripts/upgrade .build/released/$$commit/grapevine $(RELEASE_BIN)/grapevine || status=1; \
+	  $(DOORS)/upgrades.py .build/released/$$commit/grapevine $(RELEASE_BIN)/grapevine replaced || status=1; \
 	done; \
 	Scripts/need python3-pytest && /usr/bin/python3 -B -m pytest -q Tests/Python/test_released.py \
 	  $(RELEASED_AGENTS:%=--released=%) || status=1; \
-	Scripts/upgrade-killed $(lastword $(RELEASED_AGENTS)) $(RELEASE_BIN)/grapevine && exit $$status
+	$(DOORS)/upgrades.py $(lastword $(RELEASED_AGENTS)) $(RELEASE_BIN)/grapevine killed && exit $$status
 
 # The agents of 0.3.0 and 0.4.0.
 REMOVING_AGENTS := $(wordlist 3,4,$(RELEASED_AGENTS))
 
 upgrade-removed: agent-packages $(REMOVING_AGENTS)  ## Release: Check that removed tuples stay removed beside released agents: 10 minutes
+	@Scripts/need python3
 	$(RELEASE) --product grapevine
-	for agent in $(REMOVING_AGENTS); do Scripts/upgrade-removed $$agent $(RELEASE_BIN)/grapevine || exit 1; done
+	for agent in $(REMOVING_AGENTS); do $(DOORS)/upgrades.py $$agent $(RELEASE_BIN)/grapevine removed || exit 1; done
 
 upgrade-newest:
 	$(MAKE) upgrade RELEASED=$(lastword $(RELEASED))
@@ -418,9 +422,10 @@ recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Test: Run 
 
 .PHONY: doors
 doors: linux agent-packages  ## Test: Check what programs see at each interface through restarts and faults (Linux, as root; DOOR_RUNS=30 SEED=1)
-	@Scripts/need iproute2 procps python3
+	@Scripts/need gcc iproute2 nftables procps python3
+	$(DOORS)/test_oracle.py
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
-	PYTHONPATH=Tests/Recipes:Tests/Redis:$(CURDIR)/Python PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 -B Tests/Doors/run.py $(RELEASE_BIN) $(DOOR_ARGUMENTS) \
+	$(DOORS)/run.py $(RELEASE_BIN) $(DOOR_ARGUMENTS) \
 	  $(if $(DOOR_RUNS),--seed $(SEED) --runs $(DOOR_RUNS))
 
 # With BUILT=1, `wheel` has run before. Go is only unpacked, which is faster for its thousands of files.
