@@ -58,8 +58,9 @@ def test_the_command_has_the_process_its_input_and_its_signals(bed):
 def test_the_tuple_returns_after_a_restart_unless_it_was_replaced(bed, number):
     first, second = bed.agent(), bed.agent()
     with (log := bed.home / "log").open("w") as errors:
-        hold(bed, second, "sleep", "600", stderr=errors)
-    until(first.tuples)
+        hold(bed, second, "sh", "-c", ": >started; exec sleep 600", stderr=errors)
+    # Another member can have the tuple before `hold` has its confirmation.
+    until(lambda: first.tuples() and (bed.home / "started").exists())
     second.stop(number)
     until(lambda: "not held" in log.read_text())
     second.start()

@@ -93,16 +93,19 @@ def test_a_running_hold_and_a_running_program_continue_through_an_upgrade_of_the
 
     start(release.program)
     hold: subprocess.Popen[str] = bed.spawn(
-        release.program, "tuples", "hold", "--agent", agent.control, "web/1", "up", "--", "sleep", "600")
+        release.program, "tuples", "hold", "--agent", agent.control, "web/1", "up", "--",
+        "sh", "-c", ": >held; exec sleep 600")
     worker: subprocess.Popen[str] = bed.python("""
         node = grapevine.connect(sys.argv[1], timeout=None)
         node.put("web/2", grapevine.__file__, ephemeral=True, timeout=None)
         flags = node.mirror("flags/", timeout=None)
+        open("mirrored", "w").close()
         while flags.get("stop") != b"yes":
             time.sleep(0.02)
         """, agent.control)
     held: dict[str, str] = {"web/1": "up", "web/2": str(bed.home / "Python/grapevine/__init__.py")}
     until(lambda: witness.tuples() == held)
+    until(lambda: all((bed.home / name).exists() for name in ("held", "mirrored")), "both are confirmed")
 
     agent.stop(number)
     run: str = start(bed.program)
