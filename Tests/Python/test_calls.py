@@ -84,7 +84,9 @@ def test_a_listener_that_does_not_read_gets_a_loss(pair):
     one, two = pair
     news = two.listen("news")
     with two.listen("end") as end:
-        one.broadcast("news", *[b"x" * 50_000] * 400, timeout=PATIENCE)
+        # In parts, so that no message is late, and beyond the 32 MiB that a listener may leave unread.
+        for _ in range(40):
+            one.broadcast("news", *[b"x" * 50_000] * 20, timeout=PATIENCE)
         one.broadcast("end", "", order="causal")
         end.next(PATIENCE)
     while not isinstance(event := news.next(PATIENCE), grapevine.Loss):

@@ -56,6 +56,8 @@ def test_released_programs_work_with_either_package_and_either_agent(
         (tree := bed.home / f"{package}-package-{agent}-agent").mkdir()
         release.unpack(tree)
         omitted: list[str] = ["test_the_package_has_the_agents_version"]
+        # It demands a loss at 20 MB, which the agent has room for. Today's test sends 40 MB.
+        omitted += ["test_a_listener_that_does_not_read_gets_a_loss"] * (release.version == (0, 7, 0))
         if package == "new":
             shutil.rmtree(tree / "Python")
             (tree / "Python").symlink_to(ROOT / "Python")

@@ -88,9 +88,6 @@ actor Agent {
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)
       try await prepareRedis(node, password: setup.redisPassword)
-      await node.lendMemory(
-        to: BacklogMemory(
-          backlog: listeners.backlog, limit: options.memory?.limit, redis: redis.withLock { $0 }?.service))
       try await startControl(node, listeners, setup.tags)
       let path = control.withLock { $0?.path }
       write { [isJSON = options.isJSON] in Report.listening(node, control: path, isJSON, &$0) }
@@ -112,10 +109,7 @@ actor Agent {
       try startAnswering(node)
       followInterface(node)
       watchKeyFile()
-      try MemoryWatch(groups: options.memory?.groups ?? []).start(for: node, listeners.backlog) {
-        [log, loop] text in
-        Task(executorPreference: loop) { log.complain(text) }
-      }
+      try await shareMemory(of: node, with: listeners.backlog)
       let inquiries = InquiryAnswers(node: node, keys: keys, redis: redis.withLock { $0 }?.service)
       Task(executorPreference: node.executor) { await inquiries.answer() }
       let contacts = await contacts(of: node)
@@ -145,6 +139,15 @@ actor Agent {
       log.complain(.error, reason)
       manager.tell(.status(reason))
       await end(exitCode(of: error))
+    }
+  }
+
+  /// Keeps the backlog and the kept messages within the agent's memory.
+  private func shareMemory(of node: GossipNode, with backlog: ReaderBacklog) async throws {
+    let service: RedisService? = redis.withLock { $0 }?.service
+    await node.lendMemory(to: BacklogMemory(backlog: backlog, limit: options.memory?.limit, redis: service))
+    try MemoryWatch(groups: options.memory?.groups ?? []).start(for: node, backlog) { [log, loop] text in
+      Task(executorPreference: loop) { log.complain(text) }
     }
   }
 
