@@ -100,6 +100,7 @@ struct PlaygroundTests {
     // A page that is opened during a cut knows how the other side sees it.
     let late = try TestBrowser.events(port: port)
     #expect(try late.event("side") { $0["member"]?.text == other } != nil)
+    #expect(try press(#"{"do":"add"}"#).contains("heal the network first"))
     #expect(try press(#"{"do":"heal"}"#).hasPrefix(#"{"done":true,"#))
     #expect(try change(["merged", "recovered", "joined"], of: other))
     // Which of the two events comes first is up to the agents.

@@ -111,6 +111,9 @@ extension Playground {
   private func act(_ request: JSONValue) -> String? {
     switch request["do"]?.text {
     case "look": return nil
+    // A new process has a new address, which would connect both sides.
+    case let verb? where ["add", "restart"].contains(verb) && agents.contains(where: \.isAway):
+      return "No member can start during a cut: heal the network first."
     case "add": return start()
     case "cut": return cut(request["members"])
     case "heal":
@@ -181,8 +184,7 @@ extension Playground {
     return tellCut()
   }
 
-  /// Sends each agent the addresses to ignore. A paused agent receives them when it resumes. A new one is on the side
-  /// of the page.
+  /// Sends each agent the addresses to ignore. A paused agent receives them when it resumes.
   private func tellCut() -> String? {
     let living = agents.filter(\.answers)
     let faults = living.map { agent in
