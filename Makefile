@@ -92,7 +92,7 @@ help:  ## Use: Say what there is
 	  END { for (i = 1; i <= count; i++) printf "%s%s\n%s", (i > 1 ? "\n" : ""), groups[i], rows[groups[i]] }' $(firstword $(MAKEFILE_LIST))
 
 .PHONY: demo playground
-demo: agent-packages  ## Use: Build quickly, without optimization, and run a demo: 8 nodes, 100 messages (RUN_ARGUMENTS="...")
+demo: agent-packages  ## Use: Build quickly, without optimization, and run a demo of 8 nodes (RUN_ARGUMENTS="demo --nodes 3")
 	$(QUICK) --product grapevine
 	$(QUICK_BIN)/grapevine $(RUN_ARGUMENTS)
 
