@@ -2,6 +2,7 @@
 //
 // A record is  length(4) body.  A page only grows, so any thread may read the records that it was given.
 
+import GrapevineCore
 import Synchronization
 
 /// Counts the memory of a backlog.
@@ -15,6 +16,8 @@ package final class BacklogMeter: Sendable {
   package init(partOf whole: BacklogMeter? = nil) { self.whole = whole }
 
   package var bytes: Int { count.load(ordering: .relaxed) }
+
+  fileprivate var wholeBytes: Int { (whole ?? self).bytes }
 
   package func add(_ bytes: Int) {
     count.wrappingAdd(bytes, ordering: .relaxed)
@@ -67,6 +70,7 @@ package struct SharedBacklog {
     /// Only the writer uses it.
     @exclusivity(unchecked) fileprivate var used: Int = 0
     private let meter: BacklogMeter
+    private var mapping: FixedTable<UInt8>?
 
     /// Its memory, with this object and the headers of the allocator.
     private var charge: Int { capacity + attachedBytes + 128 }
@@ -76,13 +80,20 @@ package struct SharedBacklog {
       of bytes: Int = 0
     ) {
       (capacity, self.meter, self.attachment, attachedBytes) = (4 + length, meter, attachment, bytes)
-      // A block of 128 KiB is mapped, so it returns to the system, and its unused end costs nothing (mallopt(3), M_MMAP_THRESHOLD).
-      base = .allocate(byteCount: length < 64 << 10 ? capacity : max(capacity, 128 << 10), alignment: 8)
+      // The heap keeps freed blocks, so a backlog there would count twice once other memory has replaced it. Chosen here: mapping
+      // costs system calls, which short pages and readers that keep up do not pay.
+      if length >= 16 << 10, meter.wholeBytes > 1 << 20 {
+        let table = FixedTable<UInt8>(count: capacity)
+        base = UnsafeMutableRawPointer(table.pointer(at: 0))
+        mapping = consume table
+      } else {
+        base = .allocate(byteCount: capacity, alignment: 8)
+      }
       meter.add(charge)
     }
 
     deinit {
-      base.deallocate()
+      if mapping == nil { base.deallocate() }
       meter.add(-charge)
     }
 

@@ -36,7 +36,7 @@ final class BacklogCursor: @unchecked Sendable {
   private var numbers: FrontQueue<UInt64> = FrontQueue()
   @exclusivity(unchecked) private var catchUp = CatchUp()
   /// When it last read, or had nothing to read.
-  @exclusivity(unchecked) private var readAt = Instant()
+  @exclusivity(unchecked) private(set) var readAt = Instant()
   @exclusivity(unchecked) private var missed: Int = 0
   /// The dropped gaps, as one.
   @exclusivity(unchecked) private var droppedGaps: MessageLoss?
@@ -57,8 +57,6 @@ final class BacklogCursor: @unchecked Sendable {
   private var unread: Int { recordBytes + charge }
   /// The memory that `shrink` can release. A follower of tuples queues no more than its commands run at once, and loses nothing.
   var heldBytes: Int { intake?.isPaced == true ? 0 : unread + (current?.bytes ?? 0) }
-
-  func standsStill(now: Instant) -> Bool { now.since(readAt) >= CatchUp.delay }
 
   /// Queues records, and drops the oldest ones if the reader is too slow.
   func append(_ records: SharedRecords, isLate: Bool, limit: Int, now: Instant) {

@@ -18,8 +18,8 @@ struct BacklogMemory: MemoryBorrower {
 
   func borrow(from spare: Int?) -> Int {
     guard let limit, let spare else { return backlog.fit(into: BacklogMeter.defaultLimit) }
-    // Chosen here: a sixteenth stays free for the allocator and the program's code.
-    let idle: Int = (redis?.spareMemory ?? 0) - limit / 16
+    // Chosen here: an eighth stays free for the allocator and the program's code.
+    let idle: Int = (redis?.spareMemory ?? 0) - limit / 8
     return max(0, backlog.fit(into: spare + idle, least: Self.least) - idle)
   }
 }

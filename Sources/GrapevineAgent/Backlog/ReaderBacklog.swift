@@ -88,7 +88,7 @@ final class ReaderBacklog: Sendable {
 
   /// Drops entries until they fit into some memory beside the listeners' connections, and returns the memory of both.
   ///
-  /// Readers that stand still lose first, and among them those that hold the most. Each reader keeps a small share.
+  /// In each group of losers, the readers that hold the most lose first. Each reader keeps a small share.
   ///
   /// - Parameter least: The bytes of entries that stay in any case.
   @discardableResult
@@ -98,9 +98,8 @@ final class ReaderBacklog: Sendable {
         $0.intake == nil && $0.heldBytes > Self.connectionBytes / 4
       }
       let room: Int = max(least, memory / 2, memory - full * Self.connectionBytes)
-      for standsStill in [true, false] where bytes > room {
-        let (now, share): (Instant, Int) = (clock(), room / 4 / max(1, state.behind.count))
-        let cursors: [BacklogCursor] = state.behind.values.filter { !standsStill || $0.standsStill(now: now) }
+      let share: Int = room / 4 / max(1, state.behind.count)
+      for cursors in bytes > room ? state.losers(now: clock()) : [] {
         while bytes > room, let most = cursors.lazy.map({ $0.heldBytes }).max(), most > share {
           for cursor in cursors { cursor.shrink(to: max(share, most - 1 - most / 64)) }
         }
@@ -216,6 +215,17 @@ extension ReaderBacklog {
 }
 
 extension ReaderBacklog.State {
+  /// Returns ever larger groups of the readers that are behind, beginning with those that have read nothing for longest.
+  ///
+  /// A flood fills the memory before a reader counts as standing still. Readers lose in groups, since they share their pages.
+  fileprivate func losers(now: Instant) -> [ArraySlice<BacklogCursor>] {
+    let all: [BacklogCursor] = behind.values.sorted { $0.readAt < $1.readAt }
+    let still: Int = all.count { now.since($0.readAt) >= CatchUp.delay }
+    // Chosen here: a reader that is catching up takes messages more often than every 50 ms.
+    let waiting: Int = all.count { now.since($0.readAt) >= 50_000_000 }
+    return [still, waiting / 2, waiting - 1, waiting, all.count].map { all.prefix(max(still, $0)) }
+  }
+
   fileprivate func topics(of cursor: BacklogCursor) -> Set<String?> {
     cursor.topics.isEmpty ? (own as Set<String?>).union([nil]) : cursor.topics
   }

@@ -220,12 +220,13 @@ struct ReaderBacklogTests {
     #expect(bench.backlog.takeMissed(of: command) == missed && bench.read(command) == texts(missed + 1...100))
   }
 
-  @Test func `a lack of memory costs a reader that stands still before a reader that holds more`() {
+  @Test(arguments: [1, 5])
+  func `a lack of memory costs a reader that stands still before a reader that holds more`(seconds: UInt64) {
     let bench = Bench()
     let (still, quiet, reading) = (bench.listen("a"), bench.listen("b"), bench.listen("c"))
     bench.send(1...400, topic: "a", length: 10_000)
     bench.send(1...3, topic: "b")
-    bench.wait(seconds: 5)
+    bench.wait(seconds: seconds)
     bench.send(1...600, topic: "c", length: 10_000, isLate: true)
     #expect(bench.backlog.fit(into: 9_000_000) <= 9_000_000 && bench.readsOnlyTheEnd(still, of: 400))
     #expect(bench.read(quiet) == texts(1...3) && bench.read(reading) == texts(1...600))
