@@ -37,7 +37,7 @@ final class BacklogCursor: @unchecked Sendable {
   @exclusivity(unchecked) private var catchUp = CatchUp()
   /// When it last read, or had nothing to read.
   @exclusivity(unchecked) private(set) var readAt = Instant()
-  @exclusivity(unchecked) private var missed: Int = 0
+  @exclusivity(unchecked) private(set) var missed: Int = 0
   /// The dropped gaps, as one.
   @exclusivity(unchecked) private var droppedGaps: MessageLoss?
   /// The record that a listener is sending.

@@ -95,7 +95,7 @@ final class ReaderBacklog: Sendable {
   func fit(into memory: Int, least: Int = 0) -> Int {
     state.withLock { state in
       let full: Int = state.behind.values.count {
-        $0.intake == nil && $0.heldBytes > Self.connectionBytes / 4
+        $0.intake == nil && ($0.missed > 0 || $0.heldBytes > Self.connectionBytes / 4)
       }
       let room: Int = max(least, memory / 2, memory - full * Self.connectionBytes)
       let share: Int = room / 4 / max(1, state.behind.count)
