@@ -301,6 +301,7 @@ struct ReaderBacklogTests {
   @Test func `an agent without listeners soon only counts messages, and reports them later`() {
     let bench = Bench(isPastStart: false)
     for _ in 0..<100 { bench.send(1...1_000) }
+    // The last of them exceeds the limit, and ends the keeping.
     #expect(bench.made == RunStart.limit.records + 1 && bench.backlog.bytes == 0)
     let starts = [0, 99_990, 100_000].map { bench.backlog.begin(from: ListenStart(position: $0)).cursor }
     bench.backlog.post(MessageLoss(reason: .lost, count: 5))
