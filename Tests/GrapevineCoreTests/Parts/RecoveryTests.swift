@@ -25,12 +25,20 @@ final class RecoveryTests {
     parts.streams.recordOffer(of: 2, on: slot, low: low, high: 5, isSkipped: false)
   }
 
+  /// Adds a stream at index 3, whose first message is missing a little later.
+  private func missAnotherStream() {
+    parts.pass(milliseconds: 1)
+    _ = parts.streams.add(Parts.origin + 1, .reliable, now: parts.now)
+    parts.streams.raiseKnownHigh(of: 3, to: 1)
+    recovery.didMiss(3, seenBy: 0, parts.links, now: parts.now)
+  }
+
   /// Runs the timer for a time, and returns the last number that is given up.
   ///
   /// - Parameter lacking: By slot, the number up to which a neighbour says in polls that it lacks the messages.
   private func run(seconds: UInt64, lacking: [UInt64] = []) -> UInt64? {
     let end = parts.now + seconds * 1_000_000_000
-    while recovery[2].requestAt < end {
+    for _ in 0..<100_000 where recovery[2].requestAt < end {
       parts.now = max(parts.now + 1, recovery[2].requestAt)
       let supply = recovery.supply(of: 2, parts.store, parts.streams, parts.links)
       let last = recovery.seek(
@@ -45,6 +53,7 @@ final class RecoveryTests {
           parts.links, now: parts.now)
       }
     }
+    expect(recovery[2].requestAt >= end, "the timer stands still")
     return nil
   }
 
@@ -81,5 +90,56 @@ final class RecoveryTests {
     expect(recovery.check(at: 0, parts.streams) == 2)
     parts.log(5)
     expect(recovery.check(at: 0, parts.streams) == nil && recovery.incompleteCount == 0)
+  }
+
+  @Test func `a stream that misses further messages keeps its one entry and its timer`() {
+    let timer: Instant = recovery[2].requestAt
+    parts.pass(milliseconds: 1)
+    parts.streams.raiseKnownHigh(of: 2, to: 9)
+    recovery.didMiss(2, seenBy: 1, parts.links, now: parts.now)
+    expect(recovery.incompleteCount == 1 && recovery[2].requestAt == timer)
+  }
+
+  @Test func `a stream that leaves the list and returns displaces no other`() {
+    missAnotherStream()
+    parts.log(5)
+    expect(recovery.check(at: 0, parts.streams) == nil)
+    parts.streams.raiseKnownHigh(of: 2, to: 9)
+    recovery.didMiss(2, seenBy: 0, parts.links, now: parts.now)
+    let listed: [Int] = (0..<recovery.incompleteCount).map { recovery.place(at: $0) }
+    #expect(listed.sorted() == [2, 3])
+  }
+
+  @Test(arguments: [2, 3])
+  func `the deadline is no later than the earliest timer, whichever stream has it`(early: Int) {
+    missAnotherStream()
+    expect(recovery.deadline <= recovery[2].requestAt)
+    let first: Instant = parts.now + 1_000_000_000
+    for place in 2...3 { recovery.scheduleRequest(place, at: place == early ? first : first + 1) }
+    recovery.beginChecks()
+    for place in 2...3 { recovery.didCheck(place, parts.streams, now: parts.now) }
+    expect(recovery.deadline == first)
+    recovery.scheduleRequest(5 - early, at: first + 2)
+    expect(recovery.deadline == first)
+    recovery.linkDown(0, now: parts.now)
+    expect(recovery[early].requestAt == parts.now && recovery.deadline == parts.now)
+  }
+
+  @Test func `requests to the only holder never end, and their backoff is bounded`() throws {
+    offer(from: 1, on: 1)
+    let end: Instant = parts.now + 600_000_000_000
+    try #require(run(seconds: 600) == nil && requests.count > 10)
+    let waits: [Nanoseconds] = zip(requests, requests.dropFirst().map(\.at) + [end]).map { $1.since($0.at) }
+    #expect(requests.allSatisfy { $0.slot == 1 })
+    #expect(waits[0] < waits[4] && waits.allSatisfy { $0 <= Path.longestWait })
+  }
+
+  @Test func `naming the numbers to skip moves no floor, and the skip reports the gap`() throws {
+    offer(from: 5, on: 0)
+    let last: UInt64 = try #require(run(seconds: 60, lacking: [4, 5, 5]))
+    expect(last == 4 && parts.streams[2].floor == 0)
+    var events: [GrapevineCore.Event] = []
+    let lost: GivenUpMessages = parts.streams.skip(through: last, of: 2, reportingTo: &events)
+    expect(lost.range == 1...4 && parts.streams[2].floor == 4 && events.count == 1)
   }
 }
