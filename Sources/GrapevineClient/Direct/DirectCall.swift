@@ -11,6 +11,11 @@ struct DirectCall {
   let command: String
   let agent: String
   let isJSON: Bool
+  /// Returns the next line of the response within a timeout.
+  var nextLine: (ControlConnection, Int32) throws(ControlFailure) -> [UInt8]? = {
+    connection, timeout throws(ControlFailure) in
+    try connection.next(within: timeout)
+  }
 
   init(_ command: String, _ arguments: Arguments) {
     self.command = command
@@ -59,7 +64,7 @@ struct DirectCall {
         path: path, request: request.line, value: request.value, lineLimit: ListenClient.lineLimit,
         patience: min(patience, 10_000))
       while true {
-        guard let line = try connection.next(within: patience) else {
+        guard let line = try nextLine(connection, patience) else {
           throw ControlFailure("the agent at \(path) has disconnected")
         }
         guard let value = try? JSONReader.read(line[...]) else {

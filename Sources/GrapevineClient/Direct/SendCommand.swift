@@ -122,9 +122,11 @@ package enum SendCommand {
       return (words.line(words.members.isEmpty ? "broadcast" : "send"), value)
     }
     let milliseconds = Int32(clamping: (words.time?.asNanoseconds ?? 0) / 1_000_000)
-    return DirectCall("send", arguments).run(try request(), patience: patience &+ min(milliseconds, 1 << 30))
-    {
-      line, isEnd in
+    var call: DirectCall = DirectCall("send", arguments)
+    call.nextLine = { connection, timeout throws(ControlFailure) in
+      try SendTimeout.nextLine(of: connection, within: timeout, words)
+    }
+    return call.run(try request(), patience: patience &+ min(milliseconds, 1 << 30)) { line, isEnd in
       guard let count = line["count"]?.count, let members = line["members"]?.count else {
         return (nil, ExitCode.success)
       }
