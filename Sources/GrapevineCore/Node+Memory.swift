@@ -39,6 +39,11 @@ extension Node {
     // Half, since the buffer exists twice while it grows. A flood then leaves room for tuples, too.
     order.limits.room = (budget - map - large - long) / 2
     let room: Int = min(budget - map - large - long - held - history.memory - lent, broadcasts.store.ceiling)
-    broadcasts.store.fit(into: room - (transfers.used - large), broadcasts.streams)
+    broadcasts.store.shareBudget { transfers.list(lingering: &$0) }
+    broadcasts.store.fit(into: room, broadcasts.streams)
+    guard transfers.used > large else { return }
+    // The store has yielded to the later messages of the table. The earlier ones yield to the store.
+    let stored: Int = broadcasts.store.use.bytes - broadcasts.store.log.usedBytes
+    if stored > 0 { _ = transfers.keepToRoom(keeping: room - stored, leaving: lent) }
   }
 }

@@ -6,8 +6,10 @@ extension Transfer {
     guard phase == .complete, let announcement, let store else { return nil }
     return KeptContent(
       head: head, sequence: announcement.sequence, isTagged: announcement.isTagged,
-      sentAt: isOwn ? CoarseTime(startedAt) : announcement.arrival.sentAt, content: store.content)
+      sentAt: sentAt, content: store.content)
   }
+
+  var sentAt: CoarseTime { (isOwn ? nil : announcement?.arrival.sentAt) ?? CoarseTime(startedAt) }
 }
 
 extension Transfers {
@@ -22,6 +24,15 @@ extension Transfers {
       bytes += TransferStore.bytes(transfer.head)
     }
     return bytes
+  }
+
+  /// Replaces the content of a list with those messages.
+  func list(lingering list: inout LingeringContents) {
+    list.removeAll()
+    guard used > 0 else { return }
+    for case let transfer? in places where transfer.store != nil && Self.isOnlyKept(transfer) {
+      list.add(bytes: TransferStore.bytes(transfer.head), sentAt: transfer.sentAt)
+    }
   }
 
   /// The memory of those messages, and of those that a reader holds too and so has counted.

@@ -95,6 +95,22 @@ struct BudgetTests {
     #expect(isCurrent && members[1...].contains { $0.node.broadcasts.recovery[2].waits.isUnqueued(after: 0) })
   }
 
+  @Test(arguments: [false, true])
+  func `large messages that all members have displace no later ones`(isMemory: Bool) throws {
+    var configuration = World.small.keeping(isMemory ? 64 << 20 : 6 << 20)
+    if isMemory { configuration.memoryBudget = 6 << 20 }
+    let members = try world.cluster(2, configuration: configuration)
+    var sent = try world.send(10, of: [500_000], from: members[0], every: 300)
+    world.isolate(members[1])
+    world.run(10_000)
+    sent.formUnion(try world.send(3_000, of: [1_000], from: members[0], every: 2))
+    if isMemory { expect(members[0].node.keptUse.bytes <= (6 << 20) + configuration.logBytes) }
+    world.run(20_000)
+    expect(members[0].node.keptUse.bytes <= (6 << 20) + configuration.logBytes)
+    heal()
+    #expect(members[1].gaps.isEmpty && members[1].deliveries.count == sent.count)
+  }
+
   @Test func `a full budget drops the oldest messages, and the gap names only those`() throws {
     let members = try cluster(keeping: 1 << 20)
     world.isolate(members[2])

@@ -29,3 +29,25 @@ struct KeptContents {
 
   mutating func remove(at index: Int) { bytes -= Self.size(of: all.remove(at: index)) }
 }
+
+/// The complete messages that the table of transfers still has. They share the budget, and only that table can drop them.
+struct LingeringContents {
+  private var all: [(sentAt: CoarseTime, bytes: Int)] = []
+  private(set) var bytes: Int = 0
+
+  mutating func removeAll() {
+    guard bytes > 0 else { return }
+    all.removeAll(keepingCapacity: true)
+    bytes = 0
+  }
+
+  mutating func add(bytes count: Int, sentAt: CoarseTime) {
+    all.append((sentAt, count))
+    bytes += count
+  }
+
+  /// Returns the bytes of the messages that were sent at a time or later; 0 without a time.
+  func bytes(since time: CoarseTime?) -> Int {
+    time.map { time in all.reduce(0) { $1.sentAt.isBefore(time) ? $0 : $0 + $1.bytes } } ?? 0
+  }
+}

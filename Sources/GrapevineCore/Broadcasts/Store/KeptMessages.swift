@@ -16,8 +16,7 @@ struct KeptMessages {
   var gaps: KeptGaps = KeptGaps()
   /// See `Configuration.keptBytes`.
   var budget: Int?
-  /// The bytes of complete messages that the table of transfers still has. They count towards the budget.
-  var inTransfers: Int = 0
+  var lingering = LingeringContents()
   /// The memory that the node's other parts leave.
   var room: Int = .max
   /// The memory that other programs leave.
@@ -61,7 +60,7 @@ struct KeptMessages {
 
   /// Whether the archive can take a whole log while a neighbour fetches two older ones.
   func canTakeOver(_ log: borrowing MessageLog) -> Bool {
-    budget.map { min($0 - inTransfers, room - reserved.bytes) >= 3 * log.byteCount } ?? false
+    budget.map { min($0, room - reserved.bytes) - lingering.bytes >= 3 * log.byteCount } ?? false
   }
 
   /// Keeps memory free for a period.
@@ -85,14 +84,19 @@ struct KeptMessages {
   @inline(__always)
   mutating func watch(_ log: borrowing MessageLog) { if !archive.isEmpty, !fits(log) { didAdd() } }
 
+  /// The bytes of the lingering messages that the oldest message here must yield to. Older ones displace nothing.
+  private var laterLingering: Int {
+    max(lingering.bytes(since: archive.oldest?.sentAt), lingering.bytes(since: contents.all.first?.sentAt))
+  }
+
   /// Returns what must be dropped next.
   ///
   /// - Parameter time: The present, when ages count too.
   func excess(beside log: borrowing MessageLog, at time: CoarseTime?) -> Excess? {
-    let bytes: Int = archive.bytes &+ contents.bytes
+    let bytes: Int = archive.bytes &+ contents.bytes &+ (lingering.bytes > 0 ? laterLingering : 0)
     let mustYield: Bool =
       bytes &+ unhandled.bytes &+ 2 &* MessageArchive.segmentBytes &+ reserved.bytes > room
-    let isOver: Bool = bytes &+ inTransfers &+ log.usedBytes > budget ?? 0
+    let isOver: Bool = bytes &+ log.usedBytes > budget ?? 0
     guard mustYield || isOver || time != nil else { return nil }
     var (message, content): (CoarseTime?, CoarseTime?) = (archive.oldest?.sentAt, contents.all.first?.sentAt)
     if !mustYield, let sentAt = message {

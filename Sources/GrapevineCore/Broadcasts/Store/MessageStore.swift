@@ -212,7 +212,7 @@ extension MessageStore {
   mutating func lend(_ bytes: Int) { kept.lent = bytes }
 
   /// Counts the complete messages in the table of transfers towards the budget.
-  mutating func shareBudget(withTransfers bytes: Int) { kept.inTransfers = bytes }
+  mutating func shareBudget(_ update: (inout LingeringContents) -> Void) { update(&kept.lingering) }
 }
 
 // Large messages.

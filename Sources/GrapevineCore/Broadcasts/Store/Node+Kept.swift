@@ -76,7 +76,7 @@ extension Node {
   /// Keeps the contents that have left the table of transfers.
   @inline(never)
   mutating func keepRetired() {
-    broadcasts.store.shareBudget(withTransfers: transfers.onlyKeptBytes)
+    broadcasts.store.shareBudget { transfers.list(lingering: &$0) }
     // The others were copies of long entries.
     for content in transfers.takeRetired() where longEntry(for: content.head) == nil {
       broadcasts.keep(content)
