@@ -161,4 +161,33 @@ final class SendWindowTests {
     #expect(firstWithheld() == nil && announcedLinks() == 3)
     expect(window.deadline == .never)
   }
+
+  @Test func `a neighbour that ends its stall behind the log of one stream is waited for in the others`() {
+    parts.log(70)
+    parts.log(10, of: 0)
+    push()
+    readDigest(of: 2, floor: 70, from: 0)
+    confirm(10, on: 0)
+    stall(1)
+    while parts.store[0].needed == 10,
+      window.releaseNext(&parts.store, parts.streams, pushes, parts.links, now: nil)
+    {}
+    expect(parts.store[0].needed == 9)
+    readDigest(of: 2, floor: 1, from: 1, isUnsupplied: true)
+    expect(window.isWaitedFor(1, in: 0, parts.streams))
+    let left: UInt32 = needed()
+    #expect(left >= 9)
+  }
+
+  @Test func `our messages wait for a neighbour behind the log once it is the last one`() {
+    parts.log(70, of: 0)
+    push()
+    confirm(70, on: 0)
+    readDigest(of: 0, floor: 1, from: 1, isUnsupplied: true)
+    expect(window.releaseNext(&parts.store, parts.streams, pushes, parts.links, now: nil))
+    window.linkDown(0, parts.links, now: parts.now)
+    expect(window.isWaitedFor(1, in: 0, parts.streams))
+    let left: UInt32 = needed()
+    #expect(left >= 63)
+  }
 }

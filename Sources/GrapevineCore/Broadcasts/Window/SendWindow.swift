@@ -254,13 +254,15 @@ extension SendWindow {
     for slot: Int, in place: Int, after entry: DigestEntry, hasRisen: Bool, _ store: inout MessageStore,
     _ streams: inout StreamTable, _ links: borrowing Links
   ) {
-    let didKeepUp: Bool = waits.awaited.contains(slot) && !streams[place, on: slot].isBehindLog
+    let (wasAwaited, wasBehind): (Bool, Bool) = (
+      waits.awaited.contains(slot), streams[place, on: slot].isBehindLog
+    )
     if hasRisen { waits.didConfirm(slot) }
     // A released member does not say it.
     let isUnsupplied: Bool = links[slot].level >= .release5 ? entry.isUnsupplied : !hasRisen
     streams.setBehindLog(
       isUnsupplied && streams[place, on: slot].floor < store[place].evictedHigh, in: place, on: slot)
-    if !didKeepUp, waits.awaited.contains(slot), !streams[place, on: slot].isBehindLog {
+    if waits.awaited.contains(slot), !wasAwaited || wasBehind && !streams[place, on: slot].isBehindLog {
       forgetHeld(&store, streams)
     }
   }
@@ -426,7 +428,8 @@ extension SendWindow {
     let isReliable = streams[place].level == .reliable
     for slot in waits.awaited {
       pushedUntil = min(pushedUntil, pushes.cursor(slot))
-      guard isReliable, isWaitedFor(slot, in: place, streams) else { continue }
+      // Our own messages wait for a neighbour behind the log as soon as no other one is left.
+      guard isReliable, place == 0 || isWaitedFor(slot, in: place, streams) else { continue }
       heldThrough[place] = min(
         heldThrough[place], streams[place, on: slot].floor)
     }
