@@ -12,11 +12,14 @@ import Testing
   @Suite(
     .enabled(if: hasPytest, "pytest is missing: apt-get install python3-pytest gunicorn python3-uvicorn"))
   struct PythonPackageTests {
-    @Test(arguments: ["calls", "restarts", "processes", "asyncio", "hold", "group", "pages"])
-    func `pytest passes`(file: String) throws {
-      let tests = Repository.root.appending(path: "Tests/Python/test_\(file).py").path
+    /// Each start of pytest costs as much as a short file.
+    @Test(arguments: [["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"]])
+    func `pytest passes`(files: [String]) throws {
+      let tests = files.map {
+        Repository.root.appending(path: "Tests/Python/test_\($0).py").path
+      }
       let result = try RunningProgram(
-        ["-B", "-m", "pytest", "-q", "-rs", tests, "--grapevine=" + RunningProgram.grapevine.path],
+        ["-B", "-m", "pytest", "-q", "-rs", "--grapevine=" + RunningProgram.grapevine.path] + tests,
         program: URL(filePath: "/usr/bin/python3")
       ).finish()
       #expect(result.code == 0, "\(result.output)\(result.error)")

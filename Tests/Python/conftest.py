@@ -1,5 +1,6 @@
 """Gives each test a folder and agents of its own, and checks that nothing is left behind."""
 
+import compileall
 import contextlib
 import os
 import signal
@@ -14,6 +15,8 @@ import grapevine
 
 # A test runner's thread may have blocked signals, and the programs of the tests would inherit that.
 signal.pthread_sigmask(signal.SIG_SETMASK, [])
+# Each of those programs would otherwise compile the package.
+compileall.compile_dir(ROOT / "Python/grapevine", quiet=2)
 
 
 def pytest_addoption(parser):
