@@ -69,7 +69,7 @@ final class NodeTarget: FuzzTarget {
       preconditionFailure("\(error)")
     }
     node.join([], now: now, into: &effects)
-    link(neighbour, id: 2, level: number % 5 == 4 ? .release4 : .release6)
+    link(neighbour, id: 2, level: number % 5 == 4 ? .release4 : .current)
     link(second, id: 3, level: .release4)
     precondition(node.neighbourCount == 2, "the handshakes of the harness do not work")
     node.assumeMembers([(MemberID(2), neighbour), (MemberID(3), second)], now: now)

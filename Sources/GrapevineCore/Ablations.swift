@@ -56,6 +56,8 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let levels: Ablations = Ablations(rawValue: 1 << 24)
   /// Broadcasts: the node has no system lane and states no level, as those of 0.3.0 do.
   package static let lanes: Ablations = Ablations(rawValue: 1 << 25)
+  /// Order: the messages of a run do not follow those of its member's earlier runs.
+  package static let earlierRuns = Ablations(rawValue: 1 << 26)
 
   /// SWIM with Lifeguard, without later additions.
   package static let plainLifeguard: Ablations = [.measuredTimeouts, .selfDoubt, .surprise, .shortcuts]

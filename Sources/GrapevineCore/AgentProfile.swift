@@ -32,8 +32,5 @@ package struct AgentProfile: Sendable {
     (core.waitsForHistory, core.insistsOnHandover) = (false, true)
     // Chosen here: publishers then wait about two seconds, and redis-py repeats a command after five.
     core.slowMemberLimit = .seconds(1)
-    // Chosen here: as long as a large message can stall before it fails. An earlier timeout would close its subscribers in a cut that
-    // loses nothing.
-    core.order.patience = TransferRules().patience * 5
   }
 }

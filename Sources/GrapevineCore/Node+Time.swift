@@ -24,11 +24,7 @@ extension Node {
     if now >= history.deadline { advanceHistory(now: now, into: &effects) }
     if meetings.isActive { advanceMeetings(now: now) }
     if lane.isAwake { advanceLane(now: now, into: &effects) }
-    if order.isAwake(now: now) {
-      order.advance(
-        broadcasts.streams, incomplete: broadcasts.recovery.places, now: now, counters: &counters,
-        into: &effects)
-    }
+    if order.isAwake(now: now) { advanceOrder(now: now, into: &effects) }
     settleLarge(into: &effects, now: now)
     advanceLifecycle(now: now, into: &effects)
   }

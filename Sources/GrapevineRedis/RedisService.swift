@@ -100,12 +100,7 @@ extension RedisService: EventLoopClient {
   package func step(readable: Bool, writable: Bool) -> EventLoopWait {
     let server: RedisServer = server
     server.now = MonotonicClock.now()
-    let end: Int = server.work + 8 * RedisServer.turn
-    let hasMore: Bool = tap.read { item in
-      guard server.work < end else { return false }
-      Self.pass(item, to: server)
-      return true
-    }
+    let hasMore: Bool = readTap(until: server.work + 8 * RedisServer.turn)
     if readable { sockets.poll(for: server, report: report) }
     counts.advance(now: server.now).forEach(server.didCount)
     server.advance()
@@ -116,6 +111,24 @@ extension RedisService: EventLoopClient {
     if server.clients.outputBytes > rules.memory / 2 { node.reserveMemory(rules.memory / 4) }
     return EventLoopWait(
       deadline: hasMore ? Instant() : min(server.nextDeadline, sockets.nextDeadline, counts.deadline))
+  }
+
+  /// Passes on the tap's items up to a count, for one turn, and returns whether that was enough.
+  private func readTap(upTo count: Int) -> Bool {
+    server.now = MonotonicClock.now()
+    let end: Int = server.work + RedisServer.turn
+    while tap.readCount < count, server.work < end { _ = readTap(until: end) }
+    return tap.readCount >= count
+  }
+
+  /// Passes on items until the server's work reaches a number, and returns whether more may be left.
+  private func readTap(until end: Int) -> Bool {
+    let server: RedisServer = server
+    return tap.read { item in
+      guard server.work < end else { return false }
+      Self.pass(item, to: server)
+      return true
+    }
   }
 
   /// Delivers the messages that fit into a brief turn, and returns whether no step is needed.
@@ -151,13 +164,22 @@ extension RedisService: RedisHost {
   func close(_ client: Int, discards: Bool) { sockets.close(client, discards: discards) }
 
   func tryPublishing(_ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer) -> Bool {
-    node.tryBroadcast(served: payload, topic: topic)
+    // Subscribers here get the message from the server, so those that the node has accepted or delivered must come first.
+    if node.isTapBehind || tap.readCount < tap.count, filter.passes(topic) {
+      guard !node.isTapBehind, readTap(upTo: tap.count) else { return false }
+    }
+    return node.tryBroadcast(served: payload, topic: topic)
   }
 
   func publish(_ payload: [UInt8], topic: [UInt8]) {
     Task(executorPreference: loop) { [self] in
       var fault: String?
       do {
+        if topic.withUnsafeBytes(filter.passes) {
+          try await node.fillTap()
+          let count: Int = tap.count
+          while !readTap(upTo: count) { await Task.yield() }
+        }
         try await node.broadcast(served: payload, topic: topic)
       } catch {
         fault = "\(error)"

@@ -25,6 +25,7 @@ struct RedisClientTests {
     "redis-cli and the commands of grapevine share topics",
     "redis-py gets every length in order despite loss",
     "bursts of large messages pass between agents with little memory",
+    "a published message follows the broadcasts that its agent has confirmed",
     "replies are those of Redis",
     "replies are those of Redis with a password",
     "subscribers are counted at all agents",

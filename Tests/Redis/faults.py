@@ -1,12 +1,14 @@
 """Under cuts, pauses, kills and restarts, each subscriber gets all once and in order, or is closed."""
 
 import collections
+import importlib
 import random
 import signal
+import sys
 import threading
 import time
 
-from Bed import until
+from Bed import ROOT, until
 from Bed.resp import Closed
 
 
@@ -165,3 +167,15 @@ def random_faults_lose_nothing_in_silence(cluster, seed=1, rounds=6):
     check(subscribers, publishers)
     assert sum(len(numbers) for one in subscribers for numbers in one.numbers.values()) > 100
     print(f"seed {seed}: {sum(one.is_closed for one in subscribers)} of {len(subscribers)} were closed")
+
+
+def a_published_message_follows_the_broadcasts_that_its_agent_has_confirmed(cluster):
+    cluster.add()
+    agent = cluster.agents[0]
+    subscriber, publisher = agent.subscriber("news"), agent.client()
+    sys.path.append(str(ROOT / "Python"))
+    with importlib.import_module("grapevine").connect(agent.control, timeout=60) as node:
+        for _ in range(60):
+            node.broadcast("news", *[b"x" * 1000] * 100, order="causal", timeout=60)
+            publisher("PUBLISH", "news", "last")
+            assert [subscriber.read()[2] for _ in range(101)][-1] == b"last"

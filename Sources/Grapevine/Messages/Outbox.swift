@@ -2,6 +2,7 @@
 
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// Checks messages, and stages them for the node's thread.
 final class Outbox: Sendable {
@@ -24,6 +25,8 @@ final class Outbox: Sendable {
   private static var stageBytes: Int { 256 << 10 }
 
   let stage: Stage
+  /// Set after each ordered message that is not served; see `GossipNode.fillTap`.
+  let hasOrdered = Atomic<Bool>(false)
   private let payloadLimit: Int
   private let core: GrapevineCore.Configuration
   /// The longest payload that exceeds a datagram and is staged, since the log keeps it; 0 when there is none.
@@ -51,6 +54,9 @@ final class Outbox: Sendable {
     if !handling.isPlain || payload.count > payloadLimit { try check(payload, handling) }
     let outcome = stage.push(StagedHead(handling, length: payload.count).word, handling.topic, payload)
     if case .closed = outcome { throw .notConnected }
+    if !handling.topic.isEmpty, !handling.isServed, handling.order != .unordered {
+      hasOrdered.store(true, ordering: .relaxed)
+    }
     return outcome
   }
 

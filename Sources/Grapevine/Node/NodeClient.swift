@@ -79,6 +79,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let feed: DeliveryFeed
   /// Whether a `TopicTap` has subscribed to all topics.
   @exclusivity(unchecked) var hasTap: Bool = false
+  /// The batches that were taken from the outbox.
+  @exclusivity(unchecked) private(set) var stagedBatches: Int = 0
 
   /// The most batches of datagrams received before responses are sent. Chosen here: keeps a busy loop
   /// responsive.
@@ -245,7 +247,10 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     guard !isBlocked else { return false }
     defer { deliverOwn() }
     while true {
-      if staged.isRead, !outbox.stage.exchange(&staged) { return true }
+      if staged.isRead {
+        guard outbox.stage.exchange(&staged) else { return true }
+        stagedBatches += 1
+      }
       updateLongReports()
       deliverOwn()
       if inbox.wantsOwn, waitsForOwnReaders { return false }

@@ -94,8 +94,7 @@ final class Listeners: DeliveryObserver {
       })
   }
 
-  /// An overtaken message is delivered later, or reported again.
-  func take(_ loss: MessageLoss) { if loss.reason != .overtaken { backlog.post(loss) } }
+  func take(_ loss: MessageLoss) { backlog.post(loss) }
 
   /// Handles a direct message or a question, on the node's thread.
   private func take(_ overheard: Overheard) {

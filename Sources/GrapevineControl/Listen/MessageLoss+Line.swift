@@ -46,6 +46,7 @@ extension MessageLoss {
     return switch reason {
     case .cancelled: "a large message\(origin) was cancelled"
     case .sendersForgotten: "messages may be lost: their senders were forgotten while the agent was away"
+    case .overtaken: "later messages come without earlier ones\(origin), which may still arrive"
     case .undated: "messages of unknown age come as history, although some may be new"
     case .restart: "the agent has restarted, and messages of its earlier run are not passed on"
     case .earlier: "\(count == nil ? "" : "up to ")\(messages) came before listening began"

@@ -19,7 +19,7 @@ public struct Effects: ~Copyable {
   public internal(set) var transfers: [TransferUpdate] = []
   /// Whether `transfers` also reports on long messages, which are no transfers.
   package var reportsLongMessages = false
-  /// The large messages that are lost or overdue, with their topics; nil for a driver that does not remove them.
+  /// The overtaken messages and the lost large ones, with their topics; nil for a driver that does not remove them.
   package var missingContents: [MissingContent]?
   /// Facts with unverified signatures. The driver verifies them and returns them to the node; see
   /// `Node.settleFacts`.

@@ -38,9 +38,9 @@ public enum Event: Equatable, Sendable {
   /// before it.
   ///
   /// Causes:
-  /// - It had waited for `OrderRules.patience`, or the hold-back buffer was full.
+  /// - Its wait had ended, see `OrderRules.patience`, or the hold-back buffer was full.
   /// - It is causal, and the missing message was lost: messages that came before that one may still arrive.
-  /// - All neighbours had discarded the missing message before this node joined.
+  /// - All neighbours had discarded the missing message before this node joined, and other history is still on its way.
   /// - Both are the same message, a large one: its content did not arrive in time, or never will. Later
   ///   messages are delivered.
   ///

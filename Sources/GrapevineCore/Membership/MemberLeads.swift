@@ -14,4 +14,6 @@ struct MemberLeads: ~Copyable {
   var unlisted: [(id: UInt64, endpoint: Endpoint, reportAt: Instant)] = []
   /// The address of another living member with this node's name.
   var conflict: Endpoint?
+  /// The run that had this node's name before; 0 for none.
+  var formerRun: UInt64 = 0
 }

@@ -145,6 +145,7 @@ extension Membership {
       answer.endpoint = entry.endpoint
       // The neighbour's own earlier announcement, under the same run, is no conflict.
       if entry.run == link.peer { answer.status = .left }
+      answer.namesEndedRun = entry.isGone && entry.run != link.peer && link.level >= .release8
     }
     links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
       answer.write(to: &writer)
@@ -169,6 +170,7 @@ extension Membership {
       return
     }
     own.address = seen
+    if answer.run != 0, answer.run != run { leads.formerRun = answer.run }
     addresses.seen[slot] = answer.observed
     addresses.silent.remove(slot)
     let present = table[MemberTable.own].incarnation

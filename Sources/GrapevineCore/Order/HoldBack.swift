@@ -13,6 +13,7 @@ struct OrderScan: BitwiseCopyable {
   var end: UInt32 = 0
   var isPastPredecessor = false
   var isCausal = false
+  var followsRuns: Bool = false
   /// Whether some dependencies were lost, or discarded before this node joined, and will never arrive.
   var namesMissing = false
 
@@ -21,7 +22,7 @@ struct OrderScan: BitwiseCopyable {
   /// Creates a scan at the first dependency.
   init(_ message: OrderedMessage) {
     predecessor = message.predecessor
-    isCausal = message.order == .causal
+    (isCausal, followsRuns) = (message.order == .causal, message.followsRuns)
     position = UInt32(truncatingIfNeeded: message.headLength - message.dependencies.count)
     end = UInt32(truncatingIfNeeded: message.headLength)
   }
@@ -68,6 +69,7 @@ struct HeldMessage: BitwiseCopyable {
   }
 
   var name: MessageName { (origin, sequence) }
+  var awaited: MessageName { (awaitedOrigin, awaitedSequence) }
   /// Its source; only reliable messages are held back.
   var source: MessageSource {
     MessageSource(name: name, level: .reliable, hops: hops, arrival: arrival)

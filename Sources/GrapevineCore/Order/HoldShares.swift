@@ -7,7 +7,7 @@
 // the same for any number of them.
 //
 // An origin that names messages which do not exist delays only its own messages, and those that depend on
-// them, for `OrderRules.patience`. A member that sends under many identities has a share under each.
+// them, for the time of `OrderPatience`. A member that sends under many identities has a share under each.
 
 /// One origin's share of the buffer.
 struct HoldShare: BitwiseCopyable {

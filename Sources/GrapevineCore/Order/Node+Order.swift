@@ -74,15 +74,38 @@ extension Node {
     let limit = isLong ? configuration.loggedLimit : order.bodyLimit(topic)
     guard body.count <= limit else { throw .tooLarge(limit: limit) }
     guard level == .reliable || wanted == .unordered else { throw .unordered }
-    if wanted == .causal { order.forgetGone(broadcasts.streams) }
-    while wanted == .causal,
-      let barrier = order.writeBarrier(before: body.count, topic: topic, as: broadcasts.nextSequence)
-    {
-      _ = try send(barrier, level, now: now)
-    }
+    try sendBarriers(before: body.count, topic: topic, wanted, now: now)
     let message = order.write(
       body, topic: topic, wanted, isTagged: isTagged, as: broadcasts.nextSequence)
     return try send(message, level, isUrgent: isUrgent, now: now)
+  }
+
+  /// Sends the dependencies that a message cannot name itself.
+  @inline(__always)
+  mutating func sendBarriers(
+    before length: Int, topic: UnsafeRawBufferPointer, _ wanted: MessageOrder, now: Instant
+  ) throws(BroadcastError) {
+    if wanted != .unordered, order.ownRuns.isOpen { try followEarlierRuns(now: now) }
+    guard wanted == .causal else { return }
+    order.forgetGone(broadcasts.streams)
+    while let barrier = order.writeBarrier(before: length, topic: topic, as: broadcasts.nextSequence) {
+      _ = try send(barrier, .reliable, now: now)
+    }
+  }
+
+  @inline(never)
+  private mutating func followEarlierRuns(now: Instant) throws(BroadcastError) {
+    order.ownRuns.add(membership.leads.formerRun)
+    let ends: [MessageName] = order.ownRuns.ends(broadcasts.streams, on: links.up) {
+      broadcasts.message(broadcasts.streams[$0].floor, of: $0) != nil
+    }
+    if !ends.isEmpty, !configuration.ablations.contains(.earlierRuns) {
+      let barrier: UInt64 = try broadcasts.broadcast(
+        order.writeBarrier(following: ends), level: .reliable, isTagged: true, links, now: now,
+        counters: &counters)
+      order.tails.begin(after: barrier)
+    }
+    order.ownRuns.close()
   }
 
   private mutating func send(
@@ -99,6 +122,20 @@ extension Node {
 }
 
 extension Node {
+  /// Releases the held messages that are due.
+  mutating func advanceOrder(now: Instant, into effects: inout Effects) {
+    order.advance(
+      broadcasts.streams, incomplete: broadcasts.recovery.places, now: now, counters: &counters,
+      into: &effects
+    ) { name in
+      // A newcomer does not list the members that had failed before.
+      let sender: RunStatus.Kind = membership.status(ofRun: name.origin).kind
+      guard sender == .absent || sender == .unknown else { return .never }
+      return name == OrderKeeper.content(of: name)
+        ? transfers.stalledSince(name) : broadcasts.stalledSince(name.origin, links)
+    }
+  }
+
   /// Handles a received message with a topic or an order, which may announce a large one.
   mutating func onOrdered(
     _ payload: UnsafeRawBufferPointer, _ run: borrowing GossipRun, now: Instant, into effects: inout Effects

@@ -3,7 +3,7 @@
 // A newcomer receives the messages that its neighbours' logs still hold, and abandons the rest as history.
 // The dependencies of an abandoned message are unknown, so a message that names one may depend on others that
 // are still in flight. It waits for all messages that neighbours had advertised when the history was
-// abandoned. Then it is released, with an event that names the abandoned message (see `Event.orderGap`).
+// abandoned. If the newcomer period ends first, it is released with an `Event.orderGap` that names the abandoned message.
 
 /// The messages of a stream that were abandoned as history.
 struct StreamHistory: BitwiseCopyable {
@@ -49,6 +49,10 @@ struct OrderHistory: ~Copyable {
   private(set) var isEmpty = true
   /// Whether messages that depend on history wait for those that neighbours had advertised.
   var isCatchingUp = false
+  /// Whether the newcomer period has ended that wait early.
+  var isCutShort: Bool = false
+  /// Whether history was released without a message that no neighbour has.
+  var hasPassedHole: Bool = false
   /// When this node stops being a newcomer, and whether that deadline is still to be handled.
   private(set) var newcomerUntil = Instant.never
   private(set) var isNewcomer = true

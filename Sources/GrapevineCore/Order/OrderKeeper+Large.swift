@@ -87,13 +87,10 @@ extension OrderKeeper {
     }
     guard let settled, let content = settled.content else {
       // The content is lost, or the message was released without it. In that case it is delivered late.
+      guard settled == nil || !waiting.arrival.traits.contains(.history) else { return }
       counters.orderGaps &+= 1
       if settled == nil {
-        effects.missingContents?.append(
-          MissingContent(
-            id: MessageID(origin: MemberID(name.origin), sequence: name.sequence),
-            topic: Array(message.topic),
-            sentAt: waiting.arrival.sentAt, isLost: false))
+        tellReaders(of: name, topic: message.topic, waiting.source, into: &effects)
       }
       return report(name, before: name, into: &effects)
     }

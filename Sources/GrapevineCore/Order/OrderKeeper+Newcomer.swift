@@ -11,6 +11,11 @@ extension OrderKeeper {
     return history.contains(name.sequence, at: place)
   }
 
+  /// Whether a message was sent before this member first joined.
+  func isBeforeStart(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
+    streams.place(of: name.origin, .reliable).map { name.sequence <= streams[$0].settled.start } ?? false
+  }
+
   /// Returns an origin's last abandoned message, for a message that depends on all that the origin sent.
   /// Returns nil when there is none, or when a message released since covers it.
   mutating func lastHistory(of origin: UInt64, _ streams: borrowing StreamTable) -> MessageName? {
@@ -20,9 +25,11 @@ extension OrderKeeper {
     return (origin, history.streams[place].last)
   }
 
-  /// Returns an origin's last abandoned message and marks it as reported; nil when it was reported before.
+  /// Returns an origin's last abandoned message and marks it as reported; nil when it was reported before, or needs no report.
   mutating func newHistory(of origin: UInt64, _ streams: borrowing StreamTable) -> MessageName? {
-    guard let place = place(of: origin, in: streams), history.name(place) else { return nil }
+    guard history.isCutShort, let place = place(of: origin, in: streams), history.name(place) else {
+      return nil
+    }
     return (origin, history.streams[place].last)
   }
 
@@ -45,11 +52,12 @@ extension OrderKeeper {
     }
   }
 
-  /// Whether a message that neighbours had advertised is still missing.
+  /// Whether a message that neighbours had advertised is still missing. Nobody depends on those behind a hole that all have.
   private mutating func isBehind(_ streams: borrowing StreamTable, incomplete: StreamPlaces) -> Bool {
     for place in incomplete.lazy.map(Int.init) {
       claim(place, for: streams[place].origin)
-      if streams[place].floor < min(history.shown[place], streams[place].knownHigh) { return true }
+      let next: MessageName = (streams[place].origin, streams[place].floor &+ 1)
+      if next.sequence <= history.shown[place], streams.isShown(next) { return true }
     }
     return false
   }
@@ -62,6 +70,7 @@ extension OrderKeeper {
   ) {
     let isEnding = history.isNewcomer && now >= history.newcomerUntil
     if history.isCatchingUp, isEnding || !isBehind(streams, incomplete: incomplete) {
+      if isEnding { history.isCutShort = isBehind(streams, incomplete: incomplete) }
       endCatchUp(streams, counters: &counters, into: &effects)
     }
     guard isEnding, retryAt == .never else { return }
@@ -81,7 +90,7 @@ extension OrderKeeper {
   /// Releases history that waits for messages that no neighbour is known to have, and messages that wait for such history.
   ///
   /// Other members wait longer for these, since the other side of a partition may have them. Their wait began
-  /// before this node joined.
+  /// before this node joined. A node that follows recovery waits with them for a known message.
   ///
   /// - Returns: Whether all were released; otherwise the next step releases the rest.
   private mutating func goOnWithoutUnknown(
@@ -93,6 +102,8 @@ extension OrderKeeper {
       next = held.newer(than: place)
       let awaited = (waiting.awaitedOrigin, waiting.awaitedSequence)
       guard awaited.0 != 0, involvesHistory(waiting, streams), !isComing(awaited, streams) else { continue }
+      if patience.followsRecovery, Self.isKnown(awaited, streams) { continue }
+      history.hasPassedHole = true
       guard goOn(place, streams, counters: &counters, into: &effects), held.ready == nil,
         looks &- looksBefore < Self.stepLimit
       else { return false }

@@ -40,7 +40,9 @@ extension OrderKeeper {
         isWanted && !isLong ? payload : UnsafeRawBufferPointer(rebasing: payload[..<message.headLength])
       // A large message that waits only for its own content may use all room.
       if limits.defersForRepairs, awaited != Self.content(of: source.name),
-        leavesNoRoom(source.name, length: bytes.count, longBytes: isLong ? message.body.count : nil, streams)
+        leavesNoRoom(
+          source.name, awaiting: awaited, length: bytes.count, longBytes: isLong ? message.body.count : nil,
+          streams)
       {
         return false
       }
@@ -60,7 +62,7 @@ extension OrderKeeper {
     if scan.namesMissing {
       guard hasRoom(for: message, isWanted, in: effects) else { return false }
       reportGaps(
-        of: message, source.name, isForced: false, streams, counters: &counters, into: &effects)
+        of: message, source, isForced: false, streams, counters: &counters, into: &effects)
     }
     guard !message.isLarge else {
       // An unwanted large message does not block later ones.
@@ -77,16 +79,21 @@ extension OrderKeeper {
   /// Chosen here: messages behind a missing one of their sender get half of the buffer, and the others all but a sixteenth.
   @inline(never)
   private mutating func leavesNoRoom(
-    _ name: MessageName, length: Int, longBytes: Int?, _ streams: borrowing StreamTable
+    _ name: MessageName, awaiting awaited: MessageName, length: Int, longBytes: Int?,
+    _ streams: borrowing StreamTable
   ) -> Bool {
     let content = HoldSize(messages: held.count + 1, bytes: held.bytesHeld + length)
-    let sixteenths: Int = name.sequence > streams.floor(of: name.origin) &+ 1 ? 8 : 15
+    let next: MessageName = (name.origin, streams.floor(of: name.origin) &+ 1)
+    let sixteenths: Int = name.sequence > next.sequence ? 8 : 15
     guard
       !limits.fits(
         content, longBytes: longBytes.map { $0 + contents.longBytes }, sixteenths: sixteenths, held.size),
       let oldest = held.oldest
     else { return false }
-    return held.ready != nil || isComing((held[oldest].awaitedOrigin, held[oldest].awaitedSequence), streams)
+    // Held messages may wait for this one, whose own wait can end only in the buffer.
+    guard name != next || Self.isKnown(awaited, streams) else { return false }
+    return held.ready != nil || isComing(held[oldest].awaited, streams)
+      || (name == next ? isComing(awaited, streams) : streams.isShown(next))
   }
 
   /// Whether a message is for the application.
@@ -136,6 +143,12 @@ extension OrderKeeper {
   mutating func didDeliver(
     _ message: OrderedMessage, _ name: MessageName, _ streams: borrowing StreamTable
   ) {
+    // History behind a hole is no dependency: older members still hold it back.
+    if history.hasPassedHole, isBeforeStart(name, streams),
+      name.sequence > streams.floor(of: name.origin) &+ 1
+    {
+      return didGoOn(name, streams)
+    }
     message.forEachDependency { origin, sequence in
       if let place = place(of: origin, in: streams) { past.discard(sequence, at: place) }
       return true

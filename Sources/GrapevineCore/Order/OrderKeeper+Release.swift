@@ -76,7 +76,7 @@ extension OrderKeeper {
     }
     if waiting.isForced || scan.namesMissing {
       reportGaps(
-        of: message, waiting.name, isForced: waiting.isForced, streams, counters: &counters, into: &effects)
+        of: message, waiting.source, isForced: waiting.isForced, streams, counters: &counters, into: &effects)
     }
     if waiting.isLarge {
       deliverLarge(message, waiting, streams, counters: &counters, into: &effects)
@@ -131,13 +131,14 @@ extension OrderKeeper {
   /// depend on, and few enough that a forged message cannot bury the reports of others.
   private static var namesLimit: Int { 8 }
 
-  /// Reports a released message's missing or lost dependencies, and those discarded before this node joined. The
+  /// Reports a released message's missing or lost dependencies, and skipped history while other history may still arrive. The
   /// newest of an origin stands for all earlier ones.
   mutating func reportGaps(
-    of message: OrderedMessage, _ name: MessageName, isForced: Bool, _ streams: borrowing StreamTable,
+    of message: OrderedMessage, _ source: MessageSource, isForced: Bool, _ streams: borrowing StreamTable,
     counters: inout Counters, into effects: inout Effects
   ) {
-    let isCausal = message.order == .causal
+    let (name, isCausal): (MessageName, Bool) = (source.name, message.order == .causal)
+    var overtaken: MessageName?
     var missing: [MessageName] = []
     var forgotten: [MessageName] = []
     var namesForgotten = false
@@ -151,14 +152,22 @@ extension OrderKeeper {
         missing.append(name)
       }
     }
-    if isForced, let before = predecessor(message.predecessor, of: name, streams) { add(before) }
+    if isForced, let before = predecessor(message.predecessor, of: name, streams) {
+      add(before)
+      let isForAll: Bool = message.predecessor == OrderedMessage.Predecessor.everything
+      if !isBeforeStart(isForAll ? (name.origin, name.sequence &- 1) : before, streams) { overtaken = before }
+    }
     if isCausal, let before = lostPredecessor(message.predecessor, of: name, streams) { add(before) }
     if isCausal, let before = forgottenPredecessor(message.predecessor, of: name, streams) {
       namesForgotten = true
       if let last = newHistory(of: before.origin, streams) { forgotten.append(last) }
     }
     message.forEachDependency { origin, sequence in
-      if isForced, let one = pending((origin, sequence), streams) { add(one) }
+      let last: MessageName = (origin, sequence)
+      if isForced, let one = message.followsRuns ? pending(through: last, streams) : pending(last, streams) {
+        add(message.followsRuns ? last : one)
+        if !isBeforeStart(last, streams) { overtaken = one }
+      }
       if isLost((origin, sequence), streams) { add((origin, sequence)) }
       if isHistory((origin, sequence), streams) {
         namesForgotten = true
@@ -169,6 +178,23 @@ extension OrderKeeper {
     if !missing.isEmpty { counters.orderGaps &+= 1 }
     if namesForgotten { counters.orderForgotten &+= 1 }
     for one in missing + forgotten { report(one, before: name, into: &effects) }
+    if let overtaken {
+      tellReaders(of: overtaken, topic: isCausal ? nil : message.topic, source, into: &effects)
+    }
+  }
+
+  /// Reports a message that may still arrive after a later one. History is not owed.
+  ///
+  /// - Parameter source: That of the later message, or of the overtaken one.
+  func tellReaders(
+    of overtaken: MessageName, topic: UnsafeRawBufferPointer?, _ source: MessageSource,
+    into effects: inout Effects
+  ) {
+    guard !source.arrival.traits.contains(.history) else { return }
+    effects.missingContents?.append(
+      MissingContent(
+        id: MessageID(origin: MemberID(overtaken.origin), sequence: overtaken.sequence),
+        topic: topic.map { Array($0) }, sentAt: source.arrival.sentAt, isLost: false))
   }
 
   /// Reports that a message was delivered before a missing one.

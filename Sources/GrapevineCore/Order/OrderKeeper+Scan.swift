@@ -24,6 +24,11 @@ extension OrderKeeper {
     var cursor = Cursor(RawSpan(_unsafeBytes: rest))
     // They were validated when the message was received.
     while cursor.remaining > 0, let dependency = try? OrderedMessage.readDependency(from: &cursor) {
+      guard !scan.followsRuns else {
+        if let awaited = pending(through: dependency, streams) { return awaited }
+        scan.position = UInt32(truncatingIfNeeded: start + cursor.offset)
+        continue
+      }
       if let awaited = pending(dependency, streams) { return awaited }
       if isHistory(dependency, streams) {
         if history.isCatchingUp { return historyName }
@@ -47,6 +52,13 @@ extension OrderKeeper {
     guard held.count > 0, let place = place(of: name.origin, in: streams), name.sequence <= givenUp[place]
     else { return nil }
     return held.last(before: name, looks: &looks)
+  }
+
+  /// Returns a missing or held message among those of an origin up to a number.
+  @inline(never)
+  mutating func pending(through last: MessageName, _ streams: borrowing StreamTable) -> MessageName? {
+    guard last.origin != identity else { return nil }
+    return predecessor(OrderedMessage.Predecessor.everything, of: (last.origin, last.sequence &+ 1), streams)
   }
 
   /// Returns the message of the same origin that a message with this predecessor waits for; nil when there is

@@ -62,6 +62,20 @@ extension OrderKeeper {
     return write(barrier, UnsafeRawBufferPointer(start: nil, count: 0), nil)
   }
 
+  /// Encodes the barrier of `OwnRuns`. Its bytes are valid until the next message is written.
+  func writeBarrier(following ends: [MessageName]) -> UnsafeRawBufferPointer {
+    var barrier = OrderedMessage()
+    (barrier.order, barrier.isBarrier, barrier.isTagged) = (.causal, true, true)
+    var writer = Writer(UnsafeMutableRawBufferPointer(start: scratch.pointer(at: 0), count: payloadLimit))
+    barrier.writePrefix(to: &writer)
+    writer.writeVariable(UInt64(ends.count))
+    for end in ends {
+      writer.write(end.origin)
+      writer.writeVariable(end.sequence)
+    }
+    return writer.written(from: 0)
+  }
+
   /// Records a sent message as the predecessor of later ones.
   mutating func didSend(_ message: WrittenMessage, as sequence: UInt64) {
     for _ in 0..<message.named { past.removeLast() }

@@ -2,7 +2,7 @@
 //
 // A message is held back until all its dependencies are received or abandoned, and none of them is held back
 // itself. The table of streams records which messages were received, so nothing is stored per topic or
-// sender. Every wait ends: messages that repair abandons count as received. On a timeout or a full buffer, a
+// sender. Every wait ends: messages that repair abandons count as received. When `OrderPatience` ends or the buffer is full, a
 // message is released with an event that names the missing ones.
 //
 // Ordered messages of topics without a subscription are held back too, without their bodies: they order the
@@ -29,6 +29,7 @@ struct OrderKeeper: ~Copyable {
   var held: HoldBack
   var past: CausalPast
   var tails = TopicTails()
+  var ownRuns = OwnRuns()
   var passed: PassedMessages = PassedMessages()
   /// Nil unless an earlier run was a member.
   var missed: MissedTopics?
@@ -44,7 +45,7 @@ struct OrderKeeper: ~Copyable {
   /// The bodies of held messages that exceed a datagram.
   var contents: HeldContents = HeldContents()
   var limits: HoldLimits
-  let patience: Nanoseconds
+  private(set) var patience: OrderPatience
   /// The buffer for encoding an outgoing message.
   let scratch: FixedTable<UInt8>
   /// When to retry after the application had no room for ready messages; else `never`.
@@ -72,7 +73,7 @@ struct OrderKeeper: ~Copyable {
     givenUp = FixedTable(count: configuration.streamCapacity)
     losses = FixedTable(count: configuration.streamCapacity)
     history = OrderHistory(streams: configuration.streamCapacity)
-    patience = configuration.order.patience.asNanoseconds
+    patience = OrderPatience(configuration)
     scratch = FixedTable(rarelyWritten: configuration.payloadLimit)
   }
 
@@ -122,6 +123,12 @@ struct OrderKeeper: ~Copyable {
   /// Whether a message is held back.
   func holds(_ name: MessageName) -> Bool { held.count > 0 && held.contains(name.origin, name.sequence) }
 
+  /// Whether recovery or a transfer looks for a missing message, and will end the wait for it.
+  static func isKnown(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
+    guard name != content(of: name) else { return true }
+    return streams.place(of: name.origin, .reliable).map { name.sequence <= streams[$0].knownHigh } ?? false
+  }
+
   /// Messages that were received and wait for others.
   var undelivered: [MessageID] {
     var messages: [MessageID] = []
@@ -155,14 +162,14 @@ extension OrderKeeper {
     // exceeded one step continues at once.
     if retryAt == .never, held.ready != nil { return Instant() }
     if retryAt != .never { return retryAt }
-    let deadline: Instant = min(held[oldest].heldAt + patience, limits.shrinkAt)
+    let deadline: Instant = min(patience.deadline(heldAt: held[oldest].heldAt), limits.shrinkAt)
     return history.isNewcomer ? min(deadline, history.newcomerUntil) : deadline
   }
 
   /// Handles the retries and timeouts of held-back messages.
   mutating func advance(
     _ streams: borrowing StreamTable, incomplete: StreamPlaces, now: Instant, counters: inout Counters,
-    into effects: inout Effects
+    into effects: inout Effects, stalledSince: (MessageName) -> Instant
   ) {
     looksBefore = looks
     if now >= limits.shrinkAt, held.ready == nil { shrink(now: now) }
@@ -173,9 +180,10 @@ extension OrderKeeper {
       releaseReady(streams, counters: &counters, into: &effects)
     }
     while retryAt == .never, held.ready == nil, let oldest = held.oldest,
-      now >= held[oldest].heldAt + patience
+      now >= patience.deadline(heldAt: held[oldest].heldAt)
     {
-      guard goOn(oldest, streams, counters: &counters, into: &effects) else { break }
+      patience.endWaits(in: &held, streams, now: now, stalledSince: stalledSince)
+      releaseReady(streams, counters: &counters, into: &effects)
     }
     if retryAt != .never { retryAt = now + Self.retryDelay }
   }

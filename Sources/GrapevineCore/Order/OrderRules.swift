@@ -34,14 +34,16 @@ public struct OrderRules: Sendable, Equatable {
   /// Whether the program has set these limits.
   private(set) var isMessageLimitSet: Bool = false
   private(set) var isByteLimitSet: Bool = false
+  private(set) var isPatienceSet: Bool = false
 
   /// The timeout for a message that is held back for its dependencies.
   ///
-  /// It matters for dependencies on the other side of a partition; those that repair abandons are never
-  /// waited for. Dependencies from before this node joined that no neighbour is known to have are waited for until five
-  /// seconds after joining at most. Default: 30 s, chosen here: six times
-  /// `Configuration.gapPatience`.
-  public var patience = Duration.seconds(30)
+  /// With `Configuration.keptBytes`, it applies only once a program has set it. Until then, a message waits until repair has
+  /// fetched its dependencies or given them up. Dependencies from before this node joined that no neighbour is known to have
+  /// are waited for until five seconds after joining at most.
+  ///
+  /// Default: 30 s, chosen here: six times `Configuration.gapPatience`.
+  public var patience = Duration.seconds(30) { didSet { isPatienceSet = true } }
 
   /// The maximum number of subscribed topics; 1 to 65,536.
   ///

@@ -22,6 +22,8 @@ struct TopicTails: ~Copyable {
   private var hasForgottenCausal = false
   /// The last causal message of any topic; 0 before the first.
   private(set) var lastCausal: UInt64 = 0
+  /// The barrier of `OwnRuns`, which the first message of each topic follows; 0 for none.
+  private var opening: UInt64 = 0
 
   static let bytes = rows * width * MemoryLayout<TopicTail>.stride
 
@@ -51,8 +53,11 @@ struct TopicTails: ~Copyable {
   func barrierPredecessor(of sequence: UInt64) -> UInt64 { distance(from: lastCausal, to: sequence) }
 
   private func distance(from earlier: UInt64, to sequence: UInt64) -> UInt64 {
-    earlier == 0 ? OrderedMessage.Predecessor.none : sequence &- earlier &+ 1
+    let last: UInt64 = max(earlier, opening)
+    return last == 0 ? OrderedMessage.Predecessor.none : sequence &- last &+ 1
   }
+
+  mutating func begin(after barrier: UInt64) { opening = barrier }
 
   /// Records a sent message.
   mutating func note(_ sequence: UInt64, hash: UInt64, order: MessageOrder) {

@@ -21,6 +21,8 @@ extension Node {
     guard topic.count <= OrderedMessage.topicLimit else { throw .topicTooLong }
     guard transfers.isEnabled else { throw .tooLarge(limit: configuration.payloadLimit) }
     guard content.count <= transfers.limit else { throw .tooLarge(limit: transfers.limit) }
+    // The head has the announcement's number.
+    try sendBarriers(before: Announcement.byteCount, topic: topic, order, now: now)
     let head = nextHead(length: content.count)
     guard transfers.hasRoom(for: head) else { throw .wouldBlock }
     var announcement = Announcement(

@@ -62,10 +62,25 @@ extension Transfers {
     let rule: Recovery.Patience = transfer.search.patience
     // A sender that has just been killed is still listed, so the neighbours' word counts no sooner than for a short message.
     let grace: Nanoseconds = rule.hasBudget && rule.sender.kind == .present ? times.gap : 0
+    let stalledAt: Instant = max(transfer.lastNew, transfer.queuedAt)
+    // Members that have learned of the message late would wait for each other.
+    let isPassed: Bool = rule.isOutwaited(times) && !transfer.gone.isEmpty && !transfer.search.hasLostSource
     return rule.deadline(
-      stalledAt: max(transfer.lastNew, transfer.queuedAt),
-      passedAt: isGoneEverywhere(transfer, routes) ? transfer.lastNew + grace : .never,
+      stalledAt: stalledAt,
+      passedAt: isGoneEverywhere(transfer, routes)
+        ? transfer.lastNew + grace : isPassed ? stalledAt + times.gap : .never,
       unbudgeted: patience, times)
+  }
+
+  /// Returns since when no fragment of a message has arrived; `never` while it waits for room, or a neighbour has all of it.
+  func stalledSince(_ name: MessageName) -> Instant {
+    let number = UInt32(truncatingIfNeeded: name.sequence)
+    for case let transfer? in places
+    where transfer.head.origin == name.origin && transfer.head.number == number {
+      guard transfer.phase == .receiving, (transfer.satisfied - transfer.gone).isEmpty else { break }
+      return max(transfer.lastNew, transfer.queuedAt)
+    }
+    return .never
   }
 
   /// Returns when a transfer fails without a new fragment, also when neighbours are silent or claim to have more.

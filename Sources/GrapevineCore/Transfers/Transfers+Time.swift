@@ -42,7 +42,10 @@ extension Transfers {
       if now >= transfer.checkAt {
         transfer.checkAt = .never
         let (wasAwaited, isEvicted): (Bool, Bool) = (transfer.isAwaited, transfer.isEvicted)
-        if wasAwaited { transfer.search.patience = patience(transfer.head.origin) }
+        if wasAwaited {
+          transfer.search.patience = patience(transfer.head.origin)
+          transfer.search.patience.age = transfer.sentAt.age(at: now)
+        }
         check(transfer, place, routes, now: now, counters: &counters, into: &effects)
         if wasAwaited, transfer.phase == .ended { didLose(transfer.head.origin, isEvicted) }
       }

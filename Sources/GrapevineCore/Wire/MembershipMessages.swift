@@ -22,7 +22,7 @@
 // On links only:
 //
 //   CLAIM      id(8)                               0: the member at my address
-//   CLAIMED    id(8)  address  status(1)  incarnation(v)  [run(8)  address]   in brackets: when it is alive or suspect
+//   CLAIMED    id(8)  address  status(1)  incarnation(v)  [run(8)  address]   in brackets: when it is alive or suspect; with 80 in status, the run alone
 //   COMPARE    bits(1)  first(v)  count(v)  hashes(4 each)
 //   CONTENTS                                       the rest of this frame is table contents, not updates
 //   COMPARED   bits(1)  next(v)  members(v)
@@ -142,6 +142,8 @@ struct Claimed: Equatable {
   var incarnation: UInt32 = 0
   var run: UInt64 = 0
   var endpoint = Endpoint.zero
+  /// Whether the run follows although it has ended. Only for members of `ProtocolLevel.release8`.
+  var namesEndedRun: Bool = false
 
   init(id: UInt64, observed: Endpoint) {
     self.id = id
@@ -154,11 +156,10 @@ struct Claimed: Equatable {
     let raw = try cursor.read(UInt8.self)
     incarnation = try cursor.readIncarnation()
     guard raw != 0 else { return }
-    guard let status = MemberStatus(rawValue: raw) else { throw .outOfRange }
-    self.status = status
-    guard isHeld else { return }
-    run = try cursor.read(UInt64.self)
-    endpoint = try cursor.readEndpoint()
+    guard let status = MemberStatus(rawValue: raw & 0x7f) else { throw .outOfRange }
+    (self.status, namesEndedRun) = (status, raw & 0x80 != 0)
+    if isHeld || namesEndedRun { run = try cursor.read(UInt64.self) }
+    if isHeld { endpoint = try cursor.readEndpoint() }
   }
 
   /// Whether a member that may be alive has the name.
@@ -168,11 +169,10 @@ struct Claimed: Equatable {
     writer.write(MessageKind.claimed)
     writer.write(id)
     writer.write(endpoint: observed)
-    writer.write(status?.rawValue ?? 0)
+    writer.write((status?.rawValue ?? 0) | (namesEndedRun ? 0x80 : 0))
     writer.writeVariable(UInt64(incarnation))
-    guard isHeld else { return }
-    writer.write(run)
-    writer.write(endpoint: endpoint)
+    if isHeld || namesEndedRun { writer.write(run) }
+    if isHeld { writer.write(endpoint: endpoint) }
   }
 }
 

@@ -13,7 +13,8 @@
 //   1            everything that the origin has sent before
 //   n            the message with a number n - 1 below this one's, and its own dependencies
 //
-// Causal ones name the other messages that must be delivered before. v is a variable-length integer.
+// Causal ones name the other messages that must be delivered before. v is a variable-length integer. In a barrier, b means that
+// each dependency stands for all messages of its origin up to that number; members up to 0.7.0 ignore the bit.
 //
 // A body that begins with an empty tag announces a large message, see TransferMessages.swift. That message
 // has this one's position in the order.
@@ -40,6 +41,8 @@ struct OrderedMessage {
   /// Whether it is a barrier, which is never delivered. It carries dependencies that did not fit into its
   /// origin's next message.
   var isBarrier = false
+  /// Whether it is the barrier of `OwnRuns`.
+  var followsRuns: Bool = false
   var isTagged = false
   var topic = UnsafeRawBufferPointer(start: nil, count: 0)
   var predecessor = Predecessor.none
@@ -69,6 +72,7 @@ struct OrderedMessage {
     isBarrier = bits == Self.barrierOrder
     order = isBarrier ? .causal : MessageOrder(rawValue: bits) ?? .unordered
     isTagged = kind & Self.tagBit != 0
+    followsRuns = isBarrier && isTagged
     if kind & Self.topicBit != 0 {
       let length = try cursor.read(UInt8.self)
       guard length > 0 else { throw .outOfRange }

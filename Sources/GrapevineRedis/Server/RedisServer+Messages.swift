@@ -36,7 +36,9 @@ extension RedisServer {
         return confirm((request[1], kind, request[2]), to: client)
       }
       let (topic, payload): ([UInt8], [UInt8]) = (Array(topic), Array(payload))
-      (publishing.message, client.phase) = ((client, topic, payload), .publishing)
+      publishing.message = (client, topic, payload)
+      // The host may have passed on a loss, which closes a publisher that also subscribes.
+      if client.isOpen { client.phase = .publishing }
       clients.charge(bytes: payload.count)
       host.publish(payload, topic: topic)
     }

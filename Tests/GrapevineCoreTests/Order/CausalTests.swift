@@ -110,11 +110,7 @@ struct CausalTests {
     try world.broadcast("hello", from: members[2], topic: "", order: .causal)
     #expect(world.run(2_000) { late.texts.contains("hello") })
     #expect(late.gaps.isEmpty && late.counters.orderGaps == 0)
-    // The first ones here, of each origin, name forgotten dependencies.
-    #expect(!late.orderGaps.isEmpty && late.orderGaps.count <= 4, "\(late.orderGaps)")
-    for gap in late.orderGaps {
-      #expect(!late.deliveries.contains { $0.origin == gap[2] && $0.sequence <= gap[3] }, "\(gap)")
-    }
+    #expect(late.counters.orderForgotten > 0 && late.orderGaps.isEmpty)
   }
 
   @Test("arbitrary bytes decode to an order and a body within them, or are refused")

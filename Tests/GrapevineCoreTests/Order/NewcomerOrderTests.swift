@@ -67,7 +67,7 @@ struct NewcomerOrderTests {
   }
 
   @Test(
-    "a message that depends on discarded history waits for all that neighbours advertise, and reports the gap"
+    "a message that depends on discarded history waits for all that neighbours advertise, and then needs no report"
   )
   func waitsForHistory() throws {
     let (world, late) = try forgotten()
@@ -77,7 +77,7 @@ struct NewcomerOrderTests {
     world.isLost = { _ in false }
     #expect(world.run(3_000) { late.deliveries.count == 16 })
     #expect(late.texts.suffix(2) == [Self.first, "last"])
-    #expect(late.orderGaps == [[2, 2, 2, 1]])
+    #expect(late.orderGaps.isEmpty)
     #expect(late.counters.orderForgotten == 1 && late.counters.orderGaps == 0 && late.gaps.isEmpty)
   }
 

@@ -68,8 +68,11 @@ extension World {
   /// Starts the next run at the address of an ended one, and waits until it has joined.
   ///
   /// - Parameter hasData: Whether it knows what the ended run has left.
-  func resume(_ ended: EndedRun, hasData: Bool = true, at contact: Member) throws -> Member {
+  func resume(
+    _ ended: EndedRun, hasData: Bool = true, knowing known: MemberSnapshot? = nil, at contact: Member
+  ) throws -> Member {
     let member = try add(ended.number, id: UInt64(1_000 + members.count), configuration: ended.configuration)
+    if let known { member.node.recall(known) }
     if hasData { member.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: now) }
     if hasData, let log = ended.log { #expect(member.restore(log, now: now) == .restored) }
     join(member, [contact.endpoint])

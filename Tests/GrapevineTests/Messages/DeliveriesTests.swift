@@ -1,5 +1,6 @@
 // The sequence of messages and losses.
 
+import GrapevineTransport
 import Synchronization
 import TestSupport
 import Testing
@@ -53,6 +54,32 @@ struct DeliveriesTests {
     await node.reportLosses()
     try await send(2, in: "", from: cluster.founder)
     #expect(await first(5, of: all) == ["1", "lost", "sendersForgotten", "cancelled", "2"])
+  }
+
+  @Test func `a message that goes on without an earlier one follows a loss, also in a server's tap`()
+    async throws
+  {
+    var configuration = GossipNode.Configuration(
+      contacts: [cluster.founder.localEndpoint.text], network: cluster.network)
+    configuration.core.order.patience = .milliseconds(50)
+    let (hasty, filter) = (try await GossipNode(configuration), TopicFilter())
+    filter.count(nil, 1)
+    let (tap, deliveries) = (
+      try await hasty.tapTopics(filter) { _ in }, try await hasty.deliveries(topic: "a")
+    )
+    try await hasty.join()
+    // A causal message in the topic "a", which depends on a message that does not exist.
+    let bytes: [UInt8] = [0, 0x1a, 1, 0x61, 0, 1, 7, 7, 7, 7, 7, 7, 7, 7, 1, 0x78]
+    try await cluster.founder.withClient { client in
+      try bytes.withUnsafeBytes { try client.driver.node.broadcastRaw($0) }
+    }
+    #expect(await first(2, of: deliveries) == ["overtaken", "1"])
+    var areLosses: [Bool] = []
+    _ = tap.read { item in
+      if case .loss = item { areLosses.append(true) } else { areLosses.append(false) }
+      return true
+    }
+    #expect(areLosses == [true, false])
   }
 
   @Test func `own messages of every kind and length are there on request`() async throws {
@@ -122,5 +149,13 @@ extension GossipNode {
     client.driver.effects.transfers.append(.cancelled(TransferID(origin: MemberID(7), sequence: 3)))
     client.feed.reportLosses(of: client.driver, areRemoved: false)
     client.report()
+  }
+}
+
+extension Node {
+  fileprivate mutating func broadcastRaw(_ bytes: UnsafeRawBufferPointer) throws {
+    var uncounted = Counters()
+    _ = try broadcasts.broadcast(
+      bytes, level: .reliable, isTagged: true, links, now: MonotonicClock.now(), counters: &uncounted)
   }
 }

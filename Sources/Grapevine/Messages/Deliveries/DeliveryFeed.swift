@@ -26,7 +26,6 @@ package struct DeliveredMessages: RandomAccessCollection, Sendable {
   package let source: Source
   /// Whether the node still waits for readers that are behind.
   let mayWait: Bool
-  let passed: PassedNumbers
 
   package var startIndex: Int { 0 }
   package var endIndex: Int { batch.buffer.count }
@@ -41,7 +40,6 @@ package struct DeliveredMessages: RandomAccessCollection, Sendable {
 final class DeliveryFeed {
   private let inbox: Inbox
   @exclusivity(unchecked) private var observers: [any DeliveryObserver] = []
-  @exclusivity(unchecked) private var passed: PassedNumbers = PassedNumbers()
   /// How many of the core's pending events, notices and updates were read.
   @exclusivity(unchecked) private var read: (events: Int, notices: Int, updates: Int) = (0, 0, 0)
   /// The own messages that were not passed on yet, and whether they are served.
@@ -57,12 +55,15 @@ final class DeliveryFeed {
 
   func add(_ observer: any DeliveryObserver) { observers.append(observer) }
 
+  /// The tap comes first: it has a question before another reader can answer through the server.
+  func add(tap: TopicTap) { observers.insert(tap, at: 0) }
+
   /// Passes the messages of others to the observers. Call `reportLosses` first.
   func deliver(_ batch: DeliveryBatch, mayWait: Bool) { tell(batch, from: .others, mayWait: mayWait) }
 
   private func tell(_ batch: DeliveryBatch, from source: DeliveredMessages.Source, mayWait: Bool) {
     for observer in observers {
-      observer.take(DeliveredMessages(batch: batch, source: source, mayWait: mayWait, passed: passed))
+      observer.take(DeliveredMessages(batch: batch, source: source, mayWait: mayWait))
     }
   }
 }
@@ -124,13 +125,14 @@ extension DeliveryFeed {
     let now: Instant = MonotonicClock.now()
     let contents: [MissingContent] = exchange(&driver.effects.missingContents, with: []) ?? []
     for content in contents {
-      var loss: GossipNode.MessageLoss = GossipNode.MessageLoss(
-        reason: content.isLost ? .lost : .overtaken, content.id.sequence, of: content.id.origin)
+      var loss: GossipNode.MessageLoss =
+        content.isLost
+        ? GossipNode.MessageLoss(reason: .lost, content.id.sequence, of: content.id.origin)
+        : GossipNode.MessageLoss(reason: .overtaken, sender: content.id.origin)
       (loss.topic, loss.sentBy) = (content.topic, content.sentAt.latest(at: now))
       report(loss)
     }
     for event in driver.effects.events.dropFirst(read.events) {
-      if !passed.note(event) { report(GossipNode.MessageLoss(reason: .overtaken)) }
       guard case .gap(let origin, let first, let last, let missing) = event,
         !contents.contains(where: { $0.isLost && $0.id == MessageID(origin: origin, sequence: first) })
       else { continue }
@@ -151,7 +153,7 @@ extension DeliveryFeed {
 
   private func report(_ loss: GossipNode.MessageLoss) {
     for observer in observers { observer.take(loss) }
-    if loss.reason != .overtaken { inbox.deliver(loss) }
+    inbox.deliver(loss)
   }
 }
 

@@ -22,8 +22,8 @@ extension GossipNode {
       package static let undated: Reason = Reason("undated")
       /// The reader had stopped reading, and its queue was full.
       public static let unread: Reason = Reason("unread")
-      /// Later messages were delivered without an ordered one. That one may still arrive, so only observers get this reason.
-      package static let overtaken: Reason = Reason("overtaken")
+      /// The next ordered messages come without earlier ones, which may still arrive or be reported as lost.
+      public static let overtaken: Reason = Reason("overtaken")
     }
 
     /// The cause.
@@ -32,7 +32,7 @@ extension GossipNode {
     public let count: UInt64?
     /// The run that sent them; nil when it is not known, or there are several.
     public let sender: MemberID?
-    /// The first and the last of their numbers; nil without a sender.
+    /// The first and the last of their numbers; nil when they are not known.
     public let sequences: ClosedRange<UInt64>?
     /// Their topic, which is empty for a message to all members; nil when it is not known.
     package var topic: [UInt8]?

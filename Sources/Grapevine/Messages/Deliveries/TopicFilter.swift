@@ -29,6 +29,11 @@ package final class TopicFilter: Sendable {
     }
   }
 
+  /// Whether a topic may have a subscriber.
+  package func passes(_ topic: UnsafeRawBufferPointer) -> Bool {
+    counts.withLock { $0.ofAll > 0 || $0.byHash[UInt32(truncatingIfNeeded: Self.hash(topic))] != nil }
+  }
+
   /// Returns the 64-bit FNV-1a hash of some bytes (Fowler, Noll, Vo).
   package static func hash(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
     var hash: UInt64 = 0xcbf2_9ce4_8422_2325

@@ -8,7 +8,6 @@ import Synchronization
 /// waits as for any reader.
 ///
 /// It leaves out history. Possible repetitions pass, since no subscriber outlasts a run.
-/// A message that later ones have overtaken counts as lost.
 package final class TopicTap: @unchecked Sendable {
   /// What the reader receives; the bytes are valid during the call. `sentBy` is the latest time at which the messages can have
   /// been sent.
@@ -40,12 +39,16 @@ package final class TopicTap: @unchecked Sendable {
   private static let limit: (entries: Int, bytes: Int) = (8_192, 512 << 10)
 
   private let queued: Mutex<Items> = Mutex(Items())
+  private let added = Atomic<Int>(0)
   private let totals: ClaimTotals
   private let filter: TopicFilter
   private let wake: @Sendable (Int) -> Void
   /// The reader's items, and its position in them.
   @exclusivity(unchecked) private var taken: Items = Items()
   @exclusivity(unchecked) private var position: (entry: Int, byte: Int) = (0, 0)
+  /// The number of items that were read, and of all so far.
+  @exclusivity(unchecked) package private(set) var readCount: Int = 0
+  package var count: Int { added.load(ordering: .acquiring) }
 
   init(totals: ClaimTotals, filter: TopicFilter, wake: @escaping @Sendable (Int) -> Void) {
     (self.totals, self.filter, self.wake) = (totals, filter, wake)
@@ -86,7 +89,7 @@ package final class TopicTap: @unchecked Sendable {
         ?? pass(UnsafeRawBufferPointer(rebasing: bytes[start..<start + entry.length]))
     }
     if isRead {
-      position = (position.entry + 1, start + entry.length)
+      (position, readCount) = ((position.entry + 1, start + entry.length), readCount + 1)
     } else if let large {
       taken.larges.putBack(large)
     }
@@ -100,6 +103,7 @@ package final class TopicTap: @unchecked Sendable {
       items.isFull =
         items.isFull || items.entries.count >= Self.limit.entries || items.bytes.count >= Self.limit.bytes
       totals.countTapped(items.entries.count - count)
+      added.wrappingAdd(items.entries.count - count, ordering: .releasing)
       if items.isFull, !wasFull { totals.countFull(1) }
       return count == 0 ? items.entries.count : 0
     }
@@ -119,8 +123,7 @@ extension TopicTap: DeliveryObserver {
         let record: DeliveryBuffer.Record = records[index]
         guard !record.traits.contains(.history) else { return }
         guard hasRoom else { return Self.addLoss(sentBy: now, to: &items) }
-        let isLate: Bool = record.level == .reliable && messages.passed.isLate(record.id)
-        let kind: Entry.Kind = isLate ? .loss : record.isLarge ? .large : .copied
+        let kind: Entry.Kind = record.isLarge ? .large : .copied
         items.entries.append(
           Entry(
             kind: kind, sentBy: messages.source == .own ? now : record.sentAt.latest(at: now),
@@ -166,8 +169,21 @@ extension GossipNode {
       }
     }
     let tap: TopicTap = TopicTap(totals: client.inbox.totals, filter: filter, wake: wake)
-    client.feed.add(tap)
+    client.feed.add(tap: tap)
     client.hasTap = true
     return tap
+  }
+
+  /// Whether others than the server may have staged an ordered message that the tap lacks.
+  package nonisolated var isTapBehind: Bool { outbox.hasOrdered.load(ordering: .relaxed) }
+
+  /// Waits until the tap has the messages that are staged now.
+  package nonisolated(nonsending) func fillTap() async throws {
+    guard outbox.hasOrdered.exchange(false, ordering: .relaxed) else { return }
+    // The next batch has the last of them, and is complete when another one begins.
+    guard let end: Int = await withClient({ $0.takeStaged() ? nil : $0.stagedBatches + 2 }) else { return }
+    try await retry {
+      $0.takeStaged() || $0.stagedBatches >= end ? .done(()) : .mustWait(since: $0.room.epoch)
+    }
   }
 }

@@ -103,7 +103,12 @@ extension Broadcasts {
         guard isFromApplication(index), place != 0 || !counted.contains(sequence) else { return false }
         guard place != 0 || sequence <= confirmed else { return true }
         guard let heirs, streams[place].level == .reliable else { return false }
-        return !isInherited(sequence, of: place, by: heirs)
+        // No floor confirms the messages behind a dead sender's hole. An heir with that hole fetches or reports them.
+        let isBehindHole: Bool = heirs.contains {
+          streams[place, on: $0].floor == streams[place].floor && streams[place].floor < sequence
+            && sequence <= streams[place, on: $0].high
+        }
+        return !isBehindHole && !isInherited(sequence, of: place, by: heirs)
       }
   }
 

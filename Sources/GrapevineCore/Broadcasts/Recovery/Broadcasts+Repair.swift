@@ -16,7 +16,9 @@ extension Broadcasts {
     guard let place = recovery.check(at: position, streams) else { return nil }
     var lost: GivenUpMessages?
     if now >= recovery[place].requestAt {
-      recovery.didLookUp(patience(for: sender(streams[place].origin)), of: place)
+      var rule: Recovery.Patience = patience(for: sender(streams[place].origin))
+      if rule.sender.kind == .absent { rule.age = ageOfHole(in: place, now: now) }
+      recovery.didLookUp(rule, of: place)
       // Whether a gap can wait depends on the room in the log.
       if recovery.supply(of: place, store, streams, links).isForgotten {
         window.releaseConfirmed(&store, streams, pushes, links)
@@ -38,6 +40,25 @@ extension Broadcasts {
 
   func patience(for sender: RunStatus) -> Recovery.Patience {
     Recovery.Patience(hasBudget: store.budget != nil, sender: sender)
+  }
+
+  /// Returns the least age of a stream's first missing message, from those behind it.
+  private func ageOfHole(in place: Int, now: Instant) -> Nanoseconds {
+    let stream: Stream = streams[place]
+    let behind: SequenceRange? = streams.windows.nextRange(
+      held: true, after: stream.floor, through: stream.knownHigh, in: stream, at: place)
+    let units: UInt32 =
+      behind.flatMap { message($0.first, of: place) }?.entry.sentAt.leastUnits(until: now) ?? 0
+    return Nanoseconds(max(units, store[place].departed.age(of: stream.floor &+ 1, now: now)))
+      << CoarseTime.shift
+  }
+
+  /// Returns since when an origin's first missing message is missing; `never` while a neighbour offers it.
+  func stalledSince(_ origin: UInt64, _ links: borrowing Links) -> Instant {
+    guard let place = streams.place(of: origin, .reliable), recovery[place].isIncomplete,
+      !recovery.hasHolder(place, store, streams, links)
+    else { return .never }
+    return recovery[place].missingSince
   }
 
   /// Records why a large message is lost.

@@ -461,6 +461,11 @@ extension Recovery {
     /// Whether members keep messages for minutes, so that a long wait can succeed.
     var hasBudget: Bool = false
     var sender = RunStatus()
+    /// How long ago the message was sent, at least.
+    var age: Nanoseconds = 0
+
+    /// Whether the members that saw its absent sender vanish have had their whole wait. Later members do not begin it anew.
+    func isOutwaited(_ times: Times) -> Bool { hasBudget && sender.kind == .absent && age >= times.absence }
 
     /// Returns from when the neighbours' answers may end the wait.
     ///
@@ -477,7 +482,7 @@ extension Recovery {
       guard hasBudget else { return passedAt != .never ? passedAt : stalledAt + unbudgeted }
       let end: Instant =
         switch sender.kind {
-        case .absent: .never
+        case .absent: isOutwaited(times) && passedAt != .never ? min(passedAt, stalledAt + times.gap) : .never
         case .unknown: passedAt
         case .present: max(passedAt, sender.since + times.gap)
         case .left: passedAt != .never ? passedAt : max(stalledAt, sender.since) + times.absence / 2

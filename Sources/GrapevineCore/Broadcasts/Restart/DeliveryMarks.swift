@@ -21,7 +21,8 @@ struct DeliveryMarks {
   /// The numbers of one origin.
   struct Row: Equatable {
     var origin: UInt64 = 0
-    /// The highest number that this run has handed over, and the highest that the next run marks in any case.
+    /// The highest number that this run has handed over, and the highest that the next run marks in any case. The rows of
+    /// the member's latest own runs have handed over nearly `max`.
     var handedOver: UInt64 = 0
     var repeated: UInt64 = 0
     var start: UInt64 = 0

@@ -43,7 +43,8 @@ struct EarlierRun {
   /// Returns a row for the new run. That of an own run covers all numbers, and counts the starts down from `max`.
   private static func carry(_ row: DeliveryMarks.Row, hasEnded: Bool) -> DeliveryMarks.Row {
     var next: DeliveryMarks.Row = row
-    (next.handedOver, next.repeated) = (0, max(row.repeated, hasEnded ? 0 : row.handedOver))
+    next.handedOver = row.handedOver > .max - UInt64(OwnRuns.limit) ? row.handedOver - 1 : 0
+    next.repeated = max(row.repeated, hasEnded ? 0 : row.handedOver)
     if next.repeated > .max / 2 {
       next.repeated = next.repeated > .max - ownRuns ? next.repeated - 1 : 0
     } else {
@@ -72,5 +73,8 @@ struct EarlierRun {
     let killedFor: Nanoseconds? = record.killedFor.map { isUnknown ? 0 : $0 &* 1_000_000 &+ age }
     node.recall(record.taken, age: age, memberFor: memberFor(at: time), killedFor: killedFor, now: now)
     for row in rows { node.broadcasts.recall(row, now: now) }
+    for row in rows where row.handedOver > 0 {
+      node.order.ownRuns.add(row.origin, hasSavedLog: row.repeated < .max / 2)
+    }
   }
 }

@@ -1,0 +1,66 @@
+// How long held messages wait.
+//
+// Without a budget of kept messages, or with a patience that the program has set, every wait has that timeout. Otherwise `Recovery`
+// and `Transfers` end the wait for a known message. Two waits are left that they cannot end:
+//
+// - No neighbour has announced the missing message. Order waits as long as recovery would.
+// - A member with a timeout has passed the hole of an absent sender, and its own messages now depend on those behind the hole.
+
+/// Decides which held messages go on without their dependencies.
+struct OrderPatience {
+  /// Whether the wait for a known message has no timeout here.
+  let followsRecovery: Bool
+  private let timeout: Nanoseconds
+  private let gap: Nanoseconds
+  private var reviewAt = Instant()
+
+  init(_ configuration: Configuration) {
+    let times = Recovery.Times(configuration)
+    followsRecovery = configuration.keptBytes != nil && !configuration.order.isPatienceSet
+    (timeout, gap) = (followsRecovery ? times.absence : configuration.order.patience.asNanoseconds, times.gap)
+  }
+
+  /// Returns when `endWaits` is due, from the arrival of the oldest held message.
+  func deadline(heldAt: Instant) -> Instant {
+    followsRecovery ? max(heldAt + gap, reviewAt) : heldAt + timeout
+  }
+
+  /// Moves the messages whose wait is over to the ready queue, which must be empty.
+  ///
+  /// - Parameter stalledSince: Returns since when nobody supplies a message of an absent sender; otherwise `never`.
+  mutating func endWaits(
+    in held: inout HoldBack, _ streams: borrowing StreamTable, now: Instant,
+    stalledSince: (MessageName) -> Instant
+  ) {
+    guard let oldest = held.oldest else { return }
+    guard followsRecovery else { return held.force(oldest) }
+    // Chosen here: a review reads all held messages, and is late by a small part of the shortest wait.
+    reviewAt = now + max(1, gap / 5)
+    var (all, first): ([Int], [Int]) = ([], [])
+    // By origin, the latest traffic of the other senders that wait for its held messages.
+    var heardAt: [UInt64: Instant] = [:]
+    var next: Int? = oldest
+    while let place = next {
+      let waiting: HeldMessage = held[place]
+      next = held.newer(than: place)
+      all.append(place)
+      if held.place(of: waiting.awaited) == nil {
+        first.append(place)
+      } else if waiting.awaitedOrigin != waiting.origin, now >= waiting.heldAt + gap,
+        let stream = streams.place(of: waiting.origin, .reliable)
+      {
+        heardAt[waiting.awaitedOrigin] = max(
+          heardAt[waiting.awaitedOrigin] ?? Instant(), streams[stream].lastActive)
+      }
+    }
+    // Only forged messages wait for each other.
+    for place in first.isEmpty ? all : first {
+      let waiting: HeldMessage = held[place]
+      let isOver: Bool =
+        !first.isEmpty && OrderKeeper.isKnown(waiting.awaited, streams)
+        ? heardAt[waiting.origin].map { $0 >= stalledSince(waiting.awaited) + gap } ?? false
+        : now >= waiting.heldAt + timeout
+      if isOver { held.force(place) }
+    }
+  }
+}

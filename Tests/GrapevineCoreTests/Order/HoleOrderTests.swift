@@ -1,0 +1,120 @@
+// Ordered messages behind a hole, among members that keep messages.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct HoleOrderTests {
+  private let world = World()
+
+  private func start(_ number: Int, _ change: (inout Configuration) -> Void = { _ in }) throws -> Member {
+    var configuration = World.tuples.keeping(8 << 20)
+    configuration.membership?.name = "m\(number)"
+    change(&configuration)
+    let member = try world.add(number, configuration: configuration)
+    member.effects.missingContents = []
+    world.join(member, number == 1 ? [] : [World.endpoint(1)])
+    try #require(world.run(20_000) { member.node.lifecycle == .connected })
+    return member
+  }
+
+  /// Cuts a sender off when the others lack one of its messages, and have the next one.
+  private func leaveHole(_ length: Int, from sender: Member, order: MessageOrder = .causal) throws {
+    world.run(10_000)
+    world.isLost = { $0.source == sender.endpoint && $0.bytes.count > 500 }
+    try world.send(2, of: [length, 20], from: sender, every: 20, order: order)
+    world.isolate(sender)
+  }
+
+  /// Returns the most seconds that a causal message takes, with one in each second.
+  private func longestDelay(from sender: Member, to reader: Member, seconds: Int) throws -> Int {
+    var longest = 0
+    let before = reader.deliveries.count { $0.origin == sender.id.value }
+    for sent in 1...seconds {
+      try world.send(1, of: [20], from: sender, every: 1_000, order: .causal)
+      longest = max(longest, before + sent - reader.deliveries.count { $0.origin == sender.id.value })
+    }
+    return longest
+  }
+
+  @Test(arguments: [900, 20_000]) func `order holds through a sender's cut of 90 s`(length: Int) throws {
+    let (reader, _, sender) = (try start(1), try start(2), try start(3))
+    try leaveHole(length, from: sender, order: .fifo)
+    world.run(90_000)
+    world.isLost = { _ in false }
+    world.run(25_000)
+    #expect(reader.deliveries.map(\.payload.count) == [length, 20] && reader.orderGaps.isEmpty)
+  }
+
+  @Test(arguments: [900, 20_000], [false, true])
+  func `a patience that is set, or no budget, ends the wait after 30 s with a sign`(length: Int, isSet: Bool)
+    throws
+  {
+    let reader = try start(1) { if isSet { $0.order.patience = .seconds(30) } else { $0.keptBytes = nil } }
+    try leaveHole(length, from: try start(2), order: .fifo)
+    #expect(!world.run(29_000) { !reader.deliveries.isEmpty })
+    #expect(world.run(2_000) { reader.deliveries.count == 1 })
+    expect(reader.effects.missingContents?.first?.id.sequence == 1)
+  }
+
+  @Test func `a message waits for a large one that takes longer than every timeout`() throws {
+    let (reader, sender) = (try start(1), try start(2))
+    world.throttle(reader, bytesPerSecond: 10_000)
+    try world.send(2, of: [2_000_000, 20], from: sender, order: .fifo)
+    #expect(!world.run(160_000) { !reader.deliveries.isEmpty })
+    #expect(world.run(600_000) { reader.deliveries.map(\.payload.count) == [2_000_000, 20] })
+  }
+
+  @Test func `a dependency that nobody announces is awaited as long as a known one`() throws {
+    let (reader, sender) = (try start(1), try start(2))
+    world.run(10_000)
+    let bytes: [UInt8] = [0, 0x18, 0, 1] + [7, 7, 7, 7, 7, 7, 7, 7, 1] + Array("answer".utf8)
+    _ = try bytes.withUnsafeBytes { try sender.node.broadcastRaw($0, now: world.now) }
+    world.settle(sender)
+    #expect(!world.run(119_000) { !reader.deliveries.isEmpty })
+    #expect(world.run(3_000) { reader.texts == ["answer"] })
+    expect(reader.effects.missingContents?.count == 1)
+  }
+
+  @Test(arguments: [false, true]) func `the others hear a dead sender's replacement at once`(hasBudget: Bool)
+    throws
+  {
+    let (reader, _, dead) = (try start(1), try start(2), try start(3))
+    try leaveHole(900, from: dead)
+    world.run(10_000)
+    let replacement = try start(4) { if !hasBudget { $0.keptBytes = nil } }
+    #expect(try longestDelay(from: replacement, to: reader, seconds: 50) == 0)
+    #expect(reader.orderGaps.isEmpty)
+  }
+
+  @Test func `a newcomer that skips history hears the others at once, without a warning`() throws {
+    let (sender, _, dead) = (try start(1), try start(2), try start(3))
+    try leaveHole(900, from: dead)
+    try world.send(5, of: [20], from: sender, every: 2_000, order: .causal)
+    let newcomer = try start(4) { $0.waitsForHistory = false }
+    #expect(try longestDelay(from: sender, to: newcomer, seconds: 10) == 0)
+    #expect(newcomer.orderGaps.isEmpty && newcomer.counters.orderForgotten == 1)
+  }
+
+  @Test(arguments: [900, 20_000], [1, 2])
+  func `members that restart do not begin the two minutes anew`(length: Int, count: Int) throws {
+    let members = try (1...5).map { try start($0) }
+    try leaveHole(length, from: members[3])
+    world.run(100_000)
+    let returners = try members[1...count].map { member in
+      let known = member.node.memberSnapshot
+      return try world.resume(world.end(member), knowing: known, at: members[0])
+    }
+    #expect(try longestDelay(from: members[0], to: returners[0], seconds: 50) <= 3)
+    #expect(returners[0].gaps.count == 1)
+  }
+
+  @Test(arguments: [900, 20_000]) func `a member with a timeout is heard after it has passed a hole`(
+    length: Int
+  ) throws {
+    let (reader, hasty) = (try start(1), try start(2) { $0.order.patience = .seconds(30) })
+    try leaveHole(length, from: try start(3))
+    #expect(try longestDelay(from: hasty, to: reader, seconds: 60) <= 6)
+    expect(reader.effects.missingContents?.count == 1)
+  }
+}
