@@ -179,7 +179,7 @@ def pause(cluster: Cluster, server: Server) -> None:
 
 
 def long_cut_after_a_hole(cluster: Cluster, server: Server) -> None:
-    """The hole lasts longer than `order.patience` (Docs/limits.md)."""
+    """The hole lasts longer than nodes without a budget wait (Docs/limits.md)."""
     with hole(cluster, server), cut_off(server):
         time.sleep(35)
 
@@ -204,6 +204,13 @@ def backlog(topic: str, length: int, megabytes: int, further_seconds: float = 4)
 
 def large_messages(cluster: Cluster, server: Server) -> None:
     traffic.burst(server, "news", 1_000_000, 20)
+
+
+def backlog_after_large_messages(cluster: Cluster, server: Server) -> None:
+    """Both together exceed the budget, and the cut outlasts `transfers.linger` (Docs/limits.md)."""
+    large_messages(cluster, cluster.others(server)[0])
+    cluster.judge()
+    backlog("news", 10_000, 52, further_seconds=30)(cluster, server)
 
 
 def busy_topic(cluster: Cluster, server: Server) -> None:

@@ -87,9 +87,7 @@ class Oracle:
         self.now, self.event, self.deliveries = now, "the start", 0
         self.messages: list[Message] = []
         self.causes: list[Cause] = []
-        # Breaches of rules 6 and 7 are findings, and all others are faults.
         self.faults: list[str] = []
-        self.findings: list[str] = []
         self.unjudged: set[str] = set()
         # Since when each server is healthy; infinite while it is not.
         self.healthy_since: dict[str, float] = defaultdict(float)
@@ -105,9 +103,9 @@ class Oracle:
     def did_send(self, message: Message, is_confirmed: bool = True) -> None:
         message.answered, message.is_confirmed = self.now(), is_confirmed
 
-    def report(self, server: str, text: str, is_finding: bool = False) -> None:
+    def report(self, server: str, text: str) -> None:
         if server not in self.unjudged:
-            (self.findings if is_finding else self.faults).append(f"{self.event}: {server}: {text}")
+            self.faults.append(f"{self.event}: {server}: {text}")
 
     def set_health(self, server: str, is_healthy: bool) -> None:
         self.healthy_since[server] = self.now() if is_healthy else math.inf
@@ -260,7 +258,6 @@ class Reader:
             first = messages[numbers[0]]
             self.oracle.report(
                 self.server, f"{self.name}: {len(numbers)} {text}, such as {numbers[:3]}; the first is of "
-                f"{first.run.server}, {self.oracle.now() - first.sent:.1f} s old",
-                is_finding=text in (OUT_OF_ORDER, DELAYED))
+                f"{first.run.server}, {self.oracle.now() - first.sent:.1f} s old")
         while self.judged < len(messages) and messages[self.judged].sent < before:
             self.judged += 1

@@ -28,7 +28,7 @@ def run(options: argparse.Namespace, seed: int | str) -> bool:
         ending.callback(lambda: [server.discard() for server in cluster.servers])
         sequences.play(cluster, options.released)
 
-    return passes(f"Doors: {seed}", options.build / "grapevine", play, options.strict)
+    return passes(f"Doors: {seed}", options.build / "grapevine", play)
 
 
 def build_reader(build: Path) -> str:
@@ -48,8 +48,7 @@ def main():
     parser.add_argument("--seed", type=int, help="the first seed")
     parser.add_argument("--runs", type=int, default=1, help="the number of seeds")
     parser.add_argument("--jobs", type=int, default=3 * os.cpu_count(), help="the sequences that run at once")
-    parser.add_argument("--only", choices=sequences.NAMED, action="append", help="a fixed sequence")
-    parser.add_argument("--strict", action="store_true", help="fail for wrong order and for delays too")
+    parser.add_argument("--only", choices=sequences.FIXED, action="append", help="a fixed sequence")
     parser.add_argument("--reader", type=os.path.abspath, help="Reader.swift, if it is built already")
     parser.add_argument("--released", type=os.path.abspath, help="the first server's agent; it is not judged")
     # A large message whose sender was killed holds later ones back for two minutes.

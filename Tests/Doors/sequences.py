@@ -19,19 +19,13 @@ FIXED: dict[str, Sequence] = {
     "three servers": ([FULL, FULL, FULL], [
         (events.power_cut, 2), (events.together(events.kill, events.reboot), 1), (events.cut, 0),
         (events.new_disk, 1), (events.stop_of_all, 2)]),
-    "listeners": ([BARE, FULL], [(events.backlog("news", 10_000, 52), 1), (events.large_messages, 0)]),
+    "listeners": ([BARE, FULL], [(events.backlog_after_large_messages, 1)]),
     "commands": ([BARE, FULL], [(events.busy_topic, 1), (events.backlog("deploy", 200_000, 40), 0)]),
     "order": ([PLAIN, PLAIN, BARE], [
         (events.during(events.cut_off, events.restart), 0), (events.long_cut_after_a_hole, 1)]),
     # It has one event, since members wait two minutes for the dead sender.
     "death": ([SIDECAR, SIDECAR], [(events.death_and_replacement, 1)]),
 }
-# Sequences that the agent fails. `--only` plays them.
-ON_REQUEST: dict[str, Sequence] = {
-    # Large messages that all members have push newer ones out of the budget.
-    "budget": ([BARE, FULL], [(events.large_messages, 0), (events.backlog("unread", 10_000, 52, 30), 1)]),
-}
-NAMED = FIXED | ON_REQUEST
 
 RESTARTS = [
     events.restart, events.kill, events.power_cut, events.reboot, events.new_disk, events.reader_restart]
@@ -42,7 +36,8 @@ DEATHS = [events.death, events.death_and_replacement]
 LOADS = [
     events.large_messages, events.busy_topic, events.backlog("news", 1_000, 15),
     events.backlog("news", 10_000, 52), events.backlog("news", 1_000_000, 52),
-    events.backlog("deploy", 200_000, 52), events.backlog("unread", 5_000, 52)]
+    events.backlog("deploy", 200_000, 52), events.backlog("unread", 5_000, 52),
+    events.backlog_after_large_messages]
 
 
 def draw(chance: random.Random) -> Sequence:
@@ -67,7 +62,7 @@ def draw(chance: random.Random) -> Sequence:
 
 
 def play(cluster: Cluster, released: str | None) -> None:
-    kinds, steps = NAMED.get(str(cluster.seed)) or draw(random.Random(cluster.seed))
+    kinds, steps = FIXED.get(str(cluster.seed)) or draw(random.Random(cluster.seed))
     for index, kind in enumerate(kinds):
         server = cluster.add(kind, released if index == 0 else None)
         cluster.oracle.event = f"first join of {server}"

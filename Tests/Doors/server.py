@@ -147,8 +147,8 @@ class Server:
         self.run.ended = now()
         self.permit("restart", "listen", "Python listen", before=self.run.ended)
         self.stop_readers()
-        # Only a data directory links two runs, and only over an orderly stop.
-        is_linked = self.kind.has_data and number == signal.SIGTERM
+        # Other runs follow only the messages that neighbours have announced in time (Docs/messages.md).
+        is_linked = self.kind.has_data and number == signal.SIGTERM and self.is_judged
         self.run = Run(self.name, self.run.series) if is_linked else Run(self.name)
 
     # The agent.

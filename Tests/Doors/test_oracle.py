@@ -28,17 +28,19 @@ class Verdicts(unittest.TestCase):
         for number in numbers:
             self.reader.take(number)
 
-    def expect(self, fault: str = "", finding: str = "") -> None:
+    def expect(self, *faults: str) -> None:
         self.reader.judge(self.tick())
-        for text, reports in (fault, self.oracle.faults), (finding, self.oracle.findings):
-            self.assertEqual([text in report for report in reports], [True] * bool(text), reports)
-            reports.clear()
+        reports = self.oracle.faults
+        self.assertEqual(len(reports), len(faults), reports)
+        for fault in faults:
+            self.assertIn(fault, "\n".join(reports))
+        reports.clear()
 
     def test_messages_in_reverse_are_found_if_they_are_ordered(self) -> None:
         self.take(*reversed([self.send(self.one, "none") for _ in range(100)]))
         self.expect()
         self.take(*reversed([self.send(self.one) for _ in range(100)]))
-        self.expect(finding=f"99 {OUT_OF_ORDER}")
+        self.expect(f"99 {OUT_OF_ORDER}")
 
     def test_senders_have_no_common_order(self) -> None:
         self.take(*reversed([self.send(self.one, "causal"), self.send(self.other, "causal")]))
@@ -48,11 +50,11 @@ class Verdicts(unittest.TestCase):
         question = self.send(self.one, "causal")
         self.other.hear(self.oracle.messages[question])
         self.take(self.send(self.other, "causal"), question)
-        self.expect(finding=OUT_OF_ORDER)
+        self.expect(OUT_OF_ORDER)
 
     def test_a_new_run_must_follow_the_old_one(self) -> None:
         self.take(*reversed([self.send(self.one), self.send(Run("one", self.one.series))]))
-        self.expect(finding=OUT_OF_ORDER)
+        self.expect(OUT_OF_ORDER)
 
     def test_a_sign_excuses_disorder_only_if_it_comes_first(self) -> None:
         first, second, third, fourth = (self.send(self.one) for _ in range(4))
@@ -60,7 +62,7 @@ class Verdicts(unittest.TestCase):
         self.take(second)
         self.reader.lose("lost")
         self.take(fourth, third, first)
-        self.expect(finding=f"1 {OUT_OF_ORDER}, such as [{first}]")
+        self.expect(f"1 {OUT_OF_ORDER}, such as [{first}]")
 
     def test_a_kill_excuses_only_what_survivors_lack_of_its_run(self) -> None:
         self.survivor.take(early := self.send(self.one))
@@ -100,7 +102,7 @@ class Verdicts(unittest.TestCase):
         number = self.send(self.one)
         self.time += LONGEST_DELAY
         self.take(number)
-        self.expect(finding=DELAYED)
+        self.expect(DELAYED)
 
     def test_a_delay_counts_from_the_return_of_either_server(self) -> None:
         for server in "one", "here":
@@ -110,7 +112,7 @@ class Verdicts(unittest.TestCase):
             self.take(first)
             self.time += LONGEST_DELAY
             self.take(second)
-            self.expect(finding=f"1 {DELAYED}, such as [{second}]")
+            self.expect(f"1 {DELAYED}, such as [{second}]")
 
     def test_a_closed_connection_hides_no_stall_and_no_hole(self) -> None:
         self.send(self.other)

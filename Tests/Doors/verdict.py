@@ -14,7 +14,7 @@ from oracle import Oracle
 Play = Callable[[Bed, Oracle, ExitStack], None]
 
 
-def passes(title: str, program: str, play: Play, is_strict: bool = False) -> bool:
+def passes(title: str, program: str, play: Play) -> bool:
     """Needs a process of its own, since it takes the exceptions of all threads."""
     start, oracle = now(), Oracle()
 
@@ -27,8 +27,7 @@ def passes(title: str, program: str, play: Play, is_strict: bool = False) -> boo
             play(bed, oracle, ending)
         except Exception as error:
             note(error)
-        has_failed = bool(oracle.faults or is_strict and oracle.findings)
-        lines = oracle.faults + ["(fails with --strict) " * (not is_strict) + one for one in oracle.findings]
+        has_failed, lines = bool(oracle.faults), oracle.faults[:]
         if has_failed:
             logs = tempfile.mkdtemp(prefix="grapevine-doors-")
             for log in bed.folder.glob("*.log"):
