@@ -4,20 +4,20 @@ import GrapevineCore
 
 /// The account of every message at every member. Members are the numbers of their processes.
 final class DeliveryLedger {
-  private(set) var history: MessageHistory = MessageHistory()
+  @exclusivity(unchecked) private(set) var history: MessageHistory = MessageHistory()
   private var failures: FailureList = FailureList()
-  private(set) var deliveries: Int = 0
-  private var orderedDeliveries: Int = 0
-  private var longestDelay: Nanoseconds = 0
+  @exclusivity(unchecked) private(set) var deliveries: Int = 0
+  @exclusivity(unchecked) private var orderedDeliveries: Int = 0
+  @exclusivity(unchecked) private var longestDelay: Nanoseconds = 0
   /// Deliveries that were marked as possible repetitions and were none.
   private(set) var needlessMarks: Int = 0
   /// Messages from before a member's join that its gaps named.
   private(set) var earlyLosses: Int = 0
-  private var witness: OrderWitness = OrderWitness()
+  @exclusivity(unchecked) private var witness: OrderWitness = OrderWitness()
   /// The messages of each origin, by ascending numbers.
-  private var streams: [MemberID: [Int]] = [:]
+  @exclusivity(unchecked) private var streams: [MemberID: [Int]] = [:]
   /// The latest run of each member.
-  private var latest: [Int: Int] = [:]
+  @exclusivity(unchecked) private var latest: [Int: Int] = [:]
 
   func fail(_ kind: MessageFailure, _ example: @autoclosure () -> String) { failures.add(kind, example()) }
 
@@ -25,9 +25,9 @@ final class DeliveryLedger {
   ///
   /// - Parameters:
   ///   - leastRate: Bytes a second that the cluster carries at least; nil when delays are not judged.
-  ///   - allowsReports: Whether every loss that is reported is excused.
+  ///   - isHostile: Whether short delays are excused, and every loss that is reported.
   /// - Returns: The failures, and the number of messages that members lack and have reported.
-  func judge(leastRate: Double?, roundTrip: Double = 0, allowsReports: Bool = false) -> (
+  func judge(leastRate: Double?, roundTrip: Double = 0, isHostile: Bool = false) -> (
     failures: FailureList, reported: Int
   ) {
     var failures = failures
@@ -39,12 +39,20 @@ final class DeliveryLedger {
           + "after \(history.name(inversion.early))")
     }
     let reported = MessageVerdict(history, leastRate: leastRate, roundTrip: roundTrip).judge(
-      allowsReports: allowsReports, into: &failures)
+      isHostile: isHostile, into: &failures)
     return (failures, reported)
   }
 
   /// The index of a message in the history; nil when no application sent it.
-  func index(of id: MessageID) -> Int? { indices(of: id.origin, id.sequence...id.sequence).first }
+  func index(of id: MessageID) -> Int? {
+    // Most streams have a message for each number.
+    if let stream = streams[id.origin], 1...UInt64(stream.count) ~= id.sequence,
+      case let index = stream[Int(id.sequence) - 1], history.messages[index].id == id
+    {
+      return index
+    }
+    return indices(of: id.origin, id.sequence...id.sequence).first
+  }
 
   private func indices(of origin: MemberID, _ numbers: ClosedRange<UInt64>) -> ArraySlice<Int> {
     let stream = streams[origin] ?? []
@@ -101,6 +109,11 @@ extension DeliveryLedger {
     return begins
   }
 
+  /// Returns a member's topics. With a data directory, its program keeps them over a restart.
+  func topics(of member: Int) -> [Int] {
+    latest[member].map { history.lives[history.runs[$0].life].topics.keys.sorted() } ?? []
+  }
+
   func note(_ outage: Outage) { history.outages.append(outage) }
 
   func didMeet(at time: Instant) { history.metAt = time }
@@ -130,9 +143,15 @@ extension DeliveryLedger {
 
 // Messages.
 extension DeliveryLedger {
-  func didSend(_ id: MessageID, _ shape: Burst.Message, from member: Int, waiting time: ClosedRange<Instant>)
-  {
+  /// - Parameter keeps: Whether the sender has a message of an earlier run.
+  func didSend(
+    _ id: MessageID, _ shape: Burst.Message, from member: Int, waiting time: ClosedRange<Instant>,
+    keeps: (MessageID) -> Bool = { _ in true }
+  ) {
     guard let run = latest[member] else { return }
+    if shape.order != .unordered, !witness.hasSent(run) {
+      witness.open(run, after: savedRuns(before: run, keeps))
+    }
     let message = SentMessage(
       id: id, run: run, shape: shape, queuedAt: time.lowerBound, sentAt: time.upperBound)
     streams[id.origin, default: []].append(history.messages.count)
@@ -141,14 +160,26 @@ extension DeliveryLedger {
     witness.didSend(message)
   }
 
+  /// Returns the earlier runs whose messages a run's ordered ones surely follow: it has read them from its data directory.
+  private func savedRuns(before run: Int, _ keeps: (MessageID) -> Bool) -> [Int] {
+    let earlier: [Int] = history.lives[history.runs[run].life].runs.dropLast().reversed()
+    return earlier.prefix { history.runs[$0].ending != .killed }.filter { other in
+      history.messages.last { $0.run == other }.map { keeps($0.id) } ?? false
+    }
+  }
+
   /// Enters and judges a delivery.
   ///
   /// - Parameters:
   ///   - isIntact: Whether its payload and its topic are those that were sent.
   ///   - traits: Its marks.
+  ///   - past: Nil unless it is history.
   /// - Returns: Whether it is new to the application.
   @discardableResult
-  func didDeliver(_ message: Int, to member: Int, isIntact: Bool, traits: DeliveryTraits, at time: Instant)
+  func didDeliver(
+    _ message: Int, to member: Int, isIntact: Bool, traits: DeliveryTraits, past: OrderWitness.Past? = nil,
+    at time: Instant
+  )
     -> Bool
   {
     guard let run = latest[member] else { return false }
@@ -169,7 +200,7 @@ extension DeliveryLedger {
       let first = min(fate.deliveredAt, time).text
       fail(.twice, "\(text), first at \(first); \(isMarked ? "marked, but not killed" : "not marked")")
     }
-    witness.didDeliver(message, at: run, isRepeated: fate.isHad, time: time)
+    witness.didDeliver(message, at: run, isRepeated: fate.isHad, past: past, time: time)
     history.lives[life][message].deliveredAt = min(fate.deliveredAt, time)
     history.lives[life][message].run = run
     history.lives[life][message].isHad = true
@@ -192,6 +223,9 @@ extension DeliveryLedger {
   ) {
     guard let run = latest[member] else { return }
     let life = history.runs[run].life
+    if let first = streams[origin]?.first {
+      witness.didLose(from: history.messages[first].run, at: run, time: time)
+    }
     for message in indices(of: origin, numbers) where history.lives[life][message].reportedAt == .never {
       if history.messages[message].sentAt < history.lives[life].joinedAt { earlyLosses += 1 }
       history.lives[life][message].reportedAt = time

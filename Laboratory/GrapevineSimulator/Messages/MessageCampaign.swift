@@ -16,7 +16,7 @@ package struct MessageCampaign: Campaign {
   package var drawsLinks: Bool = true
   /// Whether the seed also draws quiet spells, relays, wrong clocks and the like.
   package var drawsHardships: Bool = true
-  /// Whether it draws deploys and meetings after those.
+  /// Whether it draws deploys, meetings and successions after those.
   package var drawsOperations: Bool = true
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
@@ -36,7 +36,10 @@ package struct MessageCampaign: Campaign {
     var plan = MessagePlan(
       seed: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks),
       hasHardships: drawsHardships)
-    if drawsHardships, drawsOperations { plan.drawOperations() }
+    if drawsHardships, drawsOperations {
+      plan.drawOperations()
+      plan.drawSuccessions()
+    }
     plan.configuration.ablations = ablations
     return try MessageRun(plan, seed: seed, log: log).play()
   }
@@ -53,6 +56,7 @@ package enum MessageFailure: String, CaseIterable, Sendable {
   case lossAtLeave = "lost at a leave without a notice"
   case disorder = "out of order without an orderGap"
   case stall = "stalled at a healthy member"
+  case unheard = "unheard between running members"
   case stuck = "stuck"
 }
 

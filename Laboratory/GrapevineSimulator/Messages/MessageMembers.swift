@@ -34,7 +34,7 @@ final class MessageMembers {
   private let simulation: Simulation
   private let ledger: DeliveryLedger
   private let log: ((String) -> Void)?
-  private var states: [State]
+  @exclusivity(unchecked) private var states: [State]
   /// Members that have ended and will start again.
   private var returning: Int = 0
   /// The figures of order, with the counters of the runs that have ended.
@@ -186,7 +186,7 @@ extension MessageMembers {
     } else {
       simulation.restart(member, contacts: others)
     }
-    for topic in planned.topics.sorted() where topic != 0 {
+    for topic in ledger.topics(of: member) where topic != 0 {
       simulation.subscribe(MessagePlan.topics[topic], at: member)
     }
     log?("member \(member) is \(simulation.identity(of: member) ?? MemberID(0))")

@@ -10,6 +10,8 @@ final class MessageRun {
   private static let patience: Double = 180
   /// Seconds for which a complete run continues, so that repetitions show. Chosen here: longer than `gapPatience`.
   private static let epilogue: Double = 6
+  /// Chosen here: after every conversation, and before most of the wait for a dead sender.
+  private static let lastAnswer = Instant(second: 40)
   /// Payloads are parts of these bytes, and begin at one of so many offsets.
   private static let offsets: Int = 65_521
   private static let bytes: [UInt8] = {
@@ -17,14 +19,14 @@ final class MessageRun {
     return (0..<MessagePlan.longest + offsets).map { _ in UInt8(truncatingIfNeeded: generator.next()) }
   }()
 
-  private var plan: MessagePlan
+  @exclusivity(unchecked) private var plan: MessagePlan
   private let simulation: Simulation
   private let ledger: DeliveryLedger = DeliveryLedger()
   private let members: MessageMembers
   private let operations: MessageOperator
   private let log: ((String) -> Void)?
   /// The payload of each message of the history.
-  private var payloads: [ArraySlice<UInt8>] = []
+  @exclusivity(unchecked) private var payloads: [ArraySlice<UInt8>] = []
   private var queued: Int = 0
   /// Answers cause further answers, so a run limits them. Chosen here: most runs have far fewer.
   private var answersLeft: Int = 5_000
@@ -108,9 +110,9 @@ final class MessageRun {
     var report = MessageReport()
     let hasSlowReader = plan.members.contains { $0.readRate != nil }
     let (failures, reported) = ledger.judge(
-      leastRate: hasSlowReader || plan.isHostile ? nil : plan.leastRate,
+      leastRate: hasSlowReader ? nil : plan.leastRate,
       roundTrip: plan.access.longestRoundTrip,
-      allowsReports: plan.isHostile)
+      isHostile: plan.isHostile)
     (report.failures, report.broken, report.reportedLosses) = (failures.lines, failures.kinds, reported)
     (report.messages, report.bytes) = (payloads.count, payloads.reduce(0) { $0 + $1.count })
     (report.deliveries, report.faults) = (ledger.deliveries, plan.faults.count)
@@ -144,7 +146,9 @@ extension MessageRun {
     let (topic, time) = (MessagePlan.topics[shape.topic], simulation.now)
     return OutgoingMessage(payload, topic: topic, order: shape.order) { [unowned self] id in
       payloads.append(payload)
-      ledger.didSend(id, shape, from: member, waiting: time...simulation.now)
+      ledger.didSend(id, shape, from: member, waiting: time...simulation.now) {
+        simulation.keeps($0, isLarge: false, at: member)
+      }
       members.didSend(shape.order, from: member)
       if plan.isHostile { log?("\(ledger.history.name(payloads.count - 1)) has left") }
     }
@@ -213,10 +217,15 @@ extension MessageRun {
     let isIntact =
       payloads[message].withUnsafeBytes { $0.hasSameBytes(as: payload) }
       && topic.elementsEqual(MessagePlan.topics[ledger.history.messages[message].shape.topic])
+    let past: OrderWitness.Past? =
+      record.traits.contains(.history) ? OrderWitness.Past(simulation.counters(of: member)) : nil
     let isNew = ledger.didDeliver(
-      message, to: member, isIntact: isIntact, traits: record.traits, at: simulation.now)
+      message, to: member, isIntact: isIntact, traits: record.traits, past: past,
+      at: simulation.now)
     members.didDeliver(isNew ? message : nil, to: member)
-    if plan.answers > 0, answersLeft > 0, simulation.now < end, plan.generator.chance(plan.answers) {
+    if plan.answers > 0, answersLeft > 0, simulation.now < min(end, Self.lastAnswer),
+      plan.generator.chance(plan.answers)
+    {
       answer(from: member)
     }
   }

@@ -12,6 +12,9 @@ struct MessageVerdict {
   private static let roundTrips: Double = 10
   /// Seconds for which a crash, a pause or a partition may delay messages: `order.patience`, and the margin.
   private static let aftermath: Double = 40
+  /// Seconds for which two members that run and reach each other may not hear each other, whatever happens to third ones: the
+  /// aftermath, since nodes without a budget have that timeout, and `gapPatience`.
+  private static let silenceLimit: Double = 45
 
   private let history: MessageHistory
   /// Bytes a second that the cluster carries at least; nil when a slow reader may hold everybody up.
@@ -24,6 +27,8 @@ struct MessageVerdict {
   private var absences: [[ClosedRange<Instant>]] = []
   /// The pauses, the partitions, the meeting, and the ends of runs that did not hand over.
   private var upsets: [ClosedRange<Instant>]
+  /// From the first to the last moment at which members have waited for a message that died with its holders.
+  private var holes: ClosedRange<Instant>?
 
   init(_ history: MessageHistory, leastRate: Double?, roundTrip: Double) {
     stallLimit = Self.stallLimit + Self.roundTrips * roundTrip
@@ -33,16 +38,23 @@ struct MessageVerdict {
     if history.metAt != .never { upsets.append(history.metAt...history.metAt) }
     for message in history.messages { sums.append(sums[sums.count - 1] + message.shape.length) }
     absences = history.lives.map(absences(of:))
+    for (index, message) in history.messages.enumerated() where message.hasLostHolder {
+      for life in history.lives where life[index].reportedAt != .never {
+        holes =
+          (holes?.lowerBound ?? message.sentAt)
+        ...max(holes?.upperBound ?? message.sentAt, life[index].reportedAt)
+      }
+    }
   }
 
   /// Adds the failures.
   ///
-  /// - Parameter allowsReports: Whether every loss that is reported is excused.
+  /// - Parameter isHostile: Whether short delays are excused, and every loss that is reported.
   /// - Returns: The number of messages that members lack and have reported.
-  func judge(allowsReports: Bool, into failures: inout FailureList) -> Int {
+  func judge(isHostile: Bool, into failures: inout FailureList) -> Int {
     var reported = 0
     for message in history.messages.indices {
-      let (isAtLeave, deadline) = (isLostAtLeave(message), deadline(of: message))
+      let (isAtLeave, deadline) = (isLostAtLeave(message), isHostile ? nil : deadline(of: message))
       if isAtLeave {
         let end = history.runs[history.messages[message].run].end
         failures.add(.lossAtLeave, "nobody got \(history.name(message)), whose sender left at \(end.text)")
@@ -50,10 +62,15 @@ struct MessageVerdict {
       for life in history.lives.indices where history.isDue(message, to: life) {
         let fate = history.lives[life][message]
         if let deadline, fate.deliveredAt > deadline { judgeDelay(message, life, deadline, into: &failures) }
+        if fate.deliveredAt != .never,
+          fate.deliveredAt > history.messages[message].sentAt.moved(by: Self.silenceLimit)
+        {
+          judgeSilence(message, life, into: &failures)
+        }
         guard !fate.isHad, !isAtLeave else { continue }
         if fate.reportedAt != .never {
           reported += 1
-          if !allowsReports { judgeReport(message, life, into: &failures) }
+          if !isHostile { judgeReport(message, life, into: &failures) }
         } else if history.isOwed(message, to: life) {
           failures.add(
             isMissedAtRestart(message, life) ? .silentLossAtRestart : .silentLoss,
@@ -167,9 +184,30 @@ extension MessageVerdict {
       let bytes = sums[traffic.upperBound] - sums[traffic.lowerBound] + 32 * traffic.count
       deadline = sent.queuedAt.moved(by: stallLimit + Double(bytes) / leastRate)
     }
+    // Its sender may have passed a hole first. The others follow after `gapPatience`, once for each way of waiting.
+    if sent.shape.order != .unordered, holes?.contains(sent.sentAt) == true {
+      deadline = deadline.moved(by: Self.margin)
+    }
     let time = sent.queuedAt.moved(by: -Self.aftermath)...deadline
     let isHealthy = isPresent(history.runs[sent.run].life, during: time)
     return isHealthy && !upsets.contains { $0.overlaps(time) } ? deadline : nil
+  }
+
+  /// Fails a message that took long although its sender and its receiver were there.
+  private func judgeSilence(_ message: Int, _ life: Int, into failures: inout FailureList) {
+    let (sent, time): (SentMessage, Instant) = (
+      history.messages[message], history.lives[life][message].deliveredAt
+    )
+    guard let leastRate, history.runs[sent.run].stop > time else { return }
+    let away: [ClosedRange<Instant>] = absences[life] + absences[history.runs[sent.run].life]
+    let start: Instant = away.reduce(sent.sentAt) { $1.lowerBound <= time ? max($0, $1.upperBound) : $0 }
+    let traffic: Range<Int> = messages(in: sent.queuedAt.moved(by: -Self.aftermath)...time)
+    let bytes: Int = sums[traffic.upperBound] - sums[traffic.lowerBound] + 32 * traffic.count
+    guard time > start.moved(by: Self.silenceLimit + Double(bytes) / leastRate) else { return }
+    failures.add(
+      .unheard,
+      "member \(history.lives[life].member) got \(history.name(message)) at \(time.text); both were there from \(start.text)"
+    )
   }
 
   private func isPresent(_ life: Int, during time: ClosedRange<Instant>) -> Bool {

@@ -14,6 +14,16 @@ struct OrderWitness {
     var time: Instant
   }
 
+  /// What a member lacks of its history. Docs/faults.md limits the order of such history.
+  struct Past {
+    let hasSkipped: Bool
+    let hasPassedHole: Bool
+
+    init(_ counters: Counters) {
+      (hasSkipped, hasPassedHole) = (counters.orderForgotten > 0, counters.orderGaps > 0)
+    }
+  }
+
   private struct Message {
     var run: Int
     var sequence: UInt64
@@ -25,12 +35,20 @@ struct OrderWitness {
 
   private struct Run {
     var clock: [UInt64] = []
+    /// The same without history behind a hole, which is no dependency.
+    var dependencies: [UInt64] = []
     /// By the sender's run, the deliveries that advanced its entry of the clock.
     var causal: [Int: [Int]] = [:]
     /// By the sender's run and the topic, the ordered deliveries that were the newest in their time.
     var fifo: [SIMD2<Int>: [Int]] = [:]
     /// The messages that each `orderGap` named.
     var gaps: [(passing: Int?, missing: Int?, time: Instant)] = []
+    /// By the sender's run, the first ordered delivery of a later run that follows it.
+    var successors: [Int: Int] = [:]
+    /// The earlier runs of its member that its ordered messages follow; nil before the first of those.
+    var followed: [Int]?
+    /// By the sender's run, when a gap first named a message.
+    var losses: [Int: Instant] = [:]
   }
 
   private var messages: [Message] = []
@@ -45,15 +63,26 @@ struct OrderWitness {
   func clock(of run: Int) -> [UInt64] { runs[run].clock }
 
   /// Adds a run. What an earlier run with the same data announced may arrive late in this one.
-  mutating func addRun(after earlier: Int?) { runs.append(Run(gaps: earlier.map { runs[$0].gaps } ?? [])) }
+  mutating func addRun(after earlier: Int?) {
+    runs.append(earlier.map { Run(gaps: runs[$0].gaps, losses: runs[$0].losses) } ?? Run())
+  }
+
+  mutating func didLose(from sender: Int, at run: Int, time: Instant) {
+    if runs[run].losses[sender] == nil { runs[run].losses[sender] = time }
+  }
+
+  func hasSent(_ run: Int) -> Bool { runs[run].followed != nil }
+
+  mutating func open(_ run: Int, after earlier: [Int]) { runs[run].followed = earlier }
 
   mutating func didSend(_ sent: SentMessage) {
     let (run, isCausal) = (sent.run, sent.shape.order == .causal)
-    if isCausal { raise(run, to: sent.id.sequence, at: run) }
+    if isCausal { runs[run].clock[entry: run] = sent.id.sequence }
+    if isCausal { runs[run].dependencies[entry: run] = sent.id.sequence }
     messages.append(
       Message(
         run: run, sequence: sent.id.sequence, topic: sent.shape.topic, order: sent.shape.order,
-        clock: isCausal ? runs[run].clock : []))
+        clock: isCausal ? runs[run].dependencies : []))
   }
 
   mutating func didReportGap(passing: Int?, missing: Int?, at run: Int, time: Instant) {
@@ -68,8 +97,12 @@ struct OrderWitness {
 
   /// Enters a delivery.
   ///
-  /// - Parameter isRepeated: Whether the application had it already, so that it is not late.
-  mutating func didDeliver(_ index: Int, at run: Int, isRepeated: Bool, time: Instant) {
+  /// - Parameters:
+  ///   - isRepeated: Whether the application had it already, so that it is not late.
+  ///   - past: Nil unless it is history.
+  mutating func didDeliver(
+    _ index: Int, at run: Int, isRepeated: Bool, past: Past? = nil, time: Instant
+  ) {
     let message = messages[index]
     guard message.order != .unordered else { return }
     let stream = SIMD2(message.run, message.topic)
@@ -78,18 +111,23 @@ struct OrderWitness {
       of: index, in: message.clock.isEmpty ? [] : runs[run].causal[message.run] ?? [])
     if inStream == nil { runs[run].fifo[stream, default: []].append(index) }
     for (sender, sequence) in message.clock.enumerated() where sequence > runs[run].clock[entry: sender] {
-      raise(sender, to: sequence, at: run)
+      runs[run].clock[entry: sender] = sequence
       runs[run].causal[sender, default: []].append(index)
     }
+    for (sender, sequence) in message.clock.enumerated()
+    where sequence > runs[run].dependencies[entry: sender] && past?.hasPassedHole != true {
+      runs[run].dependencies[entry: sender] = sequence
+    }
+    for earlier in runs[message.run].followed ?? [] where runs[run].successors[earlier] == nil {
+      runs[run].successors[earlier] = index
+    }
     guard !isRepeated else { return }
-    for early in [inStream, inPast == inStream ? nil : inPast] {
+    if let early = runs[run].successors[message.run], past == nil {
+      inversions.append(Inversion(run: run, early: early, late: index, time: time))
+    }
+    for early in [inStream, inPast == inStream || past?.hasSkipped == true ? nil : inPast] {
       if let early { inversions.append(Inversion(run: run, early: early, late: index, time: time)) }
     }
-  }
-
-  private mutating func raise(_ sender: Int, to sequence: UInt64, at run: Int) {
-    while runs[run].clock.count <= sender { runs[run].clock.append(0) }
-    runs[run].clock[sender] = sequence
   }
 
   private func firstSuccessor(of message: Int, in deliveries: [Int]) -> Int? {
@@ -108,12 +146,23 @@ struct OrderWitness {
 
   /// Whether an inversion was announced. Order may reach a FIFO message only through the next causal one of its topic.
   private func isAnnounced(_ inversion: Inversion) -> Bool {
-    if isAnnounced(inversion, for: inversion.late) { return true }
+    if isAnnounced(inversion, for: inversion.late) || isBarrierPassed(inversion) { return true }
     guard messages[inversion.late].order == .fifo else { return false }
     let next = (inversion.late..<inversion.early).first {
       messages[$0].order == .causal && follows($0, inversion.late)
     }
     return next.map { isAnnounced(inversion, for: $0) } ?? false
+  }
+
+  /// Whether the two messages are of successive runs, and the later run has gone on without the barrier between them.
+  private func isBarrierPassed(_ inversion: Inversion) -> Bool {
+    let later: Int = messages[inversion.early].run
+    guard runs[later].followed?.contains(messages[inversion.late].run) == true else { return false }
+    return runs[inversion.run].losses[later] ?? .never <= inversion.time
+      || runs[inversion.run].gaps.contains { gap in
+        gap.time <= inversion.time
+          && gap.passing.map { messages[$0].run == later && $0 <= inversion.early } == true
+      }
   }
 
   /// Whether an `orderGap` named the early message or one between the two, or missed the late one. The newest missing
@@ -129,5 +178,11 @@ struct OrderWitness {
 
 extension [UInt64] {
   /// The entry of a clock for a run; 0 where it has none.
-  fileprivate subscript(entry run: Int) -> UInt64 { run < count ? self[run] : 0 }
+  fileprivate subscript(entry run: Int) -> UInt64 {
+    get { run < count ? self[run] : 0 }
+    set {
+      while count <= run { append(0) }
+      self[run] = newValue
+    }
+  }
 }

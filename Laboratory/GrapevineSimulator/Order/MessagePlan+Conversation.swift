@@ -21,6 +21,15 @@ extension MessagePlan {
     drawFaults(at: times.filter { $0 > 3 })
   }
 
+  /// Makes all members agents in most plans.
+  mutating func drawAgents() {
+    guard generator.chance(0.8) else { return }
+    let profile = AgentProfile(memory: nil, hasRedis: generator.chance(0.5))
+    for member in members.indices {
+      (members[member].agent, members[member].keptBytes, members[member].isBare) = (profile, 64 << 20, false)
+    }
+  }
+
   private mutating func drawHostileConditions() {
     network = .hostile(loss: generator.chance(0.2) ? 0 : Double(generator.below(41)) / 100)
     network.reordering = generator.chance(0.5) ? 0.2 : 0.02

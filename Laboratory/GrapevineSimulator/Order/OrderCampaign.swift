@@ -14,6 +14,8 @@ public struct OrderCampaign: Campaign {
   public var seed: UInt64
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
+  /// Whether it draws deaths and restarts during a cut, mostly among agents.
+  package var drawsSuccessions: Bool = true
   /// Whether it is a small and short run, for tests.
   public var isShort: Bool
   /// Rules that are left out on purpose.
@@ -48,7 +50,7 @@ public struct OrderCampaignReport: CampaignReport, Equatable {
   public var heldBack: UInt64 = 0
   /// Messages that went on without their missing dependencies.
   public var orderGaps: UInt64 = 0
-  /// Messages with dependencies that were forgotten before the node joined, and were announced as such.
+  /// Messages with dependencies that were forgotten before the node joined.
   public var forgotten: UInt64 = 0
   /// Messages that repair gave up.
   public var lost: UInt64 = 0
@@ -108,6 +110,7 @@ extension OrderCampaign {
   public func run(log: ((String) -> Void)?) throws(ConfigurationError) -> OrderCampaignReport {
     var plan: MessagePlan = MessagePlan(
       conversation: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks))
+    if drawsSuccessions, !isShort, plan.drawSuccessions() { plan.drawAgents() }
     plan.configuration.ablations = ablations
     let result: MessageReport = try MessageRun(plan, seed: seed, log: log).play()
     var report: OrderCampaignReport = result.order

@@ -24,13 +24,13 @@ package struct OutgoingMessage {
 /// The application of one run of a node.
 final class Application {
   /// Messages that the node has not taken, oldest first.
-  fileprivate var outbox: ArraySlice<OutgoingMessage> = []
+  @exclusivity(unchecked) fileprivate var outbox: ArraySlice<OutgoingMessage> = []
   /// Whether its readers have no room.
-  fileprivate var isBehind: Bool = false
+  @exclusivity(unchecked) fileprivate var isBehind: Bool = false
   /// A buffer without room, which stands in for the shared one while the readers have none.
   fileprivate var spare: DeliveryBuffer = DeliveryBuffer(messages: 0, bytes: 1)
   /// Nil without a data directory.
-  var keeper: MessageKeeper?
+  @exclusivity(unchecked) var keeper: MessageKeeper?
 }
 
 // Sending.

@@ -61,7 +61,7 @@ final class MessageFiles {
 
 /// Keeps a run's messages in its directory, by the rules of the library.
 final class MessageKeeper {
-  fileprivate var recorder: MessageRecorder
+  @exclusivity(unchecked) fileprivate var recorder: MessageRecorder
   fileprivate let files: MessageFiles
   /// When the machine started.
   fileprivate let boot: Instant
@@ -74,8 +74,8 @@ final class MessageKeeper {
     (self.recorder, self.files, self.boot, self.unread) = (recorder, files, boot, unread)
   }
 
-  /// When the next record is due, by the clock of the process.
-  var deadline: Instant { recorder.deadline }
+  /// When the next record is due, by the clock of the process. A getter would copy the recorder in each step.
+  var deadline: Instant { withUnsafeMutablePointer(to: &recorder) { $0.pointee.deadline } }
 }
 
 extension Simulation {

@@ -51,15 +51,26 @@ extension Simulation {
   private func mix(text: String) { Array(text.utf8).withUnsafeBytes(mixBytes) }
   private func mix(all values: UInt64...) { for value in values { mix(value) } }
 
-  func mix(_ value: UInt64) {
-    trace = (trace ^ value) &* 0x0000_0100_0000_01b3
-    trace ^= trace >> 29
+  func mix(_ value: UInt64) { trace = Self.mixed(trace, value) }
+
+  private static func mixed(_ hash: UInt64, _ value: UInt64) -> UInt64 {
+    let product: UInt64 = (hash ^ value) &* 0x0000_0100_0000_01b3
+    return product ^ product >> 29
   }
 
   func mixBytes(_ bytes: UnsafeRawBufferPointer) {
     mix(UInt64(bytes.count))
-    // Words, as each step waits for the one before.
-    var offset = 0
+    // Four words at a time, since each step waits for the one before it in its lane.
+    var (offset, lanes): (Int, (UInt64, UInt64, UInt64, UInt64)) = (0, (0, 0, 0, 0))
+    func step(_ lane: UInt64, _ index: Int) -> UInt64 {
+      let word: UInt64 = bytes.loadUnaligned(fromByteOffset: offset &+ 8 &* index, as: UInt64.self)
+      return Self.mixed(lane, UInt64(littleEndian: word))
+    }
+    while bytes.count - offset >= 32 {
+      lanes = (step(lanes.0, 0), step(lanes.1, 1), step(lanes.2, 2), step(lanes.3, 3))
+      offset += 32
+    }
+    mix(Self.mixed(Self.mixed(Self.mixed(Self.mixed(0, lanes.0), lanes.1), lanes.2), lanes.3))
     while bytes.count - offset >= 8 {
       mix(UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)))
       offset += 8

@@ -49,7 +49,7 @@ struct OrderTally: CampaignTally {
           + "within 5 s after"
       ),
       ("held back", "\(total.heldBack), \(total.orderGaps) of them given up; none in \(silent) runs"),
-      ("history", "\(total.forgotten) came after what all had forgotten before the node joined, and said so"),
+      ("history", "\(total.forgotten) came after what all had forgotten before the node joined"),
       ("lost and reported", "\(total.lost)"),
       (
         "bytes of causal order",

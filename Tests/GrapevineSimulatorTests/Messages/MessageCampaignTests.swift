@@ -228,6 +228,14 @@ struct MessageOracleTests {
     #expect(history.broken == [.stall])
   }
 
+  @Test(arguments: [50.0, 60.0]) func `the death of a third member excuses no long silence`(second: Double) {
+    history.start(2, at: 0)
+    history.end(2, .killed, at: 9)
+    history.deliver([0, 1], at: second)
+    let expected: Set<MessageFailure> = second == 50 ? [] : [.unheard]
+    #expect(history.broken == expected)
+  }
+
   @Test("a gap counts only for its origin and its numbers")
   func otherGaps() {
     history.deliver([0])

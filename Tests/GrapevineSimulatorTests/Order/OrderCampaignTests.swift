@@ -5,6 +5,12 @@ import Testing
 
 @Suite("Order under faults, judged by vector clocks")
 struct OrderCampaignTests {
+  private func withoutSuccessions(_ seed: UInt64) -> OrderCampaign {
+    var campaign = OrderCampaign(seed: seed)
+    campaign.drawsSuccessions = false
+    return campaign
+  }
+
   @Test("order holds under loss, churn and partitions", arguments: 0..<2)
   func holds(group: Int) throws {
     var total = OrderCampaignReport()
@@ -23,13 +29,13 @@ struct OrderCampaignTests {
   @Test(
     "a copy of CONNECT that is accepted again turns no message into history", arguments: [600_048, 600_060])
   func repeatedConnect(seed: UInt64) throws {
-    let report = try OrderCampaign(seed: seed).run()
+    let report = try withoutSuccessions(seed).run()
     #expect(report.holds, "\(report.failures)")
   }
 
   @Test("a causal message between two losses of its sender is reported with the earlier one")
   func betweenLosses() throws {
-    let report = try OrderCampaign(seed: 1_030_032).run()
+    let report = try withoutSuccessions(1_030_032).run()
     #expect(report.holds, "\(report.failures)")
   }
 

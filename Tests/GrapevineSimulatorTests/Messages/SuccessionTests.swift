@@ -1,0 +1,35 @@
+// The campaigns build deaths and restarts during a cut, and their oracle notices the faults of both.
+
+import GrapevineCore
+import Testing
+
+@testable import GrapevineSimulator
+
+struct SuccessionTests {
+  private func play(_ seed: UInt64, _ add: (inout MessagePlan) -> Void) throws -> MessageReport {
+    var plan = MessagePlan(
+      founders: 4, topicCount: 2, orders: [.causal], DrawnNetwork(seed: seed, isUsed: false),
+      Generator(seed: seed))
+    plan.members = (0..<4).map { _ in PlannedMember(hasDirectory: true, topics: [0, 1], keptBytes: 8 << 20) }
+    plan.network = .hostile(loss: 0.02)
+    add(&plan)
+    return try MessageRun(plan, seed: seed, log: nil).play()
+  }
+
+  @Test func `a death leaves a hole that silences nobody`() throws {
+    let reports = try (1...6).map { try play($0) { $0.addDeath() } }
+    #expect(reports.flatMap(\.failures) == [] && reports.contains { $0.reportedLosses > 0 })
+  }
+
+  @Test(arguments: [false, true]) func `a run that overtakes the one before it is detected`(isAblated: Bool)
+    throws
+  {
+    let reports = try (1...12).map { seed in
+      try play(seed) { plan in
+        plan.addRestartDuringCut()
+        plan.configuration.ablations = isAblated ? .earlierRuns : []
+      }
+    }
+    #expect(Set(reports.flatMap(\.broken)) == (isAblated ? [.disorder] : []))
+  }
+}
