@@ -40,9 +40,8 @@ struct MessageVerdict {
     absences = history.lives.map(absences(of:))
     for (index, message) in history.messages.enumerated() where message.hasLostHolder {
       for life in history.lives where life[index].reportedAt != .never {
-        holes =
-          (holes?.lowerBound ?? message.sentAt)
-        ...max(holes?.upperBound ?? message.sentAt, life[index].reportedAt)
+        let known: ClosedRange<Instant> = holes ?? message.sentAt...message.sentAt
+        holes = known.lowerBound...max(known.upperBound, life[index].reportedAt)
       }
     }
   }

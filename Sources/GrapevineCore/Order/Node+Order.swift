@@ -126,13 +126,15 @@ extension Node {
   mutating func advanceOrder(now: Instant, into effects: inout Effects) {
     order.advance(
       broadcasts.streams, incomplete: broadcasts.recovery.places, now: now, counters: &counters,
-      into: &effects
+      into: &effects, isAlone: links.up.isEmpty
     ) { name in
-      // A newcomer does not list the members that had failed before.
       let sender: RunStatus.Kind = membership.status(ofRun: name.origin).kind
-      guard sender == .absent || sender == .unknown else { return .never }
-      return name == OrderKeeper.content(of: name)
-        ? transfers.stalledSince(name) : broadcasts.stalledSince(name.origin, links)
+      guard sender != .present else { return .never }
+      guard name != OrderKeeper.content(of: name) else { return transfers.stalledSince(name, on: links.up) }
+      // After a restart, neighbours may still be fetching the message, and recovery asks them.
+      let isSought: Bool =
+        (sender == .left || sender == .replaced) && OrderKeeper.isKnown(name, broadcasts.streams)
+      return isSought ? .never : broadcasts.stalledSince(name.origin, links)
     }
   }
 

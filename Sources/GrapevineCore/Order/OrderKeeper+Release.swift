@@ -178,7 +178,7 @@ extension OrderKeeper {
     if !missing.isEmpty { counters.orderGaps &+= 1 }
     if namesForgotten { counters.orderForgotten &+= 1 }
     for one in missing + forgotten { report(one, before: name, into: &effects) }
-    if let overtaken {
+    if let overtaken, isCausal || isWanted(message) {
       tellReaders(of: overtaken, topic: isCausal ? nil : message.topic, source, into: &effects)
     }
   }

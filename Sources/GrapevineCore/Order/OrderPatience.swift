@@ -1,10 +1,12 @@
 // How long held messages wait.
 //
 // Without a budget of kept messages, or with a patience that the program has set, every wait has that timeout. Otherwise `Recovery`
-// and `Transfers` end the wait for a known message. Two waits are left that they cannot end:
+// and `Transfers` end the wait for a known message. Three waits are left that they cannot end:
 //
 // - No neighbour has announced the missing message. Order waits as long as recovery would.
-// - A member with a timeout has passed the hole of an absent sender, and its own messages now depend on those behind the hole.
+// - This node has no neighbour to ask. Order waits as long as others keep messages.
+// - Another sender has gone on without the missing message, and its own messages wait for those behind the hole. Members with a
+//   timeout do that, and so does a new run. The sign of this case is that its traffic arrives while the hole stays.
 
 /// Decides which held messages go on without their dependencies.
 struct OrderPatience {
@@ -13,6 +15,8 @@ struct OrderPatience {
   private let timeout: Nanoseconds
   private let gap: Nanoseconds
   private var reviewAt = Instant()
+  /// By origin, since when all reviews have found that sign.
+  private var passedAt: [UInt64: Instant] = [:]
 
   init(_ configuration: Configuration) {
     let times = Recovery.Times(configuration)
@@ -27,13 +31,15 @@ struct OrderPatience {
 
   /// Moves the messages whose wait is over to the ready queue, which must be empty.
   ///
-  /// - Parameter stalledSince: Returns since when nobody supplies a message of an absent sender; otherwise `never`.
+  /// - Parameter stalledSince: Returns since when nobody supplies a message whose sender is gone; otherwise `never`.
   mutating func endWaits(
-    in held: inout HoldBack, _ streams: borrowing StreamTable, now: Instant,
+    in held: inout HoldBack, _ streams: borrowing StreamTable, isAlone: Bool, now: Instant,
     stalledSince: (MessageName) -> Instant
   ) {
     guard let oldest = held.oldest else { return }
     guard followsRecovery else { return held.force(oldest) }
+    let before: [UInt64: Instant] = held[oldest].heldAt < reviewAt ? passedAt : [:]
+    passedAt = [:]
     // Chosen here: a review reads all held messages, and is late by a small part of the shortest wait.
     reviewAt = now + max(1, gap / 5)
     var (all, first): ([Int], [Int]) = ([], [])
@@ -46,7 +52,7 @@ struct OrderPatience {
       all.append(place)
       if held.place(of: waiting.awaited) == nil {
         first.append(place)
-      } else if waiting.awaitedOrigin != waiting.origin, now >= waiting.heldAt + gap,
+      } else if waiting.awaitedOrigin != waiting.origin,
         let stream = streams.place(of: waiting.origin, .reliable)
       {
         heardAt[waiting.awaitedOrigin] = max(
@@ -56,11 +62,17 @@ struct OrderPatience {
     // Only forged messages wait for each other.
     for place in first.isEmpty ? all : first {
       let waiting: HeldMessage = held[place]
-      let isOver: Bool =
-        !first.isEmpty && OrderKeeper.isKnown(waiting.awaited, streams)
-        ? heardAt[waiting.origin].map { $0 >= stalledSince(waiting.awaited) + gap } ?? false
-        : now >= waiting.heldAt + timeout
-      if isOver { held.force(place) }
+      let isKnown: Bool = !first.isEmpty && OrderKeeper.isKnown(waiting.awaited, streams)
+      var end: Instant =
+        !isKnown ? waiting.heldAt + timeout : isAlone ? waiting.heldAt + KeptMessages.lifetime : .never
+      if let heard = heardAt[waiting.origin],
+        heard >= max(waiting.heldAt, stalledSince(waiting.awaited)) + gap
+      {
+        // The end of a cut looks the same, until the neighbours have offered the message.
+        let since: Instant = before[waiting.origin] ?? now
+        (passedAt[waiting.origin], end) = (since, min(end, since + gap))
+      }
+      if now >= end { held.force(place) }
     }
   }
 }

@@ -2,7 +2,8 @@
 //
 // Each run has a stream of its own. Before its first ordered message, a run sends a barrier that follows the streams of the member's
 // earlier runs, and all its ordered messages follow that barrier. The barrier names only numbers up to which somebody offers a stream
-// without a hole, so a message that died with its sender holds nothing up.
+// without a hole, so it does not wait for a message that died with its sender. Only for the content of a large message must
+// members first find that out.
 
 /// The earlier runs of this member, until this run has sent an ordered message.
 struct OwnRuns {

@@ -72,12 +72,16 @@ extension Transfers {
       unbudgeted: patience, times)
   }
 
-  /// Returns since when no fragment of a message has arrived; `never` while it waits for room, or a neighbour has all of it.
-  func stalledSince(_ name: MessageName) -> Instant {
+  /// Returns since when no fragment of a message has arrived; `never` while it waits for room, or a neighbour may have more.
+  func stalledSince(_ name: MessageName, on slots: SlotSet) -> Instant {
     let number = UInt32(truncatingIfNeeded: name.sequence)
     for case let transfer? in places
     where transfer.head.origin == name.origin && transfer.head.number == number {
-      guard transfer.phase == .receiving, (transfer.satisfied - transfer.gone).isEmpty else { break }
+      let isLacking: Bool = (slots - transfer.gone).allSatisfy {
+        (transfer.answered - transfer.satisfied).contains($0)
+          && Int(transfer.links[$0].held) <= transfer.received
+      }
+      guard transfer.phase == .receiving, isLacking else { break }
       return max(transfer.lastNew, transfer.queuedAt)
     }
     return .never

@@ -65,6 +65,31 @@ struct HoleOrderTests {
     #expect(world.run(600_000) { reader.deliveries.map(\.payload.count) == [2_000_000, 20] })
   }
 
+  @Test(arguments: [1, 2], [900, 913, 926, 939] as [UInt64])
+  func `answers that arrive first after a reader's cut do not pass a large question`(
+    apart: Int, interval: UInt64
+  ) throws {
+    let members = try (1...4).map { try start($0) }
+    let side = members.prefix(apart).map(\.endpoint)
+    world.run(10_000)
+    world.isLost = { side.contains($0.destination) && $0.bytes.count > 500 }
+    try world.send(1, of: [200_000], from: members[2], every: 200, order: .causal)
+    try world.send(1, of: [30], from: members[3], every: 100, order: .causal)
+    world.isLost = { side.contains($0.destination) != side.contains($0.source) }
+    try world.send(60, of: [30], from: members[3], every: interval, order: .causal)
+    world.isLost = { _ in false }
+    try world.send(30, of: [30], from: members[3], every: 1_000, order: .causal)
+    #expect(members[0].deliveries.first?.payload.count == 200_000 && members[0].orderGaps.isEmpty)
+  }
+
+  @Test func `a lone survivor goes on when nobody can keep the message any more`() throws {
+    let reader = try start(1)
+    try leaveHole(900, from: try start(2))
+    #expect(!world.run(299_000) { !reader.deliveries.isEmpty })
+    #expect(world.run(3_000) { reader.deliveries.count == 1 })
+    expect(reader.effects.missingContents?.count == 1)
+  }
+
   @Test func `a dependency that nobody announces is awaited as long as a known one`() throws {
     let (reader, sender) = (try start(1), try start(2))
     world.run(10_000)

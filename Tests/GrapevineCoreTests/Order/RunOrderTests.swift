@@ -85,6 +85,17 @@ final class RunOrderTests {
       reader.deliveries.map(\.payload.count) == [900, 900, 900, 900, 20, 20] && reader.orderGaps.isEmpty)
   }
 
+  @Test func `a new run is heard although the old one has answered a question that nobody has`() throws {
+    let (reader, old, asker) = (try start(1), try start(2), try start(3))
+    world.run(10_000)
+    world.isLost = { $0.destination == reader.endpoint && $0.bytes.count > 500 }
+    try world.send(1, of: [900], from: asker, every: 50, order: .causal)
+    try world.send(1, of: [30], from: old, every: 50, order: .causal)
+    world.crash(asker)
+    try world.send(12, of: [20], from: try restart(old, isKill: true), every: 1_000, order: .fifo)
+    #expect(reader.deliveries.count == 13 && reader.orderGaps.count == 1)
+  }
+
   @Test func `a run without messages in between breaks no order`() throws {
     let (_, old, reader) = (try start(1), try start(2, hasData: true), try start(3))
     world.run(10_000)

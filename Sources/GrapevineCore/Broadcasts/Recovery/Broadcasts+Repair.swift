@@ -53,12 +53,11 @@ extension Broadcasts {
       << CoarseTime.shift
   }
 
-  /// Returns since when an origin's first missing message is missing; `never` while a neighbour offers it.
+  /// Returns since when an origin's floor stands still; `never` while a neighbour offers the next message.
   func stalledSince(_ origin: UInt64, _ links: borrowing Links) -> Instant {
-    guard let place = streams.place(of: origin, .reliable), recovery[place].isIncomplete,
-      !recovery.hasHolder(place, store, streams, links)
-    else { return .never }
-    return recovery[place].missingSince
+    guard let place = streams.place(of: origin, .reliable) else { return Instant() }
+    guard recovery[place].isIncomplete else { return streams[place].lastActive }
+    return recovery.hasHolder(place, store, streams, links) ? .never : recovery[place].missingSince
   }
 
   /// Records why a large message is lost.
