@@ -99,9 +99,11 @@ final class ReaderBacklog: Sendable {
       }
       let room: Int = max(least, memory / 2, memory - full * Self.connectionBytes)
       let share: Int = room / 4 / max(1, state.behind.count)
-      for cursors in bytes > room ? state.losers(now: clock()) : [] {
-        while bytes > room, let most = cursors.lazy.map({ $0.heldBytes }).max(), most > share {
-          for cursor in cursors { cursor.shrink(to: max(share, most - 1 - most / 64)) }
+      for group in bytes > room ? state.losers(share: share, now: clock()) : [] {
+        while bytes > room,
+          let most = group.lazy.filter({ $0.cursor.heldBytes > $0.least }).map({ $0.cursor.heldBytes }).max()
+        {
+          for (cursor, least) in group { cursor.shrink(to: max(least, most - 1 - most / 64)) }
         }
       }
       return bytes + full * Self.connectionBytes
@@ -218,12 +220,19 @@ extension ReaderBacklog.State {
   /// Returns ever larger groups of the readers that are behind, beginning with those that have read nothing for longest.
   ///
   /// A flood fills the memory before a reader counts as standing still. Readers lose in groups, since they share their pages.
-  fileprivate func losers(now: Instant) -> [ArraySlice<BacklogCursor>] {
+  /// Each keeps `least` bytes: its share, and unless it stands still, as much as a spared reader of its topics keeps in memory anyway.
+  fileprivate func losers(share: Int, now: Instant) -> [[(cursor: BacklogCursor, least: Int)]] {
     let all: [BacklogCursor] = behind.values.sorted { $0.readAt < $1.readAt }
     let still: Int = all.count { now.since($0.readAt) >= CatchUp.delay }
     // Chosen here: a reader that is catching up takes messages more often than every 50 ms.
     let waiting: Int = all.count { now.since($0.readAt) >= 50_000_000 }
-    return [still, waiting / 2, waiting - 1, waiting, all.count].map { all.prefix(max(still, $0)) }
+    return [still, waiting / 2, waiting - 1, waiting, all.count].map { count in
+      let (group, spared): (ArraySlice<BacklogCursor>, ArraySlice<BacklogCursor>) = (
+        all.prefix(max(still, count)), all.dropFirst(max(still, count))
+      )
+      let kept = Dictionary(spared.map { ($0.topics, $0.heldBytes) }, uniquingKeysWith: max)
+      return group.enumerated().map { ($1, $0 < still ? share : max(share, kept[$1.topics] ?? 0)) }
+    }
   }
 
   fileprivate func topics(of cursor: BacklogCursor) -> Set<String?> {

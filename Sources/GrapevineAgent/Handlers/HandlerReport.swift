@@ -24,7 +24,7 @@ struct HandlerReport: Sendable {
 
   /// Why a command was not run: a name for programs, and a text for people.
   enum Reason: String, Sendable {
-    case queueFull = "the command takes too long"
+    case queueFull = "the command takes too long, or its backlog needs more --memory"
     case stopped = "the agent stopped first; with --data they are handled after the next start"
     case unwritten = "the agent stopped first, and could not write all of them to the data directory"
     case interrupted = "the agent stopped each time while the command ran"

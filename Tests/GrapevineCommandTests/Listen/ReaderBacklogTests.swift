@@ -232,6 +232,16 @@ struct ReaderBacklogTests {
     #expect(bench.read(quiet) == texts(1...3) && bench.read(reading) == texts(1...600))
   }
 
+  @Test func `a slower reader keeps the messages that stay in memory for a faster one`() {
+    let bench = Bench()
+    let (slower, faster) = (bench.listen("a"), bench.listen("a"))
+    bench.send(1...600, topic: "a", length: 10_000, isLate: true)
+    bench.wait(seconds: 1)
+    _ = bench.read(faster, atMost: 10)
+    #expect(bench.backlog.fit(into: 5_000_000) <= 5_000_000)
+    #expect(bench.read(slower).suffix(400) == texts(201...600))
+  }
+
   @Test func `a listener of many topics that stands still holds no long page for each`() {
     let bench = Bench()
     let topics = texts(1...40)
