@@ -63,7 +63,9 @@ struct MembersTests {
     #expect(await founder.members.with(tag: "role", "web").map(\.label) == ["beta"])
     #expect(await founder.members.with(tag: "zone").isEmpty)
 
+    let ownWatch = await member.members.watch()
     try await member.members.setTags(["role": "web", "zone": "a"])
+    #expect(await ownWatch.events.first { $0.member.run == member.identity }?.member.tags["zone"] == "a")
     let updated = try #require(await first(.updated, of: member.identity, in: &events))
     #expect(updated.tags == ["role": "web", "zone": "a"])
     #expect(await founder.members.with(tag: "zone", "a").map(\.label) == ["beta"])

@@ -129,8 +129,10 @@ public struct Members: Sendable {
   /// - Throws: `MemberDataError` when they exceed `Member.tagLimit` bytes; then nothing changed.
   public func setTags(_ tags: [String: String]) async throws(MemberDataError) {
     try await node.withClient { client throws(MemberDataError) in
+      let before: [String: String] = client.driver.node.ownTags
       try client.driver.setTags(tags)
       client.report()
+      if tags != before, let own = client.driver.node.ownMember { client.events.didUpdate(own: own) }
     }
   }
 }

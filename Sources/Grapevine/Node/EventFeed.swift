@@ -18,7 +18,11 @@ package struct EventReader: Sendable {
     /// All events, without `ReportedEvent.member`.
     case events
     case members
+    /// As `members`, and the changes of this node's own tags.
+    case list
     case both
+
+    fileprivate var hasOnlyMembers: Bool { self == .members || self == .list }
   }
 
   fileprivate let reading: Subscription<EventQueue>
@@ -41,7 +45,17 @@ final class EventFeed: Sendable {
   var wantsMembers: Bool { readers.all.contains { $0.scope != .events } }
 
   func send(_ event: Event, member: MemberEvent? = nil) {
-    for reader in readers.all where reader.scope != .members || member != nil {
+    send(event, member: member) { !$0.hasOnlyMembers || member != nil }
+  }
+
+  /// Tells the readers that keep a list of members that this node has changed. The core has no event for that.
+  func didUpdate(own member: Member) {
+    let event: Event = .member(.updated, member.id, member.run, member.endpoint)
+    send(event, member: MemberEvent(change: .updated, member: member)) { $0 == .list }
+  }
+
+  private func send(_ event: Event, member: MemberEvent?, to isWanted: (EventReader.Scope) -> Bool) {
+    for reader in readers.all where isWanted(reader.scope) {
       let dropped: Int = reader.push(
         ReportedEvent(event: event, member: reader.scope == .events ? nil : member))
       lost.wrappingAdd(UInt64(dropped), ordering: .relaxed)
@@ -65,8 +79,8 @@ final class EventFeed: Sendable {
   }
 
   /// Returns all later changes of members.
-  func subscribeToMembers() -> AsyncStream<MemberEvent> {
-    AsyncStream { [reader = reader(of: .members)] in await reader.next()?.member }
+  func subscribeToMembers(_ scope: EventReader.Scope = .members) -> AsyncStream<MemberEvent> {
+    AsyncStream { [reader = reader(of: scope)] in await reader.next()?.member }
   }
 
   /// Ends all sequences.
@@ -120,7 +134,7 @@ private final class EventQueue: Sendable {
       guard state.events.count > Self.limit, let oldest = state.events.popFirst() else { return (nil, 0) }
       guard let change = oldest.member, !state.members.isFull else {
         // A list that can no longer become right must not pass for right.
-        state.isFinished = scope == .members
+        state.isFinished = scope.hasOnlyMembers
         return (nil, state.gaps.add(oldest.event) ? 0 : 1)
       }
       return (nil, state.members.add(oldest, change))

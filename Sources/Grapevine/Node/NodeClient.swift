@@ -400,7 +400,7 @@ extension NodeClient {
   func watchMembers() -> MemberWatch {
     // The present members include earlier changes. Reporting those now keeps them out of the new watch.
     report()
-    return MemberWatch(present: Member.sorted(driver.node.members), events: events.subscribeToMembers())
+    return MemberWatch(present: Member.sorted(driver.node.members), events: events.subscribeToMembers(.list))
   }
 
   /// Removes a member that has failed or left from all members' lists.
