@@ -114,6 +114,10 @@ extension DeliveryLedger {
     latest[member].map { history.lives[history.runs[$0].life].topics.keys.sorted() } ?? []
   }
 
+  func joinedAt(_ member: Int) -> Instant {
+    latest[member].map { history.lives[history.runs[$0].life].joinedAt } ?? .never
+  }
+
   func note(_ outage: Outage) { history.outages.append(outage) }
 
   func didMeet(at time: Instant) { history.metAt = time }

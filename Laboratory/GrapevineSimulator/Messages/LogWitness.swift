@@ -51,7 +51,14 @@ struct LogWitness {
     for message in ledger.history.messages.indices.reversed() {
       let shape: Burst.Message = ledger.history.messages[message].shape
       bytes += shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
-      guard bytes <= Self.historyBytes else { break }
+      guard bytes <= Self.historyBytes else {
+        // A neighbour that has just joined logs up to 4 MiB of its own history behind the messages of that second.
+        let joins: [Instant] = neighbours.map(ledger.joinedAt)
+        found = found.filter { index in
+          !joins.contains { ($0...$0.moved(by: 1)).contains(ledger.history.messages[index].sentAt) }
+        }
+        break
+      }
       if neighbours.contains(where: { keeps(message, at: $0) }) { found.insert(message) }
     }
     history[member] = found

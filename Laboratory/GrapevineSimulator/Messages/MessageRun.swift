@@ -217,8 +217,10 @@ extension MessageRun {
     let isIntact =
       payloads[message].withUnsafeBytes { $0.hasSameBytes(as: payload) }
       && topic.elementsEqual(MessagePlan.topics[ledger.history.messages[message].shape.topic])
-    let past: OrderWitness.Past? =
-      record.traits.contains(.history) ? OrderWitness.Past(simulation.counters(of: member)) : nil
+    // A message that arrives before the start of its stream is known has no mark.
+    let isHistory: Bool =
+      record.traits.contains(.history) || ledger.history.messages[message].sentAt < ledger.joinedAt(member)
+    let past: OrderWitness.Past? = isHistory ? OrderWitness.Past(simulation.counters(of: member)) : nil
     let isNew = ledger.didDeliver(
       message, to: member, isIntact: isIntact, traits: record.traits, past: past,
       at: simulation.now)
