@@ -3,7 +3,7 @@
 // A newcomer receives the messages that its neighbours' logs still hold, and abandons the rest as history.
 // The dependencies of an abandoned message are unknown, so a message that names one may depend on others that
 // are still in flight. It waits for all messages that neighbours had advertised when the history was
-// abandoned. If the newcomer period ends first, it is released with an `Event.orderGap` that names the abandoned message.
+// abandoned. If the newcomer period ends or the buffer fills first, it is released with an `Event.orderGap` that names the abandoned message.
 
 /// The messages of a stream that were abandoned as history.
 struct StreamHistory: BitwiseCopyable {
@@ -49,7 +49,7 @@ struct OrderHistory: ~Copyable {
   private(set) var isEmpty = true
   /// Whether messages that depend on history wait for those that neighbours had advertised.
   var isCatchingUp = false
-  /// Whether the newcomer period has ended that wait early.
+  /// Whether that wait has ended early, with the newcomer period or a full buffer.
   var isCutShort: Bool = false
   /// Whether history was released without a message that no neighbour has.
   var hasPassedHole: Bool = false
@@ -67,7 +67,7 @@ struct OrderHistory: ~Copyable {
   /// Records abandoned messages.
   mutating func add(_ range: ClosedRange<UInt64>, at place: Int) {
     isEmpty = false
-    isCatchingUp = true
+    (isCatchingUp, isCutShort) = (true, false)
     streams[place].add(range)
   }
 

@@ -69,7 +69,7 @@ extension OrderKeeper {
     into effects: inout Effects
   ) {
     let isEnding = history.isNewcomer && now >= history.newcomerUntil
-    if history.isCatchingUp, isEnding || !isBehind(streams, incomplete: incomplete) {
+    if history.isCatchingUp, isEnding || history.isCutShort || !isBehind(streams, incomplete: incomplete) {
       if isEnding { history.isCutShort = isBehind(streams, incomplete: incomplete) }
       endCatchUp(streams, counters: &counters, into: &effects)
     }

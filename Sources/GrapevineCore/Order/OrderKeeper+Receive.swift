@@ -90,6 +90,8 @@ extension OrderKeeper {
         content, longBytes: longBytes.map { $0 + contents.longBytes }, sixteenths: sixteenths, held.size),
       let oldest = held.oldest
     else { return false }
+    // The messages that wait for all history may fill the room that the rest of it needs.
+    if name == next, history.isCatchingUp { history.isCutShort = true }
     // Held messages may wait for this one, whose own wait can end only in the buffer.
     guard name != next || Self.isKnown(awaited, streams) else { return false }
     return held.ready != nil || isComing(held[oldest].awaited, streams)

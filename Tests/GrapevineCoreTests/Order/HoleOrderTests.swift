@@ -82,6 +82,33 @@ struct HoleOrderTests {
     #expect(members[0].deliveries.first?.payload.count == 200_000 && members[0].orderGaps.isEmpty)
   }
 
+  @Test func `messages that wait for all history go on when they fill the buffer`() throws {
+    let (reader, sender) = (
+      try start(1) { $0.sequenceWindow = 128 }, try start(2) { $0.sequenceWindow = 128 }
+    )
+    try world.send(1, of: [20], from: sender, every: 10_000, order: .causal)
+    world.isolate(reader)
+    world.run(10_000)
+    try world.send(3_000, of: [20], from: sender, order: .causal)
+    world.isLost = { $0.carriesGossip }
+    try #require(world.run(60_000) { reader.node.broadcasts.streams[2].knownHigh == 3_001 })
+    // As if the first message were skipped now, long after the newcomer period.
+    reader.node.order.history.add(1...1, at: 2)
+    reader.node.order.history.shown[2] = 3_001
+    world.isLost = { _ in false }
+    #expect(world.run(20_000) { reader.deliveries.count == 3_001 })
+  }
+
+  @Test func `a round trip that spans a pause delays no request for minutes`() throws {
+    let (reader, _) = (try start(1), try start(2))
+    for slot in reader.node.links.up {
+      reader.node.links[slot].path = Path()
+      reader.node.links[slot].path.assume(60 * World.second)
+      let time = reader.node.broadcasts.digests.pace.answerTime(slot, reader.node.links, now: world.now)
+      #expect(time == 10 * World.second)
+    }
+  }
+
   @Test func `a lone survivor goes on when nobody can keep the message any more`() throws {
     let reader = try start(1)
     try leaveHole(900, from: try start(2))

@@ -135,9 +135,12 @@ struct DigestPace: BitwiseCopyable {
 extension DigestPace {
   /// How long a neighbour has to answer a request, before another is asked.
   func answerTime(_ slot: Int, _ links: borrowing Links, now: Instant) -> Nanoseconds {
-    quickAnswerTime(SlotSet(slot), links, now: now)
+    // A round trip that was measured across a pause can take minutes. The limit is chosen here: twice a link's default timeout.
+    let longest: Nanoseconds = 10 * Path.longestWait
+    return quickAnswerTime(SlotSet(slot), links, now: now).map { min($0, longest) }
       ?? max(
-        links.configuration.repairTimeout.asNanoseconds, links[slot].probeTime, links[slot].path.answerTime)
+        links.configuration.repairTimeout.asNanoseconds,
+        min(longest, max(links[slot].probeTime, links[slot].path.answerTime)))
   }
 
   /// Returns the time that the slowest of some neighbours needs, where messages get lost and all round trips are known.
