@@ -213,6 +213,12 @@ def backlog_after_large_messages(cluster: Cluster, server: Server) -> None:
     backlog("news", 10_000, 52, further_seconds=30)(cluster, server)
 
 
+def restart_after_a_burst(cluster: Cluster, server: Server) -> None:
+    """A member that is away needs longer for the old run's messages than for those of the new run."""
+    traffic.burst(server, "news", 10_000, 500)
+    restart(cluster, server)
+
+
 def busy_topic(cluster: Cluster, server: Server) -> None:
     """A listener is busy with a few messages, while a topic that nobody reads exceeds any reader's limit."""
     traffic.burst(server, "news", 100_000, 60)

@@ -22,7 +22,8 @@ FIXED: dict[str, Sequence] = {
     "listeners": ([BARE, FULL], [(events.backlog_after_large_messages, 1)]),
     "commands": ([BARE, FULL], [(events.busy_topic, 1), (events.backlog("deploy", 200_000, 40), 0)]),
     "order": ([PLAIN, PLAIN, BARE], [
-        (events.during(events.cut_off, events.restart), 0), (events.long_cut_after_a_hole, 1)]),
+        (events.during(events.cut_off, events.restart_after_a_burst), 0),
+        (events.long_cut_after_a_hole, 1)]),
     # It has one event, since members wait two minutes for the dead sender.
     "death": ([SIDECAR, SIDECAR], [(events.death_and_replacement, 1)]),
 }
