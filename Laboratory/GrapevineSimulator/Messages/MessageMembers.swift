@@ -107,7 +107,8 @@ final class MessageMembers {
 
   /// Records that a pause or a partition begins, and when it ends.
   func willCut(until end: Instant) {
-    let fetchers: [Int] = logs.fetchers
+    // Members that are joining may connect with neighbours on the other side.
+    let fetchers: [Int] = logs.fetchers + states.indices.filter { states[$0].phase == .up && !isUp($0) }
     simulation.at(end) { [unowned self] _ in logs.didEndOutage(interrupting: fetchers) }
   }
 

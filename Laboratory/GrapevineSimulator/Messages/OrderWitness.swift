@@ -169,8 +169,13 @@ struct OrderWitness {
   /// message stands for those before it.
   private func isAnnounced(_ inversion: Inversion, for late: Int) -> Bool {
     let (gaps, early) = (runs[inversion.run].gaps, inversion.early)
+    // A FIFO message follows other topics through the last causal one of its own.
+    let causal: Int =
+      (min(late, early)...early).last { messages[$0].order == .causal && follows(early, $0) } ?? early
     return gaps[..<gaps.boundary { $0.time > inversion.time }].reversed().contains { gap in
-      if let named = gap.passing, follows(early, named), follows(named, late) { return true }
+      if let named = gap.passing, follows(early, named) || follows(causal, named), follows(named, late) {
+        return true
+      }
       return gap.missing.map { follows($0, late) } ?? false
     }
   }
