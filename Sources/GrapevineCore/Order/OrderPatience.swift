@@ -43,8 +43,8 @@ struct OrderPatience {
     // Chosen here: a review reads all held messages, and is late by a small part of the shortest wait.
     reviewAt = now + max(1, gap / 5)
     var (all, first): ([Int], [Int]) = ([], [])
-    // By origin, the latest traffic of the other senders that wait for its held messages.
-    var heardAt: [UInt64: Instant] = [:]
+    // By origin, the other senders that wait for its held messages.
+    var followers: [UInt64: Set<UInt64>] = [:]
     var next: Int? = oldest
     while let place = next {
       let waiting: HeldMessage = held[place]
@@ -52,12 +52,22 @@ struct OrderPatience {
       all.append(place)
       if held.place(of: waiting.awaited) == nil {
         first.append(place)
-      } else if waiting.awaitedOrigin != waiting.origin,
-        let stream = streams.place(of: waiting.origin, .reliable)
-      {
-        heardAt[waiting.awaitedOrigin] = max(
-          heardAt[waiting.awaitedOrigin] ?? Instant(), streams[stream].lastActive)
+      } else if waiting.awaitedOrigin != waiting.origin {
+        followers[waiting.awaitedOrigin, default: []].insert(waiting.origin)
       }
+    }
+    /// Whether a sender that waits for an origin, also through others, was heard since a time.
+    func isHeard(behind origin: UInt64, since time: Instant) -> Bool {
+      var (seen, open): (Set<UInt64>, [UInt64]) = ([origin], time <= now ? [origin] : [])
+      while let last = open.popLast() {
+        for sender in followers[last] ?? [] where seen.insert(sender).inserted {
+          if let place = streams.place(of: sender, .reliable), streams[place].lastActive >= time {
+            return true
+          }
+          open.append(sender)
+        }
+      }
+      return false
     }
     // Only forged messages wait for each other.
     for place in first.isEmpty ? all : first {
@@ -65,8 +75,8 @@ struct OrderPatience {
       let isKnown: Bool = !first.isEmpty && OrderKeeper.isKnown(waiting.awaited, streams)
       var end: Instant =
         !isKnown ? waiting.heldAt + timeout : isAlone ? waiting.heldAt + KeptMessages.lifetime : .never
-      if let heard = heardAt[waiting.origin],
-        heard >= max(waiting.heldAt, stalledSince(waiting.awaited)) + gap
+      if followers[waiting.origin] != nil,
+        isHeard(behind: waiting.origin, since: max(waiting.heldAt, stalledSince(waiting.awaited)) + gap)
       {
         // The end of a cut looks the same, until the neighbours have offered the message.
         let since: Instant = before[waiting.origin] ?? now

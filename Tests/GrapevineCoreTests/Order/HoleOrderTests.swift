@@ -109,6 +109,19 @@ struct HoleOrderTests {
     }
   }
 
+  @Test func `a member that has passed a hole is heard after its own restart`() throws {
+    let (hasty, _) = (try start(1) { $0.order.patience = .seconds(1) }, try start(2))
+    let reader = try start(3)
+    try leaveHole(900, from: try start(4))
+    world.run(1_200)
+    try world.send(1, of: [20], from: hasty, every: 100, order: .causal)
+    world.crash(hasty)
+    let taken = hasty.node.takenMessages(without: [])
+    let ended = EndedRun(number: 1, configuration: hasty.node.configuration, taken: taken)
+    let next = try world.resume(ended, at: reader)
+    #expect((1...12).contains(try longestDelay(from: next, to: reader, seconds: 30)))
+  }
+
   @Test func `a lone survivor goes on when nobody can keep the message any more`() throws {
     let reader = try start(1)
     try leaveHole(900, from: try start(2))
