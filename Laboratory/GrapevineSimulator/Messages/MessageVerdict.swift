@@ -160,10 +160,13 @@ extension MessageVerdict {
     }
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
     guard !absences[life].contains(where: { $0.overlaps(time) }) else { return }
-    // All members that had the message have ended, and one of them without handing it over.
+    // All members that had the message have ended or are away, and one has ended without handing it over.
     let holders: [MemberRun] =
       [history.runs[sent.run]] + history.lives.compactMap { $0[message].run.map { history.runs[$0] } }
-    if sent.hasLostHolder, holders.allSatisfy({ $0.end <= fate.reportedAt }) { return }
+    let areGone: Bool = holders.allSatisfy {
+      $0.end <= fate.reportedAt || !isPresent($0.life, during: fate.reportedAt...fate.reportedAt)
+    }
+    if sent.hasLostHolder, areGone { return }
     failures.add(.lossWhileHealthy, "\(report); \(text(ofRuns: life))")
   }
 }
