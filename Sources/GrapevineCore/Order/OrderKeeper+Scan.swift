@@ -76,7 +76,13 @@ extension OrderKeeper {
       let floor = streams.floor(of: name.origin)
       return floor &+ 1 < name.sequence ? (name.origin, floor &+ 1) : nil
     default:
-      return pending((name.origin, name.sequence &- (predecessor &- 1)), streams)
+      let before: MessageName = (name.origin, name.sequence &- (predecessor &- 1))
+      if let awaited = pending(before, streams) { return awaited }
+      // An earlier run may have given the predecessor up, and its record does not say so.
+      guard missed != nil, let place = streams.place(of: name.origin, .reliable),
+        name.sequence <= streams[place].recalledHigh
+      else { return nil }
+      return pending(through: before, streams)
     }
   }
 

@@ -78,7 +78,8 @@ extension Transfers {
     for case let transfer? in places
     where transfer.head.origin == name.origin && transfer.head.number == number {
       let isLacking: Bool = (slots - transfer.gone).allSatisfy {
-        (transfer.answered - transfer.satisfied).contains($0)
+        (transfer.answered.contains($0) || transfer.search.turns.count >= Self.unansweredTurns)
+          && !transfer.satisfied.contains($0)
           && Int(transfer.links[$0].held) <= transfer.received
       }
       guard transfer.phase == .receiving, isLacking else { break }
