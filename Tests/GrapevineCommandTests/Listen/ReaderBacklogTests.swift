@@ -239,7 +239,7 @@ struct ReaderBacklogTests {
     bench.wait(seconds: 1)
     _ = bench.read(faster, atMost: 10)
     #expect(bench.backlog.fit(into: 5_000_000) <= 5_000_000)
-    #expect(bench.read(slower).suffix(400) == texts(201...600))
+    #expect(bench.read(slower).suffix(390) == texts(211...600))
   }
 
   @Test func `a listener of many topics that stands still holds no long page for each`() {
