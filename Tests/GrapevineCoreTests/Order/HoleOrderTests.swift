@@ -174,6 +174,44 @@ struct HoleOrderTests {
     #expect(returners[0].gaps.count == 1)
   }
 
+  @Test(arguments: [900, 20_000])
+  func `a rolling restart of all neighbours does not prolong the two minutes`(length: Int) throws {
+    var members = try (1...4).map { try start($0) }
+    try leaveHole(length, from: members.removeLast())
+    let end = world.now + 130 * World.second
+    world.run(60_000)
+    for index in 1...2 {
+      let known = members[index].node.memberSnapshot
+      members[index] = try world.resume(world.end(members[index]), knowing: known, at: members[0])
+      world.run(5_000)
+    }
+    #expect(members.allSatisfy { $0.gaps.isEmpty })
+    #expect(world.run(200_000) { members.allSatisfy { $0.gaps.count == 1 } } && world.now < end)
+  }
+
+  @Test func `unread messages keep their order around one that an earlier run has given up`() throws {
+    let (sender, reader) = (try start(1), try start(2))
+    world.run(10_000)
+    try world.send(4, of: [1_000, 20, 500, 30], from: sender, every: 100, order: .fifo)
+    world.crash(reader)
+    // The record does not tell a gap from a delivery.
+    let taken = reader.node.takenMessages(without: [1, 3].map { MessageID(origin: sender.id, sequence: $0) })
+    world.isLost = { $0.carriesGossip && $0.bytes.count > 900 }
+    let ended = EndedRun(number: 2, configuration: reader.node.configuration, taken: taken)
+    let next = try world.resume(ended, at: sender)
+    try #require(world.run(5_000) { next.node.heldBackCount + next.deliveries.count > 0 })
+    world.isLost = { _ in false }
+    world.run(10_000)
+    #expect(next.deliveries.map(\.payload.count) == [1_000, 500])
+  }
+
+  @Test func `a neighbour that never answers about a large message silences nobody`() throws {
+    let (reader, hasty) = (try start(1), try start(2) { $0.order.patience = .seconds(30) })
+    _ = try start(3) { $0.transfers = nil }
+    try leaveHole(20_000, from: try start(4))
+    #expect(try longestDelay(from: hasty, to: reader, seconds: 60) <= 6)
+  }
+
   @Test(arguments: [900, 20_000]) func `a member with a timeout is heard after it has passed a hole`(
     length: Int
   ) throws {

@@ -580,9 +580,8 @@ extension Recovery {
     {
       return passedAt
     }
-    let linkedSince: Instant = links.up.reduce(.never) { min($0, links[$1].upSince) }
     return searches[place].patience.deadline(
-      stalledAt: max(linkedSince, searches[place].missingSince), passedAt: passedAt,
+      stalledAt: max(links.linkedSince, searches[place].missingSince), passedAt: passedAt,
       unbudgeted: StreamTable.retention, Times(links.configuration))
   }
 

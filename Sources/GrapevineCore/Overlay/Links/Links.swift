@@ -56,6 +56,8 @@ struct Links: ~Copyable {
   var didReplace = false
   /// Slots of established links.
   private(set) var up: SlotSet = []
+  /// Since when there has always been such a link.
+  private(set) var linkedSince = Instant()
   /// Of these, the ones on which an answer may be missing.
   var awaiting: SlotSet = []
   /// Of these, the ones that the overlay has given up.
@@ -152,6 +154,7 @@ struct Links: ~Copyable {
   }
 
   mutating func didComeUp(_ slot: Int, counters: inout Counters, into effects: inout Effects) {
+    if up.isEmpty { linkedSince = links[slot].upSince }
     up.insert(slot)
     changes.up.insert(slot)
     watchAt = min(watchAt, links[slot].upSince + jittered(keepalive))
