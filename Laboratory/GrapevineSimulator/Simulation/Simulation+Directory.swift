@@ -74,8 +74,8 @@ final class MessageKeeper {
     (self.recorder, self.files, self.boot, self.unread) = (recorder, files, boot, unread)
   }
 
-  /// When the next record is due, by the clock of the process. A getter would copy the recorder in each step.
-  var deadline: Instant { withUnsafeMutablePointer(to: &recorder) { $0.pointee.deadline } }
+  /// When the next record is due, by the clock of the process.
+  var deadline: Instant { recorder.deadline }
 }
 
 extension Simulation {

@@ -182,6 +182,13 @@ extension Broadcasts {
     return sequence
   }
 
+  /// Returns whether the send window takes a reliable message. A refusal counts as one of `broadcast`.
+  mutating func askForRoom(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    if window.isOpen(for: length, store, streams, pushes, digests, links, now: now) { return true }
+    window.didRefuse()
+    return false
+  }
+
   /// Returns the datagrams that a long message needs, roughly.
   static func datagrams(_ length: Int, _ links: borrowing Links) -> UInt64 {
     UInt64(1 + length / links.configuration.payloadLimit)

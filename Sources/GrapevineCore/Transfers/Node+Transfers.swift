@@ -57,7 +57,10 @@ extension Node {
     guard payload.count <= limit else { throw .tooLarge(limit: limit) }
     let head = nextHead(length: payload.count)
     // Before the copy, since the caller retries.
-    guard lifecycle != .connected || transfers.hasRoom(for: head),
+    guard
+      lifecycle != .connected
+        || transfers.hasRoom(for: head)
+          && broadcasts.askForRoom(for: Announcement.byteCount, links, now: now),
       let content = LargeContent(copying: payload)
     else { throw .wouldBlock }
     return try broadcast(

@@ -160,7 +160,10 @@ package struct MessageRecorder {
   }
 
   /// When `advance` must be called at the latest.
-  package var deadline: Instant { min(dueAt, hasUnread ? earliest : max(renewAt, earliest)) }
+  package var deadline: Instant {
+    // A class would copy the recorder for a plain getter, in each step.
+    mutating get { min(dueAt, hasUnread ? earliest : max(renewAt, earliest)) }
+  }
 
   /// Returns the record to write, if it has changed and is due. Call `writeMarks` afterwards.
   ///
