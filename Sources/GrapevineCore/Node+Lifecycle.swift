@@ -139,6 +139,8 @@ extension Node {
       becomeConnected(now: now, into: &effects)
     case .joining where now >= phaseDeadline:
       endWaitForContacts(now: now, into: &effects)
+    case .connected:
+      advanceReadiness(now: now)
     case .leaving:
       finishLeaving(now: now, into: &effects)
     default:
@@ -152,6 +154,7 @@ extension Node {
     if broadcasts.past.hasHadNeighbours, !isJustConnected(now: now) { broadcasts.past.isReturning = true }
     if membership.isEnabled, !membership.sync.isNewcomer { tuples.found(now: now) }
     if links.up.isEmpty { tuples.becomeReady(now: now) }
+    advanceReadiness(now: now)
     order.history.begin(until: now + Self.newcomerPeriod)
     enter(.connected, into: &effects)
   }

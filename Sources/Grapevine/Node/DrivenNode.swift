@@ -102,7 +102,7 @@ public final class DrivenNode {
   /// The node's lifecycle state.
   public var lifecycle: Lifecycle { driver.node.lifecycle }
 
-  /// Whether the node is a member and has the tuples that its cluster had when it joined.
+  /// Whether the node is a member, and has the members and the tuples that its cluster had when it joined.
   public var isReady: Bool { driver.node.isReady }
   /// The core's counters since the start.
   public var counters: Counters { driver.node.counters }

@@ -317,9 +317,9 @@ extension GossipNode {
   /// The node's lifecycle state.
   public var lifecycle: Lifecycle { client.driver.node.lifecycle }
 
-  /// Whether the node is a member and has the tuples that its cluster had when it joined.
+  /// Whether the node is a member, and has the members and the tuples that its cluster had when it joined.
   ///
-  /// It stays true until the node leaves. Without tuples, every member is ready.
+  /// It stays true until the node leaves.
   public var isReady: Bool { client.driver.node.isReady }
 
   /// How many tuples have been received; nil while the node is ready or not a member.
@@ -327,7 +327,7 @@ extension GossipNode {
 
   package var awaitsContacts: Bool { client.driver.node.awaitsContacts }
 
-  /// Waits until the node is ready: it is a member and has the tuples of its cluster. Call it after `join`.
+  /// Waits until the node is ready: it has the members and the tuples of its cluster. Call it after `join`.
   ///
   /// ```swift
   /// try await node.join(["10.0.0.1:7946"])

@@ -24,6 +24,7 @@ struct SyncState {
   var isNewcomer: Bool = true
   /// Whether the rest of the current datagram holds table contents.
   var isReadingContents: Bool = false
+  var readiness = ListReadiness()
 
   init(interval: Nanoseconds) { pace = Pace(usual: interval) }
 
@@ -96,6 +97,9 @@ extension Membership {
   }
 
   private mutating func nextSyncPause(now: Instant) -> Nanoseconds {
+    if case let since = sync.readiness.waitingSince, since != .never {
+      return jittered(min(Self.syncDelay, max(Self.firstPause, now.since(since) / 2)))
+    }
     let pause = newPause(now: now)
     return jittered(pause < Self.syncDelay ? pause : sync.pace.next())
   }
@@ -162,7 +166,8 @@ extension Membership {
         differs, bits: bits, first: first, count: count, on: slot, &links, now: now, counters: &counters,
         into: &effects)
     }
-    let members = UInt64(table.livingCount)
+    // The number chooses the parts of a comparison. At its end, it vouches for the list: see `ListReadiness`.
+    let members: UInt64 = sync.readiness.isReached || bits == 0 && next != 0 ? UInt64(table.livingCount) : 0
     links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.compared)
       writer.write(bits)
@@ -221,18 +226,19 @@ extension Membership {
     if bits == 0 {
       guard next != 0 else {
         sync.pace.rest()
-        return endSync()
+        return endSync(members: members)
       }
       sync.bits = MemberPart.bits(members: max(table.livingCount, Int(clamping: members)))
       sync.next = 0
     } else {
-      guard next > UInt64(sync.next), next < 1 << UInt64(bits) else { return endSync() }
+      guard next > UInt64(sync.next), next < 1 << UInt64(bits) else { return endSync(members: members) }
       sync.next = UInt32(truncatingIfNeeded: next)
     }
     sync.deadline = now
   }
 
-  private mutating func endSync() {
+  private mutating func endSync(members: UInt64) {
+    sync.readiness.didCompare(living: table.livingCount, theirs: members)
     sync.stop()
     sync.isNewcomer = false
   }

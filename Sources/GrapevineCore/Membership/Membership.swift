@@ -119,7 +119,7 @@ extension Membership {
     leads.conflict = nil
     // The machine's address may have changed.
     own.address = own.advertised
-    sync.isNewcomer = !isFounder
+    (sync.isNewcomer, sync.readiness) = (!isFounder, ListReadiness())
     reconnects.forgetAt = now
     doubt.reset(now: now)
     // Members recalled from an earlier run count as failed from now on.

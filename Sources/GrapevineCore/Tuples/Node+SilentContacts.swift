@@ -39,7 +39,9 @@ extension Node {
   package mutating func setContactNames(_ names: [[Endpoint]]) { roll.names = names }
 
   /// Whether the node is not ready, and a contact may have tuples of which it knows nothing.
-  package var awaitsContacts: Bool { tuples.readiness.waitsForContacts && !isReady }
+  package var awaitsContacts: Bool {
+    tuples.readiness.waitsForContacts && !(lifecycle == .connected && hasTuples)
+  }
 
   /// Whether every contact is this node itself, so that no cluster exists.
   var isOnlyContact: Bool {

@@ -148,14 +148,9 @@ public struct TupleProgress: Sendable, Equatable {
 }
 
 extension Node {
-  /// Whether this node is a member and has the tuples that the cluster had when it joined.
-  ///
-  /// It stays true until the node leaves. Without tuples, every member is ready.
-  public var isReady: Bool { lifecycle == .connected && (!tuples.isEnabled || tuples.readiness.isReached) }
-
   /// The progress of a member that is not ready; nil for others.
   public var tupleProgress: TupleProgress? {
-    guard lifecycle == .connected, !isReady else { return nil }
+    guard lifecycle == .connected, tuples.isEnabled, !isReady else { return nil }
     return TupleProgress(
       present: tuples.table.count,
       expected: max(tuples.table.count, Int(clamping: tuples.readiness.expected)))
