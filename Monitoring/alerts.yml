@@ -58,6 +58,16 @@ groups:
           description: "Its network is cut, or all other members have failed. Its clients get no messages of others, and their own messages stay there."
           action: "Check the network of that machine. If the others never come back, run 'grapevine forget --failed' there."
 
+      - alert: GrapevineCommandsFailed
+        expr: grapevine_unapplied_keys > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The agent {{ $labels.instance }} of {{ $labels.job }} has not applied some tuples."
+          description: "A command of --on tuple: has failed, so that machine may run with old settings."
+          action: "Read the command's output in the agent's log, remove the cause, and run 'systemctl reload grapevine'."
+
       - alert: GrapevineMessagesLost
         expr: increase(grapevine_messages_lost_total[15m]) > 0
         labels:

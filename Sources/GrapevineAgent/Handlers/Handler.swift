@@ -152,7 +152,11 @@ final class Handler: Sendable {
       let end = run(event, &output)
       let isInterrupted: Bool = await isInterrupted(end)
       if !isInterrupted {
-        record(event, isRunning: false)
+        if end.fault == nil {
+          record(event, isRunning: false)
+        } else {
+          applied?.recordFailure(of: event.applied(by: option), at: event.key)
+        }
         intake.forget(event.number)
         applied?.didEnd(event.key)
       }
@@ -177,7 +181,7 @@ final class Handler: Sendable {
     guard let applied else { return }
     var value: AppliedValue = event.applied(by: option)
     (value.starts, value.process) = (isRunning ? value.starts + 1 : 0, process)
-    applied.record(value, at: event.key)
+    applied.record(isRunning || value.digest != 0 ? value : AppliedValue(), at: event.key)
   }
 
   /// Runs the command for an event.

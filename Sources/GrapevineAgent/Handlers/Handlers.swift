@@ -15,6 +15,7 @@ final class Handlers: Sendable {
     /// Replaced handlers, which still have events.
     var replaced: [Handler] = []
     var watches: [Task<Void, Never>] = []
+    var followers: [Task<Void, Never>] = []
     var limits: HandlerLimits?
     var isStopped = false
   }
@@ -45,14 +46,20 @@ final class Handlers: Sendable {
   /// The topics that they need.
   var topics: [String] { all.compactMap { $0.option.topic } }
 
-  /// Replaces all handlers. The old ones first handle their queued events.
+  /// The keys whose last command has failed, for all handlers of tuples.
+  var unappliedCount: Int { all.reduce(0) { $0 + ($1.applied?.failedCount ?? 0) } }
+
+  /// Replaces all handlers, and repeats the failed commands for tuples. The old handlers first handle their queued events.
   ///
   /// - Throws: `TransportError` when the process cannot start more threads.
   func set(
     _ options: [HandlerOption], _ limits: HandlerLimits, of node: GossipNode, _ names: MemberNames,
     _ backlog: ReaderBacklog, report: @escaping @Sendable (HandlerReport) async -> Void
   ) async throws {
-    guard all.map(\.option) != options || state.withLock({ $0.limits }) != limits else { return }
+    guard all.map(\.option) != options || state.withLock({ $0.limits }) != limits else {
+      if unappliedCount > 0 { await follow(all, of: node, limits) }
+      return
+    }
     let spool = try openSpool(names, isNeeded: !options.isEmpty)
     var directory: AppliedDirectory = applied.withLock { $0 }
     let new: [Handler] = zip(options, await directory.open(options, of: node)).map {
@@ -61,7 +68,7 @@ final class Handlers: Sendable {
     applied.withLock { [directory] in $0 = directory }
     for one in await spool?.restore(to: new) ?? [] { await report(one) }
     for handler in new { try handler.start(names, report: report) }
-    let watches = watch(new, of: node, limits, after: state.withLock { $0.watches })
+    let watches = watch(new, of: node)
     let readers: [Handler] = new.filter { if case .message = $0.option.event { true } else { false } }
     backlog.subscribe(readers.map(\.cursor), insteadOf: all.map(\.cursor))
     let (old, isStopped) = state.withLock { state in
@@ -73,6 +80,7 @@ final class Handlers: Sendable {
     }
     for watch in old.watches { watch.cancel() }
     for watch in old.watches { await watch.value }
+    await follow(new, of: node, limits)
     for handler in old.handlers { handler.finish() }
     if isStopped { for handler in new { handler.stop() } }
   }
@@ -132,30 +140,34 @@ extension Handlers {
 
 // The watches of members and tuples that handlers need.
 extension Handlers {
-  /// - Parameter replaced: The earlier watches. A memory of tuples has one follower at a time.
-  private func watch(
-    _ handlers: [Handler], of node: GossipNode, _ limits: HandlerLimits, after replaced: [Task<Void, Never>]
-  ) -> [Task<Void, Never>] {
-    var watches: [Task<Void, Never>] = []
+  private func watch(_ handlers: [Handler], of node: GossipNode) -> [Task<Void, Never>] {
     let members = handlers.filter { if case .member = $0.option.event { true } else { false } }
-    if !members.isEmpty {
-      let events: EventReader = node.eventReader(of: .members)
-      watches.append(
-        Task(executorPreference: node.executor) {
-          while let event = await events.next()?.member { Self.tell(members, of: event) }
-        })
-    }
-    for handler in handlers {
-      guard let scope = handler.option.scope, let applied = handler.applied else { continue }
-      let follower = TupleFollower(
-        node: node, scope: scope, handler: handler, applied: applied, limits: limits)
-      watches.append(
-        Task(executorPreference: node.executor) { [readiness] in
-          for watch in replaced { await watch.value }
+    guard !members.isEmpty else { return [] }
+    let events: EventReader = node.eventReader(of: .members)
+    return [
+      Task(executorPreference: node.executor) {
+        while let event = await events.next()?.member { Self.tell(members, of: event) }
+      }
+    ]
+  }
+
+  /// Replaces the followers of tuples, and waits for the end of the old ones. A memory of tuples has one follower at a time.
+  private func follow(_ handlers: [Handler], of node: GossipNode, _ limits: HandlerLimits) async {
+    let replaced: [Task<Void, Never>] = state.withLock { state in
+      let replaced: [Task<Void, Never>] = state.followers
+      state.followers = handlers.compactMap { handler in
+        guard let scope = handler.option.scope, let applied = handler.applied else { return nil }
+        let follower = TupleFollower(
+          node: node, scope: scope, handler: handler, applied: applied, limits: limits)
+        return Task(executorPreference: node.executor) { [readiness] in
+          for task in replaced { await task.value }
           await follower.run(readiness)
-        })
+        }
+      }
+      return replaced
     }
-    return watches
+    for task in replaced { task.cancel() }
+    for task in replaced { await task.value }
   }
 
   private static func tell(_ handlers: [Handler], of event: MemberEvent) {

@@ -13,11 +13,11 @@ extension ControlRequest {
     of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners,
     _ redis: AgentRedis?
   ) -> [ControlRequest] {
-    [info(node, configuration, redis), counters(node, listeners, redis)]
+    [info(node, configuration, listeners.handlers, redis), counters(node, listeners, redis)]
   }
 
   private static func info(
-    _ node: GossipNode, _ configuration: GossipNode.Configuration, _ server: AgentRedis?
+    _ node: GossipNode, _ configuration: GossipNode.Configuration, _ handlers: Handlers, _ server: AgentRedis?
   ) -> ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
@@ -30,6 +30,7 @@ extension ControlRequest {
         writer.object { object in
           object.field("end", true)
           state.write(to: &object)
+          object.field("unappliedKeys", handlers.unappliedCount)
           redis?.writeState(to: &object)
         }
       }

@@ -13,7 +13,7 @@ final class Listeners: DeliveryObserver {
   let names: MemberNames
   let backlog = ReaderBacklog()
   let lines = LineCache()
-  private let handlers: Handlers
+  let handlers: Handlers
   private let subscriptions: Subscriptions = Subscriptions()
   private let joining = JoiningTime()
   private let sentMessages = Atomic<UInt64>(0)

@@ -73,6 +73,7 @@ package struct OpenMetrics: Sendable {
       ("cutOff", "Whether the agent has no neighbour, although the others have not all left in order."),
       ("keptBytes", "Bytes of messages that the agent keeps for absent members."),
       ("keptSeconds", "Seconds of absence that these messages cover."),
+      ("unappliedKeys", "Keys whose last command of --on tuple: has failed."),
       ("seals", "Whether the agent seals what it sends."),
       ("acceptsPlain", "Whether the agent accepts datagrams of hosts without a key."),
     ]

@@ -2,8 +2,11 @@
 
 import Foundation
 import GrapevineConsole
+import GrapevineControl
 import TestSupport
 import Testing
+
+@testable import GrapevineAgent
 
 @Suite(.timeLimit(.minutes(5)))
 struct TupleHandlerTests {
@@ -107,6 +110,56 @@ struct TupleHandlerTests {
     #expect(commands.count { !$0.hasPrefix("k-hot") } == 1_100)
     #expect(ran.last { $0.hasPrefix("k-hot") } == "k-hot published 1100")
   }
+
+  @Test func `a handler that has fallen behind skips the states that are over`() throws {
+    let commands = try run { _ in
+      try folder.write("", to: "hold")
+      try put("k1", "0")
+      try #require(blockUntil { ran == ["k1 published 0"] })
+      for number in 1...40 { for key in ["k1", "k2"] { try put(key, "\(number)") } }
+      try ask("tuple-remove k2\n")
+      Thread.sleep(forTimeInterval: 1.1)
+      try remove("hold")
+    }
+    #expect(commands == ["k1 published 0", "k1 published 40"])
+  }
+
+  @Test(arguments: [false, true])
+  func `failed commands are counted, and a reload or a restart repairs their keys`(reloads: Bool) throws {
+    let options = ["--on", handler + "; [ $GRAPEVINE_KEY = k~ ] || [ ! -e \(folder.file("down")) ]"]
+    func waitForUnapplied(_ count: Int) throws {
+      let words = ["info", "--prometheus", "--agent", folder.file("socket")]
+      #expect(
+        try blockUntil {
+          try RunningProgram(words).finish().output.contains("\ngrapevine_unapplied_keys \(count)\n")
+        })
+    }
+    try run(options) { _ in for key in ["k1", "k2", "k3"] { try put(key, "on") } }
+    var commands = try run(options) { agent in
+      try put("k~", "ready", "expires=600000")
+      try #require(blockUntil { ran == ["k~ published ready"] })
+      try folder.write("", to: "down")
+      try put("k1", "off")
+      try ask("tuple-remove k2\n")
+      try waitForUnapplied(2)
+      try remove("down")
+      guard reloads else { return }
+      agent.signal(SIGHUP)
+      try waitForUnapplied(0)
+    }
+    commands += try run(options) { _ in try waitForUnapplied(0) }
+    #expect(Set(commands) == ["k1 published off", "k1 published off 1", "k2 removed", "k2 removed 1"])
+  }
+
+  #if os(Linux)
+    @Test func `a command that nobody has reaped counts as ended`() throws {
+      let child = try ChildProcess.start(path: "/bin/cat", arguments: [], leadsGroup: true)
+      #expect(TupleFollower.isRunning(child.pid))
+      child.closeInput()
+      #expect(blockUntil { !TupleFollower.isRunning(child.pid) } && kill(child.pid, 0) == 0)
+      child.reap(waiting: true)
+    }
+  #endif
 
   @Test func `a command that outlives its agent ends before the next one for its key starts`() throws {
     try run { agent in

@@ -88,6 +88,7 @@ struct MonitoringTests {
       ("grapevine_local_health", "GrapevineAgentSlow", 0, 2),
       ("grapevine_slow_members", "GrapevineMemberSlow", 0, 1),
       ("grapevine_cut_off", "GrapevineAgentCutOff", 0, 1),
+      ("grapevine_unapplied_keys", "GrapevineCommandsFailed", 0, 1),
       ("grapevine_ready", "GrapevineAgentNotReady", 1, 0),
     ])
   func growth(name: String, alert: String, before: Int, after: Int) throws {

@@ -11,7 +11,7 @@ import GrapevineTransport
 
 /// The input of the last command for a key.
 struct AppliedValue: Equatable, Sendable {
-  /// A hash of the value and the command; 0 when the tuple is gone.
+  /// An odd hash of the value and the command; 0 when the tuple is gone. A failed command has `failedDigest`.
   var digest: UInt64 = 0
   /// The change to report if the tuple ends unseen.
   var end: TupleChangeKind = .removed
@@ -19,6 +19,10 @@ struct AppliedValue: Equatable, Sendable {
   var starts: UInt8 = 0
   /// The process of a command that has not exited; 0 when it is not known.
   var process: pid_t = 0
+
+  /// The digest after a failure. It equals that of no tuple and no end, so 0.7.0 repeats the command too.
+  var failedDigest: UInt64 { digest & ~1 | 2 }
+  var hasFailed: Bool { digest == failedDigest }
 
   /// Returns the FNV-1a of some bytes.
   static func hash(_ bytes: some Sequence<UInt8>) -> UInt64 { Array(bytes).withUnsafeBytes(TopicFilter.hash) }

@@ -12,7 +12,14 @@ final class AppliedTuples: Sendable {
     var values: AppliedFile.Values
     /// The number of each key's commands that are queued or running.
     var pending: [[UInt8]: Int] = [:]
+    var failedCount: Int
+
+    init(values: AppliedFile.Values) { (self.values, failedCount) = (values, values.count { $1.hasFailed }) }
   }
+
+  /// The failed keys beyond which the failure for a tuple's end is only logged, since the map does not bound those keys. Chosen
+  /// here: some 10 MB.
+  private static let failureLimit: Int = 100_000
 
   private let state: Mutex<State>
   /// Nil without a data directory. Its lock precedes that of `state`, which never waits for the disk.
@@ -29,6 +36,9 @@ final class AppliedTuples: Sendable {
 
   /// The keys whose last command may have had a value.
   var keys: [[UInt8]] { state.withLock { Array($0.values.keys) + $0.pending.keys } }
+
+  /// The number of keys whose last command has failed.
+  var failedCount: Int { state.withLock { $0.failedCount } }
 
   /// Waits until a key has no command, and fewer than `limit` keys have one.
   ///
@@ -52,10 +62,17 @@ final class AppliedTuples: Sendable {
     ends.open()
   }
 
+  /// Records that a command has failed, which leaves its key unapplied.
+  func recordFailure(of value: AppliedValue, at key: [UInt8]) {
+    let isKept: Bool = value.digest != 0 || failedCount < Self.failureLimit
+    record(isKept ? AppliedValue(digest: value.failedDigest, end: value.end) : AppliedValue(), at: key)
+  }
+
   /// Records that a command starts, or with no starts that it has exited. It waits for the disk.
   func record(_ value: AppliedValue, at key: [UInt8]) {
     file.withLock { file in
       let count: Int = state.withLock { state in
+        state.failedCount += (value.hasFailed ? 1 : 0) - (state.values[key]?.hasFailed == true ? 1 : 0)
         state.values[key] = value == AppliedValue() ? nil : value
         return state.values.count
       }

@@ -17,6 +17,10 @@ struct TupleFollower: Sendable {
   let applied: AppliedTuples
   let limits: HandlerLimits
 
+  /// The time after which a follower that has not caught up skips the states that are over. Chosen here: quick commands see every
+  /// state of a burst.
+  private static let lagLimit: Nanoseconds = 1_000_000_000
+
   /// - Parameter readiness: Finishes when the agent is ready.
   func run(_ readiness: BackPressure) async {
     await withDiscardingTaskGroup { group in
@@ -32,6 +36,7 @@ struct TupleFollower: Sendable {
   /// - Parameter isReady: Whether the map is whole. Until then only changes count: the store may lag behind the commands.
   private func follow(isReady: Bool) async -> Bool {
     var pieces = TuplePieces(of: node, scope, .tuples(renewals: false))
+    var behindAt: Instant = MonotonicClock.now() + Self.lagLimit
     while !Task.isCancelled {
       // A few tuples, so that a slow command gets recent values.
       let piece: TuplePieces.Piece = await pieces.next(bytes: 1_024)
@@ -39,15 +44,18 @@ struct TupleFollower: Sendable {
       for step in piece.steps {
         switch step {
         case .present(let record):
-          if isReady { await apply(record.tuple, at: record.tuple.key, as: .published) }
+          if isReady { await apply(record.tuple, at: record.tuple.key, as: .published, behindAt: behindAt) }
         case .upToDate: if isReady { await applyEnds() }
         case .changed(let kind, let record):
-          await apply(kind == .published ? record.tuple : nil, at: record.tuple.key, as: kind)
+          let tuple: Tuple? = kind == .published ? record.tuple : nil
+          await apply(tuple, at: record.tuple.key, as: kind, behindAt: behindAt, repairs: false)
         }
       }
       // It runs on the node's thread.
       await Task.yield()
-      if piece.isLevel, await !pieces.awaitChange() { break }
+      guard piece.isLevel, piece.steps.isEmpty else { continue }
+      guard await pieces.awaitChange() else { break }
+      behindAt = MonotonicClock.now() + Self.lagLimit
     }
     return false
   }
@@ -55,7 +63,9 @@ struct TupleFollower: Sendable {
   /// Runs the command for the tuples that have ended unseen.
   private func applyEnds() async {
     for key in applied.keys where !Task.isCancelled {
-      if await node.tuples.tuple(TupleKey(key)) == nil { await apply(nil, at: key, as: nil) }
+      if await node.tuples.tuple(TupleKey(key)) == nil {
+        await apply(nil, at: key, as: nil, behindAt: Instant())
+      }
       await Task.yield()
     }
   }
@@ -64,26 +74,43 @@ struct TupleFollower: Sendable {
   private func waitForExit(of process: pid_t) async -> Bool {
     // A command leads a process group. Another program may have that number by now, so the wait ends, and nothing is killed.
     let end: Instant = MonotonicClock.now() + limits.time
-    while process > 0, process != getpid(), getpgid(process) == process, kill(process, 0) == 0,
-      MonotonicClock.now() < end
-    {
+    while Self.isRunning(process), MonotonicClock.now() < end {
       guard await Task.pause(for: .milliseconds(50)) else { return false }
     }
     return true
   }
 
-  private func apply(_ tuple: Tuple?, at key: [UInt8], as kind: TupleChangeKind?) async {
+  /// Whether the leader of a process group runs, and is no zombie. Its state follows its name in parentheses (proc_pid_stat(5)).
+  static func isRunning(_ process: pid_t) -> Bool {
+    guard process > 0, process != getpid(), getpgid(process) == process, kill(process, 0) == 0 else {
+      return false
+    }
+    let status: [UInt8] = (try? readFile("/proc/\(process)/stat", limit: 4_096)) ?? []
+    return !status[(status.lastIndex(of: UInt8(ascii: ")")) ?? 0)...].starts(with: ") Z".utf8)
+  }
+
+  /// - Parameters:
+  ///   - behindAt: From when a state that is over is skipped. The change that has ended it follows in the walk.
+  ///   - repairs: Whether a command that has failed for this state runs again.
+  private func apply(
+    _ tuple: Tuple?, at key: [UInt8], as kind: TupleChangeKind?, behindAt: Instant, repairs: Bool = true
+  ) async {
+    guard let last = await applied.waitForTurn(of: key, limit: limits.count) else { return }
     var value: AppliedValue =
-      tuple.map { AppliedValue($0, for: handler.option, run: node.identity.value) } ?? AppliedValue()
-    guard let last = await applied.waitForTurn(of: key, limit: limits.count),
-      last.digest != value.digest || last.starts > 0
+      tuple.map { AppliedValue($0, for: handler.option, run: node.identity.value) }
+      ?? AppliedValue(end: kind ?? last.end)
+    let hasFailed: Bool = last.digest == value.failedDigest
+    guard last.digest != value.digest || last.starts > 0, repairs || !hasFailed,
+      await waitForExit(of: last.process)
     else { return }
-    guard await waitForExit(of: last.process) else { return }
+    if MonotonicClock.now() >= behindAt, await node.presentTuple(TupleKey(key))?.value != tuple?.value {
+      return
+    }
     if last.digest == value.digest { value.starts = last.starts }
     guard value.starts < CommandSpool.startLimit else { return handler.reportInterrupted() }
     var variables = EventVariables(event: "tuple")
     (variables.key, variables.change, variables.isRepeated) = (
-      RawText.text(key), "\(kind ?? last.end)", value.starts > 0
+      RawText.text(key), "\(kind ?? last.end)", value.starts > 0 || hasFailed
     )
     handler.queue(HandlerEvent(variables: variables, input: .copied(tuple?.value ?? []), value: value))
   }
