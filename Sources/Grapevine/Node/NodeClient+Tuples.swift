@@ -7,11 +7,13 @@ extension NodeClient {
   /// the network. Chosen here: some hundred microseconds.
   static var writesPerStep: Int { 512 }
 
+  var wantsChanges: Bool { tuples.isRead || !roles.isEmpty || tupleObserver != nil }
+
   /// Runs a write of the driver if there is room for it, and reports its changes.
   func writeTuple<Result: Sendable>(
     _ acknowledged: TupleAcknowledgement, _ write: (NodeDriver) throws(TupleError) -> Result
   ) throws(TupleError) -> Attempt<WrittenTuples<Result>> {
-    driver.wantChanges(tuples.isRead || !roles.isEmpty)
+    driver.wantChanges(wantsChanges)
     guard writesSinceStep < Self.writesPerStep else { return .mustWait(since: room.epoch) }
     do throws(TupleError) {
       let result = try write(driver)
@@ -48,6 +50,7 @@ extension NodeClient {
     let queues = tuples.queues
     driver.takeChanges { key, make in
       if !roles.isEmpty { roles.didChange(key) }
+      if let tupleObserver { tupleObserver(TupleKey(Array(key))) { driver.node.tuple(at: key) } }
       for queue in queues where queue.scope.contains(key) { queue.put(make())?() }
     }
   }

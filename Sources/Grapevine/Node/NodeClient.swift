@@ -61,6 +61,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Whether the client steps right now, so that nothing else may touch the driver.
   @exclusivity(unchecked) private(set) var isStepping = false
   private var joinWaiters: [CheckedContinuation<JoinOutcome, Never>] = []
+  @exclusivity(unchecked) var tupleObserver: ((TupleKey, () -> Tuple?) -> Void)?
   /// The deadline of the wait for the member list after joining; `never` when nobody waits.
   @exclusivity(unchecked) private var joinLatest = Instant.never
   @exclusivity(unchecked) private var readinessWaiters: [CheckedContinuation<Void, Never>] = []
@@ -130,7 +131,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     let (mustHold, isDue) = (holdsBack(now: start), lastDeadline <= start)
     // Whether writers that found no room may find some now. A step that only follows their own attempts makes none.
     var hasProgress = writable || writesSinceStep >= Self.writesPerStep || isDue || hasYielded
-    driver.wantChanges(tuples.isRead || !roles.isEmpty)
+    driver.wantChanges(wantsChanges)
     updateLongReports()
     if wantedMemory.load(ordering: .relaxed) > 0 {
       driver.node.reserveMemory(wantedMemory.exchange(0, ordering: .relaxed), now: start)

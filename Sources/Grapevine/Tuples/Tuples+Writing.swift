@@ -152,14 +152,22 @@ extension Tuples {
 
 // On the node's thread.
 extension GossipNode {
-  func storedTuple(at key: TupleKey) -> StoredTuple? {
+  package func storedTuple(at key: TupleKey) -> StoredTuple? {
     key.bytes.withUnsafeBytes { client.driver.node.storedTuple(at: $0) }
   }
-  /// Returns the version of a tuple that ends with this run; nil for any other.
-  package func ownEphemeralVersion(_ key: TupleKey) -> TupleVersion? {
-    let tuple: Tuple? = key.bytes.withUnsafeBytes { client.driver.node.tuple(at: $0) }
-    return tuple?.isEphemeral == true && tuple?.version.writer == identity ? tuple?.version : nil
+  package func presentTuple(_ key: TupleKey) -> Tuple? { client.driver.tuple(at: key) }
+
+  /// Waits until all writes so far are in the store.
+  package func commitTuples() async throws {
+    guard let ticket = client.driver.tupleKeeper?.demandCommit(), ticket > 0 else { return }
+    try await tupleWriter?.written(ticket)
   }
+
+  /// Calls a function for each changed key, before the next write. `read` returns the key's present tuple.
+  package func observeTuples(_ observer: @escaping @Sendable (TupleKey, _ read: () -> Tuple?) -> Void) {
+    client.tupleObserver = observer
+  }
+
   func tuples(prefix: TupleKey) -> [Tuple] { client.driver.node.tuples(prefix: prefix.bytes) }
   var tupleRecords: LoadedTuples { client.driver.backup(of: client.driver.node.storedTuples) }
   var tupleCount: Int { client.driver.node.tupleCount }

@@ -29,6 +29,8 @@ final class ControlClient {
   var isKeptOpen: Bool = false
   /// Whether the output waits for the answers to further requests that have arrived.
   var isCorked: Bool = false
+  /// Whether the present answer is for several requests.
+  var isBatch: Bool = false
   /// Bytes that are queued for the client.
   var outgoing: [UInt8] = []
   /// How much of `outgoing` was sent.
@@ -51,6 +53,8 @@ final class ControlClient {
   var nextPage = 0
   /// Bytes that follow the list.
   var later: [UInt8] = []
+  /// Returns lines that wait for the end of the present answer.
+  var reports: (@Sendable () -> [UInt8])?
   /// The waiting writer; it learns whether the client is still connected.
   var waiter: UnsafeContinuation<Bool, Never>?
   /// The events for which its descriptor is watched.

@@ -27,8 +27,8 @@ struct ControlRequest: Sendable {
   var isLong = false
   /// Whether its answer lasts until the client disconnects, so that no further request can follow.
   var isEndless: Bool = false
-  /// Whether further requests may follow it on its connection.
-  var keepsOpen: Bool = false
+  /// Returns whether further requests may follow a line of these words on its connection.
+  var keepsOpen: (@Sendable (_ words: [[UInt8]]) -> Bool)?
   /// Whether the client may stop reading for any time. Set for answers that need no memory while it does.
   var mayPause = false
   /// Writes the answer. An error is sent to the client.

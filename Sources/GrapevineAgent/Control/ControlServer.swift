@@ -326,6 +326,7 @@ extension ControlServer {
   /// Handles a client's input, until an answer has begun or more bytes are needed.
   private func proceed(_ id: Int) {
     takeValue(id)
+    takeReports(id)
     while clients[id]?.takesLine == true, takeLine(id) {}
   }
 
@@ -411,12 +412,31 @@ extension ControlServer {
     }
   }
 
+  /// Takes the complete requests that directly follow the present one and have its name. Its answer must answer them too.
+  ///
+  /// - Parameter read: Returns a request and the length of its value; nil leaves the request to its own turn.
+  func takeFollowing<Request: Sendable>(
+    _ name: String, of id: Int, limit: Int, read: @Sendable ([[UInt8]]) -> (Request, length: Int)?
+  ) -> [(Request, [UInt8])] {
+    guard let client = clients[id], client.isKeptOpen else { return [] }
+    var taken: [(Request, [UInt8])] = []
+    while taken.count < limit, let line = client.input.line.map({ Line($0, requestsByName) }),
+      (try? line.request(among: requests, isRestricted: client.isRestricted, isKeptOpen: true))?.name == name,
+      let (request, length) = read(line.arguments), client.input.count >= line.length + length
+    {
+      client.input.skip(line.length)
+      taken.append((request, client.input.take(length)))
+    }
+    client.isBatch = !taken.isEmpty
+    return taken
+  }
+
   /// Passes a request to the client's task.
   private func begin(_ id: Int, _ request: ControlRequest, _ given: ControlCall) {
     var call: ControlCall = given
     change(id) { client in
       (client.stage, client.deadline) = (.answering(isLong: request.isLong), .never)
-      client.isKeptOpen = client.isKeptOpen || request.keepsOpen && call.words.isEmpty
+      client.isKeptOpen = client.isKeptOpen || request.keepsOpen?(call.words) == true
       // A pause must not end the connection's tuples. It keeps one answer in memory.
       client.mayPause = request.mayPause || client.isKeptOpen
       call.holder = client.isKeptOpen ? id : nil
@@ -441,7 +461,7 @@ extension ControlServer {
     clients[id]?.answer = nil
   }
 
-  private static func line(_ error: String, reason: String?) -> [UInt8] {
+  static func line(_ error: String, reason: String?) -> [UInt8] {
     var writer = JSONWriter()
     writer.object { object in
       object.field("error", error)
@@ -482,6 +502,21 @@ extension ControlServer {
     }
   }
 
+  /// Sends the result of `take` between two answers, when the client has room. It replaces an earlier call that still waits.
+  nonisolated func interject(_ take: @escaping @Sendable () -> [UInt8], to id: Int) {
+    Task(executorPreference: loop) { await self.queue(take, for: id) }
+  }
+
+  private func queue(_ take: @escaping @Sendable () -> [UInt8], for id: Int) {
+    clients[id]?.reports = take
+    takeReports(id)
+  }
+
+  private func takeReports(_ id: Int) {
+    guard let client = clients[id], client.takesLine, let take = client.reports.take() else { return }
+    try? post(take(), to: id, limit: nil)
+  }
+
   /// Waits until little is left for the client to read. Only its answer may wait, so at most one does.
   func room(for id: Int) async throws {
     guard let client = clients[id] else { throw CancellationError() }
@@ -493,7 +528,7 @@ extension ControlServer {
   /// Writes unless the socket is known to be full, or further answers can join this one.
   private func kick(_ id: Int) throws {
     guard let client = clients[id] else { throw CancellationError() }
-    if client.isKeptOpen, client.input.count > 0, client.backlog < Self.outputMark {
+    if client.isKeptOpen, client.input.count > 0 || client.isBatch, client.backlog < Self.outputMark {
       client.fill(upTo: Self.outputMark)
       client.isCorked = true
       changed.insert(id)
@@ -506,7 +541,7 @@ extension ControlServer {
   /// Continues with the next request, or ends the connection.
   private func finish(_ id: Int) {
     guard clients[id]?.isKeptOpen == true else { return endAfterOutput(id) }
-    change(id) { $0.stage = .line }
+    change(id) { ($0.stage, $0.isBatch) = (.line, false) }
     proceed(id)
   }
 

@@ -22,18 +22,20 @@ extension ControlRequest {
       + talk(of: node) + [question(node, listeners.names), reply(node), listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
       + info(of: node, configuration, listeners, redis)
-      + distances(of: node) + [owner(node), keepOpen]
+      + distances(of: node) + [owner(node), keepOpen(held)]
       + memberChanges(of: node, tags: tags, part: part, end: end)
       + (configuration.cut.map { [deaf($0)] } ?? [])
   }
 
   /// Lets further requests follow on the connection.
-  static var keepOpen: ControlRequest {
-    var request: ControlRequest = ControlRequest(name: "keep-open", usage: "keep-open") { words, answer in
-      try check(words, of: "keep-open")
+  static func keepOpen(_ held: HeldTuples = HeldTuples()) -> ControlRequest {
+    let usage: String = "keep-open [reports]"
+    var request = ControlRequest(name: "keep-open", usage: usage) { words, answer in
+      guard words.isEmpty || words == ["reports"] else { throw ControlFailure("usage: \(usage)") }
+      if !words.isEmpty { held.report(to: answer) }
       try await end(answer) { _ in }
     }
-    (request.isLong, request.keepsOpen) = (true, true)
+    (request.isLong, request.keepsOpen) = (true, { $0.isEmpty || $0 == [Array("reports".utf8)] })
     return request
   }
 

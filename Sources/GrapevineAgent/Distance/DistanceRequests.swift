@@ -45,7 +45,7 @@ extension ControlRequest {
         distances.append(await Distance(from: from, to: member, of: node))
       }
       let byID = Dictionary(distances.map { ($0.member.id, $0) }) { first, _ in first }
-      try await list(distances.sorted().map(\.member), of: node, isReady: node.isReady, answer) {
+      try await list(distances.sorted().map(\.member), of: node, node.readState, answer) {
         member, object in
         byID[member.id]?.write(to: &object)
       }

@@ -10,26 +10,26 @@ extension ControlRequest {
   static func members(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "members", usage: "members") { words, answer in
       try Self.check(words, of: "members")
-      let isReady: Bool = await node.isReady
+      let state: ReadState = await node.readState
       let lonely = await node.lonelyMember.map { [$0] } ?? []
-      try await list(lonely + (await node.members.all), of: node, isReady: isReady, answer)
+      try await list(lonely + (await node.members.all), of: node, state, answer)
     }
   }
 
   static func watch(_ node: GossipNode) -> ControlRequest {
     var request = ControlRequest(name: "watch", usage: "watch") { words, answer in
       try Self.check(words, of: "watch")
-      let isReady: Bool = await node.isReady
+      let state: ReadState = await node.readState
       let lonely = await node.lonelyMember.map { [$0] } ?? []
       let watch = await node.members.watch()
-      try await list(lonely + watch.present, of: node, isReady: isReady, answer)
+      try await list(lonely + watch.present, of: node, state, answer)
       // The node has no event for its own join.
       let isListed: Bool = (lonely + watch.present).contains { $0.run == node.identity }
       let announced = BackPressure()
       let entry: Task<Void, any Error> = Task {
         defer { announced.finish() }
         if !isListed { try await announceJoin(of: node, answer) }
-        guard !isReady else { return }
+        guard !state.isReady else { return }
         repeat { try await Task.sleep(for: .milliseconds(50)) } while await !node.isReady
         try await announceReadiness(answer)
       }
@@ -60,7 +60,7 @@ extension ControlRequest {
   ///
   /// - Parameter more: Writes further fields of a member.
   static func list(
-    _ members: [Member], of node: GossipNode, isReady: Bool, _ answer: ControlAnswer,
+    _ members: [Member], of node: GossipNode, _ state: ReadState, _ answer: ControlAnswer,
     more: @escaping @Sendable (Member, inout JSONWriter) -> Void = { _, _ in }
   ) async throws {
     let health = await node.members.localHealth
@@ -83,7 +83,7 @@ extension ControlRequest {
             counts.field("\(status)", members.count { $0.status == status })
           }
         }
-        object.field("ready", isReady)
+        object.fields(of: state)
         object.field("localHealth", health)
         object.field("refused", counters.membersRefused)
         object.field("forgotten", counters.membersForgotten)

@@ -20,7 +20,7 @@ extension ControlRequest {
       guard call.words.count < 2 || onlyKeys || isBrief else {
         throw ControlFailure("found \(quoted(call.words[1])) after the prefix; usage: \(usage)")
       }
-      let isReady: Bool = await node.isReady
+      let state: ReadState = await node.readState
       let prefix: [UInt8] = call.words.first ?? []
       let pieces = TuplePieces(of: node, .prefix(TupleKey(prefix)), .tuples(renewals: false), follows: false)
       var (count, folders, isLevel): (Int, KeyFolders, Bool) = (0, KeyFolders(behind: prefix.count), false)
@@ -40,7 +40,7 @@ extension ControlRequest {
       try await answer.room()
       try await end(answer) {
         $0.field("count", count)
-        $0.field("ready", isReady)
+        $0.fields(of: state)
         guard isBrief else { return }
         $0.field("folders", list: folders.names)
         $0.field("folderCount", folders.count)
@@ -56,8 +56,9 @@ extension ControlRequest {
       let isBrief = call.words.first?.elementsEqual("brief".utf8) == true
       let (scope, renewals) = try TupleScope.read(Array(call.words.dropFirst(isBrief ? 1 : 0)))
       var (pieces, count): (TuplePieces, Int) = (TuplePieces(of: node, scope, .tuples(renewals: renewals)), 0)
+      let state: ReadState = await node.readState
       // Whether the client's state will be whole, and whether the client learns that.
-      var isReady: Bool = await node.isReady
+      var isReady: Bool = state.isReady
       var isAnnounced: Bool = isReady
       while true {
         // The next changes are read when the client has room for them. Until then, those of one key are merged.
@@ -69,7 +70,7 @@ extension ControlRequest {
         }
         try await answer.send { writer in
           for step in piece.steps {
-            write(step, count: &count, isBrief: isBrief, isReady: isAnnounced, to: &writer)
+            write(step, count: &count, isBrief: isBrief, state, to: &writer)
           }
         }
         guard piece.isLevel else { continue }
@@ -87,7 +88,7 @@ extension ControlRequest {
 
   /// Writes the line of a watch for a step, and counts the present tuples.
   private static func write(
-    _ step: TupleWalk.Step, count: inout Int, isBrief: Bool, isReady: Bool, to writer: inout JSONWriter
+    _ step: TupleWalk.Step, count: inout Int, isBrief: Bool, _ state: ReadState, to writer: inout JSONWriter
   ) {
     switch step {
     case .present(let record):
@@ -96,7 +97,7 @@ extension ControlRequest {
     case .upToDate:
       end(&writer) { [count] in
         $0.field("count", count)
-        $0.field("ready", isReady)
+        $0.fields(of: state)
       }
     case .changed(let kind, let record):
       TupleReport.change(

@@ -13,7 +13,7 @@ extension ControlRequest {
   {
     let turns: BackupTurns = BackupTurns()
     return [
-      tupleGet(node), tuplePut(node, held, valueLimit: rules?.valueLimit ?? 0), tupleRemove(node),
+      tupleGet(node), tuplePut(node, held, valueLimit: rules?.valueLimit ?? 0), tupleRemove(node, held),
       tupleList(node),
       tupleWatch(node), tupleCount(node), tupleBackup(node, turns, sparing: own),
       tupleRestore(node, turns, valueLimit: rules?.valueLimit ?? 0),
@@ -26,7 +26,7 @@ extension ControlRequest {
       guard call.words.count == 1 else {
         throw ControlFailure("found \(call.words.count) arguments; usage: \(usage)")
       }
-      let isReady: Bool = await node.isReady
+      let state: ReadState = await node.readState
       let tuple = await node.tuples.tuple(TupleKey(call.words[0]))
       // As a list, since a value may be longer than the limit for other answers.
       try await answer.list(tuple.map { [$0] } ?? []) { tuple, writer in
@@ -34,42 +34,21 @@ extension ControlRequest {
       }
       try await end(answer) {
         $0.field("found", tuple != nil)
-        $0.field("ready", isReady)
+        $0.fields(of: state)
       }
     }
   }
 
-  private static func tuplePut(_ node: GossipNode, _ held: HeldTuples, valueLimit: Int) -> ControlRequest {
-    .ofBytes(
-      "tuple-put", usage: TupleWrite.usage,
-      valueLength: { words in
-        let length = try TupleWrite(put: words).length
-        guard length <= valueLimit else {
-          throw TupleReport.failure(.valueTooLong(limit: valueLimit))
-        }
-        return length
-      },
-      answer: { call, answer in
-        let write = try TupleWrite(put: call.words)
-        if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
-        try await reporting(answer, node) {
-          let version = try await held.publish(write, call.value, for: call.holder, at: node)
-          try await end(answer) { $0.field("version", version.description) }
-        }
-      })
-  }
-
-  private static func tupleRemove(_ node: GossipNode) -> ControlRequest {
+  private static func tupleRemove(_ node: GossipNode, _ held: HeldTuples) -> ControlRequest {
     .ofBytes("tuple-remove", usage: TupleWrite.removeUsage) { call, answer in
       let write = try TupleWrite(remove: call.words)
       if await node.tuples.tuple(write.key) == nil { try await awaitWholeMap(node, for: "find the tuple") }
       if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
       try await reporting(answer, node) {
-        let version = try await node.tuples.remove(
-          write.key, if: write.condition, acknowledged: write.acknowledgement)
+        let outcome = try await held.remove(write, at: node)
         try await end(answer) { object in
-          object.field("found", version != nil)
-          if let version { object.field("version", version.description) }
+          object.field("found", outcome.version != nil)
+          object.fields(of: outcome)
         }
       }
     }
@@ -78,12 +57,12 @@ extension ControlRequest {
   private static func tupleCount(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "tuple-count", usage: "tuple-count") { words, answer in
       try check(words, of: "tuple-count")
-      let isReady: Bool = await node.isReady
+      let state: ReadState = await node.readState
       let count = await node.tuples.count
       let store = await node.statistics.tupleStore
       try await end(answer) { object in
         object.field("count", count)
-        object.field("ready", isReady)
+        object.fields(of: state)
         if let store { object.field("store") { TupleReport.fields(of: store, &$0) } }
       }
     }
@@ -119,7 +98,9 @@ extension ControlRequest {
   private static var syncWait: Duration { .seconds(3) }
 
   /// Sends the last line; in a watch, the line after the present tuples.
-  static func end(_ answer: ControlAnswer, _ fields: (inout JSONWriter) -> Void) async throws {
+  nonisolated(nonsending) static func end(_ answer: ControlAnswer, _ fields: (inout JSONWriter) -> Void)
+    async throws
+  {
     try await answer.post { end(&$0, fields) }
   }
 
@@ -132,16 +113,25 @@ extension ControlRequest {
   }
 
   /// Answers with an error that programs can distinguish from others, when the body throws one.
-  static func reporting(
-    _ answer: ControlAnswer, _ node: GossipNode, _ body: () async throws -> Void
+  nonisolated(nonsending) static func reporting(
+    _ answer: ControlAnswer, _ node: GossipNode, _ body: nonisolated(nonsending) () async throws -> Void
   ) async throws {
     do {
       try await body()
     } catch let error as TupleError {
       let removals = error == .full ? await node.tuples.removals : nil
       try await answer.post { TupleReport.error(error, &$0, removals: removals) }
+    } catch let error as ControlFailure {
+      try await answer.server.post(ControlServer.line("\(error)", reason: error.reason), to: answer.client)
     } catch let error as TupleStoreError {
       try await answer.post { TupleReport.error(error, &$0) }
     }
+  }
+}
+
+extension JSONWriter {
+  mutating func fields(of outcome: HeldTuples.Outcome) {
+    if let version = outcome.version { field("version", version.description) }
+    if outcome.wasHeld { field("held", true) }
   }
 }

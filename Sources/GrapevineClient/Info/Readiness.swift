@@ -21,6 +21,10 @@ struct Readiness: Sendable, Equatable {
 
   /// Returns the warning for a line that ends a partial answer; nil for any other line.
   static func warning(for line: JSONValue, of command: String) -> String? {
+    if line["cutOff"]?.truth == true, line["ready"]?.truth == true {
+      return
+        "grapevine \(command): the agent has lost all other members, so its answer may be incomplete or out of date: check its network\n"
+    }
     guard line["ready"]?.truth == false else { return nil }
     return
       "grapevine \(command): the agent is not ready, so its answer may be incomplete or out of date: add --wait-ready 30s to wait\n"

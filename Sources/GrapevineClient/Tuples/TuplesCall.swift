@@ -36,6 +36,8 @@ struct TuplesCall: Sendable, Equatable {
   var isTrial = false
   /// The program that holds the tuple, and its arguments.
   var command: [String] = []
+  /// The check that takes the place of that program.
+  var check: HealthCheck?
 
   /// The longest value that any configuration allows; see `TupleRules.valueLimit`.
   static let valueLimit = 1 << 24 - 1
@@ -60,6 +62,7 @@ struct TuplesCall: Sendable, Equatable {
       source = try source(arguments)
       command = Array(arguments.operands.dropFirst(2))
     }
+    if verb == .hold { check = try HealthCheck(arguments, of: verb.table) }
     if verb == .put || verb == .remove {
       write.condition = try condition(arguments)
       write.acknowledgement = arguments.has("--no-wait") ? .taken : .stored

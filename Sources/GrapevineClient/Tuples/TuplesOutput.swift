@@ -56,6 +56,11 @@ struct TuplesOutput {
     case .end(let end):
       hasEnd = true
       Readiness.warning(for: value, of: "tuples " + call.verb.rawValue).map(complain)
+      if value["held"]?.truth == true {
+        complain(
+          "grapevine tuples \(call.verb.rawValue): the key was held, and no longer follows its holder: start the holder again to undo that\n"
+        )
+      }
       return take(end, line)
     case .change(let change, let tuple):
       return print(

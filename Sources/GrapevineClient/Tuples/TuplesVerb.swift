@@ -12,7 +12,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     switch self {
     case .get: "Write the value of a key to standard output"
     case .put: "Write a value to a key"
-    case .hold: "Run a command, and hold a tuple while it runs"
+    case .hold: "Hold a tuple while a command runs, or a check succeeds"
     case .remove: "Remove the tuple of a key"
     case .list: "Show keys and values"
     case .watch: "Show keys and values, then their changes"
@@ -130,29 +130,36 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let holdTable: CommandLineTable = CommandLineTable(
     name: "tuples hold",
-    summary: "Writes a tuple and runs a command. The tuple ends with the command, even when that is killed.",
-    options: [.agent, Readiness.option, hex],
+    summary: "Holds a tuple while a command runs, or while a health check succeeds.",
+    options: [.agent, Readiness.option, hex] + HealthCheck.options,
     operands: [
       key,
       Operand(
         name: "VALUE", help: "The value as text; - for the bytes of standard input", isRequired: true,
         takesBytes: true),
       Operand(
-        name: "COMMAND", help: "The program and its arguments, after --", isRequired: true, isRepeated: true,
-        takesBytes: true),
+        name: "COMMAND", help: "The program and its arguments, after --", isRepeated: true, takesBytes: true),
     ],
     notes: """
       The command replaces this process, so it gets all signals, and the exit code is the command's. It must stay in the
-      foreground. A second process holds the tuple, and writes it again after a restart of the agent, unless another
-      writer has replaced it. Give each instance a key of its own.
+      foreground. A second process holds the tuple until the command ends, even when that is killed. As in a shell, the exit
+      code is 127 when the command was not found, and 126 when it cannot be run.
 
-      As in a shell, the exit code is 127 when the command was not found, and 126 when it cannot be run.
+      With --check, this process runs beside the program, and waits for an absent agent. One success writes the tuple.
+      Standard error gets each change, with the check's output.
+
+      The tuple returns after a restart of the agent, unless another writer has removed or replaced it. A COMMAND then
+      runs on, and --check exits. Give each instance a key of its own.
       """,
     exitCodes: [
+      (TuplesCommand.Code.done, "with --check: it was stopped, or another writer has ended the tuple"),
       (TuplesCommand.Code.failed, "no agent answers, or it refused; the command was not run"),
       (TuplesCommand.Code.usage, "the command line cannot be understood"),
     ],
-    example: "grapevine tuples hold service/web/$HOSTNAME 10.0.0.4:8000 -- python3 -m http.server 8000")
+    example: """
+      grapevine tuples hold service/web/$HOSTNAME 10.0.0.4:8000 -- python3 -m http.server 8000
+      grapevine tuples hold service/web/$HOSTNAME 10.0.0.4:80 --check 'curl -fsS localhost/health'
+      """)
 
   private static let removeTable = CommandLineTable(
     name: "tuples remove",

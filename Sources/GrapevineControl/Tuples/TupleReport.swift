@@ -42,6 +42,15 @@ package enum TupleReport {
     field(ofKey: key, &object)
   }
 
+  /// The report to a connection that holds a tuple no longer, as a line.
+  package static func end(of key: TupleKey, _ reason: HoldEnd, _ output: inout JSONWriter) {
+    output.object { object in
+      object.field("event", "ended")
+      field(ofKey: key.bytes, &object)
+      object.field("reason", reason.rawValue)
+    }
+  }
+
   /// A change of a tuple, as a line.
   ///
   /// - Parameter valueLimit: The longest value that is written.

@@ -12,9 +12,12 @@ package struct TupleWrite: Equatable {
   package var lifetime = TupleLifetime.permanent
   package var condition: TupleCondition?
   package var acknowledgement = TupleAcknowledgement.stored
+  /// Whether the writer held the tuple on an earlier connection, and the last version that was confirmed to it.
+  package var resumes: Bool = false
+  package var resumed: TupleVersion?
 
   package static let usage =
-    "tuple-put KEY LENGTH [expires=MS|renewed=MS|ephemeral] [if-absent|if-version=VERSION] [no-wait]"
+    "tuple-put KEY LENGTH [expires=MS|renewed=MS|ephemeral] [if-absent|if-version=VERSION|resume[=VERSION]] [no-wait]"
   package static let removeUsage = "tuple-remove KEY [if-version=VERSION] [no-wait]"
 
   package init(key: TupleKey) { self.key = key }
@@ -48,10 +51,14 @@ package struct TupleWrite: Equatable {
       case ("if-version", let value?):
         condition = .ifVersion(try Self.version(value))
         conditions += 1
+      case ("resume", _):
+        (resumes, resumed) = (true, try value.map(Self.version))
+        conditions += 1
       case ("no-wait", nil): acknowledgement = .taken
       default: throw ControlFailure("found \(quoted(word)); usage: \(Self.usage)")
       }
     }
+    guard !resumes || lifetime == .ephemeral else { throw ControlFailure("resume needs the word ephemeral") }
     guard lifetimes <= 1, conditions <= 1 else {
       throw ControlFailure(
         "found \(lifetimes) lifetimes and \(conditions) conditions; at most one of each is allowed")
@@ -80,6 +87,7 @@ package struct TupleWrite: Equatable {
     case .renewed(let time): line += " renewed=\(Self.milliseconds(time))"
     case .ephemeral: line += " ephemeral"
     }
+    if resumes { line += " resume" + (resumed.map { "=\($0)" } ?? "") }
     return line + options
   }
 

@@ -1,0 +1,124 @@
+// The connection with which `grapevine tuples hold` holds a tuple, through restarts of the agent.
+
+import Grapevine
+import GrapevineConsole
+import GrapevineControl
+import GrapevineCore
+import GrapevinePlatform
+
+/// Holds a tuple until it is released, or the agent reports the tuple's end.
+struct TupleHolder {
+  private let agent: String
+  private let value: [UInt8]
+  private var write: TupleWrite
+  private var path: String?
+  /// Nil while the agent is away.
+  private var connection: ControlConnection?
+  private var reported: ControlFailure?
+
+  /// Milliseconds between two attempts to reach the agent. Chosen here: a short part of an agent's restart.
+  private static let pause: Int32 = 100
+  /// Milliseconds for each answer. Chosen here: a running agent needs far less.
+  private static let timeout: Int32 = 10_000
+
+  init(_ call: TuplesCall, _ value: [UInt8]) {
+    (agent, self.value, write) = (call.agent, value, TupleWrite(key: call.write.key))
+    (write.length, write.lifetime, write.acknowledgement) = (value.count, .ephemeral, .taken)
+  }
+
+  static func log(_ text: String) { Standard.error("grapevine tuples hold: \(text)\n") }
+
+  /// Connects, and writes the tuple.
+  mutating func acquire() throws(ControlFailure) {
+    let hasReports: Bool = try connect()
+    var request: TupleWrite = write
+    if write.resumes, !hasReports { (request.resumes, request.condition) = (false, try releasedCondition()) }
+    try connection?.send(Array("\(request.putLine)\n".utf8) + value)
+    do throws(ControlFailure) {
+      write.resumed = try answer()[0]["version"]?.text.flatMap { TupleVersion($0) }
+      write.resumes = true
+    } catch {
+      if error.reason == nil { write.resumed = nil }
+      throw error
+    }
+  }
+
+  /// Ends the tuple, unless another connection holds it too.
+  mutating func release() { (connection, reported, write.resumes) = (nil, nil, false) }
+
+  /// Reads the agent's report, or writes the tuple if it is not held. Returns false when the tuple has ended for good.
+  mutating func maintain() -> Bool {
+    do throws(ControlFailure) {
+      if connection == nil {
+        try acquire()
+        if reported.take() != nil { Self.log("the tuple is written again") }
+      }
+      // A timeout is the usual result.
+      guard let connection, case .success(let line) = Result(catching: { try connection.next(within: 0) })
+      else { return true }
+      let reason: String? = line.flatMap { try? JSONReader.read($0[...]) }?["reason"]?.text
+      throw ControlFailure("the agent at \(connection.path) has disconnected", reason: reason)
+    } catch {
+      connection = nil
+      if let end = error.reason.flatMap(HoldEnd.init) {
+        Self.log(end.text)
+        return false
+      }
+      if error != reported { Self.log("the tuple is not held, and will be written again: \(error)") }
+      reported = error
+      return true
+    }
+  }
+
+  /// Waits until `maintain` is due, and returns true at once when another descriptor is readable. Without one, it waits briefly.
+  func wait(for other: Int32) -> Bool {
+    var waits: [pollfd] = [other, connection?.descriptor ?? -1].map {
+      pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
+    }
+    poll(&waits, 2, other < 0 || reported != nil ? Self.pause : -1)
+    return waits[0].revents != 0
+  }
+
+  /// Returns whether the agent reports ends, which 0.7.0 does not.
+  private mutating func connect() throws(ControlFailure) -> Bool {
+    let found: String = if let path { path } else { try MembersCommand.path(of: agent) }
+    connection = try ControlConnection(path: found, request: "keep-open reports")
+    path = found
+    do throws(ControlFailure) {
+      _ = try answer()
+      return true
+    } catch {
+      guard "\(error)".contains("keep-open takes no arguments") else { throw error }
+    }
+    connection = try ControlConnection(path: found, request: "keep-open", lineLimit: TuplesCommand.lineLimit)
+    _ = try answer()
+    return false
+  }
+
+  /// Stands in for `resume` at an agent of 0.7.0.
+  private func releasedCondition() throws(ControlFailure) -> TupleCondition {
+    try connection?.send(Array("tuple-get \(ControlLine.escaped(write.key.bytes))\n".utf8))
+    let lines: [JSONValue] = try answer()
+    guard lines.last?["ready"] == .bool(true) else { throw ControlFailure("the agent is not ready") }
+    guard let version = lines[0]["version"]?.text.flatMap({ TupleVersion($0) }) else { return .ifAbsent }
+    guard lines[0]["ephemeral"] == .bool(true), TupleRecord(lines[0])?.value == value else {
+      throw HoldEnd.replaced.failure
+    }
+    return .ifVersion(version)
+  }
+
+  /// Returns the lines of the next answer.
+  private func answer() throws(ControlFailure) -> [JSONValue] {
+    var lines: [JSONValue] = []
+    while lines.last?["end"] == nil {
+      guard let bytes = try connection?.next(within: Self.timeout),
+        let line = try? JSONReader.read(bytes[...])
+      else { throw ControlFailure("the agent at \(path ?? agent) has disconnected") }
+      if let error = line["error"]?.text {
+        throw ControlFailure(saidByAgent: error, reason: line["reason"]?.text)
+      }
+      lines.append(line)
+    }
+    return lines
+  }
+}
