@@ -78,9 +78,7 @@ struct PostgresSession {
   /// Connects. A running server that refuses the store's first connection shows a wrong setting, which no further attempt corrects.
   private mutating func connect() throws(PostgresFault) -> PostgresConnection {
     do { return try PostgresConnection(&address, mark: mark) } catch {
-      guard !hasConnected, !address.skipsStandbys, !address.isDown else { throw error }
-    }
-    do { return try PostgresConnection(&address, mark: mark) } catch {
+      guard !hasConnected, !address.skipsStandbys, address.isRefused else { throw error }
       throw PostgresFault(error.text, .fail)
     }
   }

@@ -29,9 +29,18 @@ struct ServerAddress {
     PQconninfoFree(options)
   }
 
-  /// Whether the server is unreachable, starting or stopping.
-  var isDown: Bool {
-    [PQPING_REJECT, PQPING_NO_RESPONSE].contains(withParameters { PQpingParams($0, $1, 1) })
+  /// Whether a running server refuses a connection, and not for lack of room (SQLSTATE 53300).
+  ///
+  /// `PQping` calls a full server healthy. libpq has the code of a refusal only in the text of a handle with that verbosity, which `PQreset`
+  /// connects again (https://www.postgresql.org/docs/current/libpq-control.html#LIBPQ-PQSETERRORVERBOSITY).
+  var isRefused: Bool {
+    guard ![PQPING_REJECT, PQPING_NO_RESPONSE].contains(withParameters { PQpingParams($0, $1, 1) }),
+      let handle = withParameters({ PQconnectStartParams($0, $1, 1) })
+    else { return false }
+    defer { PQfinish(handle) }
+    PQsetErrorVerbosity(handle, PQERRORS_VERBOSE)
+    PQreset(handle)
+    return PQstatus(handle) != CONNECTION_OK && strstr(PQerrorMessage(handle), "  53300: ") == nil
   }
 
   /// Makes one attempt, and returns libpq's handle. The next attempt tries this connection's host first: an old primary may have

@@ -234,6 +234,14 @@ import Testing
       #expect(try await write(1, at: "a", in: PostgresStateStore(server.address + " user=app")))
     }
 
+    @Test func `a new store waits for a server that has no free connection`() async throws {
+      try server.query("CREATE USER app CONNECTION LIMIT 0; GRANT CREATE ON SCHEMA public TO app")
+      async let isWritten = write(1, at: "a", in: PostgresStateStore(server.address + " user=app"))
+      try await Task.sleep(for: .seconds(1))
+      try server.query("ALTER USER app CONNECTION LIMIT -1")
+      #expect(try await isWritten)
+    }
+
     @Test func `alarms ring from the table, and waiting alarms start no entity`() async throws {
       _ = try await store.claim(key, as: Int.self)
       try server.query(
