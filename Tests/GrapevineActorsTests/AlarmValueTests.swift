@@ -8,7 +8,7 @@ import Testing
 
 struct Letters: AlarmValue {
   var times: [String: AlarmTime] = [:]
-  var dueAt: AlarmTime? { times.values.min() }
+  var dueAt: AlarmTime? { times["moving"] == nil ? times.values.min() : .now + .milliseconds(100) }
 }
 
 /// Sends one letter for each ring. The letter's name chooses what else the handler does.
@@ -116,6 +116,19 @@ struct AlarmValueTests {
       let statistics = await system.statistics
       #expect(statistics.dueAlarms == 1 && statistics.oldestAlarmAge >= .seconds(103))
       #expect(await system.node.metrics.prometheus.contains("\ngrapevine_actors_due_alarms 1\n"))
+    }
+  }
+
+  @Test func `a dueAt that keeps moving is reported, and gets the backoff of a failure`() async throws {
+    try await withPostman { postman, system in
+      var notices = system.node.notices.filter { $0.kind == .alarmFailed && $0.amount != nil }
+        .makeAsyncIterator()
+      try await postman.add(["moving"], at: .now)
+      let first = try #require(await notices.next())
+      let saved = store.row(at: key)?.alarm
+      let second = try #require(await notices.next())
+      #expect("\(first)".contains("dueAt has moved") && first.amount ?? .zero < second.amount ?? .zero)
+      #expect(store.row(at: key)?.alarm == saved && log.entries.isEmpty)
     }
   }
 

@@ -18,6 +18,8 @@ public final class StoredState<Value: Codable & Sendable>: Sendable {
     var waiters: Waiters<Void> = Waiters()
     var isClosed: Bool = false
     var isRinging: Bool = false
+    /// The alarm to which a ring has last followed a `dueAt` that had moved without an update.
+    var followed: AlarmTime?
   }
 
   private let state: Mutex<State>
@@ -167,8 +169,9 @@ extension StoredState: HostedState {
 
   private func ringForValue(_ handler: @Sendable () async throws -> Void) async throws {
     let before: Content = saved.withLock { $0 }
-    guard before.alarm(before: .now) != nil, let next = state.withLock({ $0.queue.value.dueAt }), next <= .now
-    else { return }
+    guard let due = before.alarm(before: .now) else { return }
+    if before.dueAt.map({ $0 > .now }) ?? true { try await followMove(from: due) }
+    guard let next = state.withLock({ $0.queue.value.dueAt }), next <= .now else { return }
     try await AlarmHandler.$state.withValue(ObjectIdentifier(self)) { try await handler() }
     let after: Content = state.withLock { $0.queue.value }
     guard !after.isHandled, after.dueAt == before.alarm || after.hasValue(of: before) else { return }
@@ -176,6 +179,18 @@ extension StoredState: HostedState {
       description:
         "alarm() has returned without changing the value, which is still due: record its work in an update, so that dueAt moves on"
     )
+  }
+
+  /// Reports a `dueAt` that has moved without an update. A setting may have changed, so its first move is saved. After a second move
+  /// the alarm stays due, and so gets the backoff of a failed ring.
+  private func followMove(from due: AlarmTime) async throws {
+    if state.withLock({ $0.followed }) != due {
+      try await apply(isRead: true) { $0.correctAlarm() }
+      let corrected: AlarmTime? = alarm
+      state.withLock { $0.followed = corrected }
+    }
+    throw ConfigurationError(
+      description: "dueAt has moved without an update: compute it from stored fields, and not from the clock")
   }
 
   package func close() async {
