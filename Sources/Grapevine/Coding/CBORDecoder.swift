@@ -83,7 +83,10 @@ extension CBORDecoder {
   func value<T: Decodable>(_ type: T.Type) throws -> T {
     // The casts are between a type and itself, which only the compiler does not know.
     if T.self == String.self { return unsafeBitCast(try text(), to: T.self) }
-    if let content = byteString() {
+    guard let head = input.view.content(at: Int(offset)) else { return try T(from: self) }
+    if head.major == .array, let list = input.view.list(type, head) { return list }
+    if head.major == .bytes {
+      let content: UnsafeRawBufferPointer = input.view.slice(at: head.next, count: head.count)
       if T.self == [UInt8].self { return unsafeBitCast([UInt8](content), to: T.self) }
       if T.self == ContiguousArray<UInt8>.self {
         return unsafeBitCast(ContiguousArray<UInt8>(content), to: T.self)
@@ -104,11 +107,6 @@ extension CBORDecoder {
       offset = head.next
     }
     return nil
-  }
-
-  private func byteString() -> UnsafeRawBufferPointer? {
-    guard let head = input.view.content(at: Int(offset)), head.major == .bytes else { return nil }
-    return input.view.slice(at: head.next, count: head.count)
   }
 
   func decode(_ type: Bool.Type) throws -> Bool { try bool() }

@@ -64,7 +64,7 @@ extension CBOROutput {
     } else if context != nil, let data = FoundationTypes.bytes(of: value) {
       data.withUnsafeBufferPointer { append(byteString: $0) }
     } else {
-      return false
+      return write(list: value)
     }
     return true
   }

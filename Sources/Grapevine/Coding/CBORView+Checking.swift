@@ -28,7 +28,9 @@ extension CBORView {
       case .text:
         guard isText(at: offset, count: head.count) else { return CodingFailure(.invalidText, offset: start) }
         offset += head.count
-      case .array: opened = head.count
+      case .array:
+        let run: (count: Int, end: Int) = leadingBytes(of: head)
+        (opened, offset) = (head.count - run.count, run.end)
       case .map: opened = 2 * head.count
       case .tag: continue  // The item it tags stands for both.
       }

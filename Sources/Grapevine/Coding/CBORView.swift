@@ -100,7 +100,9 @@ struct CBORView {
       pending -= 1
       switch head.major {
       case .bytes, .text: offset += head.count
-      case .array: pending += head.count
+      case .array:
+        let run: (count: Int, end: Int) = leadingBytes(of: head)
+        (pending, offset) = (pending + head.count - run.count, run.end)
       case .map: pending += 2 * head.count
       case .tag: pending += 1
       case .unsigned, .negative, .simple: break

@@ -14,6 +14,7 @@ package enum FoundationTypes {
       ObjectIdentifier.init)
   }
 
+  static func isData<T>(_: T.Type) -> Bool { dataType == ObjectIdentifier(T.self) }
   static func isDate<T>(_: T.Type) -> Bool { dateType == ObjectIdentifier(T.self) }
 
   /// Returns the content of `[UInt8]`, without copying it, or of `Data`; nil for other types.
