@@ -32,8 +32,11 @@ extension GossipMessage {
 
 /// The names of the types that have been asked for theirs: the runtime takes half a microsecond to spell one,
 /// which is as long as to encode a small message. Bounded by the number of message types in the program.
-private enum DefaultTags {
-  static let known = Mutex<[ObjectIdentifier: String]>([:])
+enum DefaultTags {
+  private static let known = Mutex<[ObjectIdentifier: String]>([:])
+
+  /// Returns nil for a type that states its tag, or was never asked for it.
+  static func derived(for type: Any.Type) -> String? { known.withLock { $0[ObjectIdentifier(type)] } }
 
   static func tag(of type: any GossipMessage.Type) -> String {
     known.withLock { known in

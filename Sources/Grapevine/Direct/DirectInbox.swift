@@ -51,8 +51,6 @@ final class DirectInbox {
   @exclusivity(unchecked) var endedAsks: [UInt64] = []
   /// Messages and questions dropped because the application has never read any.
   var unread: UInt64 { messages.unreadCount &+ questions.unreadCount &+ inquiries.unreadCount }
-  /// Messages and questions that a typed sequence could not decode.
-  var undecodable: UInt64 { messages.undecodableCount &+ questions.undecodableCount }
 
   /// The next deadline of a question, a count of receipts, or a call of an actor.
   var nextDeadline: Instant {

@@ -19,7 +19,6 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
   let general = DirectMailboxes.makeMailbox()
   private let state = Mutex(State())
   private let dropped = Atomic<UInt64>(0)
-  private let failures = Atomic<UInt64>(0)
 
   /// Creates a queue. Chosen here: 1,024 elements, and as many bytes as a queue of typed broadcasts.
   private static func makeMailbox() -> Mailbox<Element> {
@@ -28,10 +27,6 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
 
   /// The number of elements that were dropped because nothing read them.
   var unreadCount: UInt64 { dropped.load(ordering: .relaxed) }
-  /// The number of elements that a typed sequence could not decode.
-  var undecodableCount: UInt64 { failures.load(ordering: .relaxed) }
-
-  func countUndecodable() { failures.wrappingAdd(1, ordering: .relaxed) }
 
   /// Sets a callback for when a full queue has room again.
   func setOnRoom(_ onRoom: @escaping @Sendable () -> Void) {

@@ -55,7 +55,7 @@ public struct MemberQuestion: DirectContent, Sendable {
   ///   known. `CodingFailure` when a value cannot be encoded. `CancellationError`.
   public nonisolated(nonsending) func answer(_ content: some MessageContent) async throws {
     guard let node = node.node else { throw DirectError.notConnected }
-    let message = try content.encodedMessage()
+    let message = try node.encode(content)
     try await node.sendConfirmed { try $0.answer(call, with: message) }
   }
 }

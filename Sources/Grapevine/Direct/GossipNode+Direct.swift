@@ -20,7 +20,7 @@ extension GossipNode {
   ///   not confirm it; it may have received it. `CancellationError`; a long message is withdrawn, but the
   ///   member may have it.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to member: StableID) async throws {
-    let message = try content.encodedMessage()
+    let message = try encode(content)
     try await acquainted(with: [member]) { try await sendConfirmed { try $0.send(message, to: member) } }
   }
 
@@ -37,7 +37,7 @@ extension GossipNode {
     _ content: some MessageContent, to member: StableID,
     onProgress: @escaping @Sendable (_ bytes: Int, _ total: Int) -> Void
   ) async throws {
-    let message = try content.encodedMessage()
+    let message = try encode(content)
     let total = message.bytes.count
     try await acquainted(with: [member]) {
       try await sendConfirmed { try $0.send(message, to: member) { if $0 < total { onProgress($0, total) } } }
@@ -141,7 +141,7 @@ extension GossipNode {
   public nonisolated(nonsending) func ask(
     _ content: some MessageContent, of audience: Audience = .all, within time: Duration = .seconds(5)
   ) async throws -> MemberAnswers {
-    let message = try content.encodedMessage()
+    let message = try encode(content)
     let (endCall, isOnLoop) = (callEnder, isOnLoop)
     let ask: @Sendable (NodeClient) throws -> Attempt<MemberAnswers> = {
       try $0.ask(message, audience, lifetime: time, isOnLoop: isOnLoop, onCancel: endCall)
@@ -180,7 +180,7 @@ extension CountedBroadcast {
   package static nonisolated(nonsending) func send(
     _ content: some MessageContent, by node: GossipNode, within time: Duration
   ) async throws -> CountedBroadcast {
-    let message = try content.encodedMessage()
+    let message = try node.encode(content)
     let endCall = node.callEnder
     guard message.bytes.count > node.payloadLimit, !node.outbox.stagesLong(message.bytes.count) else {
       return try await node.retry { try $0.broadcastCounted(message, lifetime: time, onEnd: endCall) }

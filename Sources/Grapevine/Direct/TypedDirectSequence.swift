@@ -7,7 +7,8 @@ extension GossipNode {
   public nonisolated func directMessages<Value: GossipMessage>(
     of _: Value.Type
   ) -> TypedDirectSequence<TypedDirectMessage<Value>> {
-    TypedDirectSequence(client.directInbox.messages, Value.self, coding) { message, value in
+    TypedDirectSequence(client.directInbox.messages, Value.self, client.inbox, sender: { $0.run }) {
+      message, value in
       TypedDirectMessage(sender: message.sender, run: message.run, value: value)
     }
   }
@@ -24,7 +25,7 @@ extension GossipNode {
   public nonisolated func questions<Value: GossipMessage>(
     of _: Value.Type
   ) -> TypedDirectSequence<TypedQuestion<Value>> {
-    TypedDirectSequence(client.directInbox.questions, Value.self, coding) {
+    TypedDirectSequence(client.directInbox.questions, Value.self, client.inbox, sender: { $0.run }) {
       TypedQuestion(question: $0, value: $1)
     }
   }
@@ -61,16 +62,16 @@ public struct TypedQuestion<Value: GossipMessage>: Sendable {
 /// The direct messages or questions of one type, in order of arrival. Each is delivered to one reader.
 ///
 /// While an iterator exists, it receives them instead of `GossipNode.directMessages` or
-/// `GossipNode.questions`. Values that cannot be decoded are skipped; `GossipNode.Statistics.undecodable`
-/// counts them.
+/// `GossipNode.questions`. Values that cannot be decoded are skipped, with the notice `undecodable`.
 public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   private let makeReader: @Sendable () -> any TypedReading<Element>
 
   fileprivate init<Raw: DirectContent & Sendable, Value: GossipMessage>(
-    _ mailboxes: DirectMailboxes<Raw>, _: Value.Type, _ coding: CodingContext,
+    _ mailboxes: DirectMailboxes<Raw>, _: Value.Type, _ inbox: Inbox,
+    sender: @escaping @Sendable (Raw) -> MemberID,
     wrap: @escaping @Sendable (Raw, Value) -> Element
   ) {
-    makeReader = { TypedReader(mailboxes, coding, wrap: wrap) }
+    makeReader = { TypedReader(mailboxes, inbox, sender: sender, wrap: wrap) }
   }
 
   /// Creates an iterator, which from now on has a claim on the elements of the type.
@@ -99,27 +100,26 @@ private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMess
 {
   private let mailboxes: DirectMailboxes<Raw>
   private let mailbox: Mailbox<Raw>
-  private let coding: CodingContext
+  private let inbox: Inbox
+  private let sender: @Sendable (Raw) -> MemberID
   private let wrap: @Sendable (Raw, Value) -> Element
 
   init(
-    _ mailboxes: DirectMailboxes<Raw>, _ coding: CodingContext,
+    _ mailboxes: DirectMailboxes<Raw>, _ inbox: Inbox, sender: @escaping @Sendable (Raw) -> MemberID,
     wrap: @escaping @Sendable (Raw, Value) -> Element
   ) {
-    (self.mailboxes, self.coding, self.wrap) = (mailboxes, coding, wrap)
+    (self.mailboxes, self.inbox, self.sender, self.wrap) = (mailboxes, inbox, sender, wrap)
     mailbox = mailboxes.claim(Value.tag)
+    inbox.types.didUse(Value.self)
   }
 
   deinit { mailboxes.release(mailbox) }
 
   nonisolated(nonsending) func next() async -> Element? {
     while let raw = await mailbox.next() {
-      if let body = MessageEnvelope.body(of: raw.payload, tagged: Value.tag),
-        let value = try? BinaryCoding.decode(Value.self, from: body, context: coding)
-      {
+      if let value = inbox.decode(Value.self, tagged: raw.payload, from: sender(raw)) {
         return wrap(raw, value)
       }
-      mailboxes.countUndecodable()
     }
     return nil
   }

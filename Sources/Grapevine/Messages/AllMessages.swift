@@ -7,7 +7,7 @@ extension GossipNode {
   /// includes the messages for readers of a type or a topic. The first one begins with the messages that are
   /// queued for a reader.
   ///
-  /// It counts as a reader: messages that it has received are not kept for loops that start later. Start all
+  /// It counts as a reader: messages that it has received are not kept for a later loop over all messages. Start all
   /// loops before the node joins.
   ///
   /// ```swift

@@ -25,6 +25,8 @@ final class DeliveryBatch: @unchecked Sendable {
   @exclusivity(unchecked) var claimed: [Int] = []
   /// Whether a reader of `allMessages` has copies of the messages.
   @exclusivity(unchecked) var isCopied = false
+  /// Whether it has copies of messages that had no reader. No observer shares it, so it may grow until it is read.
+  @exclusivity(unchecked) private var isCollection: Bool = false
   /// How far readers are. It has an address of its own, so that a reader reaches it without counting references to the batch.
   let progress = UnsafeMutablePointer<ReadingProgress>.allocate(capacity: 1)
 
@@ -83,7 +85,35 @@ final class DeliveryBatch: @unchecked Sendable {
     progress.pointee.next.store(0, ordering: .relaxed)
     progress.pointee.handled.store(0, ordering: .relaxed)
     claimed.removeAll(keepingCapacity: true)
-    isCopied = false
+    (isCopied, isCollection) = (false, false)
+  }
+}
+
+// Collecting messages for a reader that begins later.
+extension DeliveryBatch {
+  /// The messages from which a batch deserves its place in the mailbox. Chosen here: eight such batches have a few thousand.
+  private static var enough: Int { 1_024 }
+
+  /// The number of unread messages that no reader of a tag or topic has claimed.
+  var unclaimedCount: Int {
+    let first: Int = buffer.count - unreadCount
+    return buffer.count - first - claimed.count { $0 >= first }
+  }
+
+  /// Whether a new batch has too few messages for a place. Large messages that a reader has had are not worth their memory.
+  var isSparse: Bool {
+    (1..<Self.enough).contains(buffer.count - claimed.count) && (!isCopied || buffer.larges.isEmpty)
+  }
+
+  func canCollect(_ later: DeliveryBatch) -> Bool {
+    isCollection && isCopied == later.isCopied && unreadCount == buffer.count && buffer.count < Self.enough
+      && buffer.hasRoom(forAllOf: later.buffer)
+  }
+
+  /// Appends the unclaimed messages of a later batch; call it only for an empty batch, or when it `canCollect` them.
+  func collect(_ later: DeliveryBatch) {
+    (isCollection, isCopied) = (true, later.isCopied)
+    later.forEachUnclaimed(from: 0) { buffer.append($0, of: later.buffer) }
   }
 }
 

@@ -32,7 +32,7 @@ extension GossipNode {
     _ content: some MessageContent, topic: String = "", order: MessageOrder = .unordered,
     level: DeliveryLevel = .reliable
   ) async throws {
-    let message = try content.encodedMessage()
+    let message = try encode(content)
     if topic.isEmpty, order == .unordered, message.bytes.count <= payloadLimit,
       try stage(message, level: level)
     {

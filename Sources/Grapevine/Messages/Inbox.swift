@@ -17,6 +17,8 @@ final class Inbox: Sendable {
     var isFinished = false
     /// Whether a message has gone to several readers.
     var hasShared: Bool = false
+    /// The messages that were dropped before any reader had them, since the last reader of all messages began.
+    var dropped: UInt64 = 0
   }
 
   /// The most batches that are queued for readers. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy
@@ -30,18 +32,16 @@ final class Inbox: Sendable {
   let coding: CodingContext = CodingContext()
   private let state = Mutex(State())
   private let unreadMessages = Atomic<UInt64>(0)
-  private let failures = Atomic<UInt64>(0)
   private let claimCount = Atomic<Int>(0)
   private let ownCount: Atomic<Int> = Atomic(0)
   private let confirms: Atomic<Bool> = Atomic(false)
   let totals: ClaimTotals = ClaimTotals()
+  let types: MessageTypes
+
+  init(notices: Feed<Notice>? = nil) { types = MessageTypes(notices: notices) }
 
   /// Messages dropped because the application has never read any.
   var unreadCount: UInt64 { unreadMessages.load(ordering: .relaxed) }
-  /// Typed messages with a value that could not be decoded.
-  var undecodableCount: UInt64 { failures.load(ordering: .relaxed) }
-
-  func countUndecodable() { failures.wrappingAdd(1, ordering: .relaxed) }
 
   /// Sets a callback for when a full mailbox has room again.
   func setOnRoom(_ onRoom: @escaping @Sendable () -> Void) {
@@ -127,17 +127,34 @@ extension Inbox {
         batch.forEachUnread { missed?.note($0) }
         return batch
       }
-      state.open.append(batch)
-      guard let displaced = mailbox.push(batch) else { return nil }
+      var queued: DeliveryBatch? = batch
+      mailbox.unlessRead { if batch.isSparse { queued = Self.collect(batch, &state) } }
+      if queued !== batch { carried = batch }
+      guard let queued else { return nil }
+      state.open.append(queued)
+      guard let displaced = mailbox.push(queued) else { return nil }
       state.open.removeAll { $0 === displaced }
       if isAwaited(displaced) {
-        unreadMessages.wrappingAdd(UInt64(displaced.unreadCount), ordering: .relaxed)
+        let count = UInt64(displaced.unclaimedCount)
+        unreadMessages.wrappingAdd(count, ordering: .relaxed)
+        if !displaced.isCopied { state.dropped += count }
       }
       return displaced
     }
     // Outside of the lock: a handler may begin or end a claim.
     for call in consume calls { call.run() }
     recycle(&displaced)
+    recycle(&carried)
+  }
+
+  /// Copies the messages that wait for a later reader, so that the mailbox keeps as much of a trickle as of a flood.
+  ///
+  /// - Returns: A new batch with the copies; nil when the last batch had room.
+  private static func collect(_ batch: DeliveryBatch, _ state: inout State) -> DeliveryBatch? {
+    let last: DeliveryBatch? = state.open.last.flatMap { $0.canCollect(batch) ? $0 : nil }
+    let collection: DeliveryBatch = last ?? state.spare.popLast() ?? DeliveryBatch()
+    collection.collect(batch)
+    return last == nil ? collection : nil
   }
 
   /// Whether a batch's unread messages count as unread. They do not in a program that reads `allMessages` alone.
@@ -248,6 +265,9 @@ extension Inbox {
       let left: Int? = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
       let queue: ClaimQueue =
         left.map { state.left.remove(at: $0) } ?? ClaimQueue(claim, totals: totals, handler: handler)
+      if claim.isForAll, case let count = exchange(&state.dropped, with: 0), count > 0, claim.includesLosses {
+        queue.append(GossipNode.MessageLoss(reason: .unread, count: count))
+      }
       mailbox.withUnreadElements { $0.move(to: queue) }
       state.claims.insert(queue)
       if claim.includesLosses { state.lossReaders[ObjectIdentifier(queue)] = queue }

@@ -125,6 +125,9 @@ final class Mailbox<Element: Sendable>: Sendable {
     }
   }
 
+  /// Calls `body` unless there is a reader or the queue has ended. No reader begins meanwhile.
+  func unlessRead(_ body: () -> Void) { state.withLock { if $0.readers == 0, !$0.isFinished { body() } } }
+
   /// Whether there is a reader.
   var isRead: Bool { state.withLock { $0.readers > 0 } }
 

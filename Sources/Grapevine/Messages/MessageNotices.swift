@@ -9,7 +9,7 @@ extension Notice.Kind {
   }
 
   /// The node had fetched messages of its absence before the program subscribed to their topic, `name`.
-  package static let subscribedLate: Notice.Kind = Notice.Kind("subscribedLate") { notice in
+  public static let subscribedLate: Notice.Kind = Notice.Kind("subscribedLate") { notice in
     "the subscription to \(notice.quotedName) may lack messages from this node's absence, which arrived before it began: "
       + "if you need them, subscribe before the node joins (--topic of agents)"
   }

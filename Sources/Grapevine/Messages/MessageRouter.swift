@@ -23,6 +23,8 @@ public struct MessageRouter: Sendable {
   private typealias Handler = @Sendable ([UInt8], Message, CodingContext?) async throws -> Void
 
   private var handlers: [String: Handler] = [:]
+  /// The types that are handled under their own tags.
+  private var types: [any GossipMessage.Type] = []
   private var fallback: @Sendable (Message) async throws -> Void = { _ in }
 
   /// Creates a router that ignores every message.
@@ -39,6 +41,7 @@ public struct MessageRouter: Sendable {
     _ type: Value.Type, tag: String? = nil,
     _ handler: @escaping @Sendable (Value, Message) async throws -> Void
   ) {
+    if tag == nil { types.append(type) }
     let tag = tag ?? type.tag
     handlers[tag] = { bytes, message, coding in
       guard let body = MessageEnvelope.body(of: bytes, tagged: tag) else { return }
@@ -67,13 +70,16 @@ public struct MessageRouter: Sendable {
 
   /// Calls the handlers of messages until there are no more, or one throws.
   ///
-  /// Messages that cannot be decoded are skipped.
+  /// Messages that cannot be decoded are skipped, with the notice `undecodable`.
   public func run(_ messages: Messages) async throws {
+    for type in types { messages.inbox.types.didUse(type) }
     for await message in messages {
       do {
         try await route(message, coding: messages.inbox.coding)
-      } catch is CodingFailure {
-        messages.inbox.countUndecodable()
+      } catch let failure as CodingFailure {
+        // The fallback may fail too, and other members choose its tags.
+        let tag: String = MessageEnvelope.split(Array(message.payload))?.tag ?? ""
+        messages.inbox.types.didFail(tag: handlers[tag] == nil ? "" : tag, from: message.sender, failure)
       }
     }
   }

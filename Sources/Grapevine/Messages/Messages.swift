@@ -56,7 +56,7 @@ public struct Messages: AsyncSequence, Sendable {
 /// The typed messages of one tag that a node delivers, decoded.
 ///
 /// While an iterator exists, it receives the messages of the tag instead of `GossipNode.messages`. Messages
-/// that cannot be decoded are skipped; `GossipNode.Statistics.undecodable` counts them.
+/// that cannot be decoded are skipped, with the notice `undecodable`.
 public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   /// A decoded message and its sender.
   public struct Element: DatedMessage, Sendable {
@@ -83,16 +83,21 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   let inbox: Inbox
   /// The topic of the messages; nil for those of any topic and of none.
   var topic: String?
+  /// The topic to which a loop subscribes with its first call.
+  var subscription: Topic?
 
   /// Creates an iterator, which from now on has a claim on the messages of the tag.
-  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic) }
+  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription) }
 
   /// Waits for messages and decodes them on the caller's side.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let reading: ClaimedReading
+    @usableFromInline var unsubscribed: Topic?
 
-    init(_ inbox: Inbox, _ topic: String?) {
+    init(_ inbox: Inbox, _ topic: String?, _ subscription: Topic?) {
+      unsubscribed = subscription
       reading = ClaimedReading(inbox, Claim(tag: Array(Value.tag.utf8), topic: topic.map { Array($0.utf8) }))
+      inbox.types.didUse(Value.self)
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
@@ -104,6 +109,10 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
+      if let topic = unsubscribed {
+        guard await topic.trySubscribing() else { return nil }
+        unsubscribed = nil
+      }
       if let message = takeMessage() { return message }
       return await nextMessage()
     }
@@ -127,23 +136,29 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
 
     @inlinable
     func decode(_ raw: TopicMessages.Element) -> Element? {
-      (try? reading.value(Value.self, tagged: raw.payload)).map { Element($0, of: raw) }
+      reading.value(Value.self, of: raw).map { Element($0, of: raw) }
     }
   }
 }
 
 extension ClaimedReading {
-  /// Decodes a message whose tag the claim has compared, and counts a failure.
   @usableFromInline
-  func value<Value: Decodable>(_: Value.Type, tagged bytes: [UInt8]) throws -> Value {
+  func value<Value: GossipMessage>(_ type: Value.Type, of raw: TopicMessages.Element) -> Value? {
+    inbox.decode(type, tagged: raw.payload, from: raw.sender)
+  }
+}
+
+extension Inbox {
+  /// Decodes a message whose tag the caller has compared, or reports why it cannot.
+  func decode<Value: Decodable>(_: Value.Type, tagged bytes: [UInt8], from sender: MemberID) -> Value? {
     do {
       return try bytes.withUnsafeBytes {
         try BinaryCoding.decode(
-          Value.self, from: UnsafeRawBufferPointer(rebasing: $0[(1 + Int($0[0]))...]), context: inbox.coding)
+          Value.self, from: UnsafeRawBufferPointer(rebasing: $0[(1 + Int($0[0]))...]), context: coding)
       }
     } catch {
-      inbox.countUndecodable()
-      throw error
+      types.didFail(tag: MessageEnvelope.split(bytes)?.tag ?? "", from: sender, error)
+      return nil
     }
   }
 }

@@ -68,9 +68,9 @@ public struct Topic: Sendable {
   /// Its messages; see `GossipNode.messages(topic:)`.
   public var messages: TopicMessages { node.messages(topic: name) }
 
-  /// Returns its typed messages of one kind.
+  /// Returns its typed messages of one kind. A loop subscribes, as a loop over the topic itself does.
   public func messages<Value: GossipMessage>(of type: Value.Type) -> TypedMessages<Value> {
-    node.messages(of: type, topic: name)
+    TypedMessages(inbox: node.client.inbox, topic: name, subscription: self)
   }
 }
 
@@ -110,7 +110,8 @@ extension Topic: AsyncSequence {
   }
 
   /// Subscribes, or reports why it cannot.
-  private func trySubscribing() async -> Bool {
+  @usableFromInline
+  func trySubscribing() async -> Bool {
     do { try await subscribe() } catch {
       node.client.notices.send(Notice(.topicRefused, name: "\"\(name.prefix(80))\": \(error)"))
       return false

@@ -21,7 +21,7 @@ extension GossipNode {
   public nonisolated(nonsending) func broadcast(
     urgent content: some MessageContent, topic: String = ""
   ) async throws {
-    let message = try content.encodedMessage()
+    let message = try encode(content)
     try await retry { try $0.broadcastUrgent(message, topic: Array(topic.utf8)) }
   }
 }

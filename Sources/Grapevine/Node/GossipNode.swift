@@ -460,7 +460,7 @@ extension GossipNode {
     return Statistics(
       core: client.driver.node.counters, transport: client.driver.transport.counters,
       unread: client.inbox.unreadCount &+ client.directInbox.unread, missed: client.missedCount,
-      undecodable: client.inbox.undecodableCount &+ client.directInbox.undecodable,
+      undecodable: client.inbox.types.failureCount,
       eventsLost: client.events.lostCount &+ client.transfers.lostCount
         &+ (client.log?.lostCount ?? 0),
       snapshotsWritten: snapshots.written,

@@ -9,7 +9,7 @@ import Synchronization
 /// Every member is used on the loop's thread only, except `inbox` and `outbox`, which are made for two. Those that
 /// each step uses have no runtime exclusivity checks: nothing reenters a step.
 final class NodeClient: EventLoopClient, @unchecked Sendable {
-  let inbox = Inbox()
+  let inbox: Inbox
   let outbox: Outbox
   let driver: NodeDriver
   /// Messages that were removed from the outbox.
@@ -95,6 +95,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     keeper: SnapshotKeeper?, tupleKeeper: TupleKeeper?, signer: (any FactAuthority)?, log: NodeLog?
   ) throws(ConfigurationError) {
     (self.log, notices) = (log, Feed(log: log))
+    inbox = Inbox(notices: notices)
     driver = try NodeDriver(
       configuration: configuration, transport: transport, advertised: advertised, keeper: keeper,
       tupleKeeper: tupleKeeper, signer: signer)

@@ -207,6 +207,29 @@ public struct DeliveryBuffer: ~Copyable {
       Arrival(sentAt: CoarseTime(now), traits: []), topic: topic)
   }
 
+  /// Whether all messages of another buffer fit.
+  package func hasRoom(forAllOf other: borrowing DeliveryBuffer) -> Bool {
+    let (messages, bytes, large): (Int, Int, Int) = (other.count, other.bytesUsed, other.largeBytes)
+    return count + messages <= records.count && bytesUsed + bytes <= storage.count
+      && largeBytes + large <= Self.largeLimit
+  }
+
+  /// Appends a message of another buffer, and shares a large payload; call only when there is room for it.
+  package mutating func append(_ index: Int, of other: borrowing DeliveryBuffer) {
+    var record: Record = other.record(index)
+    guard record.isLarge else {
+      return append(
+        origin: record.origin.value, sequence: record.sequence, level: record.level,
+        isTagged: record.isTagged,
+        hops: record.hops, Arrival(sentAt: record.sentAt, traits: record.traits), topic: other.topic(index),
+        payload: other.payload(index))
+    }
+    larges.append(other.larges[Int(record.offset)])
+    record.offset = UInt32(truncatingIfNeeded: larges.count - 1)
+    records[count] = record
+    (count, largeBytes) = (count &+ 1, largeBytes &+ Int(record.length))
+  }
+
   /// Appends a message with a topic; call only when the buffer `accepts` both together.
   mutating func append(
     origin: UInt64, sequence: UInt64, level: DeliveryLevel, isTagged: Bool, hops: UInt8,

@@ -32,7 +32,7 @@ extension Node {
 
 extension Notice.Kind {
   /// Messages of unknown age count as history, although they may have been sent after this member joined.
-  package static let messagesUndated: Notice.Kind = Notice.Kind("messagesUndated") { _ in
+  public static let messagesUndated: Notice.Kind = Notice.Kind("messagesUndated") { _ in
     "messages that a member has kept over a reboot count as history, because their age is unknown. Some may be new to this member: "
       + "reload what depends on messages, and give this member a data directory"
   }
