@@ -31,6 +31,8 @@ struct OrderWitness {
     var order: MessageOrder
     /// Its past and itself; empty unless it is causal.
     var clock: [UInt64]
+    /// The same with all history that its sender had delivered, of which it may name a part.
+    var wholePast: [UInt64]
   }
 
   private struct Run {
@@ -82,7 +84,7 @@ struct OrderWitness {
     messages.append(
       Message(
         run: run, sequence: sent.id.sequence, topic: sent.shape.topic, order: sent.shape.order,
-        clock: isCausal ? runs[run].dependencies : []))
+        clock: isCausal ? runs[run].dependencies : [], wholePast: isCausal ? runs[run].clock : []))
   }
 
   mutating func didReportGap(passing: Int?, missing: Int?, at run: Int, time: Instant) {
@@ -173,7 +175,10 @@ struct OrderWitness {
     let causal: Int =
       (min(late, early)...early).last { messages[$0].order == .causal && follows(early, $0) } ?? early
     return gaps[..<gaps.boundary { $0.time > inversion.time }].reversed().contains { gap in
-      if let named = gap.passing, follows(early, named) || follows(causal, named), follows(named, late) {
+      if let named = gap.passing, follows(early, named) || follows(causal, named),
+        follows(named, late)
+          || messages[named].wholePast[entry: messages[late].run] >= messages[late].sequence
+      {
         return true
       }
       return gap.missing.map { follows($0, late) } ?? false
