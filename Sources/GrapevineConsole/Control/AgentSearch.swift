@@ -82,11 +82,11 @@ package struct AgentSearch {
     }
     guard let port = UInt16(agent) else { return agent }
     let paths = places.map { $0.path(port: port) }
+    if let living = paths.first(where: { access($0, F_OK) == 0 && !UnixSocket.isDead($0) }) { return living }
+    let started: [String] = places.flatMap { $0.startedSockets(port: port) }
     // A dead agent's socket makes a more helpful error than a missing one.
-    return paths.first { access($0, F_OK) == 0 && !UnixSocket.isDead($0) } ?? paths.first {
-      access($0, F_OK) == 0
-    }
-      ?? paths.first ?? agent
+    let dead: String? = paths.first { access($0, F_OK) == 0 }
+    return started.first ?? dead ?? paths.first ?? agent
   }
 
   /// Returns the socket of the only agent that runs here.
@@ -100,6 +100,7 @@ package struct AgentSearch {
         failures.append(error)
       }
     }
+    if living.isEmpty { living = places.flatMap { $0.startedSockets() } }
     guard let first = living.first else { throw nobody(failures) }
     guard living.count == 1 else {
       throw ControlFailure(

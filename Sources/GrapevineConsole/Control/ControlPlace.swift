@@ -112,6 +112,14 @@ package struct ControlPlace: Equatable, Sendable {
     fileNames(in: directory)?.contains { GroupSocket.isTrusted("\(directory)/\($0)") } == true
   }
 
+  /// Returns the sockets of running agents that Python's `start` shares. `Python/grapevine/_seat.py` names them.
+  func startedSockets(port: UInt16? = nil) -> [String] {
+    guard (try? check()) != nil, let names = fileNames(in: directory) else { return [] }
+    let prefix: String = port.map { "start-\($0)-" } ?? "start-"
+    let sockets: [String] = names.filter { $0.hasPrefix(prefix) && $0.hasSuffix(".sock") }
+    return sockets.sorted().map { "\(directory)/\($0)" }.filter { !UnixSocket.isDead($0) }
+  }
+
   /// Returns the sockets in the directory, including dead ones, sorted by port; none when there is no
   /// directory.
   package func sockets() throws(ControlFailure) -> [String] {
