@@ -1,6 +1,7 @@
 """One connection to an agent."""
 
 import contextlib
+import math
 import os
 import socket
 import threading
@@ -46,6 +47,7 @@ class Connection:
         with _forking:
             self._socket = socket.socket(socket.AF_UNIX)
             _sockets.add(self._socket)
+        self._duplicate: socket.socket | None = None
         self._runner: Runner = runner
         self._process: int = os.getpid()
         self._decoder = Decoder()
@@ -60,7 +62,12 @@ class Connection:
 
     def __del__(self) -> None:
         with contextlib.suppress(AttributeError):
-            self._socket.close()
+            self._release()
+
+    def _release(self) -> None:
+        self._socket.close()
+        if self._duplicate:
+            self._duplicate.close()
 
     def close(self) -> None:
         """Ends the connection, and wakes its reader. The descriptor stays valid for that reader."""
@@ -68,7 +75,7 @@ class Connection:
             if self._process == os.getpid():
                 self._socket.shutdown(socket.SHUT_RDWR)
             else:
-                self._socket.close()
+                self._release()
 
     def did_handle(self) -> None:
         """Confirms that the lines of `read` were handled."""
@@ -79,6 +86,7 @@ class Connection:
         return self._is_torn
 
     def send(self, data: bytes) -> None:
+        self._is_torn = True
         self._outgoing = memoryview(bytes(self._outgoing) + data if self._outgoing else data)
         try:
             self._flush()
@@ -97,6 +105,21 @@ class Connection:
         self._is_torn = False
         if not await self._runner.wait(deadline, self._socket.fileno(), bool(self._outgoing)):
             raise Silent("the agent does not answer")
+        return self.receive() or []
+
+    async def wait_beside_reader(self) -> bool:
+        """Waits for bytes or the end, while another task may `read`. Returns False in a fork."""
+        if self._process != os.getpid():
+            return False
+        if not self._duplicate:
+            # An event loop has one reader for each descriptor.
+            with _forking:
+                self._duplicate = self._socket.dup()
+                _sockets.add(self._duplicate)
+        return await self._runner.wait(math.inf, self._duplicate.fileno()) and self._process == os.getpid()
+
+    def receive(self) -> list[Line] | None:
+        """Returns the next lines without waiting, or None if the socket is empty."""
         self._is_torn = True
         try:
             self._flush()
@@ -106,7 +129,7 @@ class Connection:
         try:
             chunk: bytes = self._socket.recv(_READ_BYTES)
         except BlockingIOError:
-            return []
+            return None
         if not chunk:
             raise ConnectionError("the agent has disconnected")
         return self._decoder.lines(chunk)
@@ -115,7 +138,6 @@ class Connection:
         """Sends requests, and returns their answers. It discards those of interrupted calls."""
         if self._is_torn:
             raise NotSent("an earlier call was interrupted")
-        self._is_torn = True
         self.send(b"".join(requests))
         self._unanswered += len(requests)
         answers: list[Answer] = []

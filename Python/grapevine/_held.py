@@ -1,31 +1,30 @@
 """Ephemeral tuples: the connection with which they end, and their return after a restart of the agent."""
 
+import contextlib
 import itertools
-from typing import NamedTuple
+import math
+from collections import deque
+from dataclasses import dataclass
 
 from . import _protocol as protocol
-from ._connection import Connection, Silent
-from ._link import Link, exchange, is_premature, log
-from ._protocol import Answer, Entry, Line, Unconfirmed
-from ._runner import Gate
+from ._connection import Connection, NotSent
+from ._link import Link, check_unsent, is_premature, log
+from ._protocol import Line
+from ._runner import Gate, deadline_after
 
-# Tuples that are written again at once. Chosen here: a timeout discards little work.
+# Tuples that are written again at once. Chosen here: a lost connection leaves few versions unknown.
 _BATCH: int = 256
+# Seconds between two reads of reports, so that not each answer wakes their reader. Chosen here.
+_READER_PAUSE: float = 0.005
 
 
-class _Held(NamedTuple):
-    # The last confirmed value. None for a key that is not written again.
+@dataclass
+class _Write:
+    key: str
+    request: bytes
+    # None unless the tuple is to be held afterwards.
     value: bytes | None
-    # The run of the agent that has written it; empty after a write without an answer.
-    writer: str = ""
-
-    def is_still(self, present: Entry) -> bool:
-        """Whether no other writer has replaced it. A killed agent's tuple stays for some seconds."""
-        return present.is_ephemeral and present.value == self.value and present.version.endswith(self.writer)
-
-
-def _writer(confirmation: Line) -> str:
-    return str(confirmation.get("version", "")).partition("@")[2]
+    answer: Line
 
 
 class HeldTuples:
@@ -33,106 +32,158 @@ class HeldTuples:
         self._link: Link = link
         self._gate: Gate = link.runner.gate(1)
         self._connection: Connection | None = None
-        self._values: dict[str, _Held] = {}
+        self._has_reports: bool = True
+        # The last confirmed value, or None if it is not written again; and its version, if that is known.
+        self._held: dict[str, tuple[bytes | None, str]] = {}
         # The keys that the present connection has not written yet.
         self._missing: set[str] = set()
+        self._pending: deque[_Write] = deque()
 
     def __contains__(self, key: str) -> bool:
-        return key in self._values
+        return any(write.key == key for write in self._pending.copy()) or key in self._held
 
     def forget(self, key: str) -> None:
         """Keeps a key from being written again, even if its removal cannot reach the agent."""
-        if key in self._values:
-            self._values[key] = _Held(None)
+        for write in self._pending.copy():
+            if write.key == key:
+                write.value = None
+        if key in self._held:
+            self._held[key] = None, ""
 
     async def write(self, key: str, request: bytes, held: bytes | None, deadline: float) -> Line:
         """Sends a write or a removal, after all earlier ones. `held` is the value if it is ephemeral."""
+        write = _Write(key, request, held, {})
+        await self._run([write], deadline)
+        return protocol.checked([write.answer])
 
-        async def step() -> Line:
-            connection: Connection = await self._restored(deadline)
-            before: _Held | None = self._values.get(key)
-            # Without an answer, this write is not repeated, and only a confirmed value returns.
-            self._values[key] = _Held(before.value if before and held is not None else None)
-            try:
-                answer: Answer = (await self._exchange(connection, [request], deadline, True))[0]
-                last: Line = protocol.checked(answer)
-            except (OSError, protocol.Error) as error:
-                if isinstance(error, (Unconfirmed, TimeoutError)) or getattr(error, "reason", "") == "store":
-                    raise
-                # Nothing was written.
-                self._values[key] = before or _Held(None)
-                if not before:
-                    del self._values[key]
-                raise
-            self._values[key] = _Held(held, _writer(last))
-            if held is None:
-                del self._values[key]
-            return last
+    async def restore(self, deadline: float) -> None:
+        """Writes the tuples again if the connection was lost."""
+        if self._held or self._pending:
+            await self._run([], deadline)
+
+    async def _run(self, writes: list[_Write], deadline: float) -> None:
+        async def step() -> None:
+            await self._exchange(await self._restored(deadline), writes, deadline, bool(writes))
 
         await self._link.enter(self._gate, deadline)
         try:
-            return await self._link.retry(step, deadline)
+            await self._link.retry(step, deadline)
         finally:
             self._gate.leave()
 
-    async def restore(self, deadline: float) -> None:
-        """Checks the connection, and writes the tuples again if it is a new one."""
+    async def _restored(self, deadline: float) -> Connection:
+        """Returns the connection, once the agent has decided about each tuple."""
+        if self._connection and self._connection.is_torn:
+            self._disconnect()
+        connection: Connection = self._connection or await self._connect(deadline)
+        while self._missing:
+            keys: list[str] = [] if self._pending else list(itertools.islice(self._missing, _BATCH))
+            writes: list[_Write] = [write for key in keys if (write := await self._resumption(key, deadline))]
+            await self._exchange(connection, writes, deadline, False)
+        return connection
 
-        async def step() -> None:
-            await self._exchange(await self._restored(deadline), [b"health\n"], deadline, False)
+    async def _connect(self, deadline: float) -> Connection:
+        try:
+            connection, self._has_reports = await self._link.open(deadline, "reports"), True
+        except ConnectionError as error:
+            # An agent of 0.7.0 answers with the usage.
+            if "keep-open" not in str(error):
+                raise
+            connection, self._has_reports = await self._link.open(deadline), False
+        self._link.require_keep_open("ephemeral tuples")
+        self._missing, self._connection = set(self._held), connection
+        self._link.runner.spawn(lambda: self._read_reports(connection))
+        return connection
 
-        if self._values:
-            await self._link.enter(self._gate, deadline)
-            try:
-                await self._link.retry(step, deadline)
-            finally:
-                self._gate.leave()
+    async def _resumption(self, key: str, deadline: float) -> _Write | None:
+        value, version = self._held[key]
+        condition: str = f"resume={version}" if version else "resume"
+        if not self._has_reports:
+            found: Line = (await self._link.ask([protocol.request("tuple-get", key)], deadline, None))[0][0]
+            condition = f"if-version={found['version']}" if "version" in found else "if-absent"
+            if "version" in found and not ("ephemeral" in found and protocol.value(found) == value):
+                value = None
+        if value is None:
+            self._end(key, "replaced")
+            return None
+        return _Write(key, protocol.put(key, value, "ephemeral", condition, "no-wait"), value, {})
 
     async def _exchange(
-        self, connection: Connection, requests: list[bytes], deadline: float, is_write: bool
-    ) -> list[Answer]:
+        self, connection: Connection, writes: list[_Write], deadline: float, is_write: bool
+    ) -> None:
         try:
-            answers: list[Answer] = await exchange(connection, requests, deadline, is_write)
-        except OSError as error:
-            # After a timeout the connection stays, and with it the tuples.
-            if not isinstance(error, (Silent, TimeoutError)):
-                connection.close()
-                self._connection = None
+            connection.send(b"".join([write.request for write in writes]))
+            self._pending += writes
+            while self._pending:
+                self._handle(await connection.read(deadline))
+            connection.did_handle()
+        except BaseException as error:
+            # After a timeout or a cancellation the connection stays, and with it the tuples.
+            if connection.is_torn:
+                self._pending += [] if isinstance(error, NotSent) else [w for w in writes if not w.answer]
+                self._disconnect()
+            if is_write:
+                check_unsent(error)
             raise
-        if any(map(is_premature, answers)):
+        if any(is_premature([write.answer]) for write in writes):
             raise ConnectionError("it is leaving")
-        return answers
 
-    async def _restored(self, deadline: float) -> Connection:
-        """Returns the connection, once it holds all tuples that no other writer has replaced."""
-        if not self._connection:
-            new: Connection = await self._link.open(deadline)
-            self._link.require_keep_open("ephemeral tuples")
-            self._values = {key: held for key, held in self._values.items() if held.value is not None}
-            self._connection, self._missing = new, set(self._values)
-        connection: Connection = self._connection
-        while self._missing:
-            keys: list[str] = list(itertools.islice(self._missing, _BATCH))
-            reads: list[bytes] = [protocol.request("tuple-get", key) for key in keys]
-            writes: dict[str, bytes] = {}
-            for key, answer in zip(keys, await self._exchange(connection, reads, deadline, False)):
-                present: Entry | None = protocol.entry(answer[0]) if len(answer) > 1 else None
-                value: bytes | None = self._values[key].value
-                if value is not None and (not present or self._values[key].is_still(present)):
-                    condition: str = f"if-version={present.version}" if present else "if-absent"
-                    writes[key] = protocol.put(key, value, "ephemeral", condition, "no-wait")
-                    continue
-                if value is not None:
-                    log.warning("another writer has replaced the tuple %r, so it is not written again", key)
-                self._values.pop(key, None)
-                self._missing.remove(key)
-            writers: dict[str, str] = {key: self._values[key].writer for key in writes}
-            self._values |= {key: _Held(self._values[key].value) for key in writes}
-            answers: list[Answer] = await self._exchange(connection, list(writes.values()), deadline, False)
-            for key, (last,) in zip(writes, answers):
-                self._values[key] = _Held(self._values[key].value, _writer(last) or writers[key])
-                if last.get("reason") != "condition":
-                    self._missing.remove(key)
-                    if "error" in last:
-                        log.error("the tuple %r cannot be written again: %s", key, last["error"])
-        return connection
+    async def _read_reports(self, connection: Connection) -> None:
+        """Reads between the writes: reports that the socket has no room for would end with the agent."""
+        while connection is self._connection and await connection.wait_beside_reader():
+            await self._gate.enter(math.inf)
+            try:
+                if connection is self._connection and not connection.is_torn:
+                    with contextlib.suppress(OSError):
+                        for lines in iter(connection.receive, None):
+                            self._handle(lines)
+                        connection.did_handle()
+                if connection is self._connection and connection.is_torn:
+                    return self._disconnect()
+            finally:
+                self._gate.leave()
+            await self._link.runner.wait(deadline_after(_READER_PAUSE))
+
+    def _disconnect(self) -> None:
+        """Ends the connection, after reading its last reports."""
+        while self._pending:
+            self._did_not_confirm(self._pending.pop())
+        connection, self._connection = self._connection, None
+        if connection:
+            with contextlib.closing(connection), contextlib.suppress(ConnectionError):
+                for lines in iter(connection.receive, None):
+                    self._handle(lines)
+
+    def _handle(self, lines: list[Line]) -> None:
+        """Applies reports and answers in their order, also the answers to calls that have timed out."""
+        for line in lines:
+            if line.get("event") == "ended":
+                self._end(protocol.key(line), line["reason"])
+            elif self._pending and ("end" in line or "error" in line):
+                self._did_answer(self._pending[0], line)
+                self._pending.popleft().answer = line
+
+    def _did_answer(self, write: _Write, line: Line) -> None:
+        key, reason = write.key, line.get("reason", "")
+        if reason == "condition" or is_premature([line]):
+            return
+        if reason in ("removed", "replaced") or "error" not in line and write.value is None:
+            self._end(key, reason)
+        elif "error" not in line:
+            self._held[key] = write.value, line["version"]
+        elif reason == "store":
+            self._did_not_confirm(write)
+        elif key in self._missing:
+            log.error("the tuple %r cannot be written again: %s", key, line["error"])
+        self._missing.discard(key)
+
+    def _did_not_confirm(self, write: _Write) -> None:
+        """Forgets the version. The write is not repeated, and only a confirmed value returns."""
+        if write.key in self._held:
+            self._held[write.key] = None if write.value is None else self._held[write.key][0], ""
+
+    def _end(self, key: str, reason: str) -> None:
+        is_own: bool = key not in self._missing and any(write.key == key for write in self._pending)
+        self._missing.discard(key)
+        if self._held.pop(key, (None, ""))[0] is not None and reason == "replaced" and not is_own:
+            log.warning("another writer has replaced the tuple %r, so it is not written again", key)

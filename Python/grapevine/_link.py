@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 
 from . import _search
 from ._connection import Connection, NotSent
-from ._protocol import Answer, Error, Unavailable, Unconfirmed, checked
+from ._protocol import Answer, Error, Line, Unavailable, Unconfirmed, checked, request
 from ._runner import Gate, Result, Runner
 
 log: logging.Logger = logging.getLogger("grapevine")
@@ -31,6 +31,8 @@ class Link:
         self.keeps_open: bool = True
         # Called with the cause while the agent is away.
         self.while_away: Callable[[OSError], None] = lambda _: None
+        # Whether a read has warned since the agent was last in touch with another member.
+        self.has_warned: bool = False
         self._agent: str = agent
         self._all: set[weakref.ref[Connection]] = set()
         self.reset()
@@ -62,10 +64,17 @@ class Link:
         if not self.keeps_open:
             raise Error(f"{feature} need an agent of Grapevine 0.7.0 or later: upgrade it", "version")
 
-    async def open(self, deadline: float) -> Connection:
+    def warn_if_cut_off(self, last: Line) -> None:
+        """Logs the first read of each partition."""
+        had_warned, self.has_warned = self.has_warned, bool(last.get("cutOff"))
+        if last.get("cutOff") and not had_warned:
+            log.warning("a read may be incomplete or outdated: the agent reaches no other member")
+
+    async def open(self, deadline: float, *options: str) -> Connection:
         """Returns a connection to a ready agent. An agent stays ready until it leaves."""
         connection: Connection = self.connect()
-        refusal: str = (await connection.ask([b"keep-open\n"], deadline))[0][-1].get("error", "")
+        answer, = await connection.ask([request("keep-open", *options)], deadline)
+        refusal: str = answer[-1].get("error", "")
         self.keeps_open = not refusal.startswith("unknown request")
         if refusal and self.keeps_open:
             raise ConnectionError(refusal)
@@ -118,11 +127,13 @@ class Link:
                 keeps_open: bool = bool(idle) or self.keeps_open
                 batch: list[bytes] = pending if keeps_open else pending[:1]
                 try:
-                    received: list[Answer] = await exchange(connection, batch, deadline, is_write)
+                    received: list[Answer] = await connection.ask(batch, deadline)
                 except BaseException as error:
                     connection.close()
                     if isinstance(error, NotSent):
                         self._idle.clear()
+                    if is_write:
+                        check_unsent(error)
                     raise
                 if keeps_open and len(self._idle) < _SHORT_CALLS:
                     self._idle.append(connection)
@@ -160,13 +171,7 @@ def is_premature(answer: Answer) -> bool:
     return answer[-1].get("reason") in ("notReady", "ended") or answer[-1].get("ready") is False
 
 
-async def exchange(
-    connection: Connection, requests: list[bytes], deadline: float, is_write: bool
-) -> list[Answer]:
-    """Raises OSError only when the requests may be repeated."""
-    try:
-        return await connection.ask(requests, deadline)
-    except OSError as error:
-        if not is_write or isinstance(error, (NotSent, TimeoutError)):
-            raise
+def check_unsent(error: BaseException) -> None:
+    """Raises Unconfirmed if a connection has failed after a write, which `retry` must not repeat."""
+    if isinstance(error, OSError) and not isinstance(error, (NotSent, TimeoutError)):
         raise Unconfirmed(f"{error.strerror or error}: the write may have been done") from None

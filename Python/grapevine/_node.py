@@ -131,16 +131,16 @@ class AsyncNode:
 
     async def get(self, key: Data, *, timeout: float | None = TIMEOUT) -> bytes | None:
         """Returns the value of a key."""
-        return protocol.value((await self._ask(protocol.request("tuple-get", key), timeout))[0])
+        return protocol.value((await self._read(protocol.request("tuple-get", key), timeout))[0])
 
     async def entry(self, key: Data, *, timeout: float | None = TIMEOUT) -> Entry | None:
         """Returns the tuple of a key, with its version."""
-        answer: Answer = await self._ask(protocol.request("tuple-get", key), timeout)
+        answer: Answer = await self._read(protocol.request("tuple-get", key), timeout)
         return protocol.entry(answer[0]) if answer[-1]["found"] else None
 
     async def entries(self, prefix: Data = "", *, timeout: float | None = TIMEOUT) -> list[Entry]:
         """Returns the tuples below a prefix, in the order of their keys."""
-        answer: Answer = await self._ask(protocol.request("tuple-list", prefix), timeout)
+        answer: Answer = await self._read(protocol.request("tuple-list", prefix), timeout)
         return [protocol.entry(line) for line in answer if "version" in line]
 
     async def put(
@@ -188,7 +188,7 @@ class AsyncNode:
 
     async def members(self, *, timeout: float | None = TIMEOUT) -> list[Member]:
         """Returns the living members."""
-        answer: Answer = await self._ask(b"members\n", timeout)
+        answer: Answer = await self._read(b"members\n", timeout)
         return [member for line in answer if "status" in line and (member := protocol.member(line))]
 
     async def watch_members(self, *, timeout: float | None = TIMEOUT) -> AsyncStream[Change[Member]]:
@@ -279,6 +279,8 @@ class AsyncNode:
                     self._process.remember(health)
                 if health[-1].get("cutOff"):
                     doubt = "the agent reaches no other member"
+                else:
+                    self._link.has_warned = False
             except Error as error:
                 doubt = str(error)
             if self._link.is_closed:
@@ -305,6 +307,11 @@ class AsyncNode:
         link: Link = self._link
         deadline: float = deadline_after(timeout)
         return (await link.ask([request], deadline, link.long if is_long else link.short, is_write))[0]
+
+    async def _read(self, request: bytes, timeout: float | None) -> Answer:
+        answer: Answer = await self._ask(request, timeout)
+        self._link.warn_if_cut_off(answer[-1])
+        return answer
 
     async def _write(self, key: Data, request: bytes, held: bytes | None, timeout: float | None) -> Line:
         self._resume()

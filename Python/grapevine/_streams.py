@@ -100,6 +100,8 @@ class AsyncStream(Generic[Event]):
                     await self._link.runner.wait(min(deadline, deadline_after(1)))
                     raise ConnectionError(line["error"])
                 self._feed.take(checked([line]))
+                if "cutOff" in line and isinstance(self._feed, Watch):
+                    self._link.warn_if_cut_off(line)
                 self._has_begun = self._has_begun or self._feed.is_current
             connection.did_handle()
         except Silent:
