@@ -106,4 +106,9 @@ class Cluster:
             server.report(text)
         for reader in readers:
             reader.judge(before)
+        self.oracle.judge_first_answers()
+        if with_state and not wrong:
+            self.oracle.known = {
+                each.name: {"members": {each.name, f"{each.name}-swift"}, "held tuples": set(each.held())}
+                for each in self.servers}
         self.oracle.end_causes()

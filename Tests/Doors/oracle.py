@@ -3,7 +3,8 @@
 1. A reader that is in place gets each message once, or a sign of loss. A reader that resumes is owed the
    time in between. A repetition is marked, and history never passes for new.
 2. In a quiet cluster, what a reader has built equals the map, or the list of members.
-3. A partial state never passes for the whole, and decides no condition.
+3. A partial state never passes for the whole, and decides no condition. The first ready answer after a
+   start has the members and the held tuples of all healthy servers.
 4. What was confirmed is done.
 5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
    and a backlog within the budget are no cause at a member that keeps running.
@@ -92,6 +93,12 @@ class Oracle:
         # Since when each server is healthy; infinite while it is not.
         self.healthy_since: dict[str, float] = defaultdict(float)
         self.numbering = threading.Lock()
+        # The members and held tuples of each server that has been healthy since all servers had them.
+        self.known: dict[str, dict[str, set[str]]] = {}
+        # What first answers have lacked: at which server, of which one, and the report.
+        self.omissions: list[tuple[str, str, str]] = []
+        # The servers that a healthy one has declared failed since the last verdict, as under heavy loss.
+        self.accused: set[str] = set()
 
     def send(self, run: Run, topic: str, order: str = "none") -> Message:
         """Numbers a message. The messages of one run and topic must reach their agent in this order."""
@@ -109,6 +116,23 @@ class Oracle:
 
     def set_health(self, server: str, is_healthy: bool) -> None:
         self.healthy_since[server] = self.now() if is_healthy else math.inf
+        if not is_healthy:
+            self.known.pop(server, None)
+
+    def take_first_answer(self, server: str, request: str, state: str, names: set[str]) -> None:
+        for other, known in self.known.copy().items():
+            if lacking := sorted(known[state] - names):
+                self.omissions.append((server, other, f"{request}: the first ready answer lacks {lacking}"))
+
+    def take_failure(self, observer: str, member: str) -> None:
+        if self.healthy_since[observer] < math.inf:
+            self.accused.update(name for name, each in self.known.copy().items() if member in each["members"])
+
+    def judge_first_answers(self) -> None:
+        for server, other, text in self.omissions:
+            if other not in self.accused:
+                self.report(server, text)
+        self.omissions, self.accused = [], set()
 
     def will_kill(self, run: Run, survivors: "Collection[Reader]", lasts_until: float = 0) -> None:
         """Permits signs for what survivors lack of a run. They close no later subscriber (Docs/redis.md)."""

@@ -15,6 +15,7 @@ import uuid
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+import readiness
 from Bed import beside, now, until
 from Bed.resp import Client, Closed
 from oracle import Cause, Reader, Run
@@ -165,6 +166,9 @@ class Server:
         # An agent keeps only its first messages for a listener that connects later.
         self.permit("earlier", "listen", "Python listen")
         self.permit("undated", *READERS, before=0)
+        self.observers = [
+            beside(readiness.observe, self.agent, self.oracle, state)
+            for state in readiness.REQUESTS if self.is_judged]
         self.agent.start(*["--join-timeout", "forever"] * bool(contacts), join=[c.agent for c in contacts])
         self.processes["agent"] = self.agent.process, None
         if "python" not in self.processes:
@@ -194,6 +198,8 @@ class Server:
         self.is_serving = True
         until(lambda: self.is_warm and all(reader.owed_from < math.inf for reader in self.readers.values()),
               f"the readers of {self.name} have begun")
+        for observer in self.observers:
+            observer.join()
         self.set_health(True)
 
     def follow_commands(self) -> None:
@@ -318,6 +324,8 @@ class Server:
     def take_member(self, line):
         if "status" in (member := json.loads(line)):
             self.build("members --watch", member["name"], member["status"] == "alive" and member["member"])
+            if member["status"] == "failed":
+                self.oracle.take_failure(self.name, member["name"])
 
     def take_swift(self, line):
         door, kind, *rest = line.split()

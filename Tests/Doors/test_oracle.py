@@ -3,6 +3,7 @@
 import unittest
 
 from oracle import DELAYED, LONGEST_DELAY, ON_ITS_WAY, OUT_OF_ORDER, Cause, Oracle, Reader, Run
+from readiness import names_when_ready
 
 
 class Verdicts(unittest.TestCase):
@@ -30,6 +31,7 @@ class Verdicts(unittest.TestCase):
 
     def expect(self, *faults: str) -> None:
         self.reader.judge(self.tick())
+        self.oracle.judge_first_answers()
         reports = self.oracle.faults
         self.assertEqual(len(reports), len(faults), reports)
         for fault in faults:
@@ -136,6 +138,22 @@ class Verdicts(unittest.TestCase):
         self.reader.take(first, "history")
         self.take(second)
         self.expect("1 old messages passed for new")
+
+    def test_the_first_ready_answer_needs_the_tuples_of_servers_that_stayed_healthy(self) -> None:
+        self.oracle.known = {name: {"held tuples": {name}} for name in ("early", "late", "restarted")}
+        self.oracle.set_health("restarted", False)
+        self.oracle.set_health("restarted", True)
+        self.oracle.take_first_answer("here", "tuple-watch", "held tuples", names_when_ready([
+            {"ready": False}, {"key": "early", "value": ""}, {"ready": True}, {"key": "late", "value": ""}]))
+        self.expect("the first ready answer lacks ['late']")
+
+    def test_only_a_failure_that_a_healthy_server_sees_excuses_a_missing_member(self) -> None:
+        self.oracle.known = {name: {"members": {name}} for name in ("one", "other")}
+        self.oracle.set_health("here", False)
+        self.oracle.take_first_answer("here", "members", "members", set())
+        self.oracle.take_failure("here", "one")
+        self.oracle.take_failure("one", "other")
+        self.expect("lacks ['one']")
 
 
 if __name__ == "__main__":
