@@ -185,5 +185,6 @@ class HeldTuples:
     def _end(self, key: str, reason: str) -> None:
         is_own: bool = key not in self._missing and any(write.key == key for write in self._pending)
         self._missing.discard(key)
-        if self._held.pop(key, (None, ""))[0] is not None and reason == "replaced" and not is_own:
-            log.warning("another writer has replaced the tuple %r, so it is not written again", key)
+        if self._held.pop(key, (None, ""))[0] is not None and reason and not is_own:
+            note = log.debug if reason == "removed" else log.warning
+            note("another writer has %s the tuple %r, so it is not written again", reason, key)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 import pytest
 from agents import PATIENCE, PythonBed, host, until
 from Bed import ROOT, Agent
+from holders import KINDS, Holder, is_written_by
 
 import grapevine
 
@@ -122,6 +123,26 @@ def test_a_running_hold_and_a_running_program_continue_through_an_upgrade_of_the
     assert witness.ask("tuple-get web/1")[0]["version"] in written
     hold.kill()
     until(lambda: witness.tuples() == {"flags/stop": "yes"})
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL], ids=["stopped", "killed"])
+def test_new_holders_continue_through_a_restart_and_an_upgrade_of_a_released_agent(
+    bed: PythonBed, release: Release, number: int
+) -> None:
+    witness, agent = bed.agent(), bed.agent(program=release.program)
+    kept: list[Holder] = [Holder(bed, agent, kind, kind) for kind in KINDS]
+    replaced: list[Holder] = [Holder(bed, agent, kind, f"other/{kind}") for kind in KINDS]
+    for holder in replaced:
+        agent.request(f"tuple-put {holder.key} 2", b"up")
+    for program in str(release.program), bed.program:
+        agent.stop(number)
+        agent.program = program
+        agent.start()
+        until(lambda: is_written_by(agent, *KINDS) and all(each.has_ended("replaced") for each in replaced))
+    for holder in kept:
+        agent.request(f"tuple-remove {holder.key}")
+        until(lambda: holder.has_ended("removed"))
+    until(lambda: witness.tuples() == {holder.key: "up" for holder in replaced})
 
 
 def test_a_call_works_or_names_the_version(bed, without_package):
