@@ -33,22 +33,24 @@ class HeldTuples:
         self._gate: Gate = link.runner.gate(1)
         self._connection: Connection | None = None
         self._has_reports: bool = True
-        # The last confirmed value, or None if it is not written again; and its version, if that is known.
-        self._held: dict[str, tuple[bytes | None, str]] = {}
+        # The last confirmed values. None for a key that is not written again.
+        self._values: dict[str, bytes | None] = {}
+        # Their versions, unless a later write has got no answer.
+        self._versions: dict[str, str] = {}
         # The keys that the present connection has not written yet.
         self._missing: set[str] = set()
         self._pending: deque[_Write] = deque()
 
     def __contains__(self, key: str) -> bool:
-        return any(write.key == key for write in self._pending.copy()) or key in self._held
+        return any(write.key == key for write in self._pending.copy()) or key in self._values
 
     def forget(self, key: str) -> None:
         """Keeps a key from being written again, even if its removal cannot reach the agent."""
         for write in self._pending.copy():
             if write.key == key:
                 write.value = None
-        if key in self._held:
-            self._held[key] = None, ""
+        if key in self._values:
+            self._values[key] = None
 
     async def write(self, key: str, request: bytes, held: bytes | None, deadline: float) -> Line:
         """Sends a write or a removal, after all earlier ones. `held` is the value if it is ephemeral."""
@@ -58,7 +60,7 @@ class HeldTuples:
 
     async def restore(self, deadline: float) -> None:
         """Writes the tuples again if the connection was lost."""
-        if self._held or self._pending:
+        if self._values or self._pending:
             await self._run([], deadline)
 
     async def _run(self, writes: list[_Write], deadline: float) -> None:
@@ -91,12 +93,12 @@ class HeldTuples:
                 raise
             connection, self._has_reports = await self._link.open(deadline), False
         self._link.require_keep_open("ephemeral tuples")
-        self._missing, self._connection = set(self._held), connection
+        self._missing, self._connection = set(self._values), connection
         self._link.runner.spawn(lambda: self._read_reports(connection))
         return connection
 
     async def _resumption(self, key: str, deadline: float) -> _Write | None:
-        value, version = self._held[key]
+        value, version = self._values[key], self._versions.get(key)
         condition: str = f"resume={version}" if version else "resume"
         if not self._has_reports:
             found: Line = (await self._link.ask([protocol.request("tuple-get", key)], deadline, None))[0][0]
@@ -170,7 +172,7 @@ class HeldTuples:
         if reason in ("removed", "replaced") or "error" not in line and write.value is None:
             self._end(key, reason)
         elif "error" not in line:
-            self._held[key] = write.value, line["version"]
+            self._values[key], self._versions[key] = write.value, line["version"]
         elif reason == "store":
             self._did_not_confirm(write)
         elif key in self._missing:
@@ -179,12 +181,14 @@ class HeldTuples:
 
     def _did_not_confirm(self, write: _Write) -> None:
         """Forgets the version. The write is not repeated, and only a confirmed value returns."""
-        if write.key in self._held:
-            self._held[write.key] = None if write.value is None else self._held[write.key][0], ""
+        self._versions.pop(write.key, None)
+        if write.value is None:
+            self.forget(write.key)
 
     def _end(self, key: str, reason: str) -> None:
         is_own: bool = key not in self._missing and any(write.key == key for write in self._pending)
         self._missing.discard(key)
-        if self._held.pop(key, (None, ""))[0] is not None and reason and not is_own:
+        self._versions.pop(key, None)
+        if self._values.pop(key, None) is not None and reason and not is_own:
             note = log.debug if reason == "removed" else log.warning
             note("another writer has %s the tuple %r, so it is not written again", reason, key)
