@@ -35,9 +35,10 @@ def is_written_by(agent: Member, *keys: str) -> bool:
 
 class Holder:
     def __init__(self, bed: PythonBed, agent: Member, kind: str, key: str) -> None:
-        """Waits until the holder has its confirmation."""
+        """Waits until it holds the tuple."""
         self.kind, self.key, self.marker = kind, key, uuid.uuid4().hex
         self.log: Path = bed.home / self.marker
+        before: str | None = agent.ask(f"tuple-get {key}")[0].get("version")
         with self.log.open("a") as log:
             settings: dict[str, Any] = {"stderr": log, "env": {**os.environ, "HOLDER": self.marker}}
             if kind == "python":
@@ -47,7 +48,8 @@ class Holder:
                     "--", "sh", "-c", "echo is held >&2; exec sleep 600"]
                 self.process = bed.spawn(
                     bed.program, "tuples", "hold", "--agent", agent.path, key, "up", *form, **settings)
-        until(lambda: "is held" in self.log.read_text(), f"{key} is held")
+        until(lambda: agent.ask(f"tuple-get {key}")[0].get("version") != before, f"{key} is written")
+        until(lambda: kind == "check" or "is held" in self.log.read_text(), f"{key} is confirmed")
 
     def has_ended(self, reason: str) -> bool:
         is_reported: bool = reason in self.log.read_text().replace(self.key, "")

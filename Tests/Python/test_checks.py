@@ -68,7 +68,7 @@ def test_a_check_that_hangs_fails_and_is_killed_with_its_children(bed: PythonBed
     until(agent.tuples)
     (bed.home / "hang").touch()
     until(lambda: hanging(bed))
-    until(lambda: not agent.tuples() and "300" in log(bed))
+    until(lambda: not agent.tuples() and "within 0.3 s" in log(bed))
     (bed.home / "hang").unlink()
     until(lambda: agent.tuples() and not hanging(bed))
 
@@ -118,7 +118,7 @@ def test_a_signal_during_a_check_removes_the_tuple_before_it_lingers(bed: Python
 def test_it_exits_after_lingering_also_beside_a_silent_agent(bed: PythonBed) -> None:
     agent = bed.agent()
     program = hold(bed, agent, "true", "--interval", "10m", "--linger", "500ms")
-    until(lambda: "is held" in log(bed))
+    until(agent.tuples)
     with agent.paused():
         start: float = time.monotonic()
         program.terminate()
@@ -136,5 +136,5 @@ def test_wrong_usage_names_the_option_and_runs_nothing(bed: PythonBed) -> None:
         result = subprocess.run(
             [bed.program, "tuples", "hold", "--agent", agent.path, "k", "v", *words],
             capture_output=True, text=True, cwd=bed.home, timeout=PATIENCE)
-        assert result.returncode == 2 and words[0] in result.stderr, words
+        assert result.returncode == 64 and words[0] in result.stderr, words
     assert not (bed.home / "ran").exists() and not agent.tuples()

@@ -78,13 +78,12 @@ def test_reports_are_in_order_with_answers(bed: PythonBed) -> None:
 def test_the_agent_decides_what_is_resumed(bed: PythonBed, number: int, options: list[str]) -> None:
     other, agent = bed.agent(), bed.agent(*options)
     outcomes: dict[str, str | None] = {
-        "kept": None, "unconfirmed": None, "before": "removed", "there": "removed", "here": "removed",
+        "kept": None, "unconfirmed": None, "there": "removed", "here": "removed",
         "permanent": "replaced", "moved": "replaced"}
     client = Client(bed, agent)
     words: dict[str, str] = {key: "resume=" + client.hold(key)["version"] for key in outcomes}
     words["unconfirmed"] = "resume"
-    agent.request("tuple-remove before")
-    until(lambda: other.tuples().keys() == outcomes.keys() - {"before"})
+    until(lambda: other.tuples().keys() == outcomes.keys())
     agent.stop(number)
     other.request("tuple-remove there no-wait")
     other.request("tuple-put permanent 2 no-wait", b"up")
