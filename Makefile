@@ -13,7 +13,7 @@ ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES) libpq-dev
 # Programs that tests start. Only root can run the tests that need nftables and curl.
 TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libc-ares2 libevent-2.1-7 libreadline8 libxml2 openssl python3 python3-redis \
   gunicorn python3-pytest python3-uvicorn \
-  redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),curl nftables)
+  curl redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100
 PLAYGROUND_ADDRESS ?=
@@ -177,7 +177,14 @@ bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure: Measure
 	$(MAKE) -C Laboratory/Benchmarks/floor
 	$(MAKE) .build/pittacus/rate
 	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS); status=$$?; $(BENCH_NETWORKS) && exit $$status
-	$(if $(BENCH_ARGUMENTS),,$(MAKE) bench-python BUILT=1)
+	$(if $(BENCH_ARGUMENTS),,$(MAKE) bench-etcd bench-python -j 1 BUILT=1)
+
+.PHONY: bench-etcd
+bench-etcd: linux agent-packages  ## Measure: Measure tuples beside etcd (Linux; ETCD=path of your own)
+	@Scripts/need python3 python3-grpcio
+	$(if $(ETCD),,@Scripts/unpack .build/etcd etcd-server)
+	$(if $(BUILT),,$(RELEASE) --product grapevine)
+	PYTHONPATH=Tests /usr/bin/python3 -B Laboratory/Benchmarks/tuples/beside_etcd.py $(RELEASE_BIN)/grapevine $(or $(ETCD),.build/etcd/usr/bin/etcd)
 
 .PHONY: bench-python
 bench-python: linux agent-packages brokers  ## Measure: Measure the Python package beside redis-py (Linux)

@@ -13,7 +13,10 @@ import Testing
     .enabled(if: hasPytest, "pytest is missing: apt-get install python3-pytest gunicorn python3-uvicorn"))
   struct PythonPackageTests {
     /// Each start of pytest costs as much as a short file.
-    @Test(arguments: [["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"]])
+    @Test(arguments: [
+      ["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"], ["holders", "checks"],
+      ["discovery", "follower"],
+    ])
     func `pytest passes`(files: [String]) throws {
       let tests = files.map {
         Repository.root.appending(path: "Tests/Python/test_\($0).py").path

@@ -48,10 +48,11 @@ struct TupleHolder {
 
   /// Reads the agent's report, or writes the tuple if it is not held. Returns false when the tuple has ended for good.
   mutating func maintain() -> Bool {
+    let written: String = write.resumes ? "written again" : "written"
     do throws(ControlFailure) {
       if connection == nil {
         try acquire()
-        if reported.take() != nil { Self.log("the tuple is written again") }
+        if reported.take() != nil { Self.log("the tuple is \(written)") }
       }
       // A timeout is the usual result.
       guard let connection, case .success(let line) = Result(catching: { try connection.next(within: 0) })
@@ -64,7 +65,7 @@ struct TupleHolder {
         Self.log(end.text)
         return false
       }
-      if error != reported { Self.log("the tuple is not held, and will be written again: \(error)") }
+      if error != reported { Self.log("the tuple is not held, and will be \(written): \(error)") }
       reported = error
       return true
     }

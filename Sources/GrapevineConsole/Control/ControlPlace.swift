@@ -99,7 +99,7 @@ package struct ControlPlace: Equatable, Sendable {
     guard status.st_uid == geteuid() || (self == .system && (geteuid() == 0 || admitsThisUser)) else {
       let advice =
         self == .system
-        ? "run this as root, or as a user of the agent's --admit-group"
+        ? "run this as root, or, once the agent runs, as a user of its --admit-group"
         : "have it removed, or choose a socket with --control"
       throw ControlFailure("the directory \(directory) belongs to another user (\(status.st_uid)): \(advice)")
     }
