@@ -57,6 +57,11 @@ struct LogWitness {
         found = found.filter { index in
           !joins.contains { ($0...$0.moved(by: 1)).contains(ledger.history.messages[index].sentAt) }
         }
+        // After a partition, each side logs the other side's messages behind its own.
+        let cutAt: Instant = ledger.history.messages[message].sentAt
+        for outage in ledger.history.outages where outage.member == nil && outage.time.contains(cutAt) {
+          found = found.filter { !outage.time.contains(ledger.history.messages[$0].sentAt) }
+        }
         break
       }
       if neighbours.contains(where: { keeps(message, at: $0) }) { found.insert(message) }
