@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tarfile
 import time
+import tomllib
 import zipfile
 from pathlib import Path
 
@@ -28,7 +29,8 @@ Name: grapevine-agent
 Version: {version}
 Summary: Reliable gossip between machines, without a server
 Requires-Python: >=3.10
-{licences}
+License: Apache-2.0. The programs contain libraries with terms of their own: see the licence files.
+{classifiers}{licences}
 The package `grapevine`, the command of that name, and its web page.
 Agents find each other, notice failures, and share messages and settings.
 Redis clients can publish and subscribe through them. Try `grapevine demo`.
@@ -63,7 +65,10 @@ def write_wheel(out: Path, version: str, files: dict[str, bytes], date: int) -> 
         content[f"grapevine/{source.name}"] = source.read_bytes()
     licences: str = "".join(
         f"License-File: {Path(path).name}\n" for path in files if path.startswith("licences/"))
-    content[f"{info}/METADATA"] = METADATA.format(version=version, licences=licences).encode()
+    names: list[str] = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["classifiers"]
+    classifiers: str = "".join(f"Classifier: {classifier}\n" for classifier in names)
+    content[f"{info}/METADATA"] = METADATA.format(
+        classifiers=classifiers, version=version, licences=licences).encode()
     content[f"{info}/WHEEL"] = (
         f"Wheel-Version: 1.0\nGenerator: grapevine\nRoot-Is-Purelib: false\nTag: {tag}\n".encode())
     rows: list[str] = [f"{path},sha256={digest(data)},{len(data)}\n" for path, data in content.items()]
