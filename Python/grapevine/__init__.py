@@ -3,17 +3,16 @@
 `start` and `connect` return a `Node`. `grapevine.aio` has the same calls for asyncio. See Docs/python.md.
 """
 
-import functools
 import os
-from collections.abc import Callable, Coroutine
-from typing import Any, Concatenate, Generic, ParamSpec
+from collections.abc import Callable, Iterable
+from typing import Generic, Literal
 
 from . import _node
+from ._blocking import BlockingRunner, finish
 from ._feeds import Change, Event
 from ._node import TIMEOUT, AsyncNode
 from ._protocol import (
-    ConditionFailed, Entry, Error, Loss, Member, Message, Question, Unavailable, Unconfirmed)
-from ._runner import BlockingRunner, Result, finish
+    ConditionFailed, Data, Entry, Error, Loss, Member, Message, Question, Unavailable, Unconfirmed)
 from ._streams import AsyncStream, Mirror
 
 __all__ = [
@@ -21,7 +20,7 @@ __all__ = [
     "Stream", "Unavailable", "Unconfirmed", "connect", "start",
 ]
 
-_Arguments = ParamSpec("_Arguments")
+__version__: str = "0.8.0"
 
 
 class Stream(Generic[Event]):
@@ -32,6 +31,8 @@ class Stream(Generic[Event]):
 
     def next(self, timeout: float | None = None) -> Event:
         """Returns the next event. Raises TimeoutError, and StopIteration once the stream is closed."""
+        if self._inner._has_event():
+            return self._inner._feed.events.popleft()
         try:
             return finish(self._inner.next(timeout))
         except StopAsyncIteration:
@@ -54,26 +55,6 @@ class Stream(Generic[Event]):
         self.close()
 
 
-def _call(
-    method: Callable[Concatenate[AsyncNode, _Arguments], Coroutine[Any, Any, Result]]
-) -> Callable[Concatenate["Node", _Arguments], Result]:
-    @functools.wraps(method)
-    def call(node: "Node", /, *arguments: _Arguments.args, **keywords: _Arguments.kwargs) -> Result:
-        return finish(method(node._inner, *arguments, **keywords))
-
-    return call
-
-
-def _stream(
-    method: Callable[Concatenate[AsyncNode, _Arguments], Coroutine[Any, Any, AsyncStream[Event]]]
-) -> Callable[Concatenate["Node", _Arguments], Stream[Event]]:
-    @functools.wraps(method)
-    def call(node: "Node", /, *arguments: _Arguments.args, **keywords: _Arguments.kwargs) -> Stream[Event]:
-        return Stream(finish(method(node._inner, *arguments, **keywords)))
-
-    return call
-
-
 class Node:
     """A program's access to its agent, for any thread and any fork.
 
@@ -83,32 +64,121 @@ class Node:
     def __init__(self, inner: AsyncNode) -> None:
         self._inner: AsyncNode = inner
 
-    broadcast = _call(AsyncNode.broadcast)
-    send = _call(AsyncNode.send)
-    listen = _stream(AsyncNode.listen)
-    ask = _call(AsyncNode.ask)
-    questions = _stream(AsyncNode.questions)
-    answer = _call(AsyncNode.answer)
-    get = _call(AsyncNode.get)
-    entry = _call(AsyncNode.entry)
-    entries = _call(AsyncNode.entries)
-    put = _call(AsyncNode.put)
-    remove = _call(AsyncNode.remove)
-    watch = _stream(AsyncNode.watch)
-    mirror = _call(AsyncNode.mirror)
-    members = _call(AsyncNode.members)
-    watch_members = _stream(AsyncNode.watch_members)
-    owners = _call(AsyncNode.owners)
-    close = _call(AsyncNode.close)
+    def close(self, *, timeout: float | None = TIMEOUT) -> None:
+        """Ends the streams and the ephemeral tuples, and a started agent that no other call shares.
+
+        It first waits up to 5 s for running functions of `follow`, which may still use the node.
+        """
+        finish(self._inner.close(timeout=timeout))
+
+    def broadcast(
+        self, topic: Data, message: Data, *more: Data,
+        order: Literal["fifo", "causal", "none", "urgent"] = "fifo", timeout: float | None = TIMEOUT,
+    ) -> None:
+        """Sends messages to all members, including this one. An empty topic is none."""
+        finish(self._inner.broadcast(topic, message, *more, order=order, timeout=timeout))
+
+    def send(self, member: str, message: Data, *, timeout: float | None = TIMEOUT) -> None:
+        """Sends a message to another member, by name or address, and waits for its agent's confirmation."""
+        finish(self._inner.send(member, message, timeout=timeout))
+
+    def listen(
+        self, *topics: Data, history: bool = False, timeout: float | None = TIMEOUT
+    ) -> Stream[Message | Loss]:
+        """Returns the messages from now on. Without topics: direct ones, and those that the agent hears.
+
+        With `history`, the earlier messages that the agent has or fetches come too.
+        """
+        return Stream(finish(self._inner.listen(*topics, history=history, timeout=timeout)))
+
+    def ask(
+        self, question: Data, *, to: str | Iterable[str] | None = None, tag: str | None = None,
+        within: float = 5, timeout: float | None = TIMEOUT,
+    ) -> list[tuple[str, bytes]]:
+        """Asks all other members, or some, and returns the names and answers that come `within` a time.
+
+        `tag` is KEY=VALUE. The timeout begins after `within`.
+        """
+        return finish(self._inner.ask(question, to=to, tag=tag, within=within, timeout=timeout))
+
+    def questions(self, *, timeout: float | None = TIMEOUT) -> Stream[Question]:
+        """Returns the questions of other members. Each goes to one reader at this agent."""
+        return Stream(finish(self._inner.questions(timeout=timeout)))
+
+    def answer(self, question: Question, answer: Data, *, timeout: float | None = TIMEOUT) -> bool:
+        """Answers a question. Returns False when its asker has stopped waiting."""
+        return finish(self._inner.answer(question, answer, timeout=timeout))
+
+    def get(self, key: Data, *, timeout: float | None = TIMEOUT) -> bytes | None:
+        """Returns the value of a key."""
+        return finish(self._inner.get(key, timeout=timeout))
+
+    def entry(self, key: Data, *, timeout: float | None = TIMEOUT) -> Entry | None:
+        """Returns the tuple of a key, with its version."""
+        return finish(self._inner.entry(key, timeout=timeout))
+
+    def entries(self, prefix: Data = "", *, timeout: float | None = TIMEOUT) -> list[Entry]:
+        """Returns the tuples below a prefix, in the order of their keys."""
+        return finish(self._inner.entries(prefix, timeout=timeout))
+
+    def put(
+        self, key: Data, value: Data, *, ephemeral: bool = False, expires: float | None = None,
+        renewed: float | None = None, if_absent: bool = False, if_version: str | None = None,
+        timeout: float | None = TIMEOUT,
+    ) -> str:
+        """Writes a tuple, and returns its version.
+
+        An ephemeral tuple ends with this process, and returns after a restart of the agent. `expires` ends
+        a tuple after a time. `renewed` does too, but the agent extends the time for as long as it runs.
+        A tuple has at most one of these three lifetimes, and one of the two conditions.
+        """
+        return finish(self._inner.put(
+            key, value, ephemeral=ephemeral, expires=expires, renewed=renewed, if_absent=if_absent,
+            if_version=if_version, timeout=timeout))
+
+    def remove(
+        self, key: Data, *, if_version: str | None = None, timeout: float | None = TIMEOUT
+    ) -> bool:
+        """Removes a tuple, and returns whether there was one."""
+        return finish(self._inner.remove(key, if_version=if_version, timeout=timeout))
+
+    def watch(
+        self, prefix: Data = "", *, timeout: float | None = TIMEOUT
+    ) -> Stream[Change[bytes]]:
+        """Returns the present tuples below a prefix, and then their changes."""
+        return Stream(finish(self._inner.watch(prefix, timeout=timeout)))
+
+    def mirror(self, prefix: Data = "", *, timeout: float | None = TIMEOUT) -> Mirror:
+        """Returns a mapping of the tuples below a prefix, which follows their changes."""
+        return finish(self._inner.mirror(prefix, timeout=timeout))
+
+    def members(self, *, timeout: float | None = TIMEOUT) -> list[Member]:
+        """Returns the living members."""
+        return finish(self._inner.members(timeout=timeout))
+
+    def watch_members(self, *, timeout: float | None = TIMEOUT) -> Stream[Change[Member]]:
+        """Returns the living members by their ids, and then their changes."""
+        return Stream(finish(self._inner.watch_members(timeout=timeout)))
+
+    def owners(
+        self, key: str, *, role: str | None = None, count: int = 1, timeout: float | None = TIMEOUT
+    ) -> list[str]:
+        """Returns the names of the members that own a key, among those that offer a role."""
+        return finish(self._inner.owners(key, role=role, count=count, timeout=timeout))
 
     @property
     def path(self) -> str:
         """The agent's control socket, for `connect` and for `--agent` of the commands."""
         return self._inner.path
 
-    def follow(self, stream: Stream[Event], function: Callable[[Event], object]) -> None:
-        """Calls a function for each event, on a thread and also in forks. Exceptions are logged."""
-        self._inner.follow(stream._inner, function)
+    def follow(
+        self, stream: Stream[Event], function: Callable[[Event], object], *, in_forks: bool = True
+    ) -> None:
+        """Calls a function for each event, on a thread. Exceptions are logged.
+
+        Each fork of this process calls it too, unless `in_forks` is false.
+        """
+        self._inner.follow(stream._inner, function, in_forks=in_forks)
 
     def __enter__(self) -> "Node":
         return self
@@ -132,5 +202,7 @@ def start(
 
     Keywords are the options of `grapevine agent`, such as `join=["10.0.0.4:7946"]`, `tag={"role": "web"}` or
     `compress=True`. `program` is the path of the command.
+
+    Calls of one user with a fixed port and equal options share one agent, until the last one has ended.
     """
     return Node(finish(_node.start(BlockingRunner(), program, timeout, options)))

@@ -6,24 +6,30 @@ import os
 import socket
 import threading
 import weakref
+from _socket import SocketType
 
 from . import _search
 from ._protocol import Answer, Decoder, Line
-from ._runner import Runner
+from ._runner import Runner, native_lock
 
 # `recv` allocates this much. From 128 KiB on, glibc would map pages for each call (mallopt(3)).
 _READ_BYTES: int = 64 << 10
 _NO_SIGNAL: int = getattr(socket, "MSG_NOSIGNAL", 0)
 
 # A fork must close its copies, or the parent's tuples would outlive the parent.
-_sockets: "weakref.WeakSet[socket.socket]" = weakref.WeakSet()
-_forking = threading.RLock()
+_connections: "weakref.WeakSet[Connection]" = weakref.WeakSet()
+_forking = native_lock()
+
+
+def no_forks() -> threading.RLock:
+    """Returns a lock that delays forks, while descriptors are open that they would not close."""
+    return _forking
 
 
 def _close_inherited() -> None:
     global _forking
-    _forking = threading.RLock()
-    for inherited in list(_sockets):
+    _forking = native_lock()
+    for inherited in list(_connections):
         inherited.close()
 
 
@@ -44,18 +50,23 @@ class Connection:
     """Raises OSError when it breaks. A timeout or a cancellation leaves it usable."""
 
     def __init__(self, runner: Runner, path: str) -> None:
-        with _forking:
-            self._socket = socket.socket(socket.AF_UNIX)
-            _sockets.add(self._socket)
-        self._duplicate: socket.socket | None = None
+        self._duplicate: SocketType | None = None
+        # A descriptor must not be closed during a system call or a wait: its number may be used again.
+        self._lock = native_lock()
+        self._waiters: list[object] = []
+        self._is_closed: bool = False
         self._runner: Runner = runner
         self._process: int = os.getpid()
         self._decoder = Decoder()
-        self._outgoing = memoryview(b"")
+        self._outgoing: bytes | memoryview = b""
         self._answer: Answer = []
         self._unanswered: int = 0
         # Whether an exception, such as KeyboardInterrupt, may have come between a call and its record.
         self._is_torn: bool = False
+        with _forking:
+            # It serves any thread, while gevent's `socket.socket` belongs to the one that has made it.
+            self._socket = SocketType(socket.AF_UNIX)
+            _connections.add(self)
         self._socket.setblocking(False)
         self._socket.connect(path)
         _search.check_listener(self._socket, path)
@@ -70,12 +81,28 @@ class Connection:
             self._duplicate.close()
 
     def close(self) -> None:
-        """Ends the connection, and wakes its reader. The descriptor stays valid for that reader."""
-        with contextlib.suppress(OSError):
-            if self._process == os.getpid():
+        """Ends the connection. If readers wait, it wakes them, and the last one frees the descriptors."""
+        self._is_closed = True
+        if self._process != os.getpid():
+            return self._detach()
+        with self._lock:
+            with contextlib.suppress(OSError):
                 self._socket.shutdown(socket.SHUT_RDWR)
-            else:
+            if not self._waiters:
                 self._release()
+
+    def _detach(self) -> None:
+        """Closes a fork's copies. libev aborts if a greenlet waits at a closed one, so that gets a dummy."""
+        if not self._waiters or not self._runner.has_greenlets():
+            return self._release()
+        with contextlib.closing(SocketType(socket.AF_UNIX)) as dummy:
+            for end in self._socket, self._duplicate:
+                if end and end.fileno() >= 0:
+                    os.dup2(dummy.fileno(), end.fileno(), inheritable=False)
+
+    def is_awaited_by_others(self) -> bool:
+        is_open: bool = self._process == os.getpid() and self._socket.fileno() >= 0
+        return is_open and self._runner.caller() not in self._waiters
 
     def did_handle(self) -> None:
         """Confirms that the lines of `read` were handled."""
@@ -87,23 +114,26 @@ class Connection:
 
     def send(self, data: bytes) -> None:
         self._is_torn = True
-        self._outgoing = memoryview(bytes(self._outgoing) + data if self._outgoing else data)
+        self._outgoing = bytes(self._outgoing) + data if self._outgoing else data
         try:
             self._flush()
+        except TimeoutError:
+            raise
         except OSError as error:
             raise NotSent("the agent has disconnected") from error
 
     def _flush(self) -> None:
         try:
-            if self._outgoing:
-                self._outgoing = self._outgoing[self._socket.send(self._outgoing, _NO_SIGNAL):]
+            with self._lock:
+                sent: int = self._socket.send(self._outgoing, _NO_SIGNAL) if self._outgoing else 0
+            self._outgoing = memoryview(self._outgoing)[sent:] if sent < len(self._outgoing) else b""
         except BlockingIOError:
             pass
 
     async def read(self, deadline: float) -> list[Line]:
         """Returns the next lines, of which there may be none."""
         self._is_torn = False
-        if not await self._runner.wait(deadline, self._socket.fileno(), bool(self._outgoing)):
+        if not await self._wait(deadline, self._socket, bool(self._outgoing)):
             raise Silent("the agent does not answer")
         return self.receive() or []
 
@@ -113,21 +143,34 @@ class Connection:
             return False
         if not self._duplicate:
             # An event loop has one reader for each descriptor.
-            with _forking:
-                self._duplicate = self._socket.dup()
-                _sockets.add(self._duplicate)
-        return await self._runner.wait(math.inf, self._duplicate.fileno()) and self._process == os.getpid()
+            with _forking, self._lock:
+                if self._is_closed:
+                    return False
+                self._duplicate = SocketType(fileno=os.dup(self._socket.fileno()))
+        return await self._wait(math.inf, self._duplicate, False) and self._process == os.getpid()
+
+    async def _wait(self, deadline: float, end: SocketType, writes: bool) -> bool:
+        # `close` sets its flag before it looks for waiters, so one of the two sees the other.
+        self._waiters.append(caller := self._runner.caller())
+        try:
+            return self._is_closed or await self._runner.wait(deadline, end.fileno(), writes)
+        finally:
+            self._waiters.remove(caller)
+            if self._is_closed:
+                self.close()
 
     def receive(self) -> list[Line] | None:
         """Returns the next lines without waiting, or None if the socket is empty."""
         self._is_torn = True
         try:
-            self._flush()
+            if self._outgoing:
+                self._flush()
         except OSError:
             # The agent's refusal may wait to be read.
-            self._outgoing = memoryview(b"")
+            self._outgoing = b""
         try:
-            chunk: bytes = self._socket.recv(_READ_BYTES)
+            with self._lock:
+                chunk: bytes = b"" if self._is_closed else self._socket.recv(_READ_BYTES)
         except BlockingIOError:
             return None
         if not chunk:

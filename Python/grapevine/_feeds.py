@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from . import _protocol as protocol
+from ._novelty import Novelty
 from ._protocol import Data, Line, Loss, Message, Question
 
 Event = TypeVar("Event")
@@ -46,9 +47,10 @@ class Feed(Generic[Event]):
 
 
 class Listener(Feed[Message | Loss]):
-    def __init__(self, topics: tuple[Data, ...]) -> None:
+    def __init__(self, topics: tuple[Data, ...], history: bool) -> None:
         super().__init__(protocol.words("listen", *[b"topic=" + protocol.to_bytes(name) for name in topics]))
-        self._position: str | None = None
+        self._novelty: Novelty = Novelty(history)
+        self._position: str | None = "start" if history else None
         self._has_begun: bool = False
         # The longest position must fit too.
         protocol.words(b"x" * len(self._request + b" from=0123456789abcdef:%d" % 2**63))
@@ -59,10 +61,17 @@ class Listener(Feed[Message | Loss]):
     def take(self, line: Line) -> None:
         event: str | None = line.get("event")
         if event in ("delivery", "direct"):
-            self.events.append(Message(
-                line.get("topic", ""), protocol.payload(line), protocol.sender(line), event == "direct",
-                "history" in line, "repeated" in line))
-        elif event == "missed":
+            is_repeated: bool | None = "repeated" in line if event == "direct" else self._novelty.judge(line)
+            if is_repeated is not None:
+                message: Message = Message(
+                    line.get("topic", ""), protocol.payload(line), protocol.sender(line), event == "direct",
+                    "history" in line, is_repeated)
+                # No call ends between these two effects, so no signal handler separates them.
+                self._position = line.get("position", self._position)
+                return self.events.append(message)
+        else:
+            self._novelty.note(line)
+        if event == "missed":
             self.events.append(Loss("unread", f"{line['count']} messages were not read in time"))
         elif event == "gap":
             # Messages from before `listen` are no loss.
@@ -78,6 +87,8 @@ class Listener(Feed[Message | Loss]):
         if is_fork:
             # The parent may have been handling a message.
             self._position = None
+            self.events.clear()
+            self._novelty.did_fork()
         elif self.is_current:
             self.events.append(Loss("disconnected", "the agent has disconnected"))
         self.is_current = False

@@ -8,9 +8,10 @@ from dataclasses import dataclass
 
 from . import _protocol as protocol
 from ._connection import Connection, NotSent
+from ._gate import Gate
 from ._link import Link, check_unsent, is_premature, log
 from ._protocol import Line
-from ._runner import Gate, deadline_after
+from ._runner import deadline_after
 
 # Tuples that are written again at once. Chosen here: a lost connection leaves few versions unknown.
 _BATCH: int = 256
@@ -25,12 +26,14 @@ class _Write:
     # None unless the tuple is to be held afterwards.
     value: bytes | None
     answer: Line
+    # False once its caller has stopped waiting.
+    is_wanted: bool = True
 
 
 class HeldTuples:
     def __init__(self, link: Link) -> None:
         self._link: Link = link
-        self._gate: Gate = link.runner.gate(1)
+        self._gate: Gate = Gate(link.runner, 1)
         self._connection: Connection | None = None
         self._has_reports: bool = True
         # The last confirmed values. None for a key that is not written again.
@@ -40,9 +43,16 @@ class HeldTuples:
         # The keys that the present connection has not written yet.
         self._missing: set[str] = set()
         self._pending: deque[_Write] = deque()
+        # The writes of calls, also of interrupted ones, which a later write of the key must not pass.
+        self._begun: dict[int, _Write] = {}
 
     def __contains__(self, key: str) -> bool:
-        return any(write.key == key for write in self._pending.copy()) or key in self._values
+        writes: list[_Write] = [*self._begun.copy().values(), *self._pending.copy()]
+        return any(write.key == key for write in writes) or key in self._values
+
+    @property
+    def is_empty(self) -> bool:
+        return not self._values and not self._pending
 
     def forget(self, key: str) -> None:
         """Keeps a key from being written again, even if its removal cannot reach the agent."""
@@ -55,23 +65,35 @@ class HeldTuples:
     async def write(self, key: str, request: bytes, held: bytes | None, deadline: float) -> Line:
         """Sends a write or a removal, after all earlier ones. `held` is the value if it is ephemeral."""
         write = _Write(key, request, held, {})
-        await self._run([write], deadline)
+
+        async def run() -> None:
+            self._begun[id(write)] = write
+            try:
+                await self._run([write], deadline)
+            finally:
+                del self._begun[id(write)]
+
+        try:
+            # An exception between a system call and its record would end the connection, and all tuples.
+            await self._link.runner.shelter(run, deadline)
+        finally:
+            write.is_wanted = False
         return protocol.checked([write.answer])
 
     async def restore(self, deadline: float) -> None:
         """Writes the tuples again if the connection was lost."""
-        if self._values or self._pending:
+        if not self.is_empty:
             await self._run([], deadline)
 
     async def _run(self, writes: list[_Write], deadline: float) -> None:
-        async def step() -> None:
-            await self._exchange(await self._restored(deadline), writes, deadline, bool(writes))
+        def is_wanted() -> bool:
+            return all(write.is_wanted for write in writes)
 
-        await self._link.enter(self._gate, deadline)
-        try:
-            await self._link.retry(step, deadline)
-        finally:
-            self._gate.leave()
+        async def step() -> None:
+            if is_wanted() and (connection := await self._restored(deadline)) and is_wanted():
+                await self._exchange(connection, writes, deadline, bool(writes))
+
+        await self._gate.run(lambda: self._link.retry(step, deadline), deadline, self._link.path)
 
     async def _restored(self, deadline: float) -> Connection:
         """Returns the connection, once the agent has decided about each tuple."""
@@ -101,9 +123,13 @@ class HeldTuples:
         value, version = self._values[key], self._versions.get(key)
         condition: str = f"resume={version}" if version else "resume"
         if not self._has_reports:
-            found: Line = (await self._link.ask([protocol.request("tuple-get", key)], deadline, None))[0][0]
+            requests: list[bytes] = [protocol.request("tuple-get", key), b"health\n"]
+            found, health = (answer[0] for answer in await self._link.ask(requests, deadline, None))
             condition = f"if-version={found['version']}" if "version" in found else "if-absent"
-            if "version" in found and not ("ephemeral" in found and protocol.value(found) == value):
+            # A version ends with its writer. That of a fellow holder is the agent's present run.
+            writers: tuple[str, str] = (version or "").rpartition("@")[2], health["member"]
+            is_equal: bool = "ephemeral" in found and protocol.value(found) == value
+            if "version" in found and not (is_equal and found["version"].endswith(writers)):
                 value = None
         if value is None:
             self._end(key, "replaced")
@@ -132,18 +158,20 @@ class HeldTuples:
 
     async def _read_reports(self, connection: Connection) -> None:
         """Reads between the writes: reports that the socket has no room for would end with the agent."""
+
+        async def read() -> None:
+            if connection is self._connection and not connection.is_torn:
+                with contextlib.suppress(OSError):
+                    for lines in iter(connection.receive, None):
+                        self._handle(lines)
+                    connection.did_handle()
+            if connection is self._connection and connection.is_torn:
+                self._disconnect()
+
         while connection is self._connection and await connection.wait_beside_reader():
-            await self._gate.enter(math.inf)
-            try:
-                if connection is self._connection and not connection.is_torn:
-                    with contextlib.suppress(OSError):
-                        for lines in iter(connection.receive, None):
-                            self._handle(lines)
-                        connection.did_handle()
-                if connection is self._connection and connection.is_torn:
-                    return self._disconnect()
-            finally:
-                self._gate.leave()
+            await self._gate.run(read, math.inf, self._link.path)
+            if connection is not self._connection:
+                return
             await self._link.runner.wait(deadline_after(_READER_PAUSE))
 
     def _disconnect(self) -> None:

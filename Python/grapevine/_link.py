@@ -6,9 +6,10 @@ import weakref
 from collections.abc import Awaitable, Callable
 
 from . import _search
-from ._connection import Connection, NotSent
+from ._connection import Connection, NotSent, no_forks
+from ._gate import Gate
 from ._protocol import Answer, Error, Line, Unavailable, Unconfirmed, checked, request
-from ._runner import Gate, Result, Runner
+from ._runner import Result, Runner, wait_until
 
 log: logging.Logger = logging.getLogger("grapevine")
 
@@ -43,16 +44,32 @@ class Link:
             if connection := reference():
                 connection.close()
         self._idle: list[Connection] = []
-        self.short: Gate = self.runner.gate(_SHORT_CALLS)
-        self.long: Gate = self.runner.gate(_LONG_CALLS)
+        self.short: Gate = Gate(self.runner, _SHORT_CALLS)
+        self.long: Gate = Gate(self.runner, _LONG_CALLS)
+
+    def close(self) -> None:
+        self.is_closed = True
+        self.reset()
+
+    async def await_release(self, deadline: float) -> None:
+        """Waits until the readers that `close` has woken have freed their descriptors."""
+        with no_forks():
+            connections: list[Connection] = [each for reference in self._all.copy() if (each := reference())]
+        await wait_until(
+            lambda: not any(each.is_awaited_by_others() for each in connections), self.runner, deadline)
 
     def connect(self) -> Connection:
         self.path = self.path or _search.find(self._agent)
         try:
-            connection = Connection(self.runner, self.path)
+            # With the lock, `await_release` misses no connection that is being made.
+            with no_forks():
+                self.check_open()
+                connection = Connection(self.runner, self.path)
+                self._all.add(weakref.ref(connection, self._all.discard))
         except PermissionError:
             raise PermissionError("this user may not use it: start it with --admit-group") from None
-        self._all.add(weakref.ref(connection, self._all.discard))
+        if self.is_closed:
+            connection.close()
         self.check_open()
         return connection
 
@@ -108,10 +125,6 @@ class Link:
         except IndexError:
             return None
 
-    async def enter(self, gate: Gate, deadline: float) -> None:
-        if not await gate.enter(deadline):
-            raise Unavailable(f"earlier calls still wait for the agent at {self.path}")
-
     async def ask(
         self, requests: list[bytes], deadline: float, gate: Gate | None, is_write: bool = False
     ) -> list[Answer]:
@@ -145,17 +158,17 @@ class Link:
                 if len(received) < len(batch):
                     raise ConnectionError(cause)
 
-        if gate:
-            await self.enter(gate, deadline)
         try:
-            await self.retry(step, deadline)
+            if gate:
+                await gate.run(lambda: self.retry(step, deadline), deadline, self.path)
+            else:
+                await self.retry(step, deadline)
         except Unavailable as error:
             if answers and is_write:
                 raise Unconfirmed(f"only {len(answers)} of {len(requests)} were sent: {error}") from None
             raise
-        finally:
-            if gate:
-                gate.leave()
+        if len(answers) == 1 and "error" not in answers[0][-1]:
+            return answers
         refused: list[int] = [index for index, answer in enumerate(answers) if "error" in answer[-1]]
         if refused and len(answers) > 1:
             answers[refused[0]][-1]["error"] += (

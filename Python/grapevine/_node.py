@@ -1,19 +1,22 @@
 """The calls of a node, written once for both runners."""
 
-import contextlib
-import logging
 import os
+import sys
+import time
 import weakref
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Literal
 
 from . import _feeds as feeds
 from . import _protocol as protocol
+from ._blocking import BlockingRunner
 from ._feeds import Change, Event, Feed
+from ._followers import Follower, Followers
 from ._held import HeldTuples
+from ._keeper import CHECK_TIMEOUT, Keeper
 from ._link import Link, log
 from ._protocol import Answer, Data, Entry, Error, Line, Loss, Member, Message, Question
-from ._runner import BlockingRunner, Runner, Work, deadline_after
+from ._runner import Runner, deadline_after
 from ._streams import AsyncStream, Mirror
 
 if TYPE_CHECKING:
@@ -21,11 +24,12 @@ if TYPE_CHECKING:
 
 # The default timeout in seconds. Chosen here: as long as the packaged service takes for several restarts.
 TIMEOUT: float = 30
-# Seconds between two checks of the agent, and for its answer. Chosen here: members notice a failure later.
-_CHECK_INTERVAL: float = 1
-_CHECK_TIMEOUT: float = 3
+# Seconds that `close` waits for woken readers. Chosen here: one on a stopped event loop never comes.
+_RELEASE_TIMEOUT: float = 2
 
 _nodes: "weakref.WeakSet[AsyncNode]" = weakref.WeakSet()
+# A node of `start` holds its agent, even if nothing refers to it.
+_starters: "set[AsyncNode]" = set()
 
 
 class AsyncNode:
@@ -37,9 +41,16 @@ class AsyncNode:
         self._process: AgentProcess | None = process
         self._pid: int = os.getpid()
         self._streams: weakref.WeakSet[AsyncStream[Any]] = weakref.WeakSet()
-        self._work: list[Work] = []
-        self._doubt: str = ""
+        self._followers: Followers = Followers(runner)
+        self._keeper: Keeper = Keeper(self._link, self._held, process)
         _nodes.add(self)
+        if process:
+            _starters.add(self)
+
+    def __del__(self) -> None:
+        # Streams and mirrors refer to their node, so none is left.
+        if hasattr(self, "_keeper") and not sys.is_finalizing():
+            self._keeper.abandon()
 
     @property
     def path(self) -> str:
@@ -47,14 +58,22 @@ class AsyncNode:
         return self._link.path
 
     async def close(self, *, timeout: float | None = TIMEOUT) -> None:
-        """Ends the streams and the ephemeral tuples, and an agent that this process has started."""
+        """Ends the streams and the ephemeral tuples, and a started agent that no other call shares.
+
+        It first waits up to 5 s for running functions of `follow`, which may still use the node.
+        """
         self._resume()
-        if self._link.is_closed:
+        if self._followers.is_stopped:
             return
-        self._link.is_closed, self._doubt = True, "the node is closed"
-        self._link.reset()
-        if self._process:
-            await self._process.stop(self._link.runner, deadline_after(timeout))
+        deadline: float = deadline_after(timeout)
+        try:
+            await self._followers.stop(deadline)
+        finally:
+            self._link.close()
+            _starters.discard(self)
+            if self._process:
+                await self._process.stop(self._link.runner, deadline)
+        await self._link.await_release(min(deadline, deadline_after(_RELEASE_TIMEOUT)))
 
     async def __aenter__(self) -> "AsyncNode":
         return self
@@ -83,10 +102,18 @@ class AsyncNode:
         await self._ask(line + data, timeout, is_write=True, is_long=True)
 
     async def listen(
-        self, *topics: Data, timeout: float | None = TIMEOUT
+        self, *topics: Data, history: bool = False, timeout: float | None = TIMEOUT
     ) -> AsyncStream[Message | Loss]:
-        """Returns the messages from now on. Without topics: direct ones, and those that the agent hears."""
-        return await self._stream(feeds.Listener(() if topics == ("",) else topics), timeout)
+        """Returns the messages from now on. Without topics: direct ones, and those that the agent hears.
+
+        With `history`, the earlier messages that the agent has or fetches come too.
+        """
+        listener: feeds.Listener = feeds.Listener(() if topics == ("",) else topics, history)
+        self._resume()
+        deadline: float = deadline_after(timeout)
+        # Once the agent has joined, all that it marks as old is from before this call.
+        await self._link.ask([b"health\n"], deadline, None)
+        return await self._stream(listener, deadline - time.monotonic())
 
     async def ask(
         self, question: Data, *, to: str | Iterable[str] | None = None, tag: str | None = None,
@@ -204,29 +231,20 @@ class AsyncNode:
 
     # The background.
 
-    def follow(self, stream: AsyncStream[Event], function: Callable[[Event], object]) -> None:
-        """Calls a function for each event, in the background and also in forks. Exceptions are logged."""
+    def follow(
+        self, stream: AsyncStream[Event], function: Callable[[Event], object], *, in_forks: bool = True
+    ) -> None:
+        """Calls a function for each event, in the background. Exceptions are logged.
 
-        async def work() -> None:
-            async for event in stream:
-                try:
-                    if isinstance(result := function(event), Awaitable):
-                        await result
-                except Exception:
-                    log.exception("%r has failed", function)
-            self._work.remove(work)
-
-        self._spawn(work)
-
-    def _spawn(self, work: Work) -> None:
+        Each fork of this process calls it too, unless `in_forks` is false.
+        """
         self._resume()
-        self._work.append(work)
-        self._link.runner.spawn(work)
+        self._followers.add(Follower(stream, function, in_forks))
 
     def _is_doubtful(self) -> bool:
-        was_paused: bool = not self._link.is_closed and self._link.runner.resume()
+        was_paused: bool = self._link.runner.is_paused()
         self._resume()
-        return was_paused or bool(self._doubt)
+        return was_paused or self._link.is_closed or bool(self._keeper.doubt)
 
     def _resume(self) -> None:
         """Continues in a new process or event loop. Servers that fork in C call no hook of Python."""
@@ -241,64 +259,30 @@ class AsyncNode:
             self._process.did_fork()
         for stream in list(self._streams):
             stream._interrupt(is_fork=True)
-        for work in [] if self._link.is_closed else list(self._work):
-            self._link.runner.spawn(work)
+        self._keeper = Keeper(self._link, self._held, self._process, self._keeper.doubt)
+        self._followers.did_fork()
+        if not self._link.is_closed:
+            self._link.runner.spawn(self._keeper.run)
 
-    async def _open(self, timeout: float | None) -> "AsyncNode":
-        link, process = self._link, self._process
+    async def _open(self, deadline: float) -> "AsyncNode":
+        link, process, keeper = self._link, self._process, self._keeper
 
         def while_starting(error: OSError) -> None:
             if process:
                 process.check_start()
-            elif not self._doubt:
-                self._doubt = link.describe(error)
-                log.warning("%s; waiting", self._doubt)
+            elif not keeper.doubt:
+                keeper.doubt = link.describe(error)
+                log.warning("%s; waiting", keeper.doubt)
 
         link.while_away = while_starting
         try:
-            await self._ask(b"health\n", timeout)
+            await link.ask([b"health\n"], deadline, None)
         except BaseException:
-            await self.close(timeout=_CHECK_TIMEOUT)
+            await self.close(timeout=CHECK_TIMEOUT)
             raise
-        link.while_away, self._doubt = lambda _: process.tend() if process else None, ""
-        self._spawn(self._keep)
+        link.while_away, keeper.doubt = lambda _: process.restart() if process else None, ""
+        link.runner.spawn(keeper.run)
         return self
-
-    async def _keep(self) -> None:
-        """Checks the agent, restores the ephemeral tuples, and logs the agent's notices."""
-        notices: AsyncStream[Line] = AsyncStream(self._link, feeds.Notices(), self._resume)
-        while not self._link.is_closed:
-            doubt: str = ""
-            try:
-                if self._process:
-                    self._process.tend()
-                # It passes no gate, at which writes may wait for a slow member.
-                request: bytes = b"info\n" if self._process else b"health\n"
-                health, = await self._link.ask([request], deadline_after(_CHECK_TIMEOUT), None)
-                if self._process:
-                    self._process.remember(health)
-                if health[-1].get("cutOff"):
-                    doubt = "the agent reaches no other member"
-                else:
-                    self._link.has_warned = False
-            except Error as error:
-                doubt = str(error)
-            if self._link.is_closed:
-                return
-            if bool(doubt) != bool(self._doubt):
-                log.log(logging.WARNING if doubt else logging.INFO, "%s", doubt or "the agent is in touch")
-            self._doubt = doubt
-            with contextlib.suppress(Error):
-                await self._held.restore(deadline_after(_CHECK_TIMEOUT))
-            try:
-                if "text" in (line := await notices.next(_CHECK_INTERVAL)):
-                    if not (self._process and self._process.is_own):
-                        log.warning("%s", line["text"])
-            except (TimeoutError, StopAsyncIteration):
-                pass
-            except Error:
-                notices._interrupt()
-                await self._link.runner.wait(deadline_after(_CHECK_INTERVAL))
 
     async def _ask(
         self, request: bytes, timeout: float | None, is_write: bool = False, is_long: bool = False
@@ -332,7 +316,8 @@ async def connect(
     runner: Runner, agent: str | int | os.PathLike[str] | None, timeout: float | None
 ) -> AsyncNode:
     name: str = os.fspath(agent) if isinstance(agent, os.PathLike) else str(agent or "")
-    return await AsyncNode(runner, name or os.environ.get("GRAPEVINE_AGENT", ""), None)._open(timeout)
+    node: AsyncNode = AsyncNode(runner, name or os.environ.get("GRAPEVINE_AGENT", ""), None)
+    return await node._open(deadline_after(timeout))
 
 
 async def start(
@@ -341,8 +326,9 @@ async def start(
     # Its imports would double the time of `import grapevine`.
     from ._process import AgentProcess
 
-    process = AgentProcess(program, options)
-    return await AsyncNode(runner, process.path, process)._open(timeout)
+    process, deadline = AgentProcess(program, options), deadline_after(timeout)
+    await process.begin(runner, deadline)
+    return await AsyncNode(runner, process.path, process)._open(deadline)
 
 
 def _continue_in_fork() -> None:

@@ -1,41 +1,30 @@
-"""An agent that a program has started. It leaves with the last process of that program."""
+"""One call's share in a started agent: it starts, restarts and ends the agent, in turn with other calls."""
 
 import atexit
 import contextlib
-import fcntl
-import logging
 import os
-import re
-import select
 import shutil
-import subprocess
+import signal
 import sysconfig
-import tempfile
-import threading
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Mapping
+from io import FileIO
 from pathlib import Path
+from typing import Any
 
+from . import _options
+from ._blocking import BlockingRunner, finish
+from ._child import Child
 from ._link import PAUSE, log
-from ._protocol import Answer, Error
-from ._runner import Runner
+from ._protocol import Answer, Error, Unavailable
+from ._runner import Runner, deadline_after, wait_until
 from ._search import is_living
+from ._seat import Seat, namespace
 
 # Seconds between two starts. Chosen here: an agent that cannot start costs little.
 _START_INTERVAL: float = 1
 # Seconds that an exiting program waits for its agent's handover. Chosen here: five times the agent's timeout.
 _EXIT_TIMEOUT: float = 10
-_LOG_LINE: re.Pattern[str] = re.compile(r"\d[^a-z]* (error|warning|info|debug) (.*)")
-
-
-def _arguments(options: Mapping[str, object]) -> Iterator[str]:
-    """Turns `join=[A, B]`, `tag={KEY: VALUE}` and `compress=True` into the agent's options of these names."""
-    for name, given in options.items():
-        if isinstance(given, Mapping):
-            given = [f"{key}={value}" for key, value in given.items()]
-        for value in given if isinstance(given, (list, tuple, set)) else [given]:
-            if value is not None and value is not False:
-                yield "--" + name.replace("_", "-") + ("" if value is True else f"={value}")
 
 
 class AgentProcess:
@@ -44,133 +33,196 @@ class AgentProcess:
             shutil.which("grapevine", path=sysconfig.get_path("scripts")) or shutil.which("grapevine"))
         if not found:
             raise Error("the command grapevine is missing: install the wheel or the agent, or use connect")
-        own: str = f"{tempfile.gettempdir()}/grapevine-{os.urandom(6).hex()}.sock"
-        self.path: str = os.path.abspath(str(options.get("control") or own))
-        if is_living(self.path):
-            raise Error(f"another agent listens at {self.path}: use connect, or choose another control")
+        host, self._port = _options.address(options)
+        self._seat: Seat = Seat.at(host, self._port)
+        control: str | None = os.path.abspath(str(options["control"])) if options.get("control") else None
+        self.path: str = control or str(self._seat.socket)
+        self._options = _options.parse({"log_level": "warning", **options, "control": control})
         self._command: list[str] = [
-            found, "agent", "--exit-at-end", "--no-deliveries", "--no-member-events",
-            *_arguments({"log_level": "warning", **options, "control": self.path})]
+            os.path.abspath(found) if "/" in found else found, "agent", "--exit-at-end", "--no-deliveries",
+            "--no-member-events", f"--control={self.path}",
+            *[word for name, words in self._options.items() if name != "control" for word in words]]
         self._has_any_port: bool = "config" not in options and str(options.get("bind", ":0")).endswith(":0")
         self._takes_contacts: bool = not options.get("wait_for_contacts")
         # The options with which the next start returns to the cluster.
         self._return: list[str] = []
-        # A restart must find the same files, even if the program has changed its directory.
         self._directory: str = os.getcwd()
-        # The agent's input ends when this process and all of its forks have closed their lifeline.
-        self._input, self._lifeline = (open(end, mode, 0) for end, mode in zip(os.pipe(), ("rb", "wb")))
-        # The process that locks this file restarts the agent, unless the file has a byte. Forks do not
-        # inherit the lock (fcntl(2)), so one of them takes over when a daemon's parent exits.
-        self._turn = tempfile.TemporaryFile(buffering=0)
-        fcntl.lockf(self._turn, fcntl.LOCK_EX)
         self._starter: int = os.getpid()
-        self._lock = threading.Lock()
-        self._child: subprocess.Popen[bytes] | None = None
-        self._started_at: float = 0
-        self._unfinished: bytes = b""
-        self._complaint: str = ""
-        self._start()
-        atexit.register(self._release)
+        self._lifeline: FileIO | None = None
+        self._child: Child | None = None
+        # The record of the agent whose last user this call was.
+        self._leaving: dict[str, Any] = {}
 
     @property
     def is_own(self) -> bool:
         """Whether this process reads the agent's log."""
-        return self._child is not None
+        return (child := self._child) is not None and not child.has_ended()
+
+    async def begin(self, runner: Runner, deadline: float) -> None:
+        """Becomes a user of the agent, and starts it unless it runs."""
+        try:
+            if not await self._repeat(self._join, runner, deadline):
+                raise Unavailable(f"an earlier agent at {self.path} has not left yet")
+        except BaseException as error:
+            self._release()
+            if isinstance(error, OSError) and not isinstance(error, TimeoutError):
+                raise Error(f"the agent cannot be started: {error}") from None
+            raise
+        atexit.register(self._exit)
 
     def remember(self, info: Answer) -> None:
         """Notes the agent's port and neighbours. Without them, a restarted founder stays alone."""
         contacts: list[str] = [f"--join={line['address']}" for line in info if "neighbour" in line]
         self._return = [f"--bind={info[-1]['bound']}"] * self._has_any_port + contacts * self._takes_contacts
+        self._seat.touch()
+        self._forward_log()
 
     def check_start(self) -> None:
-        """Raises the reason why the agent has ended."""
-        if self._child and self._has_ended():
-            raise Error(self._complaint or f"the agent has ended with the code {self._child.returncode}")
+        """Raises the reason why the agent has ended. If another process had spawned it, this one tries."""
+        if not self._child:
+            return self.restart()
+        has_ended: bool = self._child.has_ended()
+        self._forward_log()
+        if has_ended:
+            # Only the system knows which addresses of one port exclude each other.
+            if "in use" in self._child.complaint:
+                for seat in self._seat.neighbours(f"start-{self._port}-"):
+                    self._compare(seat, f"{self._child.complaint}; ")
+            raise Error(self._child.complaint)
 
-    def tend(self) -> None:
-        """Logs the agent's lines, and restarts it if it has ended."""
-        if not self._lock.acquire(blocking=False):
-            return
+    def restart(self) -> None:
+        """Starts the agent if it has ended."""
+
+        def step() -> bool:
+            record: dict[str, Any] = self._seat.read()
+            is_wanted: bool = bool(self._lifeline) and not record.get("is_ended")
+            is_due: bool = abs(time.time() - record.get("time", 0)) >= _START_INTERVAL
+            if not is_wanted or not is_due or self._seat.has_agent():
+                return False
+            self._spawn(record)
+            return True
+
+        self._forward_log()
         try:
-            if self._lifeline.closed or (not self._has_ended() if self._child else is_living(self.path)):
-                return
-            fcntl.lockf(self._turn, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            is_due: bool = time.monotonic() >= self._started_at + _START_INTERVAL
-            if is_due and not os.fstat(self._turn.fileno()).st_size:
+            if not is_living(self.path) and self._seat.in_turn(step):
                 log.warning("the agent has ended, and is started again")
-                self._start()
-        except OSError:
-            pass  # Another process has the turn.
-        except Error as error:
-            log.error("%s", error)
-        finally:
-            self._lock.release()
+        except (BlockingIOError, PermissionError):
+            pass  # Another process has the turn, or this fork has changed its user.
+        except TimeoutError:
+            raise
+        except OSError as error:
+            log.error("the agent cannot be started: %s", error)
 
     def did_fork(self) -> None:
-        self._lock = threading.Lock()
-        if self._child and self._child.stderr:
-            self._child.stderr.close()
-            # Popen would warn of a child that is not this process's.
-            self._child.returncode = 0
+        if self._child:
+            self._child.close()
         self._child = None
 
     async def stop(self, runner: Runner, deadline: float) -> None:
-        """Ends the agent if this process has called `start`, even while forks use it."""
-        atexit.unregister(self._release)
-        self._lifeline.close()
+        """Ends the agent unless others use it. Without a fixed port, forks do not count."""
+        atexit.unregister(self._exit)
+        ends_forks: bool = not self._port and self._starter == os.getpid()
         try:
-            if (child := self._child) and self._starter == os.getpid():
-                self._turn.write(b"x")
-                child.terminate()
-                while not self._has_ended() and time.monotonic() < deadline:
-                    await runner.wait(time.monotonic() + PAUSE)
-                if child.poll() is None:
-                    log.warning("the agent has not left in time, and is killed: messages may be lost")
-                    child.kill()
-                    child.wait()
-                    self._has_ended()
-                if not is_living(self.path) and Path(self.path).is_socket():
-                    os.unlink(self.path)
+            await self._repeat(lambda: self._leave(ends_forks), runner, max(deadline, deadline_after(1)))
+            if self._leaving and not await self._end(signal.SIGTERM, runner, deadline):
+                log.warning("the agent has not left in time, and is killed: messages may be lost")
+                await self._end(signal.SIGKILL, runner, deadline_after(_EXIT_TIMEOUT))
+        except (PermissionError, FileNotFoundError):
+            pass  # The folder is gone, or another user's. The agent ends with its input.
         finally:
-            self._input.close()
-            self._turn.close()
+            self._release()
 
-    def _start(self) -> None:
-        # If the port is taken or the neighbours are gone, the following start has only the user's options.
-        command, self._return, self._started_at = self._command + self._return, [], time.monotonic()
-        try:
-            # In a session of its own, the agent does not get the terminal's Ctrl-C.
-            child: subprocess.Popen[bytes] = subprocess.Popen(
-                command, bufsize=0, stdin=self._input, stdout=subprocess.DEVNULL,
-                stderr=subprocess.PIPE, cwd=self._directory, start_new_session=True)
-        except OSError as error:
-            raise Error(f"the agent cannot be started: {error}") from None
-        assert child.stderr
-        os.set_blocking(child.stderr.fileno(), False)
-        self._child = child
+    def _exit(self) -> None:
+        """Waits at exit until the agent has handed its messages over, unless others still use it."""
+        runner, deadline = BlockingRunner(), deadline_after(_EXIT_TIMEOUT)
+        with contextlib.suppress(OSError):
+            if finish(self._repeat(lambda: self._leave(False), runner, deadline)) and self._leaving:
+                finish(self._repeat(self._has_left, runner, deadline))
+        self._release()
 
-    def _has_ended(self) -> bool:
-        """Also passes the agent's log on."""
-        assert self._child and self._child.stderr
-        has_ended: bool = self._child.poll() is not None
-        # Another thread may have closed the pipe.
-        with contextlib.suppress(ValueError):
-            *lines, self._unfinished = (self._unfinished + (self._child.stderr.read() or b"")).split(b"\n")
-            for line in [line.decode(errors="replace") for line in lines if line]:
-                found: re.Match[str] | None = _LOG_LINE.fullmatch(line)
-                # A usage error has no level, and advice follows it.
-                self._complaint = found[2] if found else self._complaint or line
-                log.log(logging.getLevelName(found[1].upper() if found else "ERROR"), "%s",
-                        found[2] if found else line)
-        if has_ended:
-            self._child.stderr.close()
-        return has_ended
+    async def _end(self, number: int, runner: Runner, deadline: float) -> bool:
+        def send() -> bool:
+            if not self._has_left() and self._leaving.get("namespace") == namespace("pid"):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(self._leaving["pid"], number)
+            return True
+
+        await self._repeat(send, runner, deadline)
+        return await self._repeat(self._has_left, runner, deadline)
+
+    async def _repeat(self, step: Callable[[], bool], runner: Runner, deadline: float) -> bool:
+        """Runs a step in turn until it returns True. Returns False at the deadline."""
+
+        def attempt() -> bool:
+            try:
+                return self._seat.in_turn(step)
+            except BlockingIOError:
+                return False
+            finally:
+                self._forward_log()
+
+        return await wait_until(attempt, runner, deadline, PAUSE)
+
+    def _forward_log(self) -> None:
+        if child := self._child:
+            child.forward_log()
 
     def _release(self) -> None:
-        """Waits at exit until the agent has handed its messages over, unless forks still use it."""
-        self._lifeline.close()
-        poller = select.poll()
-        poller.register(self._input, select.POLLIN)
-        end: float = time.monotonic() + _EXIT_TIMEOUT
-        while self._child and poller.poll(0) and not self._has_ended() and time.monotonic() < end:
-            time.sleep(PAUSE)
+        self._hold(None)
+        if self._child:
+            self._child.close()
+
+    def _hold(self, lifeline: FileIO | None) -> None:
+        earlier, self._lifeline = self._lifeline, lifeline
+        if earlier:
+            earlier.close()
+
+    def _compare(self, seat: Seat, cause: str = "") -> None:
+        if difference := _options.difference(seat.read().get("options", self._options), self._options):
+            raise Error(
+                f"{cause}the agent on port {self._port} was started with other options ({difference}): "
+                "use the same ones, or end its programs first", "options")
+
+    # Steps that run in turn.
+
+    def _join(self) -> bool:
+        for seat in self._seat.neighbours():
+            seat.remove_if_unused()
+        if self._seat.has_users():
+            self._compare(self._seat)
+            self._hold(self._seat.lifeline())
+        elif not self._seat.has_agent():
+            if is_living(self.path):
+                raise Error(f"another agent listens at {self.path}: use connect, or choose another control")
+            self._spawn({})
+        return self._lifeline is not None
+
+    def _spawn(self, last: dict[str, Any]) -> None:
+        # A restart must find the same files, whichever process does it.
+        directory: str = last["directory"] if os.path.isdir(last.get("directory", "")) else self._directory
+        record: dict[str, Any] = {"options": self._options, "directory": directory, "time": time.time()}
+        self._hold(self._seat.lifeline())
+        self._seat.write(record)
+        # If the port is taken or the neighbours are gone, the following start has only the user's options.
+        command, self._return = self._command + self._return, []
+        if self._child:
+            self._child.close()
+        self._child = Child(command, directory, self._seat.input)
+        self._seat.write({**record, "pid": self._child.pid, "namespace": namespace("pid")})
+
+    def _leave(self, ends_forks: bool) -> bool:
+        self._hold(None)
+        if (ends_forks or not self._seat.has_users()) and not self._seat.read().get("is_ended"):
+            self._leaving = {**self._seat.read(), "is_ended": True}
+            self._seat.write(self._leaving)
+        return True
+
+    def _has_left(self) -> bool:
+        if self.is_own:
+            return False
+        if self._seat.has_agent():
+            return self._seat.read() != self._leaving
+        if not is_living(self.path) and Path(self.path).is_socket():
+            os.unlink(self.path)
+        self._seat.remove_if_unused()
+        return True

@@ -13,6 +13,7 @@ Answer = list[Line]
 
 # The agent's `ControlLine.lineLimit`.
 LINE_LIMIT: int = 1024
+_JSON: json.JSONDecoder = json.JSONDecoder()
 _UNSAFE: re.Pattern[bytes] = re.compile(rb"[\x00-\x20%\x7f]")
 
 
@@ -37,7 +38,11 @@ class Unconfirmed(Error):
 
 
 class Message(NamedTuple):
-    """A broadcast, or a direct message. `sender` is a name or an address, as `send` accepts it."""
+    """A broadcast, or a direct message. `sender` is a name or an address, as `send` accepts it.
+
+    `is_history` marks a message from before the agent first joined, such as one that was missed during a
+    restart without `data`. Only a message with `may_be_repeated` can have come before.
+    """
 
     topic: str
     data: bytes
@@ -86,7 +91,7 @@ class Member(NamedTuple):
 def to_bytes(data: Data) -> bytes:
     """Encodes text as UTF-8. The surrogates of PEP 383 stand for other bytes."""
     if isinstance(data, str):
-        return data.encode(errors="surrogateescape")
+        return data.encode("utf-8", "surrogateescape")
     try:
         return data if isinstance(data, bytes) else bytes(memoryview(data))
     except TypeError:
@@ -183,7 +188,7 @@ class Decoder:
         text: bytes = b"[%b%b]" % (self._rest, whole.replace(b"\n", b","))
         self._rest = bytearray(rest)
         try:
-            lines: list[Line] = json.loads(text.decode(errors="replace"))
-        except ValueError:
+            lines: list[Line] = _JSON.raw_decode(text.decode("utf-8", "replace"))[0]
+        except json.JSONDecodeError:
             raise ConnectionError("the process at the socket is not an agent") from None
         return lines

@@ -1,5 +1,6 @@
 """Finds an agent's control socket as the commands do, and decides whether its listener can be trusted."""
 
+import _socket
 import glob
 import os
 import socket
@@ -30,9 +31,12 @@ def find(agent: str) -> str:
     runtime: list[str] = [os.environ.get("XDG_RUNTIME_DIR", ""), f"/run/user/{os.geteuid()}", "/run"]
     places: list[str] = [os.path.join(base, "grapevine") for base in runtime if base.startswith("/")]
     places = list(dict.fromkeys([*places, f"/tmp/grapevine-{os.geteuid()}"]))
-    living: list[str] = [
-        path for place in places for path in glob.glob(f"{glob.escape(place)}/{agent or '[0-9]*'}.sock")
-        if is_living(path)]
+
+    def sockets(pattern: str) -> list[str]:
+        paths: list[str] = [path for place in places for path in glob.glob(f"{glob.escape(place)}/{pattern}")]
+        return list(filter(is_living, paths))
+
+    living: list[str] = sockets(f"{agent or '[0-9]*'}.sock") or sockets(f"start-{agent or '*'}-*.sock")
     if not living:
         raise FileNotFoundError(
             f"no agent that this user may use runs here (looked in {', '.join(places)}): start one, give it "
@@ -42,7 +46,7 @@ def find(agent: str) -> str:
     return living[0]
 
 
-def check_listener(connection: socket.socket, path: str) -> None:
+def check_listener(connection: _socket.socket, path: str) -> None:
     """Refuses another user's listener at a path at which any user can have put a false agent."""
     status: os.stat_result = os.stat(path)
     user: int = status.st_uid

@@ -1,8 +1,9 @@
 """Events that continue across restarts of the agent, and the mapping that follows a watch."""
 
 import time
+import weakref
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
-from typing import Generic
+from typing import Any, Generic
 
 from ._connection import Connection, Silent
 from ._feeds import Event, Feed, Watch
@@ -25,7 +26,7 @@ class AsyncStream(Generic[Event]):
 
     async def next(self, timeout: float | None = None) -> Event:
         """Returns the next event. Raises TimeoutError, and StopAsyncIteration once the stream is closed."""
-        if self._feed.events and not self._is_closed and not self._link.is_closed:
+        if self._has_event():
             return self._feed.events.popleft()
         self._resume()
         deadline: float = deadline_after(timeout)
@@ -65,6 +66,9 @@ class AsyncStream(Generic[Event]):
     async def __aexit__(self, *_: object) -> None:
         self.close()
 
+    def _has_event(self) -> bool:
+        return bool(self._feed.events) and not self._is_closed and not self._link.is_closed
+
     async def _begin(self, deadline: float) -> None:
         try:
             while not self._has_begun:
@@ -91,6 +95,8 @@ class AsyncStream(Generic[Event]):
             connection: Connection | None = self._connection
             if not connection:
                 connection = self._connection = self._link.connect()
+                if self._is_closed:
+                    return self._interrupt()
                 connection.send(self._feed.begin())
             if self._feed.is_current and (prompt := self._feed.prompt()):
                 connection.send(prompt)
@@ -99,7 +105,7 @@ class AsyncStream(Generic[Event]):
                     log.warning("a stream connects again: %s", line["error"])
                     await self._link.runner.wait(min(deadline, deadline_after(1)))
                     raise ConnectionError(line["error"])
-                self._feed.take(checked([line]))
+                self._feed.take(checked([line]) if "error" in line else line)
                 if "cutOff" in line and isinstance(self._feed, Watch):
                     self._link.warn_if_cut_off(line)
                 self._has_begun = self._has_begun or self._feed.is_current
@@ -116,8 +122,16 @@ class AsyncStream(Generic[Event]):
                 raise
 
 
+def _close_if_alive(reference: "weakref.ref[AsyncStream[Any]]") -> None:
+    if stream := reference():
+        stream.close()
+
+
 class Mirror(Mapping[str, bytes]):
-    """The tuples below a prefix, by their keys without it. Reading it uses no socket."""
+    """The tuples below a prefix, by their keys without it. Reading it uses no socket.
+
+    It closes at the end of a `with` block, or once nothing refers to it.
+    """
 
     def __init__(
         self, stream: AsyncStream[Event], watch: Watch[bytes], is_doubtful: Callable[[], bool]
@@ -125,6 +139,8 @@ class Mirror(Mapping[str, bytes]):
         self._watch: Watch[bytes] = watch
         self._is_doubtful: Callable[[], bool] = is_doubtful
         self._close: Callable[[], None] = stream.close
+        # A shallow copy shares the bound method, so the stream ends with the last of them.
+        weakref.finalize(self._close, _close_if_alive, weakref.ref(stream)).atexit = False
 
     @property
     def is_stale(self) -> bool:
@@ -134,6 +150,18 @@ class Mirror(Mapping[str, bytes]):
     def close(self) -> None:
         """Stops following the changes."""
         self._close()
+
+    def __enter__(self) -> "Mirror":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    async def __aenter__(self) -> "Mirror":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
 
     def __getitem__(self, key: str | bytes) -> bytes:
         return self._watch.state[to_text(key) if isinstance(key, bytes) else key]

@@ -4,11 +4,12 @@ import asyncio
 import math
 import os
 import time
-from collections import deque
+from collections.abc import Callable, Coroutine
+from typing import Any
 
 from . import _node
 from ._node import TIMEOUT, AsyncNode
-from ._runner import Gate, Work
+from ._runner import Bell, Result, Work
 from ._streams import AsyncStream
 
 __all__ = ["AsyncNode", "AsyncStream", "connect", "start"]
@@ -31,29 +32,15 @@ async def _until(future: asyncio.Future[bool], deadline: float) -> bool:
         timer.cancel()
 
 
-class _Gate:
-    def __init__(self, count: int) -> None:
-        self._free: int = count
-        self._waiting: deque[asyncio.Future[bool]] = deque()
+class _Bell:
+    def __init__(self) -> None:
+        self._rung: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
 
-    async def enter(self, deadline: float) -> bool:
-        if self._free:
-            self._free -= 1
-            return True
-        turn: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        self._waiting.append(turn)
-        try:
-            return await _until(turn, deadline)
-        except asyncio.CancelledError:
-            if not turn.cancelled() and turn.result():
-                self.leave()
-            raise
+    async def wait(self, deadline: float) -> bool:
+        return await _until(self._rung, deadline)
 
-    def leave(self) -> None:
-        while self._waiting:
-            if not (turn := self._waiting.popleft()).done():
-                return turn.set_result(True)
-        self._free += 1
+    def ring(self) -> None:
+        _settle(self._rung, True)
 
 
 class _Runner:
@@ -62,6 +49,7 @@ class _Runner:
         self._tasks: set[asyncio.Task[None]] = set()
         # Work without an event loop: `asyncio.run` cancels all tasks at its end.
         self._paused: list[Work] = []
+        self._process: int = os.getpid()
 
     async def wait(self, deadline: float, descriptor: int = -1, writes: bool = False) -> bool:
         loop: asyncio.AbstractEventLoop = asyncio.get_running_loop()
@@ -80,8 +68,8 @@ class _Runner:
                 loop.remove_reader(descriptor)
                 loop.remove_writer(descriptor)
 
-    def gate(self, count: int) -> Gate:
-        return _Gate(count)
+    def bell(self) -> Bell:
+        return _Bell()
 
     def spawn(self, work: Work) -> None:
         def did_end(task: asyncio.Task[None]) -> None:
@@ -89,6 +77,8 @@ class _Runner:
             if task.cancelled():
                 self._paused.append(work)
 
+        if self._process != os.getpid():
+            self._process, self._tasks = os.getpid(), set()
         try:
             task: asyncio.Task[None] = asyncio.get_running_loop().create_task(work())
         except RuntimeError:
@@ -96,11 +86,23 @@ class _Runner:
         self._tasks.add(task)
         task.add_done_callback(did_end)
 
-    def resume(self) -> bool:
+    def resume(self) -> None:
         paused, self._paused = self._paused, []
         for work in paused:
             self.spawn(work)
-        return bool(paused)
+
+    def is_paused(self) -> bool:
+        return bool(self._paused) or not all(task.get_loop().is_running() for task in self._tasks.copy())
+
+    def has_greenlets(self) -> bool:
+        return False
+
+    def caller(self) -> object:
+        return asyncio.current_task()
+
+    async def shelter(self, write: Callable[[], Coroutine[Any, Any, Result]], deadline: float) -> Result:
+        # The handlers of `loop.add_signal_handler` run between the steps of tasks.
+        return await write()
 
 
 async def connect(
