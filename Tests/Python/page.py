@@ -26,29 +26,32 @@ def run(text):
 
 
 def main():
-    first, shop, with_asyncio = blocks("Docs/python.md", "python")
+    # test_package.py runs the last two, which need other packages.
+    first, flags, presence, shop, with_asyncio, _, _ = blocks("Docs/python.md", "python")
     for text in first, *blocks("README.md", "python"):
         run(text)
     with grapevine.start(bind="127.0.0.1:0") as own:
         with grapevine.start(bind="127.0.0.1:0", join=own.members()[0].address) as other:
             os.environ["GRAPEVINE_AGENT"] = own.path
             run(with_asyncio)
-            shop = run(shop)
+            flags, presence, shop = run(flags), run(presence), run(shop)
             other.put("flags/checkout", "on")
-            keys, online = [shop["enter"]("ann") for _ in range(2)], other.mirror("online/ann/")
-            until(lambda: shop["flags"].get("checkout") == b"on" and len(online) == 2)
-            shop["node"].remove(keys[0])
+            keys, online = [presence["log_in"]("ann") for _ in range(2)], other.mirror("online/ann/")
+            until(lambda: flags["is_on"]("checkout") and len(online) == 2)
+            presence["log_out"](keys[0])
+            assert presence["is_online"]("ann") and not presence["is_online"]("bob")
             until(lambda: len(online) == 1)
             until(lambda: shop["cached"]("price", lambda _: 1) == shop["cached"]("price", lambda _: 2))
 
             def invalidated_meanwhile(key):
                 other.broadcast("cache", key)
-                until(lambda: key.encode() not in shop["cache"])
+                until(lambda: key not in shop["cache"])
                 return "old"
 
             assert shop["cached"]("stock", invalidated_meanwhile) == "old"
             assert shop["cached"]("stock", lambda _: "new") == "new"
-            shop["node"].close()
+            for sample in flags, presence, shop:
+                sample["node"].close()
             until(lambda: not online)
     print("passed")
 
