@@ -12,7 +12,7 @@ ALL_PACKAGES := $(AGENT_PACKAGES) $(WEB_PACKAGES) $(ZGOSSIP_PACKAGES) libpq-dev
 
 # Programs that tests start. Only root can run the tests that need nftables and curl.
 TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libc-ares2 libevent-2.1-7 libreadline8 libxml2 openssl python3 python3-redis \
-  gunicorn python3-pytest python3-uvicorn \
+  gunicorn mypy python3-cbor2 python3-gevent python3-pytest python3-uvicorn python3-werkzeug \
   curl redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),nftables)
 
 RUN_ARGUMENTS ?= demo --nodes 8 --messages 100

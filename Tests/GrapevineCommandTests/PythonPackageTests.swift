@@ -5,17 +5,17 @@ import TestSupport
 import Testing
 
 #if os(Linux)
-  private let hasPytest = ["pytest", "gunicorn", "uvicorn"].allSatisfy {
+  private let modules: [String] = ["pytest", "gunicorn", "uvicorn", "gevent", "werkzeug", "mypy", "cbor2"]
+  private let hasPytest = modules.allSatisfy {
     FileManager.default.fileExists(atPath: "/usr/lib/python3/dist-packages/" + $0)
   }
 
-  @Suite(
-    .enabled(if: hasPytest, "pytest is missing: apt-get install python3-pytest gunicorn python3-uvicorn"))
+  @Suite(.enabled(if: hasPytest, "pytest or a package of its tests is missing: run 'make test-tools'"))
   struct PythonPackageTests {
     /// Each start of pytest costs as much as a short file.
     @Test(arguments: [
       ["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"], ["holders", "checks"],
-      ["discovery", "follower"],
+      ["discovery", "follower"], ["sharing", "listening", "interruptions", "lifetimes", "package"],
     ])
     func `pytest passes`(files: [String]) throws {
       let tests = files.map {

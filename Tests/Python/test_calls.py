@@ -255,3 +255,4 @@ def test_a_write_whose_agent_disconnects_is_not_repeated(bed):
 def test_the_package_has_the_agents_version(bed):
     version = re.search(r'\nversion = "(.*)"', (ROOT / "pyproject.toml").read_text())[1]
     assert subprocess.check_output([bed.program, "--version"], text=True).split()[1] == version
+    assert grapevine.__version__ == version
