@@ -31,8 +31,6 @@ class Stream(Generic[Event]):
 
     def next(self, timeout: float | None = None) -> Event:
         """Returns the next event. Raises TimeoutError, and StopIteration once the stream is closed."""
-        if self._inner._has_event():
-            return self._inner._feed.events.popleft()
         try:
             return finish(self._inner.next(timeout))
         except StopAsyncIteration:
@@ -46,6 +44,9 @@ class Stream(Generic[Event]):
         return self
 
     def __next__(self) -> Event:
+        inner: AsyncStream[Event] = self._inner
+        if inner._feed.events and not inner._is_closed and not inner._link.is_closed:
+            return inner._feed.events.popleft()
         return self.next()
 
     def __enter__(self) -> "Stream[Event]":

@@ -63,9 +63,10 @@ class Listener(Feed[Message | Loss]):
         if event in ("delivery", "direct"):
             is_repeated: bool | None = "repeated" in line if event == "direct" else self._novelty.judge(line)
             if is_repeated is not None:
-                message: Message = Message(
+                # It saves a call of Python code.
+                message: Message = tuple.__new__(Message, (
                     line.get("topic", ""), protocol.payload(line), protocol.sender(line), event == "direct",
-                    "history" in line, is_repeated)
+                    "history" in line, is_repeated))
                 # No call ends between these two effects, so no signal handler separates them.
                 self._position = line.get("position", self._position)
                 return self.events.append(message)

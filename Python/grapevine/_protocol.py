@@ -13,6 +13,8 @@ Answer = list[Line]
 
 # The agent's `ControlLine.lineLimit`.
 LINE_LIMIT: int = 1024
+# The whole answer to a broadcast.
+_PLAIN_END: bytes = b'{"end":true}\n'
 _JSON: json.JSONDecoder = json.JSONDecoder()
 _UNSAFE: re.Pattern[bytes] = re.compile(rb"[\x00-\x20%\x7f]")
 
@@ -90,10 +92,12 @@ class Member(NamedTuple):
 
 def to_bytes(data: Data) -> bytes:
     """Encodes text as UTF-8. The surrogates of PEP 383 stand for other bytes."""
+    if isinstance(data, bytes):
+        return data
     if isinstance(data, str):
         return data.encode("utf-8", "surrogateescape")
     try:
-        return data if isinstance(data, bytes) else bytes(memoryview(data))
+        return bytes(memoryview(data))
     except TypeError:
         raise TypeError(f"expected text or bytes, not {type(data).__name__}") from None
 
@@ -142,7 +146,7 @@ def checked(answer: Answer) -> Line:
 
 
 def payload(line: Line) -> bytes:
-    return bytes.fromhex(line["bytes"]) if "bytes" in line else to_bytes(line["payload"])
+    return bytes.fromhex(line["bytes"]) if "bytes" in line else str.encode(line["payload"])
 
 
 def sender(line: Line) -> str:
@@ -180,6 +184,8 @@ class Decoder:
         self._rest: bytearray = bytearray()
 
     def lines(self, chunk: bytes) -> list[Line]:
+        if not self._rest and chunk == _PLAIN_END:
+            return [{"end": True}]
         whole, end, rest = chunk.rpartition(b"\n")
         if not end:
             self._rest += rest

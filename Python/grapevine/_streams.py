@@ -26,7 +26,7 @@ class AsyncStream(Generic[Event]):
 
     async def next(self, timeout: float | None = None) -> Event:
         """Returns the next event. Raises TimeoutError, and StopAsyncIteration once the stream is closed."""
-        if self._has_event():
+        if self._feed.events and not self._is_closed and not self._link.is_closed:
             return self._feed.events.popleft()
         self._resume()
         deadline: float = deadline_after(timeout)
@@ -65,9 +65,6 @@ class AsyncStream(Generic[Event]):
 
     async def __aexit__(self, *_: object) -> None:
         self.close()
-
-    def _has_event(self) -> bool:
-        return bool(self._feed.events) and not self._is_closed and not self._link.is_closed
 
     async def _begin(self, deadline: float) -> None:
         try:
