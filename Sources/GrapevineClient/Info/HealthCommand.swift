@@ -8,7 +8,7 @@ package enum HealthCommand {
   package static let table = CommandLineTable(
     name: "health",
     summary:
-      "Reports with its exit code whether an agent on this machine is ready: a member with the tuples of its cluster.",
+      "Reports with its exit code whether an agent on this machine is ready: it has the members and tuples of its cluster.",
     options: [
       Option(
         name: "--within", placeholder: "TIME", value: .time(0.01...3_600, default: 2),

@@ -54,7 +54,12 @@ extension Node {
     if tuples.table.ephemeralCount == 0 || links.up.isEmpty
       || tuples.writers.knows(membership.table) && !tuples.writers.isDirty
     {
-      let isReceiving: Bool = membership.sync.isNewcomer && membership.sync.bits > 0
+      // Under heavy loss, the list takes many comparisons. Chosen here: a minute, since a rejected signature also leaves it short.
+      let isExpected: Bool =
+        tuples.isEnabled && tuples.hasReadyNeighbour && membership.table.livingCount > 1
+        && counters.membersRefused == 0
+        && now < membership.sync.readiness.waitingSince + 12 * TupleReadiness.patience
+      let isReceiving: Bool = isExpected || membership.sync.isNewcomer && membership.sync.bits > 0
       membership.sync.readiness.decide(isReceiving: isReceiving, now: now)
     }
     guard isFirst, !membership.sync.readiness.isReached else { return }

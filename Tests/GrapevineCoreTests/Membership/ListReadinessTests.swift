@@ -32,9 +32,21 @@ struct ListReadinessTests {
     func isEarly() -> Bool { newcomers.contains { $0.node.isReady && $0.node.tupleCount < 12 } }
     try #require(world.run(3_000) { newcomers[0].node.hasTuples })
     try #require(newcomers[0].node.tupleCount < 12)
-    #expect(!world.run(2_000) { isEarly() })
+    #expect(!world.run(20_000) { isEarly() })
     world.isLost = { _ in false }
-    #expect(world.run(2_500) { isEarly() || newcomers.allSatisfy { $0.node.isReady } } && !isEarly())
+    #expect(world.run(10_000) { isEarly() || newcomers.allSatisfy { $0.node.isReady } } && !isEarly())
+  }
+
+  @Test func `a member that restarts during a cut knows that it is cut off`() throws {
+    let old = try join([20]) { _ in false }[0]
+    world.run(5_000)
+    let known = old.node.memberSnapshot
+    world.crash(old)
+    let next = try world.add(20, id: 99, configuration: World.tuples)
+    next.node.recall(known)
+    world.isolate(next)
+    world.join(next, [])
+    expect(next.node.isReady && next.node.isCutOff)
   }
 
   @Test func `a newcomer on a good network is ready within half a second`() throws {

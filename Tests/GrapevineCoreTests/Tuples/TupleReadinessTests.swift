@@ -38,6 +38,19 @@ struct TupleReadinessTests {
     #expect(counts == [3_000 - newcomer.node.tupleCount])
   }
 
+  @Test func `a newcomer is not ready while the frames with one of many tuples are lost`() throws {
+    let member = try founder(600)
+    try world.publish("rare", [UInt8](repeating: 7, count: 1_100), by: member)
+    world.run(600_000)
+    world.isLost = { $0.bytes.count { $0 == 7 } > 500 }
+    let newcomer = try world.add(2, configuration: World.tuples)
+    world.join(newcomer, [member.endpoint])
+    #expect(world.run(60_000) { newcomer.node.isReady || newcomer.counters.tupleSyncs > 3 })
+    expect(!newcomer.node.isReady)
+    world.isLost = { _ in false }
+    #expect(world.run(60_000) { newcomer.node.isReady } && newcomer.node.tupleCount == 601)
+  }
+
   @Test func `a newcomer with too small a map reports it once`() throws {
     let member = try founder(500)
     var small = World.tuples

@@ -5,7 +5,16 @@ extension Node {
   private static var shortCut: Nanoseconds { 300_000_000_000 }
 
   /// Whether this node has no neighbour, although the others have not all left in order. It may also be the last survivor.
-  package var isCutOff: Bool { links.up.isEmpty && mayHaveRunningMembers }
+  package var isCutOff: Bool {
+    guard links.up.isEmpty, membership.isEnabled else { return false }
+    // After a restart during a cut, the others are only remembered.
+    return mayHaveRunningMembers
+      || departures.leftAt == nil
+        && (0..<membership.table.placesUsed).contains {
+          let entry: MemberEntry = membership.table[$0]
+          return !entry.isFree && entry.isRecalled && entry.hasFailed && !entry.isForgotten
+        }
+  }
 
   /// Whether this node has messages that no member that stays has, and keeps trying although neighbours make no progress.
   func insistsOnHandover(now: Instant) -> Bool {

@@ -127,7 +127,10 @@ extension TupleMap {
       let (hash, isTheirs) = comparison.difference(index)
       return isTheirs && table.find(hash: hash) == nil
     }
-    return Int(clamping: links[slot].count) <= table.count + table.count / 100
+    // A replaced version leaves the count as it is. Chosen here: only a difference that outlasts six attempts is taken for
+    // tombstones that this node has released.
+    let released: Int = links[slot].repeats.count < 6 ? 0 : table.count / 100
+    return Int(clamping: links[slot].count) <= table.count + released
       && (missing == 0 || !incoming.isBusy(now: now) && missing * 100 < table.count)
   }
 }
