@@ -124,6 +124,17 @@ struct TupleHandlerTests {
     #expect(commands == ["k1 published 0", "k1 published 40"])
   }
 
+  @Test func `keys that change faster than their commands run all get turns`() throws {
+    try run(["--on", handler + "; sleep 0.3"]) { _ in
+      let hasAllRun = try blockUntil {
+        for number in 1...8 { try put("k\(number)", UUID().uuidString) }
+        Thread.sleep(forTimeInterval: 0.15)
+        return Set(ran.map { $0.prefix(2) }).count == 8
+      }
+      #expect(hasAllRun && ran.count < 20)
+    }
+  }
+
   @Test(arguments: [false, true])
   func `failed commands are counted, and a reload or a restart repairs their keys`(reloads: Bool) throws {
     let options = ["--on", handler + "; [ $GRAPEVINE_KEY = k~ ] || [ ! -e \(folder.file("down")) ]"]

@@ -45,7 +45,7 @@ struct TupleFollower: Sendable {
         switch step {
         case .present(let record):
           if isReady { await apply(record.tuple, at: record.tuple.key, as: .published, behindAt: behindAt) }
-        case .upToDate: if isReady { await applyEnds() }
+        case .upToDate: if isReady { await applyEnds(behindAt: behindAt) }
         case .changed(let kind, let record):
           let tuple: Tuple? = kind == .published ? record.tuple : nil
           await apply(tuple, at: record.tuple.key, as: kind, behindAt: behindAt, repairs: false)
@@ -61,10 +61,10 @@ struct TupleFollower: Sendable {
   }
 
   /// Runs the command for the tuples that have ended unseen.
-  private func applyEnds() async {
+  private func applyEnds(behindAt: Instant) async {
     for key in applied.keys where !Task.isCancelled {
       if await node.tuples.tuple(TupleKey(key)) == nil {
-        await apply(nil, at: key, as: nil, behindAt: Instant())
+        await apply(nil, at: key, as: nil, behindAt: behindAt)
       }
       await Task.yield()
     }
@@ -90,22 +90,23 @@ struct TupleFollower: Sendable {
   }
 
   /// - Parameters:
-  ///   - behindAt: From when a state that is over is skipped. The change that has ended it follows in the walk.
+  ///   - behindAt: From when the key's present state takes the place of the given one.
   ///   - repairs: Whether a command that has failed for this state runs again.
   private func apply(
-    _ tuple: Tuple?, at key: [UInt8], as kind: TupleChangeKind?, behindAt: Instant, repairs: Bool = true
+    _ given: Tuple?, at key: [UInt8], as change: TupleChangeKind?, behindAt: Instant, repairs: Bool = true
   ) async {
-    guard let last = await applied.waitForTurn(of: key, limit: limits.count) else { return }
+    guard let last = await applied.waitForTurn(of: key, limit: limits.count),
+      await waitForExit(of: last.process)
+    else { return }
+    let tuple: Tuple? = MonotonicClock.now() < behindAt ? given : await node.presentTuple(TupleKey(key))
+    // The change that has ended the tuple follows in the walk, and names the cause.
+    guard tuple != nil || given == nil else { return }
+    let kind: TupleChangeKind? = tuple == nil ? change : .published
     var value: AppliedValue =
       tuple.map { AppliedValue($0, for: handler.option, run: node.identity.value) }
       ?? AppliedValue(end: kind ?? last.end)
     let hasFailed: Bool = last.digest == value.failedDigest
-    guard last.digest != value.digest || last.starts > 0, repairs || !hasFailed,
-      await waitForExit(of: last.process)
-    else { return }
-    if MonotonicClock.now() >= behindAt, await node.presentTuple(TupleKey(key))?.value != tuple?.value {
-      return
-    }
+    guard last.digest != value.digest || last.starts > 0, repairs || !hasFailed else { return }
     if last.digest == value.digest { value.starts = last.starts }
     guard value.starts < CommandSpool.startLimit else { return handler.reportInterrupted() }
     var variables = EventVariables(event: "tuple")
