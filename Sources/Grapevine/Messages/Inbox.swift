@@ -17,7 +17,7 @@ final class Inbox: Sendable {
     var isFinished = false
     /// Whether a message has gone to several readers.
     var hasShared: Bool = false
-    /// The messages that were dropped before any reader had them, since the last reader of all messages began.
+    /// The messages that were dropped before any reader had them, and that no loss has reported.
     var dropped: UInt64 = 0
   }
 
@@ -265,7 +265,7 @@ extension Inbox {
       let left: Int? = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
       let queue: ClaimQueue =
         left.map { state.left.remove(at: $0) } ?? ClaimQueue(claim, totals: totals, handler: handler)
-      if claim.isForAll, case let count = exchange(&state.dropped, with: 0), count > 0, claim.includesLosses {
+      if claim.isForAll, claim.includesLosses, case let count = exchange(&state.dropped, with: 0), count > 0 {
         queue.append(GossipNode.MessageLoss(reason: .unread, count: count))
       }
       mailbox.withUnreadElements { $0.move(to: queue) }

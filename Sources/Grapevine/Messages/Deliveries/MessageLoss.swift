@@ -20,7 +20,7 @@ extension GossipNode {
       public static let sendersForgotten: Reason = Reason("sendersForgotten")
       /// Messages of unknown age come as history, although some may be new.
       package static let undated: Reason = Reason("undated")
-      /// The reader had stopped reading, and its queue was full.
+      /// The reader began late or had stopped reading, and the queue was full.
       public static let unread: Reason = Reason("unread")
       /// The next ordered messages come without earlier ones, which may still arrive or be reported as lost.
       public static let overtaken: Reason = Reason("overtaken")
