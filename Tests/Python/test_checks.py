@@ -62,6 +62,22 @@ def test_the_tuple_lasts_from_a_success_until_enough_failures_in_a_row(
     assert program.wait(PATIENCE) == 0
 
 
+def test_a_recovery_spares_the_tuple_of_another_writer(bed: PythonBed) -> None:
+    agent = bed.agent()
+    program = hold(bed, agent, "test ! -e sick", "--failures", "1")
+    until(agent.tuples)
+    (bed.home / "sick").touch()
+    until(lambda: not agent.tuples())
+    agent.request("tuple-put web/1 0")
+    (bed.home / "sick").unlink()
+    assert program.wait(PATIENCE) == 0 and "replaced" in log(bed) and agent.tuples()
+
+
+def test_a_value_that_is_too_long_ends_the_holder(bed: PythonBed) -> None:
+    program = hold(bed, bed.agent("--value-limit", "1"), "true")
+    assert program.wait(PATIENCE) == 1 and "too long" in log(bed)
+
+
 def test_a_check_that_hangs_fails_and_is_killed_with_its_children(bed: PythonBed) -> None:
     agent = bed.agent()
     hold(bed, agent, HANGING, "--timeout", "300ms")

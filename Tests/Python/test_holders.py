@@ -138,7 +138,7 @@ def test_a_removal_during_the_restart_lasts(bed: PythonBed, number: int) -> None
             pauses.enter_context(holder.paused())
         agent.stop(number)
         for kind in KINDS:
-            other.request(f"tuple-remove there/{kind} no-wait")
+            assert other.ask(f"tuple-remove there/{kind} no-wait")[-1]["held"]
         agent.start()
         for kind in KINDS:
             agent.request(f"tuple-remove here/{kind}")

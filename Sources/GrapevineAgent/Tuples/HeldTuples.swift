@@ -69,7 +69,10 @@ final class HeldTuples: Sendable {
       let later = TupleVersion(clock: TupleClock(milliseconds: time), writer: node.identity)
       let tombstone = Tuple(
         key: write.key.bytes, value: [], version: later, expiresAt: nil, isEphemeral: false)
-      try await node.tuples.merge(StoredTuple(tombstone, isTombstone: true))
+      if try await node.tuples.merge(StoredTuple(tombstone, isTombstone: true)) {
+        if write.acknowledgement == .stored { try await node.commitTuples() }
+        return (later, true)
+      }
     }
     return (version, wasHeld)
   }

@@ -77,7 +77,7 @@ final class CheckedHold: Sendable {
         holder.release()
       } else if !holder.maintain() {
         stop()
-        _exit(ExitCode.success)
+        _exit(holder.exitCode)
       }
       if holder.wait(for: alarm[0]) { read(alarm[0], &byte, 1) }
     }

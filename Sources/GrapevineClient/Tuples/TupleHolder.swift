@@ -15,6 +15,8 @@ struct TupleHolder {
   /// Nil while the agent is away.
   private var connection: ControlConnection?
   private var reported: ControlFailure?
+  /// The code to exit with when `maintain` has returned false.
+  private(set) var exitCode: Int32 = ExitCode.success
 
   /// Milliseconds between two attempts to reach the agent. Chosen here: a short part of an agent's restart.
   private static let pause: Int32 = 100
@@ -43,8 +45,8 @@ struct TupleHolder {
     }
   }
 
-  /// Ends the tuple, unless another connection holds it too.
-  mutating func release() { (connection, reported, write.resumes) = (nil, nil, false) }
+  /// Ends the tuple, unless another connection holds it too. A later write does not replace the tuple of another writer.
+  mutating func release() { (connection, reported) = (nil, nil) }
 
   /// Reads the agent's report, or writes the tuple if it is not held. Returns false when the tuple has ended for good.
   mutating func maintain() -> Bool {
@@ -63,6 +65,11 @@ struct TupleHolder {
       connection = nil
       if let end = error.reason.flatMap(HoldEnd.init) {
         Self.log(end.text)
+        return false
+      }
+      if !write.resumes, ["valueTooLong", "disabled", "membershipNeeded"].contains(error.reason) {
+        Self.log("\(error)")
+        exitCode = ExitCode.failure
         return false
       }
       if error != reported { Self.log("the tuple is not held, and will be \(written): \(error)") }

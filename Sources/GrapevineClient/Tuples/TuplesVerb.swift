@@ -153,7 +153,10 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       """,
     exitCodes: [
       (TuplesCommand.Code.done, "with --check: it was stopped, or another writer has ended the tuple"),
-      (TuplesCommand.Code.failed, "no agent answers, or it refused; the command was not run"),
+      (
+        TuplesCommand.Code.failed,
+        "the agent refused, or without --check none answers; the command was not run"
+      ),
       (TuplesCommand.Code.usage, "the command line cannot be understood"),
     ],
     example: """
