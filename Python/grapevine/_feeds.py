@@ -47,9 +47,9 @@ class Feed(Generic[Event]):
 
 
 class Listener(Feed[Message | Loss]):
-    def __init__(self, topics: tuple[Data, ...], history: bool) -> None:
+    def __init__(self, topics: tuple[Data, ...], history: bool, is_alone: bool) -> None:
         super().__init__(protocol.words("listen", *[b"topic=" + protocol.to_bytes(name) for name in topics]))
-        self._novelty: Novelty = Novelty(history)
+        self._novelty: Novelty = Novelty(history, is_alone)
         self._position: str | None = "start" if history else None
         self._has_begun: bool = False
         # The longest position must fit too.

@@ -108,11 +108,12 @@ class AsyncNode:
 
         With `history`, the earlier messages that the agent has or fetches come too.
         """
-        listener: feeds.Listener = feeds.Listener(() if topics == ("",) else topics, history)
         self._resume()
         deadline: float = deadline_after(timeout)
         # Once the agent has joined, all that it marks as old is from before this call.
-        await self._link.ask([b"health\n"], deadline, None)
+        members, = await self._link.ask([b"members\n"], deadline, None)
+        is_alone: bool = all("self" in line for line in members if "status" in line)
+        listener: feeds.Listener = feeds.Listener(() if topics == ("",) else topics, history, is_alone)
         return await self._stream(listener, deadline - time.monotonic())
 
     async def ask(

@@ -26,8 +26,10 @@ class _Moment:
 
 
 class Novelty:
-    def __init__(self, wants_history: bool) -> None:
+    def __init__(self, wants_history: bool, is_alone: bool) -> None:
         self._wants_history: bool = wants_history
+        # Whether the agent may first join after the call. It then marks later messages as old too.
+        self._was_alone: bool = is_alone
         self._call: _Moment = _Moment()
         # The first and the highest number that was delivered from each sender since a moment.
         self._first: dict[str, int] = {}
@@ -57,6 +59,9 @@ class Novelty:
         # The agent's own messages have no number, until they return as history.
         sender, number = line["sender"], line.get("sequence", math.inf)
         may_be_known: bool = self._has_restarted and number <= self._before_restart.get(sender, -1)
+        # An age omits the time in transit, so a fetched message may lack its marks.
+        if may_be_known and number < self._first.get(sender, 0) and not self._wants_history:
+            return None
         is_late: bool = "old" in line or "repeated" in line or line["time"] - line["sentAt"] > _SLACK
         if is_late and not self._wants_history and not self._is_wanted(line, may_be_known):
             return None
@@ -72,8 +77,7 @@ class Novelty:
         if line["sentAt"] < min(self._call.readings()) - _SLACK:
             return False
         if not self._has_restarted:
-            # The agent had joined before the call.
-            return "old" not in line
+            return "old" not in line or self._was_alone and self._has_ages
         if line["sender"] in self._before_restart and not may_be_known:
             return True
         is_later: bool = line["sentAt"] > max(self._counted_from.readings()) + _SLACK

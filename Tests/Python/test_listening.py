@@ -1,9 +1,11 @@
 """Which messages a listener gets around its call, and around a restart."""
 
 import signal
+import subprocess
+import time
 
 import pytest
-from agents import PATIENCE, PythonBed
+from agents import PATIENCE, PythonBed, host
 
 import grapevine
 from grapevine._novelty import Novelty
@@ -33,7 +35,18 @@ def test_a_restart_brings_the_missed_messages_and_no_others(bed: PythonBed, opti
         for stream in everything, news:
             messages: list[grapevine.Message] = read(stream, b"missed", b"new")
             assert {each.data for each in messages if not each.may_be_repeated} <= {b"missed", b"new"}
-        assert b"old" not in [each.data for each in messages] and (options or len(messages) == 2)
+        assert b"old" not in [each.data for each in messages]
+        assert {each.data for each in messages if each.is_history} <= {b"missed", b"new"}
+
+
+def test_a_listener_at_a_lone_agent_gets_what_was_sent_before_they_met(bed: PythonBed) -> None:
+    with grapevine.start(bind=f"{host()}:0") as one, grapevine.start(bind=f"{host()}:0") as two:
+        news = two.listen("news")
+        one.broadcast("news", "apart")
+        # Only a message of some age is marked as old.
+        time.sleep(0.5)
+        subprocess.check_call([bed.program, "join", "--agent", two.path, one.members()[0].address])
+        assert len(read(news, b"apart")) == 1
 
 
 @pytest.mark.parametrize("restarts, sender, number, seconds, marks, verdict", [
@@ -44,6 +57,7 @@ def test_a_restart_brings_the_missed_messages_and_no_others(bed: PythonBed, opti
     (True, "other", 1, 1, "old history", False), (True, "other", 1, 1, "old history undated", None),
     (True, "other", 1, 0, "old", False), (True, "other", 1, 0, "old repeated", None),
     (True, "known", 5, 1, "old repeated", True), (True, "known", 4, 1, "old repeated", None),
+    (True, "known", 4, 1, "", None),
 ])
 def test_numbers_and_ages_decide(
     monkeypatch: pytest.MonkeyPatch, restarts: bool, sender: str, number: int, seconds: int, marks: str,
@@ -52,7 +66,7 @@ def test_numbers_and_ages_decide(
     with monkeypatch.context() as clocks:
         for name in "time", "monotonic":
             clocks.setattr(f"grapevine._novelty.{name}", lambda: 0)
-        (novelty := Novelty(False)).note({"position": "a:0"})
+        (novelty := Novelty(False, False)).note({"position": "a:0"})
         assert novelty.judge({"sender": "known", "sequence": 5, "sentAt": 0, "time": 0}) is False
         novelty.note({"position": "b:0" if restarts else "a:1", "reason": marks.rpartition(" ")[2]})
         line = {"sender": sender, "sequence": number, "sentAt": 1000 * seconds, "time": 9000}
