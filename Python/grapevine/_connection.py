@@ -101,8 +101,11 @@ class Connection:
                     os.dup2(dummy.fileno(), end.fileno(), inheritable=False)
 
     def is_awaited_by_others(self) -> bool:
-        is_open: bool = self._process == os.getpid() and self._socket.fileno() >= 0
-        return is_open and self._runner.caller() not in self._waiters
+        if self._process != os.getpid():
+            return False
+        # A socket forgets its number before the system has closed it.
+        with self._lock:
+            return self._socket.fileno() >= 0 and self._runner.caller() not in self._waiters
 
     def did_handle(self) -> None:
         """Confirms that the lines of `read` were handled."""

@@ -2,6 +2,7 @@
 
 import functools
 import os
+import time
 from collections.abc import Awaitable, Callable
 from typing import Any, NamedTuple
 
@@ -43,7 +44,8 @@ class Followers:
         """Begins no further call, and waits for those that run, except the caller's own."""
         self.is_stopped = True
         own: set[object] = {self._runner.caller()}
-        deadline = min(deadline, deadline_after(_CLOSE_TIMEOUT))
+        # The other half of the time is for the handover of a started agent.
+        deadline = deadline_after(min((deadline - time.monotonic()) / 2, _CLOSE_TIMEOUT))
         if not await wait_until(lambda: self._busy <= own, self._runner, deadline):
             log.warning("the node closes while a function of follow still runs")
 

@@ -3,18 +3,22 @@
 import asyncio
 import threading
 import time
+from unittest.mock import AsyncMock
 
 import pytest
 from agents import PATIENCE, PythonBed, host, until
 
 import grapevine
 import grapevine.aio
+from grapevine._blocking import BlockingRunner, finish
+from grapevine._followers import Followers
 
 
 def test_closed_and_dropped_objects_free_their_descriptors_and_threads(bed: PythonBed) -> None:
     program = bed.python("""
         import asyncio, gc, threading, grapevine.aio
         gc.disable()
+        grapevine._node._RELEASE_TIMEOUT = grapevine.TIMEOUT
         def files():
             return len(os.listdir("/proc/self/fd"))
         before = files()
@@ -62,8 +66,9 @@ def test_a_dropped_node_continues_to_hold_and_to_follow(bed: PythonBed) -> None:
 
 @pytest.mark.parametrize("kind", ["slow", "stuck", "closing"])
 def test_close_waits_a_bounded_time_for_functions_of_other_threads(
-    bed: PythonBed, kind: str, caplog: pytest.LogCaptureFixture
+    bed: PythonBed, kind: str, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("grapevine._followers._CLOSE_TIMEOUT", 0.1 if kind == "stuck" else PATIENCE)
     node, begun, free, done = grapevine.connect(bed.agent().path), threading.Event(), threading.Event(), []
     actions = {
         "slow": lambda: time.sleep(0.2) or node.get("1"), "stuck": lambda: free.wait(PATIENCE),
@@ -72,10 +77,16 @@ def test_close_waits_a_bounded_time_for_functions_of_other_threads(
         node.put(key, "on")
     node.follow(node.watch(), lambda _: (begun.set(), done.append(actions[kind]())))
     assert begun.wait(PATIENCE) and until(lambda: done or kind != "closing")
-    node.close(timeout=0.1 if kind == "stuck" else PATIENCE)
+    node.close(timeout=None)
     assert done[:1] == {"slow": [b"on"], "stuck": [], "closing": [None]}[kind]
     assert ("still runs" in caplog.text) == (kind == "stuck")
     free.set()
+
+
+def test_a_stuck_function_leaves_time_for_the_agents_handover(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("grapevine._followers.wait_until", wait := AsyncMock())
+    finish(Followers(BlockingRunner()).stop(time.monotonic() + 4))
+    assert wait.await_args.args[2] <= time.monotonic() + 2
 
 
 def test_a_mirror_is_stale_after_its_block_and_on_a_stopped_loop(bed: PythonBed) -> None:
