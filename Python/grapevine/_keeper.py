@@ -66,6 +66,10 @@ class Keeper:
             # It passes no gate, at which writes may wait for a slow member.
             health, = await self._link.ask([request], deadline_after(CHECK_TIMEOUT), None)
         except Error as error:
+            if self._process and error.reason == "notPermitted":
+                # This process has changed its user, and now is a plain client.
+                self._process = None
+                return await self._check()
             return str(error)
         if self._process:
             self._process.remember(health)

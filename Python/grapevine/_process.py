@@ -40,7 +40,7 @@ class AgentProcess:
         self._options = _options.parse({"log_level": "warning", **options, "control": control})
         self._command: list[str] = [
             os.path.abspath(found) if "/" in found else found, "agent", "--exit-at-end", "--no-deliveries",
-            "--no-member-events", f"--control={self.path}",
+            "--no-member-events",
             *[word for name, words in self._options.items() if name != "control" for word in words]]
         self._has_any_port: bool = "config" not in options and str(options.get("bind", ":0")).endswith(":0")
         self._takes_contacts: bool = not options.get("wait_for_contacts")
@@ -190,12 +190,19 @@ class AgentProcess:
             seat.remove_if_unused()
         if self._seat.has_users():
             self._compare(self._seat)
+            self._admit_group()
             self._hold(self._seat.lifeline())
         elif not self._seat.has_agent():
             if is_living(self.path):
                 raise Error(f"another agent listens at {self.path}: use connect, or choose another control")
+            self._admit_group()
             self._spawn({})
         return self._lifeline is not None
+
+    def _admit_group(self) -> None:
+        """Moves the socket out of the private folder, which a fork with another user cannot enter."""
+        if self._options.get("admit_group") and not self._options["control"]:
+            self.path = self._seat.public_socket()
 
     def _spawn(self, last: dict[str, Any]) -> None:
         # A restart must find the same files, whichever process does it.
@@ -204,7 +211,7 @@ class AgentProcess:
         self._hold(self._seat.lifeline())
         self._seat.write(record)
         # If the port is taken or the neighbours are gone, the following start has only the user's options.
-        command, self._return = self._command + self._return, []
+        command, self._return = [*self._command, f"--control={self.path}", *self._return], []
         if self._child:
             self._child.close()
         self._child = Child(command, directory, self._seat.input)

@@ -106,6 +106,13 @@ class Seat:
         with _open(self.input, "r", os.O_RDONLY):
             return _open(self.input, "w", os.O_WRONLY)
 
+    def public_socket(self) -> str:
+        """Returns a path that other users can reach. The seat's socket is a link to it."""
+        if not self.socket.is_symlink():
+            self.socket.unlink(missing_ok=True)
+            self.socket.symlink_to(f"{tempfile.gettempdir()}/grapevine-{os.urandom(6).hex()}.sock")
+        return os.readlink(self.socket)
+
     def read(self) -> dict[str, Any]:
         try:
             return dict(json.loads(self._record.read_bytes()))

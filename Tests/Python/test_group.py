@@ -8,6 +8,7 @@ import socket
 import subprocess
 
 import pytest
+from agents import PATIENCE, PythonBed, host
 from Bed import ROOT
 
 import grapevine
@@ -84,3 +85,24 @@ def test_a_group_that_cannot_be_admitted_ends_the_agent(bed, options, text):
         [program, "agent", "--bind", "127.0.0.1:0", *options], cwd=bed.home, user=AGENT, group=AGENT,
         extra_groups=[], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=90)
     assert done.returncode != 0 and text in done.stderr
+
+
+@pytest.mark.parametrize("port", [0, 7946])
+def test_a_fork_that_changes_its_user_reaches_a_started_agent(bed: PythonBed, port: int) -> None:
+    for folder in bed.home, bed.home / "tmp":
+        folder.chmod(0o755)
+    program = bed.python(f"""
+        options = dict(bind="{host()}:{port}", admit_group={GROUP})
+        with grapevine.start(**options) as first, grapevine.start(**options) as node:
+            assert (first.path == node.path) == bool({port})
+            if not (child := os.fork()):
+                os.setgid({GROUP})
+                os.setuid({CLIENT})
+                node.put("k", "on", ephemeral=True)
+                node._inner._link.reset()
+                while grapevine.finish(node._inner._keeper._check()):
+                    time.sleep(0.01)
+                sys.exit()
+            assert os.waitpid(child, 0)[1] == 0
+        """)
+    assert program.wait(PATIENCE) == 0
