@@ -160,6 +160,10 @@ class BlockingRunner:
                         # A signal handler raises in whichever greenlet runs.
                         logging.getLogger("grapevine").exception("background work was interrupted")
                         time.sleep(1)
+                    except (KeyboardInterrupt, SystemExit):
+                        # gevent passes these to the main greenlet, which may continue.
+                        self.spawn(work)
+                        raise
 
         if not self.has_greenlets():
             _Thread(target=run_as_thread, name="grapevine", daemon=True).start()

@@ -138,19 +138,39 @@ class Connection:
         self._is_torn = False
         if not await self._wait(deadline, self._socket, bool(self._outgoing)):
             raise Silent("the agent does not answer")
-        return self.receive() or []
+        return self._receive()
 
-    async def wait_beside_reader(self) -> bool:
-        """Waits for bytes or the end, while another task may `read`. Returns False in a fork."""
-        if self._process != os.getpid():
+    async def wait(self, deadline: float, writes: bool) -> None:
+        if not await self._wait(deadline, self._socket, writes):
+            raise Silent("the agent does not answer")
+
+    def send_from(self, unsent: bytearray) -> None:
+        """Sends and removes bytes in one step: see `_ledger`."""
+        with contextlib.suppress(BlockingIOError), self._lock:
+            del unsent[:[*map(self._socket.send, [unsent], [_NO_SIGNAL])][0]]
+
+    def receive_into(self, chunks: list[bytes]) -> bool:
+        """Receives and appends bytes in one step. Returns False if the socket is empty."""
+        try:
+            with self._lock:
+                chunks += [b""] if self._is_closed else map(self._socket.recv, [_READ_BYTES])
+        except BlockingIOError:
             return False
+        if not chunks[-1]:
+            raise ConnectionError("the agent has disconnected")
+        return True
+
+    async def wait_beside_reader(self) -> None:
+        """Waits for bytes or the end, while another task may `read`. Returns at once in a fork."""
+        if self._process != os.getpid():
+            return
         if not self._duplicate:
             # An event loop has one reader for each descriptor.
             with _forking, self._lock:
                 if self._is_closed:
-                    return False
+                    return
                 self._duplicate = SocketType(fileno=os.dup(self._socket.fileno()))
-        return await self._wait(math.inf, self._duplicate, False) and self._process == os.getpid()
+        await self._wait(math.inf, self._duplicate, False)
 
     async def _wait(self, deadline: float, end: SocketType, writes: bool) -> bool:
         # `close` sets its flag before it looks for waiters, so one of the two sees the other.
@@ -162,8 +182,7 @@ class Connection:
             if self._is_closed:
                 self.close()
 
-    def receive(self) -> list[Line] | None:
-        """Returns the next lines without waiting, or None if the socket is empty."""
+    def _receive(self) -> list[Line]:
         self._is_torn = True
         try:
             if self._outgoing:
@@ -175,7 +194,7 @@ class Connection:
             with self._lock:
                 chunk: bytes = b"" if self._is_closed else self._socket.recv(_READ_BYTES)
         except BlockingIOError:
-            return None
+            return []
         if not chunk:
             raise ConnectionError("the agent has disconnected")
         return self._decoder.lines(chunk)

@@ -3,12 +3,14 @@
 import contextlib
 import itertools
 import math
+import os
 from collections import deque
 from dataclasses import dataclass
 
 from . import _protocol as protocol
-from ._connection import Connection, NotSent
+from ._connection import Silent
 from ._gate import Gate
+from ._ledger import Ledger
 from ._link import Link, check_unsent, is_premature, log
 from ._protocol import Line
 from ._runner import deadline_after
@@ -34,7 +36,8 @@ class HeldTuples:
     def __init__(self, link: Link) -> None:
         self._link: Link = link
         self._gate: Gate = Gate(link.runner, 1)
-        self._connection: Connection | None = None
+        self._ledger: Ledger[_Write] | None = None
+        self._process: int = os.getpid()
         self._has_reports: bool = True
         # The last confirmed values. None for a key that is not written again.
         self._values: dict[str, bytes | None] = {}
@@ -42,9 +45,12 @@ class HeldTuples:
         self._versions: dict[str, str] = {}
         # The keys that the present connection has not written yet.
         self._missing: set[str] = set()
-        self._pending: deque[_Write] = deque()
         # The writes of calls, also of interrupted ones, which a later write of the key must not pass.
         self._begun: dict[int, _Write] = {}
+
+    @property
+    def _pending(self) -> deque[_Write]:
+        return ledger.pending if (ledger := self._ledger) else deque()
 
     def __contains__(self, key: str) -> bool:
         writes: list[_Write] = [*self._begun.copy().values(), *self._pending.copy()]
@@ -74,7 +80,7 @@ class HeldTuples:
                 del self._begun[id(write)]
 
         try:
-            # An exception between a system call and its record would end the connection, and all tuples.
+            # A signal handler that writes would wait at the gate for the write that it has interrupted.
             await self._link.runner.shelter(run, deadline)
         finally:
             write.is_wanted = False
@@ -90,23 +96,21 @@ class HeldTuples:
             return all(write.is_wanted for write in writes)
 
         async def step() -> None:
-            if is_wanted() and (connection := await self._restored(deadline)) and is_wanted():
-                await self._exchange(connection, writes, deadline, bool(writes))
+            if is_wanted() and (ledger := await self._restored(deadline)) and is_wanted():
+                await self._exchange(ledger, writes, deadline, bool(writes))
 
         await self._gate.run(lambda: self._link.retry(step, deadline), deadline, self._link.path)
 
-    async def _restored(self, deadline: float) -> Connection:
-        """Returns the connection, once the agent has decided about each tuple."""
-        if self._connection and self._connection.is_torn:
-            self._disconnect()
-        connection: Connection = self._connection or await self._connect(deadline)
+    async def _restored(self, deadline: float) -> Ledger[_Write]:
+        """Returns the connection's ledger, once the agent has decided about each tuple."""
+        ledger: Ledger[_Write] = self._ledger or await self._connect(deadline)
         while self._missing:
             keys: list[str] = [] if self._pending else list(itertools.islice(self._missing, _BATCH))
             writes: list[_Write] = [write for key in keys if (write := await self._resumption(key, deadline))]
-            await self._exchange(connection, writes, deadline, False)
-        return connection
+            await self._exchange(ledger, writes, deadline, False)
+        return ledger
 
-    async def _connect(self, deadline: float) -> Connection:
+    async def _connect(self, deadline: float) -> Ledger[_Write]:
         try:
             connection, self._has_reports = await self._link.open(deadline, "reports"), True
         except ConnectionError as error:
@@ -115,9 +119,11 @@ class HeldTuples:
                 raise
             connection, self._has_reports = await self._link.open(deadline), False
         self._link.require_keep_open("ephemeral tuples")
-        self._missing, self._connection = set(self._values), connection
-        self._link.runner.spawn(lambda: self._read_reports(connection))
-        return connection
+        ledger: Ledger[_Write] = Ledger(connection)
+        # The reader waits at the gate. If an exception comes first, it closes the connection.
+        self._link.runner.spawn(lambda: self._read_reports(ledger))
+        self._missing, self._ledger = set(self._values), ledger
+        return ledger
 
     async def _resumption(self, key: str, deadline: float) -> _Write | None:
         value, version = self._values[key], self._versions.get(key)
@@ -137,63 +143,66 @@ class HeldTuples:
         return _Write(key, protocol.put(key, value, "ephemeral", condition, "no-wait"), value, {})
 
     async def _exchange(
-        self, connection: Connection, writes: list[_Write], deadline: float, is_write: bool
+        self, ledger: Ledger[_Write], writes: list[_Write], deadline: float, is_write: bool
     ) -> None:
         try:
-            connection.send(b"".join([write.request for write in writes]))
-            self._pending += writes
-            while self._pending:
-                self._handle(await connection.read(deadline))
-            connection.did_handle()
-        except BaseException as error:
-            # After a timeout or a cancellation the connection stays, and with it the tuples.
-            if connection.is_torn:
-                self._pending += [] if isinstance(error, NotSent) else [w for w in writes if not w.answer]
-                self._disconnect()
+            self._handle(ledger)
+            ledger.send(writes, b"".join([write.request for write in writes]))
+            while ledger.pending:
+                await ledger.wait(deadline)
+                ledger.receive()
+                self._handle(ledger)
+        except OSError as error:
+            # After a timeout, a cancellation or a signal the connection stays, and with it the tuples.
+            if not isinstance(error, (Silent, TimeoutError)):
+                self._disconnect(ledger)
             if is_write:
                 check_unsent(error)
             raise
         if any(is_premature([write.answer]) for write in writes):
             raise ConnectionError("it is leaving")
 
-    async def _read_reports(self, connection: Connection) -> None:
+    async def _read_reports(self, ledger: Ledger[_Write]) -> None:
         """Reads between the writes: reports that the socket has no room for would end with the agent."""
 
-        async def read() -> None:
-            if connection is self._connection and not connection.is_torn:
-                with contextlib.suppress(OSError):
-                    for lines in iter(connection.receive, None):
-                        self._handle(lines)
-                    connection.did_handle()
-            if connection is self._connection and connection.is_torn:
-                self._disconnect()
+        async def read() -> bool:
+            if ledger is self._ledger and not self._drain(ledger):
+                self._disconnect(ledger)
+            return ledger is self._ledger
 
-        while connection is self._connection and await connection.wait_beside_reader():
-            await self._gate.run(read, math.inf, self._link.path)
-            if connection is not self._connection:
-                return
+        while self._process == os.getpid() and await self._gate.run(read, math.inf, self._link.path):
             await self._link.runner.wait(deadline_after(_READER_PAUSE))
+            await ledger.connection.wait_beside_reader()
+        ledger.connection.close()
 
-    def _disconnect(self) -> None:
+    def _drain(self, ledger: Ledger[_Write]) -> bool:
+        """Handles all that has come. Returns False at the end of the connection."""
+        with contextlib.suppress(ConnectionError):
+            self._handle(ledger)
+            while ledger.receive():
+                self._handle(ledger)
+            return True
+        return False
+
+    def _disconnect(self, ledger: Ledger[_Write]) -> None:
         """Ends the connection, after reading its last reports."""
-        while self._pending:
-            self._did_not_confirm(self._pending.pop())
-        connection, self._connection = self._connection, None
-        if connection:
-            with contextlib.closing(connection), contextlib.suppress(ConnectionError):
-                for lines in iter(connection.receive, None):
-                    self._handle(lines)
+        for write in ledger.pending:
+            self._did_not_confirm(write)
+        ledger.pending.clear()
+        with contextlib.closing(ledger.connection):
+            self._drain(ledger)
+        self._ledger = None
 
-    def _handle(self, lines: list[Line]) -> None:
+    def _handle(self, ledger: Ledger[_Write]) -> None:
         """Applies reports and answers in their order, also the answers to calls that have timed out."""
-        for line in lines:
-            if line.get("event") == "ended":
-                self._end(protocol.key(line), line["reason"])
-            elif self._pending and ("end" in line or "error" in line):
-                self._did_answer(self._pending[0], line)
-                self._pending.popleft().answer = line
+        ledger.handle(self._did_report, self._did_answer)
+
+    def _did_report(self, line: Line) -> None:
+        if line.get("event") == "ended":
+            self._end(protocol.key(line), line["reason"])
 
     def _did_answer(self, write: _Write, line: Line) -> None:
+        write.answer = line
         key, reason = write.key, line.get("reason", "")
         if reason == "condition" or is_premature([line]):
             return

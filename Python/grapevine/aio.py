@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from . import _node
+from ._link import log
 from ._node import TIMEOUT, AsyncNode
 from ._runner import Bell, Result, Work
 from ._streams import AsyncStream
@@ -76,6 +77,12 @@ class _Runner:
             self._tasks.discard(task)
             if task.cancelled():
                 self._paused.append(work)
+            elif error := task.exception():
+                # A plain signal handler raises in whichever task runs.
+                if isinstance(error, Exception):
+                    log.error("background work was interrupted", exc_info=error)
+                self._paused.append(work)
+                task.get_loop().call_later(1, self.resume)
 
         if self._process != os.getpid():
             self._process, self._tasks = os.getpid(), set()

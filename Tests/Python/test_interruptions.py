@@ -97,3 +97,46 @@ def test_a_signal_handler_writes_during_a_write(bed: PythonBed) -> None:
         assert all(removed)
         """, bed.agent().path)
     assert program.wait(PATIENCE) == 0
+
+
+ON_A_LOOP: str = """
+import asyncio, inspect, signal, grapevine.aio
+if sys.argv[2] == "gevent":
+    import gevent.monkey
+    gevent.monkey.patch_all()
+class Limit(Exception):
+    pass
+def is_within(frame, name):
+    return frame and (frame.f_code.co_name == name or is_within(frame.f_back, name))
+def limit(_, frame):
+    # The event loops do not survive an exception in their own code.
+    if frame.f_globals["__name__"].startswith("grapevine._") and is_within(frame, place) and due:
+        raise due.pop()
+async def done(result):
+    return await result if inspect.isawaitable(result) else result
+async def main():
+    global place
+    node = await done((grapevine if sys.argv[2] == "gevent" else grapevine.aio).connect(sys.argv[1]))
+    version, mirror = await done(node.put("service", "", ephemeral=True)), await done(node.mirror())
+    signal.signal(signal.SIGALRM, limit)
+    signal.setitimer(signal.ITIMER_REAL, 0.0003, 0.0003)
+    for place in ["put"] * 200 + ["take"]:
+        due.append(Limit)
+        while due:
+            try:
+                await done(node.put("progress", str(time.time()), ephemeral=True))
+            except Limit:
+                pass
+        latest = await done(node.put("progress", "", ephemeral=True))
+        assert [entry.version for entry in await done(node.entries())] == [latest, version]
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    while "end" not in mirror:
+        await done(node.put("end", ""))
+place, due = "", []
+(grapevine.finish if sys.argv[2] == "gevent" else asyncio.run)(main())
+"""
+
+
+@pytest.mark.parametrize("loop", ["asyncio", "gevent"])
+def test_a_plain_handlers_exceptions_leave_tuples_and_mirrors_on_a_loop(bed: PythonBed, loop: str) -> None:
+    assert bed.python(ON_A_LOOP, bed.agent().path, loop).wait(PATIENCE) == 0
