@@ -7,6 +7,7 @@ package's own threads keep the native ones: a daemon thread within gevent's hub 
 import _thread
 import contextlib
 import contextvars
+import importlib
 import logging
 import os
 import select
@@ -53,6 +54,12 @@ def finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
     raise TypeError("a blocking node cannot await: use grapevine.aio")
 
 
+def _is_gevent() -> bool:
+    """Whether gevent has patched the waits. With `thread=False`, it leaves the locks alone."""
+    # Another thread may be halfway through the import.
+    return bool(getattr(sys.modules.get("gevent.monkey"), "is_module_patched", lambda _: False)("select"))
+
+
 class _Bell:
     """A greenlet's lock is released only by its own thread. It notices the ring of another one by polling."""
 
@@ -60,7 +67,9 @@ class _Bell:
         is_native: bool = _background.get() == "thread"
         self._thread: int | None = threading.get_native_id() if is_patched and not is_native else None
         self._has_rung: bool = False
-        self._lock = _native.Lock() if is_native else threading.Lock()
+        self._lock: threading.Lock = (
+            _native.Lock() if is_native
+            else importlib.import_module("gevent.thread").LockType() if _is_gevent() else threading.Lock())
         self._lock.acquire()
 
     async def wait(self, deadline: float) -> bool:
@@ -105,7 +114,7 @@ class BlockingRunner:
                 return False
 
     def bell(self) -> Bell:
-        return _Bell(self.has_greenlets())
+        return _Bell(self.has_greenlets() or _is_gevent())
 
     def has_greenlets(self) -> bool:
         return not isinstance(_thread.start_new_thread, types.BuiltinFunctionType)
@@ -113,10 +122,15 @@ class BlockingRunner:
     def caller(self) -> object:
         return threading.get_ident()
 
+    def ends(self, error: BaseException) -> bool:
+        if _background.get() == "greenlet" and isinstance(error, (KeyboardInterrupt, SystemExit)):
+            return True
+        return type(error).__name__ in ("GeneratorExit", "GreenletExit")
+
     async def shelter(self, write: Callable[[], Coroutine[Any, Any, Result]], deadline: float) -> Result:
         # Handlers run only on the main thread (the module `signal`, "Signals and threads").
         is_main: bool = threading.get_ident() == threading.main_thread().ident
-        if not is_main or self.has_greenlets() or sys.is_finalizing():
+        if not is_main or self.has_greenlets() or _is_gevent() or sys.is_finalizing():
             return await write()
         results: list[Result] = []
         errors: list[BaseException] = []

@@ -60,7 +60,9 @@ class Followers:
                     break
                 if isinstance(result := follower.function(event), Awaitable):
                     await result
-            except Exception:
+            except BaseException as error:
+                if not isinstance(error, Exception) and (process != os.getpid() or self._runner.ends(error)):
+                    raise
                 log.exception("%r has failed", follower.function)
             finally:
                 busy.discard(caller)

@@ -209,8 +209,10 @@ class AsyncNode:
         """Returns a mapping of the tuples below a prefix, which follows their changes."""
         watch: feeds.Watch[bytes] = feeds.tuple_watch(prefix, omits_prefix=True)
         stream: AsyncStream[Change[bytes]] = await self._stream(watch, timeout)
+        # It comes first, so that it ends the follower if an exception interrupts this call.
+        mirror: Mirror = Mirror(stream, watch, self._is_doubtful)
         self.follow(stream, lambda _: None)
-        return Mirror(stream, watch, self._is_doubtful)
+        return mirror
 
     # Members.
 

@@ -54,6 +54,9 @@ class Runner(Protocol):
     def caller(self) -> object:
         """Identifies the present thread or task."""
 
+    def ends(self, error: BaseException) -> bool:
+        """Whether a BaseException is meant for the background work or the program, and not for one call."""
+
     async def shelter(self, write: Callable[[], Coroutine[Any, Any, Result]], deadline: float) -> Result:
         """Runs a write where no signal handler interrupts it. The caller's wait can be interrupted."""
 

@@ -75,9 +75,9 @@ class AsyncStream(Generic[Event]):
             raise
 
     def _interrupt(self, is_fork: bool = False) -> None:
-        connection, self._connection = self._connection, None
-        if connection:
+        if connection := self._connection:
             connection.close()
+        self._connection = None
         self._feed.interrupt(is_fork)
         self._has_reader = self._has_reader and not is_fork
 

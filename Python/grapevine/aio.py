@@ -107,6 +107,12 @@ class _Runner:
     def caller(self) -> object:
         return asyncio.current_task()
 
+    def ends(self, error: BaseException) -> bool:
+        if isinstance(error, asyncio.CancelledError):
+            # It may come from another task that was awaited. Python 3.10 cannot tell.
+            return bool(getattr(asyncio.current_task(), "cancelling", lambda: 1)())
+        return isinstance(error, (GeneratorExit, KeyboardInterrupt, SystemExit))
+
     async def shelter(self, write: Callable[[], Coroutine[Any, Any, Result]], deadline: float) -> Result:
         # The handlers of `loop.add_signal_handler` run between the steps of tasks.
         return await write()

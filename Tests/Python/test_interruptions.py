@@ -140,3 +140,15 @@ place, due = "", []
 @pytest.mark.parametrize("loop", ["asyncio", "gevent"])
 def test_a_plain_handlers_exceptions_leave_tuples_and_mirrors_on_a_loop(bed: PythonBed, loop: str) -> None:
     assert bed.python(ON_A_LOOP, bed.agent().path, loop).wait(PATIENCE) == 0
+
+
+def test_greenlets_take_turns_where_gevent_leaves_threads_alone(bed: PythonBed) -> None:
+    program = bed.python("""
+        import gevent.monkey
+        gevent.monkey.patch_all(thread=False)
+        with grapevine.connect(sys.argv[1]) as node:
+            calls = [gevent.spawn(node.put, str(n), "", ephemeral=n < 9, timeout=None) for n in range(99)]
+            gevent.joinall(calls, raise_error=True)
+            assert len(node.entries()) == 99
+        """, bed.agent().path)
+    assert program.wait(PATIENCE) == 0

@@ -1,6 +1,7 @@
 """When nodes, mirrors, streams and followers end, and what they free."""
 
 import asyncio
+import sys
 import threading
 import time
 from unittest.mock import AsyncMock
@@ -110,5 +111,32 @@ def test_a_follower_can_stay_out_of_forks(bed: PythonBed) -> None:
         while not everywhere or child and not here:
             time.sleep(0.01)
         assert os.wait()[1] == 0 if child else list(stream) == here == []
+        """, bed.agent().path)
+    assert program.wait(PATIENCE) == 0
+
+
+def test_a_follower_outlasts_any_exception(bed: PythonBed, caplog: pytest.LogCaptureFixture) -> None:
+    async def main() -> None:
+        async with await grapevine.aio.connect(node.path) as other:
+            (cancelled := asyncio.Future()).cancel()
+            other.follow(await other.watch(), lambda _: cancelled)
+            await asyncio.to_thread(until, lambda: caplog.text.count("has failed") == 4)
+
+    with grapevine.connect(bed.agent().path) as node:
+        for key in "12":
+            node.put(key, "")
+        node.follow(node.watch(), sys.exit)
+        asyncio.run(main())
+
+
+def test_an_interrupted_call_of_mirror_leaves_no_thread(bed: PythonBed) -> None:
+    program = bed.python("""
+        import contextlib, threading
+        node, start = grapevine.connect(sys.argv[1]), threading.Thread.start
+        threading.Thread.start = lambda thread: start(thread) or sys.exit()
+        with contextlib.suppress(SystemExit):
+            node.mirror()
+        while threading.active_count() > 2:
+            time.sleep(0.01)
         """, bed.agent().path)
     assert program.wait(PATIENCE) == 0
