@@ -71,3 +71,12 @@ def test_numbers_and_ages_decide(
         novelty.note({"position": "b:0" if restarts else "a:1", "reason": marks.rpartition(" ")[2]})
         line = {"sender": sender, "sequence": number, "sentAt": 1000 * seconds, "time": 9000}
         assert novelty.judge(line | dict.fromkeys(marks.split(), True)) is verdict
+
+
+def test_a_confirmed_broadcast_is_earlier_than_the_next_listener(bed: PythonBed) -> None:
+    with grapevine.connect(bed.agent().path) as node:
+        for _ in range(300):
+            node.broadcast("news", "before")
+            with node.listen("news") as news:
+                node.broadcast("news", "after")
+                assert len(read(news, b"after")) == 1

@@ -41,6 +41,8 @@ final class Listeners: DeliveryObserver {
   private func begin(_ words: ListenWords, on node: isolated GossipNode) throws -> (
     cursor: BacklogCursor, position: Int?
   ) {
+    // A broadcast that the agent has confirmed is earlier than this listener.
+    node.flushBroadcasts()
     let unsubscribed: UInt64 = try subscriptions.add(words.topics, to: node)
     var start: ListenStart? = words.start(run: node.identity, hasEarlierRun: node.snapshotRecovery != .none)
     start?.unsubscribed = unsubscribed

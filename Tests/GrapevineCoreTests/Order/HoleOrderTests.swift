@@ -197,8 +197,11 @@ struct HoleOrderTests {
     // The record does not tell a gap from a delivery.
     let taken = reader.node.takenMessages(without: [1, 3].map { MessageID(origin: sender.id, sequence: $0) })
     world.isLost = { $0.carriesGossip && $0.bytes.count > 900 }
-    let ended = EndedRun(number: 2, configuration: reader.node.configuration, taken: taken)
-    let next = try world.resume(ended, at: sender)
+    let next = try world.add(2, id: 99, configuration: reader.node.configuration)
+    next.node.recall(taken, memberFor: .max, killedFor: nil, now: world.now)
+    // The marks have the highest number that was left unhandled.
+    next.node.broadcasts.streams.recall(high: 3, of: 2)
+    world.join(next, [sender.endpoint])
     try #require(world.run(5_000) { next.node.heldBackCount + next.deliveries.count > 0 })
     world.isLost = { _ in false }
     world.run(10_000)
