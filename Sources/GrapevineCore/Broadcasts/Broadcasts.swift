@@ -182,9 +182,13 @@ extension Broadcasts {
     return sequence
   }
 
-  /// Returns whether the send window takes a reliable message. A refusal counts as one of `broadcast`.
+  /// Returns whether the send window and the log take a reliable message. A refusal counts as one of `broadcast`.
   mutating func askForRoom(for length: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    if window.isOpen(for: length, store, streams, pushes, digests, links, now: now) { return true }
+    if window.isOpen(for: length, store, streams, pushes, digests, links, now: now),
+      makeRoom(for: length, nextSequence, of: Self.ownPlace(.reliable), isUrgent: false, links, now: now)
+    {
+      return true
+    }
     window.didRefuse()
     return false
   }
