@@ -31,7 +31,7 @@ struct OrderWitness {
     var order: MessageOrder
     /// Its past and itself; empty unless it is causal.
     var clock: [UInt64]
-    /// The same with all history that its sender had delivered, of which it may name a part.
+    /// The same with all history that senders had delivered, of which they may have named a part.
     var wholePast: [UInt64]
   }
 
@@ -39,6 +39,7 @@ struct OrderWitness {
     var clock: [UInt64] = []
     /// The same without history behind a hole, which is no dependency.
     var dependencies: [UInt64] = []
+    var wholePast: [UInt64] = []
     /// By the sender's run, the deliveries that advanced its entry of the clock.
     var causal: [Int: [Int]] = [:]
     /// By the sender's run and the topic, the ordered deliveries that were the newest in their time.
@@ -81,10 +82,11 @@ struct OrderWitness {
     let (run, isCausal) = (sent.run, sent.shape.order == .causal)
     if isCausal { runs[run].clock[entry: run] = sent.id.sequence }
     if isCausal { runs[run].dependencies[entry: run] = sent.id.sequence }
+    if isCausal { runs[run].wholePast[entry: run] = sent.id.sequence }
     messages.append(
       Message(
         run: run, sequence: sent.id.sequence, topic: sent.shape.topic, order: sent.shape.order,
-        clock: isCausal ? runs[run].dependencies : [], wholePast: isCausal ? runs[run].clock : []))
+        clock: isCausal ? runs[run].dependencies : [], wholePast: isCausal ? runs[run].wholePast : []))
   }
 
   mutating func didReportGap(passing: Int?, missing: Int?, at run: Int, time: Instant) {
@@ -120,6 +122,10 @@ struct OrderWitness {
     where sequence > runs[run].dependencies[entry: sender] && past?.hasPassedHole != true {
       runs[run].dependencies[entry: sender] = sequence
     }
+    for (sender, sequence) in message.wholePast.enumerated()
+    where sequence > runs[run].wholePast[entry: sender] {
+      runs[run].wholePast[entry: sender] = sequence
+    }
     for earlier in runs[message.run].followed ?? [] where runs[run].successors[earlier] == nil {
       runs[run].successors[earlier] = index
     }
@@ -144,6 +150,13 @@ struct OrderWitness {
     guard first.order != .unordered, second.order != .unordered else { return false }
     if first.run == second.run, first.topic == second.topic { return true }
     return first.order == .causal && second.clock[entry: first.run] >= first.sequence
+  }
+
+  /// Whether it may do so for the nodes, which leave out less history than this witness.
+  private func mayFollow(_ later: Int, _ earlier: Int) -> Bool {
+    let first: Message = messages[earlier]
+    return follows(later, earlier)
+      || first.order == .causal && messages[later].wholePast[entry: first.run] >= first.sequence
   }
 
   /// Whether an inversion was announced. Order may reach a FIFO message only through the next causal one of its topic.
@@ -175,13 +188,11 @@ struct OrderWitness {
     let causal: Int =
       (min(late, early)...early).last { messages[$0].order == .causal && follows(early, $0) } ?? early
     return gaps[..<gaps.boundary { $0.time > inversion.time }].reversed().contains { gap in
-      if let named = gap.passing, follows(early, named) || follows(causal, named),
-        follows(named, late)
-          || messages[named].wholePast[entry: messages[late].run] >= messages[late].sequence
+      if let named = gap.passing, mayFollow(early, named) || mayFollow(causal, named), mayFollow(named, late)
       {
         return true
       }
-      return gap.missing.map { follows($0, late) } ?? false
+      return gap.missing.map { mayFollow($0, late) } ?? false
     }
   }
 }
