@@ -80,3 +80,13 @@ def test_a_confirmed_broadcast_is_earlier_than_the_next_listener(bed: PythonBed)
             with node.listen("news") as news:
                 node.broadcast("news", "after")
                 assert len(read(news, b"after")) == 1
+
+
+def test_a_stopping_agent_sends_what_its_socket_had_no_room_for(bed: PythonBed) -> None:
+    agent = bed.agent()
+    with grapevine.connect(agent.path) as node, node.listen("news") as news:
+        for _ in range(40):
+            node.broadcast("news", "x" * 10_000)
+        agent.process.terminate()
+        time.sleep(0.1)
+        assert all(isinstance(news.next(PATIENCE), grapevine.Message) for _ in range(40))

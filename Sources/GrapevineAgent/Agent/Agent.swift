@@ -364,6 +364,7 @@ actor Agent {
     if let node {
       if await part(node).value.mayHaveLostMessages { code = lossCode ?? code }
       for reader in readers { await reader.value }
+      await listeners?.drain()
       for report in await handlers.finish() { tell(report) }
       if code == ExitCode.success, let failure = nameFailure {
         // The conflict was detected only while leaving.

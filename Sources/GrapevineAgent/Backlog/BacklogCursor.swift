@@ -5,6 +5,7 @@ import GrapevineBacklog
 import GrapevineControl
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// The records that a reader has not read, in their order, and what it has lost. The lock of `ReaderBacklog` guards its variables.
 final class BacklogCursor: @unchecked Sendable {
@@ -28,6 +29,8 @@ final class BacklogCursor: @unchecked Sendable {
   let topics: Set<String>
   /// Opens when an idle cursor gets something.
   let signal = BackPressure()
+  /// Whether a listener has written all that it has taken, and waits for that signal.
+  let isWaiting = Atomic(false)
   private let meter: BacklogMeter
   @exclusivity(unchecked) private var runs: FrontQueue<SharedRecords> = FrontQueue()
   /// The number of the last run.

@@ -211,6 +211,16 @@ extension ReaderBacklog {
     state.withLock { _ in cursor.again(now: clock()) }
   }
 
+  /// Whether the sockets of all listeners have all their entries.
+  var isDrained: Bool {
+    state.withLock { state in
+      state.subscribed.values.allSatisfy { cursor in
+        guard case .listener = cursor.reader else { return true }
+        return cursor.count == 0 && cursor.isWaiting.load(ordering: .relaxed)
+      }
+    }
+  }
+
   func unreadCount(of cursor: BacklogCursor) -> Int { state.withLock { _ in cursor.count } }
 
   func takeMissed(of cursor: BacklogCursor) -> Int { state.withLock { _ in cursor.takeMissed() } }

@@ -44,7 +44,9 @@ final class ListenLines: @unchecked Sendable {
       let epoch: UInt64 = cursor.signal.epoch
       guard let step = listeners.backlog.next(for: cursor) else {
         guard writer.bytes.isEmpty else { return writer.bytes }
+        cursor.isWaiting.store(true, ordering: .relaxed)
         await cursor.signal.wait(epoch)
+        cursor.isWaiting.store(false, ordering: .relaxed)
         continue
       }
       await write(step, &writer)

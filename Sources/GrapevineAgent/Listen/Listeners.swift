@@ -49,6 +49,13 @@ final class Listeners: DeliveryObserver {
     return backlog.begin(Set(words.topics), isBrief: words.isBrief, from: start)
   }
 
+  /// Waits until listeners have the last messages of a node that has left. Its next run does not fetch them again.
+  func drain() async {
+    // Chosen here: a listener that keeps up needs far less, and one that stands still delays a restart little.
+    let end: Instant = MonotonicClock.now() + 1_000_000_000
+    while !backlog.isDrained, MonotonicClock.now() < end, await Task.pause(for: .milliseconds(2)) {}
+  }
+
   /// Stops listening.
   func end(_ cursor: BacklogCursor, _ topics: [String]) async {
     backlog.end(cursor)
