@@ -31,6 +31,8 @@ struct LogWitness {
   private var saved: [Int: Set<Int>] = [:]
   /// By member, the history that its neighbours had when it joined.
   private var history: [Int: Set<Int>] = [:]
+  /// By member, the present outages that began while it was fetching that history.
+  private var interruptions: [Int: Int] = [:]
 
   init(_ plan: MessagePlan, _ simulation: Simulation, _ ledger: DeliveryLedger) {
     (self.plan, self.simulation, self.ledger) = (plan, simulation, ledger)
@@ -52,15 +54,20 @@ struct LogWitness {
       let shape: Burst.Message = ledger.history.messages[message].shape
       bytes += shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
       guard bytes <= Self.historyBytes else {
-        // A neighbour that has just joined logs up to 4 MiB of its own history behind the messages of that second.
-        let joins: [Instant] = neighbours.map(ledger.joinedAt)
-        found = found.filter { index in
-          !joins.contains { ($0...$0.moved(by: 1)).contains(ledger.history.messages[index].sentAt) }
+        // A neighbour that has just joined logs up to 4 MiB of its own history behind the messages of those seconds. It may
+        // link just after this call.
+        let joins: [Instant] = plan.members.indices.filter { $0 != member }.map(ledger.joinedAt).filter {
+          $0 != .never
         }
-        // After a partition, each side logs the other side's messages behind its own.
+        found = found.filter { index in
+          !joins.contains {
+            ($0.moved(by: -1)...$0.moved(by: 1)).contains(ledger.history.messages[index].sentAt)
+          }
+        }
+        // After a partition, each side logs the other side's messages behind its own. Chosen here: the sides link within 2 s.
         let cutAt: Instant = ledger.history.messages[message].sentAt
         for outage in ledger.history.outages where outage.member == nil && outage.time.contains(cutAt) {
-          found = found.filter { !outage.time.contains(ledger.history.messages[$0].sentAt) }
+          found = found.filter { ledger.history.messages[$0].sentAt > outage.time.upperBound.moved(by: 2) }
         }
         break
       }
@@ -72,10 +79,15 @@ struct LogWitness {
   /// Returns the newcomers that are fetching history.
   var fetchers: [Int] { history.keys.filter { simulation.isFetchingHistory(at: $0) } }
 
+  mutating func didBeginOutage(interrupting fetchers: [Int]) {
+    for member in fetchers { interruptions[member, default: 0] += 1 }
+  }
+
   /// Records the end of a pause or a partition. Newcomers that were fetching at its start need not have the messages that it has put
   /// out of their reach: logs do not wait for them.
   mutating func didEndOutage(interrupting fetchers: [Int]) {
     for member in fetchers {
+      interruptions[member]? -= 1
       let holders: [Int] = [member] + simulation.neighbours(of: member)
       history[member] = history[member]?.filter { message in holders.contains { keeps(message, at: $0) } }
     }
@@ -99,11 +111,15 @@ struct LogWitness {
       return
         "its neighbour \(neighbour) had dropped it with room left (\(use.messages) messages, \(use.payloadBytes) B)"
     }
-    if saved[neighbour]?.contains(message) == true {
+    // A large message lingers beyond the budget only in the run that has received it.
+    let bytes: Int =
+      (simulation.keptUse(of: neighbour)?.bytes ?? 0) + ledger.history.messages[message].shape.length
+    if saved[neighbour]?.contains(message) == true, bytes <= plan.members[neighbour].keptBytes ?? .max {
       return "its neighbour \(neighbour) had lost it in an orderly restart"
     }
     // A crash may end the fetching.
-    guard history[neighbour]?.contains(message) == true, !ledger.history.messages[message].hasLostHolder
+    guard history[neighbour]?.contains(message) == true, !ledger.history.messages[message].hasLostHolder,
+      interruptions[neighbour, default: 0] == 0
     else {
       return nil
     }

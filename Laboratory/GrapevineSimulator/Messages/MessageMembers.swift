@@ -109,6 +109,7 @@ final class MessageMembers {
   func willCut(until end: Instant) {
     // Members that are joining may connect with neighbours on the other side.
     let fetchers: [Int] = logs.fetchers + states.indices.filter { states[$0].phase == .up && !isUp($0) }
+    logs.didBeginOutage(interrupting: fetchers)
     simulation.at(end) { [unowned self] _ in logs.didEndOutage(interrupting: fetchers) }
   }
 

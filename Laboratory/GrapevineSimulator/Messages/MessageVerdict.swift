@@ -205,11 +205,26 @@ extension MessageVerdict {
     let start: Instant = away.reduce(sent.sentAt) { $1.lowerBound <= time ? max($0, $1.upperBound) : $0 }
     let traffic: Range<Int> = messages(in: sent.queuedAt.moved(by: -Self.aftermath)...time)
     let bytes: Int = sums[traffic.upperBound] - sums[traffic.lowerBound] + 32 * traffic.count
-    guard time > start.moved(by: Self.silenceLimit + Double(bytes) / leastRate) else { return }
+    guard time > start.moved(by: Self.silenceLimit + Double(bytes) / leastRate),
+      !followsTransfer(message, life)
+    else { return }
     failures.add(
       .unheard,
       "member \(history.lives[life].member) got \(history.name(message)) at \(time.text); both were there from \(start.text)"
     )
+  }
+
+  /// Whether an ordered message came in the same second as an earlier one that had needed its time for its length.
+  private func followsTransfer(_ message: Int, _ life: Int) -> Bool {
+    guard let leastRate, history.messages[message].shape.order != .unordered else { return false }
+    let time: Instant = history.lives[life][message].deliveredAt
+    return (0..<message).contains { index in
+      let (sent, end): (SentMessage, Instant) = (
+        history.messages[index], history.lives[life][index].deliveredAt
+      )
+      return sent.shape.order != .unordered && end <= time && time <= end.moved(by: 1)
+        && end <= sent.sentAt.moved(by: Double(sent.shape.length) / leastRate)
+    }
   }
 
   private func isPresent(_ life: Int, during time: ClosedRange<Instant>) -> Bool {
@@ -220,7 +235,9 @@ extension MessageVerdict {
   private func judgeDelay(_ message: Int, _ life: Int, _ deadline: Instant, into failures: inout FailureList)
   {
     let (queuedAt, time) = (history.messages[message].queuedAt, history.lives[life][message].deliveredAt)
-    guard time != .never, isPresent(life, during: queuedAt.moved(by: -Self.aftermath)...deadline) else {
+    guard time != .never, isPresent(life, during: queuedAt.moved(by: -Self.aftermath)...deadline),
+      !followsTransfer(message, life)
+    else {
       return
     }
     failures.add(
