@@ -125,7 +125,10 @@ struct TypedLoopTests {
       var deliveries = reader.deliveries().makeAsyncIterator()
       guard case .loss(let loss)? = await deliveries.next(),
         case .message(let first)? = await deliveries.next()
-      else { return _ = Issue.record("a loss and a message were expected") }
+      else {
+        Issue.record("a loss and a message were expected")
+        return
+      }
       let lost = await reader.statistics.unread
       #expect(loss.reason == .unread && loss.count == lost && first.text == "\(lost + 1)" && lost < 16_000)
     }
