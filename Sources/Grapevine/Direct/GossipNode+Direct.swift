@@ -74,7 +74,8 @@ extension GossipNode {
         return try await body()
       } catch DirectError.unknownMember {
         guard MonotonicClock.now() < end, await !isAnyKnown(of: members) else {
-          throw DirectError.unknownMember
+          // The member may have become known just after the refusal.
+          return try await body()
         }
         try await Task.sleep(for: .milliseconds(20))
       }
