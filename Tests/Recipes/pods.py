@@ -92,7 +92,7 @@ class Pod:
         return self.attempt(self.probe)[0] == 0
 
     def get(self, key):
-        return self.attempt(f"grapevine tuples get {key}")[1]
+        return self.attempt(f"grapevine tuples get {key} 2>/dev/null")[1]
 
     def stop(self):
         self.space.run(self.stop_command)

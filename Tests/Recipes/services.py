@@ -69,7 +69,7 @@ class Machine:
         )
 
     def tuples(self):
-        code, text = self.attempt("grapevine tuples list")
+        code, text = self.attempt("grapevine tuples list 2>/dev/null")
         return dict(line.split("\t") for line in text.splitlines()) if code == 0 else None
 
     def key(self):
