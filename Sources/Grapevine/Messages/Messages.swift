@@ -154,7 +154,7 @@ extension Inbox {
     do {
       return try bytes.withUnsafeBytes {
         try BinaryCoding.decode(
-          Value.self, from: UnsafeRawBufferPointer(rebasing: $0[(1 + Int($0[0]))...]), context: coding)
+          Value.self, from: UnsafeRawBufferPointer(rebasing: $0.dropFirst(1 + Int($0[0]))), context: coding)
       }
     } catch {
       types.didFail(tag: MessageEnvelope.split(bytes)?.tag ?? "", from: sender, error)

@@ -29,6 +29,9 @@ struct TypedLoopTests {
     var id = 1, speed = "slow"
   }
   struct Mark: GossipMessage {}
+  struct CutTag: MessageContent {
+    func encodedMessage() -> EncodedMessage { EncodedMessage([200] + Array("Mark".utf8), isTagged: true) }
+  }
 
   private func withPair(_ body: (GossipNode, GossipNode) async throws -> Void) async throws -> [[Notice]] {
     let network = MemoryNetwork()
@@ -131,6 +134,16 @@ struct TypedLoopTests {
       }
       let lost = await reader.statistics.unread
       #expect(loss.reason == .unread && loss.count == lost && first.text == "\(lost + 1)" && lost < 16_000)
+    }
+  }
+
+  @Test func `a direct message that ends within its tag is counted and skipped`() async throws {
+    _ = try await withPair { sender, reader in
+      var marks = reader.directMessages(of: Mark.self).makeAsyncIterator()
+      try await sender.send(CutTag(), to: StableID(name: "b"))
+      try await sender.send(Mark(), to: StableID(name: "b"))
+      #expect(await marks.next() != nil)
+      #expect(await reader.statistics.undecodable == 1)
     }
   }
 
