@@ -4,7 +4,8 @@ enum SteadyBenchmark {
   private typealias Runs = [SteadyCluster.Outcome]
 
   static let parts: [(name: String, run: @Sendable (inout Report) throws -> Void)] = [
-    ("steady.3", { try report(&$0, servers: 3) }), ("steady.10", { try report(&$0, servers: 10) }),
+    ("steady.3", { try report(&$0, servers: 3) }), ("steady.5", { try report(&$0, servers: 5) }),
+    ("steady.10", { try report(&$0, servers: 10) }), ("steady.bystanders", BystanderBenchmark.report),
   ]
 
   private static func report(_ report: inout Report, servers: Int) throws {

@@ -6,6 +6,9 @@ import GrapevinePlatform
 final class SteadyCluster {
   enum Kind: String, CaseIterable { case agents, nats, floor }
 
+  /// What happens to one server: it stops for 0.5 s, or is killed and restarts after 1 s.
+  enum Disturbance: String, CaseIterable { case pause, kill }
+
   /// The cost of one delivery. Times are microseconds.
   struct Outcome {
     let time: Double
@@ -14,39 +17,18 @@ final class SteadyCluster {
     let datagrams: Double
   }
 
-  private let folder: TemporaryFolder
-  private let servers: [Child]
+  private let launcher: SteadyLauncher
+  private var servers: [Child]
   private let clients: Child
 
   init(_ kind: Kind, count: Int) throws {
-    var free: Set<UInt16> = []
-    while free.count < 2 * count { free.insert(try RedisBenchmark.freePort()) }
-    let ports: [String] = free.prefix(count).map { "\($0)" }
-    let peers: [String] = free.dropFirst(count).map { "127.0.0.1:\($0)" }
-    folder = try TemporaryFolder()
-    let (agent, keys): (String, String) = (System.executableFolder + "grapevine", folder.file("keys"))
-    if kind == .agents { try Child(agent, ["keygen", keys]).wait() }
+    let launcher: SteadyLauncher = try SteadyLauncher(kind, count: count)
+    self.launcher = launcher
     servers = try (0..<count).map { index in
       defer { System.sleep(nanoseconds: 50_000_000) }
-      switch kind {
-      case .agents:
-        let addresses: [String] = ["--bind", peers[index], "--redis", ports[index], "--join", peers[0]]
-        return try Child(
-          agent,
-          ["agent", "--keys", keys, "--control", "none", "--log-level", "error", "--no-deliveries"]
-            + addresses)
-      case .nats:
-        let routes: String = peers.prefix(max(1, index)).map { "nats://" + $0 }.joined(separator: ",")
-        let cluster: [String] = [
-          "--cluster_name", "steady", "--cluster", "nats://" + peers[index], "--routes", routes,
-        ]
-        return try Child(
-          System.path(of: ".build/brokers/usr/sbin/nats-server"),
-          ["-a", "127.0.0.1", "-p", ports[index], "-l", "/dev/null"] + cluster)
-      case .floor: return try Child(System.path(of: "out/floor/sidecar"), ["\(index)"] + ports)
-      }
+      return try launcher.start(index, contacts: Array(0..<max(1, index)))
     }
-    clients = try Child(System.path(of: "out/floor/steady"), [kind.rawValue] + ports)
+    clients = try Child(System.path(of: "out/floor/steady"), [kind.rawValue] + launcher.ports)
     _ = try clients.answer("ready")
   }
 
@@ -65,6 +47,25 @@ final class SteadyCluster {
       time: (FanOutSystem.cpuSeconds(of: servers) - time) * 1e6 / deliveries,
       median: try Fields.needed("median", in: line) / 1e3, tail: try Fields.needed("tail", in: line) / 1e3,
       datagrams: (Self.datagrams - datagrams) / deliveries)
+  }
+
+  /// Disturbs a server while the others send for 2 s, and returns all delays between those, in microseconds.
+  ///
+  /// Throws if one of them misses a message.
+  func delays(during disturbance: Disturbance, of index: Int, rate: Int) throws -> [Double] {
+    try clients.say("\(rate * 2) 2000 \(index) \(index)")
+    System.sleep(nanoseconds: 200_000_000)
+    switch disturbance {
+    case .pause:
+      kill(servers[index].process, SIGSTOP)
+      System.sleep(nanoseconds: 500_000_000)
+      kill(servers[index].process, SIGCONT)
+    case .kill:
+      servers[index].end(SIGKILL)
+      System.sleep(nanoseconds: 1_000_000_000)
+      servers[index] = try launcher.start(index, contacts: servers.indices.filter { $0 != index })
+    }
+    return try clients.answer("delays ").split(separator: " ").compactMap { Double($0) }.map { $0 / 1e3 }
   }
 
   /// The datagrams that all programs of this network namespace have received: `InDatagrams` in /proc/net/snmp (proc_net(5)).
