@@ -57,7 +57,7 @@ class Peer(Agent):
         return sum(event["reason"] == "timedOut" for event in self.events("neighbourDown"))
 
 
-def start_cluster(bed: Bed, hosts: Sequence[Host]) -> list[Peer]:
+def start_cluster(bed: Bed, hosts: Sequence[Host], *options: str) -> list[Peer]:
     """Starts an agent on each host. The first one is the contact of the others."""
-    founder = Peer(bed, hosts[0]).start()
-    return [founder, *(Peer(bed, host).start(join=[founder]) for host in hosts[1:])]
+    founder = Peer(bed, hosts[0]).start(*options)
+    return [founder, *(Peer(bed, host).start(*options, join=[founder]) for host in hosts[1:])]

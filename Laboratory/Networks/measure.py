@@ -1,6 +1,6 @@
 """Measures Grapevine beside Linux TCP on links with a rate, a queue, a delay and losses.
 
-Prints a Markdown table with each row's target. All rows take about 4 minutes. The agents run in network
+Prints a Markdown table with each row's target. All rows take about 5 minutes. The agents run in network
 namespaces, so this needs Linux, root, iproute2, tun, a C compiler, and Tests in PYTHONPATH.
 
 Exit codes: 0 all targets are met, 2 some are missed, 1 a measurement could not run, 64 usage.
@@ -68,7 +68,7 @@ def runnable_situations(rows: list[Row]) -> list[Situation]:
 def measure(program: Path, rows: list[Row]) -> list[Result]:
     machine.check(program)
     situations = runnable_situations(rows)
-    log(f"measuring {len(rows)} of {len(all_rows())} rows; all take about 4 minutes")
+    log(f"measuring {len(rows)} of {len(all_rows())} rows; all take about 5 minutes")
     build_relay()
     outcomes = workers.measure_all(situations, program.resolve(), isolate())
     return [Result(row, outcomes) for row in rows]

@@ -17,11 +17,14 @@ UNITS = {
     Figure.TIME: " s",
     Figure.UPLOAD: " Mbit/s",
     Figure.TIMEOUTS: "",
+    Figure.DELAY: " times",
+    Figure.WORST_PAIR: " times for the worst pair",
 }
 
 LEGEND = """\
 Mbit/s: payload. ×: bytes of IP packets sent per byte of payload. %: packets dropped at the bottleneck.
 Times in ms are round trips. Lines have 1,000 bytes. TCP replaces Grapevine in the same situation.
+times: a pair's median delay as a multiple of the direct way; first the mean of all pairs.
 busy: the machine delayed packets or timers in these runs, so repeat the row with --only."""
 
 

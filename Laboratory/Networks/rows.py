@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from Bed import Direction
+from delays import LightTraffic
 from situations import Figure, Link, Load, LongValue, Newcomer, QuietPairs, SharedLink, Situation, Transfer
 
 THIN = Link(Direction(rate=1, queue=12_000, delay=20), amount=2_000_000, timeout=25)
@@ -44,7 +45,7 @@ class Row:
 
 
 def all_rows() -> list[Row]:
-    return [*_long_path_rows(), *_transfer_rows(), *_share_rows()]
+    return [*_long_path_rows(), *_transfer_rows(), *_share_rows(), *_delay_rows()]
 
 
 def _long_path_rows() -> Iterator[Row]:
@@ -99,6 +100,17 @@ def _share_rows() -> Iterator[Row]:
 def _share_row(id: str, title: str, situation: SharedLink, target: Target) -> Row:
     return Row(id, f"{title}, {_describe(situation.link)}", situation, [target],
                {"cubic": replace(situation, load=Load.CUBIC)})
+
+
+def _delay_rows() -> Iterator[Row]:
+    # A second hop doubles a pair's delay. Ten agents with the default view are not fully linked.
+    one_hop = [Target(Figure.DELAY, 1.25), Target(Figure.WORST_PAIR, 1.5)]
+    tree = [Target(Figure.DELAY, 3.5), Target(Figure.WORST_PAIR, 7)]
+    for agents, targets in (3, one_hop), (6, one_hop), (10, tree):
+        yield Row(f"delay.{agents}", f"the delay among {agents} agents, 40 ms",
+                  LightTraffic(40, agents), targets)
+    yield Row("delay.10.view15", "the delay among 10 agents with `--view 15`, 40 ms",
+              LightTraffic(40, 10, ("--view", "15")), one_hop)
 
 
 def _describe(link: Link) -> str:

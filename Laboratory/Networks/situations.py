@@ -29,6 +29,8 @@ class Figure(enum.Enum):
     TIME = "time"  # seconds; infinite after a timeout
     UPLOAD = "upload"  # Mbit/s of the competing TCP upload
     TIMEOUTS = "timeouts"  # of links, counted at both ends
+    DELAY = "delay"  # the mean of all pairs' median delays, as a multiple of the direct way
+    WORST_PAIR = "worst-pair"  # the longest of these medians, likewise
 
 
 Figures = dict[Figure, float]
