@@ -14,7 +14,7 @@ package struct OwnFiles: Sendable {
   /// locks on it (fcntl(2)).
   private static let names: Set<Substring> = [
     "applied", "cluster", "commands", "identity", "kept", "lock", "marks", "members", "messages", "plaintext",
-    "tags",
+    "tags", "topics",
     "tuples.sqlite-shm",
     "tuples.sqlite-wal", "tuples.sqlite.lock",
   ]

@@ -5,7 +5,7 @@ import subprocess
 import time
 
 import pytest
-from agents import PATIENCE, PythonBed, host
+from agents import PATIENCE, PythonBed, host, until
 
 import grapevine
 from grapevine._novelty import Novelty
@@ -90,3 +90,20 @@ def test_a_stopping_agent_sends_what_its_socket_had_no_room_for(bed: PythonBed) 
         agent.process.terminate()
         time.sleep(0.1)
         assert all(isinstance(news.next(PATIENCE), grapevine.Message) for _ in range(40))
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL], ids=["stop", "kill"])
+def test_an_agent_with_data_keeps_the_topic_of_a_listener_that_returns_late(
+    bed: PythonBed, number: signal.Signals
+) -> None:
+    first, second = bed.agent(), bed.agent("--data=data")
+    with grapevine.connect(first.path) as one:
+        with grapevine.connect(second.path) as two, two.listen("news"):
+            until((second.home / "data" / "topics").exists)
+            second.stop(number)
+        one.broadcast("news", "missed")
+        one.broadcast("", "fetched")
+        second.start()
+        with grapevine.connect(second.path) as two:
+            read(two.listen(history=True), b"fetched")
+            assert [each.data for each in read(two.listen("news", history=True), b"missed")] == [b"missed"]

@@ -83,7 +83,7 @@ actor Agent {
       let node: GossipNode = try await makeNode(setup.configuration)
       self.node = node
       reachable.withLock { $0 = node }
-      let listeners = await Listeners(node, handlers)
+      let listeners = await Listeners(node, handlers, kept: keptTopics())
       self.listeners = listeners
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)
@@ -120,6 +120,7 @@ actor Agent {
       let joined = BackPressure()
       let isChild: Bool = options.exitsAtEnd && AgentInput.isPipe
       if isChild { try startInput(node, sendingAfter: joined) }
+      await listeners.awaitReturn()
       try await node.join(contacts)
       hasJoined = true
       if let fault = DirectoryCluster(options)?.record() {
@@ -139,6 +140,12 @@ actor Agent {
       log.complain(.error, reason)
       manager.tell(.status(reason))
       await end(exitCode(of: error))
+    }
+  }
+
+  private func keptTopics() -> KeptTopics? {
+    options.node.dataDirectory.map {
+      KeptTopics(directory: $0) { [log, loop] text in Task(executorPreference: loop) { log.complain(text) } }
     }
   }
 

@@ -15,15 +15,32 @@ final class Listeners: DeliveryObserver {
   let lines = LineCache()
   let handlers: Handlers
   private let subscriptions: Subscriptions = Subscriptions()
+  private let kept: KeptTopics?
   private let joining = JoiningTime()
   private let sentMessages = Atomic<UInt64>(0)
 
   /// Registers for the node's deliveries and losses. Call it before the node joins.
-  init(_ node: GossipNode, _ handlers: Handlers) async {
-    (self.node, self.handlers) = (node, handlers)
+  init(_ node: GossipNode, _ handlers: Handlers, kept: KeptTopics? = nil) async {
+    (self.node, self.handlers, self.kept) = (node, handlers, kept)
     names = MemberNames(node)
     await node.overhear { [weak self] in self?.take($0) }
     await node.observeDeliveries(self)
+  }
+
+  /// Subscribes for the listeners of the last run, and gives them a moment to return. Call it before the node joins.
+  func awaitReturn() async {
+    guard let kept, !kept.earlier.isEmpty else { return }
+    // Beyond the limit of topics, a returning listener gets the error itself.
+    let isSubscribed: Bool = (try? await subscriptions.add(kept.earlier, to: node)) != nil
+    Task(executorPreference: node.executor) { [subscriptions, node] in
+      // Chosen here: a program that restarts with its agent is back within a minute.
+      _ = await Task.pause(for: .seconds(60))
+      kept.endWait()
+      if isSubscribed { await subscriptions.remove(kept.earlier, from: node) }
+    }
+    // Chosen here: our clients retry sooner. A listener that is back gets more messages than `RunStart` holds.
+    let end: Instant = MonotonicClock.now() + 250_000_000
+    while !kept.areListenersBack, MonotonicClock.now() < end, await Task.pause(for: .milliseconds(2)) {}
   }
 
   /// Notes that the agent has joined.
@@ -44,6 +61,7 @@ final class Listeners: DeliveryObserver {
     // A broadcast that the agent has confirmed is earlier than this listener.
     node.flushBroadcasts()
     let unsubscribed: UInt64 = try subscriptions.add(words.topics, to: node)
+    kept?.count(words.topics, by: 1)
     var start: ListenStart? = words.start(run: node.identity, hasEarlierRun: node.snapshotRecovery != .none)
     start?.unsubscribed = unsubscribed
     return backlog.begin(Set(words.topics), isBrief: words.isBrief, from: start)
@@ -53,12 +71,16 @@ final class Listeners: DeliveryObserver {
   func drain() async {
     // Chosen here: a listener that keeps up needs far less, and one that stands still delays a restart little.
     let end: Instant = MonotonicClock.now() + 1_000_000_000
-    while !backlog.isDrained, MonotonicClock.now() < end, await Task.pause(for: .milliseconds(2)) {}
+    kept?.close()
+    while !backlog.isDrained || kept?.isSaved == false, MonotonicClock.now() < end,
+      await Task.pause(for: .milliseconds(2))
+    {}
   }
 
   /// Stops listening.
   func end(_ cursor: BacklogCursor, _ topics: [String]) async {
     backlog.end(cursor)
+    kept?.count(topics, by: -1)
     await subscriptions.remove(topics, from: node)
   }
 
