@@ -16,7 +16,7 @@ package struct MessageCampaign: Campaign {
   package var drawsLinks: Bool = true
   /// Whether the seed also draws quiet spells, relays, wrong clocks and the like.
   package var drawsHardships: Bool = true
-  /// Whether it draws deploys, meetings and successions after those.
+  /// Whether it draws deploys, meetings, successions and tides after those.
   package var drawsOperations: Bool = true
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
@@ -39,6 +39,7 @@ package struct MessageCampaign: Campaign {
     if drawsHardships, drawsOperations {
       plan.drawOperations()
       plan.drawSuccessions()
+      plan.drawTides()
     }
     plan.configuration.ablations = ablations
     return try MessageRun(plan, seed: seed, log: log).play()

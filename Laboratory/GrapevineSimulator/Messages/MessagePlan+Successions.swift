@@ -60,7 +60,7 @@ extension MessagePlan {
     }
   }
 
-  private mutating func addRemarks(
+  mutating func addRemarks(
     from sender: Int, during time: ClosedRange<Double>, every interval: Double, _ order: MessageOrder
   ) {
     let messages: [Burst.Message] = (0..<Int((time.upperBound - time.lowerBound) / interval)).map { _ in

@@ -14,7 +14,7 @@ public struct OrderCampaign: Campaign {
   public var seed: UInt64
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
-  /// Whether it draws deaths and restarts during a cut, mostly among agents.
+  /// Whether it draws deaths and restarts during a cut, mostly among agents, and tides.
   package var drawsSuccessions: Bool = true
   /// Whether it is a small and short run, for tests.
   public var isShort: Bool
@@ -111,6 +111,7 @@ extension OrderCampaign {
     var plan: MessagePlan = MessagePlan(
       conversation: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks))
     if drawsSuccessions, !isShort, plan.drawSuccessions() { plan.drawAgents() }
+    if drawsSuccessions, !isShort { plan.drawTides() }
     plan.configuration.ablations = ablations
     let result: MessageReport = try MessageRun(plan, seed: seed, log: log).play()
     var report: OrderCampaignReport = result.order

@@ -16,6 +16,13 @@ struct SuccessionTests {
     return try MessageRun(plan, seed: seed, log: nil).play()
   }
 
+  @Test func `a cluster that grows, shrinks and loses a sender between two copies delivers everything`()
+    throws
+  {
+    let reports = try (1...6).map { try play($0) { $0.addTides() } }
+    #expect(reports.flatMap(\.failures) == [] && reports.allSatisfy { $0.deliveries > 3 * $0.messages })
+  }
+
   @Test func `a death leaves a hole that silences nobody`() throws {
     let reports = try (1...6).map { try play($0) { $0.addDeath() } }
     #expect(reports.flatMap(\.failures) == [] && reports.contains { $0.reportedLosses > 0 })
