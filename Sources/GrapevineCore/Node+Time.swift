@@ -15,6 +15,7 @@ extension Node {
     overlay.advance(&links, now: now, counters: &counters, into: &effects)
     applyViewChanges(now: now, into: &effects)
     advanceMembership(now: now, into: &effects)
+    advanceReach(now: now)
     advanceRegions(now: now)
     advanceTuples(now: now, into: &effects)
     advanceDirect(now: now, into: &effects)
@@ -33,7 +34,7 @@ extension Node {
   /// anything.
   public var nextDeadline: Instant {
     guard lifecycle != .destroyed else { return .never }
-    var deadline = min(links.nextDeadline, overlay.nextDeadline(links))
+    var deadline = min(min(links.nextDeadline, links.reach.greetAt), overlay.nextDeadline(links))
     deadline = min(deadline, min(membership.nextDeadline, tuples.deadline(up: links.up)))
     deadline = min(deadline, min(directDeadline, transfers.nextDeadline))
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))

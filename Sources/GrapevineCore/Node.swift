@@ -156,6 +156,7 @@ extension Node {
       if links.parting.beginCheck(now: now) { closeDrainedLinks(now: now, into: &effects) }
       let changes = links.takeChanges()
       guard !(changes.down | changes.up).isEmpty else { break }
+      surveyReach(now: now)
       var known = (links.up - changes.up) | changes.down
       if regions.isOn { survey(known: known, now: now) }
       for slot in changes.down {
@@ -220,7 +221,7 @@ extension Node {
       try onDigest(
         asking: kind == MessageKind.digestAsking, from: slot, entries: &cursor, now: now, into: &effects)
     case MessageKind.request, MessageKind.requestEarlier, MessageKind.lowestWanted, MessageKind.lowest,
-      MessageKind.prune, MessageKind.graft:
+      MessageKind.prune, MessageKind.graft, MessageKind.oneHop:
       if broadcasts.window.waits.isDue(now: now) { checkSlowNeighbours(now: now, into: &effects) }
       return try broadcasts.onControl(
         kind, from: slot, &cursor, isCopying: history.isFetching, links, now: now, counters: &counters)

@@ -44,6 +44,8 @@ struct GossipRun: ~Copyable {
   var volume: UInt64
   /// Whether it is a message that passes by others.
   let isUrgent: Bool
+  /// The messages of the stream that their origin pushes to every member.
+  let oneHop: OneHopMark
   /// When the messages were sent, and the marks of the one that is being read.
   private(set) var arrival: Arrival
   /// The numbers up to which messages are history, and may be repetitions.
@@ -53,9 +55,9 @@ struct GossipRun: ~Copyable {
   @inline(__always)
   init(
     _ header: GossipHeader, from slot: Int, place: Int, isUrgent: Bool, _ arrival: Arrival,
-    parent: UInt8, stream: borrowing Stream
+    parent: UInt8, oneHop: OneHopMark = OneHopMark(), stream: borrowing Stream
   ) {
-    (self.isUrgent, self.arrival) = (isUrgent, arrival)
+    (self.isUrgent, self.arrival, self.oneHop) = (isUrgent, arrival, oneHop)
     (self.header, self.slot, self.place) = (header, slot, place)
     (self.parent, floorBefore) = (parent, stream.floor)
     hops = min(header.hops &+ 1, GossipHeader.hopsLimit)
@@ -63,6 +65,13 @@ struct GossipRun: ~Copyable {
     last = header.last
     volume = header.count
     historyEnd = stream.settled.start
+  }
+
+  /// The first of the messages that takes the tree.
+  @inline(__always)
+  var firstInTree: UInt64? {
+    let first: UInt64 = oneHop.contains(header.first) ? oneHop.last &+ 1 : header.first
+    return isUrgent || first > last ? nil : first
   }
 
   /// Sets the marks of the message that is being read.
@@ -92,7 +101,7 @@ extension Broadcasts {
     return GossipRun(
       header, from: slot, place: place, isUrgent: prefix.isUrgent,
       Arrival(sentAt: CoarseTime(now, age: prefix.age)),
-      parent: tree.parent(of: place), stream: streams[place])
+      parent: tree.parent(of: place), oneHop: tree.mark(of: header, links), stream: streams[place])
   }
 
   /// Records that a neighbour has these messages of a stream.
@@ -134,7 +143,8 @@ extension Broadcasts {
 
   /// Records that messages are late, when a requested one is received from the tree, too.
   private mutating func noteLate(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
-    guard tree.isEager(run.slot), Int(recovery[run.place].requestSlot) != run.slot,
+    guard tree.isEager(run.slot) || run.oneHop.contains(run.sequence),
+      Int(recovery[run.place].requestSlot) != run.slot,
       !links[run.slot].sent.losesFrames
     else { return }
     digests.didComeLate(now: now)
@@ -170,7 +180,8 @@ extension Broadcasts {
     let (header, place) = (run.header, run.place)
     store.append(
       stream: place, sequence: run.sequence,
-      targets: pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level, links),
+      targets: run.oneHop.contains(run.sequence)
+        ? [] : pushTargets(except: SlotSet(run.slot), hops: run.hops, level: header.level, links),
       hops: run.hops,
       isTagged: header.isTagged,
       isFindable: header.level == .reliable, sentAt: run.arrival.sentAt, payload: payload)
@@ -190,7 +201,9 @@ extension Broadcasts {
   mutating func finish(_ run: borrowing GossipRun, _ links: borrowing Links, now: Instant) {
     // An urgent one is sent on all links.
     guard !run.isUrgent else { return }
-    if run.hasNew {
+    if run.firstInTree == nil {
+      if run.hasNew { tree.didBringInOneHop(run.slot, sentAt: run.arrival.sentAt, now: now) }
+    } else if run.hasNew {
       tree.didBringFirst(run.slot, run.place, sentAt: run.arrival.sentAt, streams, links, now: now)
     } else {
       didBringDuplicate(run.slot, run.header, parent: run.parent, links, now: now)
@@ -209,7 +222,7 @@ extension Broadcasts {
     let place = run.place
     guard streams[place].level == .reliable else { return }
     if run.hasNew {
-      didLog(run.volume, from: run.header.first, of: place, isUrgent: run.isUrgent, links, now: now)
+      didLog(run.volume, firstInTree: run.firstInTree, of: place, links, now: now)
     }
     digests.announce(place, streams, links, now: now)
     digests.didGrow(store, links, now: now)

@@ -21,7 +21,7 @@ public enum BroadcastError: Error, Equatable, Sendable {
   case topicTooLong
 }
 
-/// Composes the seven parts of the dissemination, and reads and writes their frames. Docs/architecture.md draws the parts.
+/// Composes the parts of the dissemination, and reads and writes their frames. Docs/architecture.md draws the parts.
 struct Broadcasts: ~Copyable {
   private let inPlace = InPlace()
   let strategy: Strategy
@@ -33,6 +33,7 @@ struct Broadcasts: ~Copyable {
   var pushes: PushQueues
   var window: SendWindow
   var tree: Plumtree
+  var oneHop = OneHop()
   var recovery: Recovery
   var rumours: RumourMongering
   var partials: PartialMessages
@@ -99,6 +100,7 @@ extension Broadcasts {
   /// Handles a new link: schedules a digest of all streams.
   mutating func linkUp(_ slot: Int, _ links: borrowing Links, now: Instant) {
     tree.linkUp(slot, streams, links)
+    didChangeTree(links, now: now)
     if strategy == .rumour { rumours.forget(partner: slot) }
     past.didGainNeighbour()
     window.linkUp(slot, &store, streams, links, now: now)
@@ -111,6 +113,7 @@ extension Broadcasts {
   /// - Parameter others: The remaining links, of which one may replace it in the tree.
   mutating func linkDown(_ slot: Int, others: SlotSet, _ links: borrowing Links, now: Instant) {
     tree.linkDown(slot, others: others, streams, &generator, links)
+    didChangeTree(links, now: now)
     if strategy == .rumour { rumours.forget(partner: slot) }
     window.linkDown(slot, links, now: now)
     past.linkDown(slot)
@@ -124,14 +127,15 @@ extension Broadcasts {
   ///
   /// - Parameters:
   ///   - count: Their number; a long message counts once for each of its datagrams.
-  ///   - isUrgent: Urgent messages prune nothing, so their origin must not keep others from pruning.
+  ///   - first: The first of them that takes the tree. Others prune nothing, so their origin must not keep further origins from pruning.
   @inline(__always)
   mutating func didLog(
-    _ count: UInt64, from first: UInt64, of place: Int, isUrgent: Bool, _ links: borrowing Links, now: Instant
+    _ count: UInt64, firstInTree first: UInt64?, of place: Int, _ links: borrowing Links, now: Instant
   ) {
-    digests.didLog(now: now)
+    digests.didLog(isOneHop: first == nil && links.reach.allowsOneHop, now: now)
     window.didLog(count, of: place, now: now)
-    if !isUrgent {
+    if let first {
+      oneHop.didUseTree()
       tree.didLog((streams[place].origin, first), links, now: now)
     }
   }
@@ -163,7 +167,8 @@ extension Broadcasts {
       window.didRefuse()
       throw .wouldBlock
     }
-    let targets: SlotSet = ownTargets(level: level, links, now: now)
+    let isOneHop: Bool = level == .reliable && takesOneHop(length: length, links, now: now)
+    let targets: SlotSet = isOneHop ? links.up : ownTargets(level: level, links, now: now)
     store.append(
       stream: place, sequence: sequence, targets: targets, hops: 0,
       isTagged: isTagged, isFindable: level == .reliable, sentAt: CoarseTime(now),
@@ -173,7 +178,7 @@ extension Broadcasts {
     counters.broadcasts &+= 1
     if level == .reliable {
       let count = long == nil ? 1 : Self.datagrams(length, links)
-      didLog(count, from: sequence, of: place, isUrgent: isUrgent, links, now: now)
+      didLog(count, firstInTree: isUrgent || isOneHop ? nil : sequence, of: place, links, now: now)
     }
     digests.announce(place, streams, links, now: now)
     digests.didGrow(store, links, now: now)

@@ -13,6 +13,7 @@ extension Node {
     _ = limits.settle(counters, now: Instant())
     for slot in links.up { links[slot].bytesUncounted = 0 }
     limits.set(rules)
+    surveyReach(now: Instant())
   }
 
   /// The present limits of what is sent.

@@ -25,6 +25,8 @@ extension Node {
     try sendBarriers(before: Announcement.byteCount, topic: topic, order, now: now)
     let head = nextHead(length: content.count)
     guard transfers.hasRoom(for: head) else { throw .wouldBlock }
+    // Fragments follow the tree, and so does their announcement.
+    broadcasts.oneHop.didMeetLoad(now: now)
     var announcement = Announcement(
       head: head, isTagged: isTagged && content.bytes.first != 0, checksum: content.checksum)
     announcement.sequence = try announcement.withPayload { payload throws(BroadcastError) in

@@ -122,6 +122,7 @@ enum MessageKind {
   static let rumourPull: UInt8 = 0x21
   // 0x22: `historyWanted`, 0x23: `historyPiece`, 0x24: `requestEarlier`; see `HistoryMessages.swift`.
   // 0x25: `lowestWanted`, 0x26: `lowest`; see `GapPolls.swift`.
+  // 0x27: `oneHop`; see `OneHopMark.swift`.
   // 0x2b: `dropped`, 0x2c: `droppedSeen`, 0x2d: `leaving`, 0x2e: `staying`; each is defined with its feature.
 
   static let gossip: UInt8 = 0x80

@@ -10,7 +10,7 @@ struct ProtocolLevel: Comparable, BitwiseCopyable {
   static var release5: ProtocolLevel { ProtocolLevel(2) }
   /// 0.6.0: cuts in digests, copies of the history, the numbers of a meeting, polls before a gap, and detours.
   static var release6: ProtocolLevel { ProtocolLevel(3) }
-  /// 0.8.0: CLAIMED names the run of a member that has failed or left.
+  /// 0.8.0: ONE_HOP, and CLAIMED names the run of a member that has failed or left.
   static var release8: ProtocolLevel { ProtocolLevel(4) }
   /// The level of this program.
   static var current: ProtocolLevel { .release8 }

@@ -18,6 +18,7 @@ enum WireMessage: Equatable {
   case answer(PollAnswer)
   case detour(Detour)
   case probe
+  case oneHop(OneHopMark)
   case prune
   case graft
   case leaving
@@ -106,6 +107,7 @@ extension WireMessage {
     case .request, .question, .answer: writeRepair(to: &writer)
     case .detour(let detour): detour.write(to: &writer)
     case .probe: writer.write(MessageKind.probe)
+    case .oneHop(let mark): mark.write(to: &writer)
     case .prune: writer.write(MessageKind.prune)
     case .graft: writer.write(MessageKind.graft)
     case .urgent: writer.write(MessageKind.urgent)
@@ -222,6 +224,7 @@ extension WireMessage {
     case MessageKind.lowest: self = .answer(try PollAnswer(from: &cursor))
     case MessageKind.detour: self = .detour(try Detour(from: &cursor))
     case MessageKind.probe: self = .probe
+    case MessageKind.oneHop: self = .oneHop(try OneHopMark(from: &cursor))
     case MessageKind.prune: self = .prune
     case MessageKind.graft: self = .graft
     case MessageKind.urgent: self = .urgent

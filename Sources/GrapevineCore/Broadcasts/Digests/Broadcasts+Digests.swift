@@ -7,9 +7,11 @@ extension Broadcasts {
       DigestEntry.headLimit + DigestEntry.rangeLimit,
       past.unaware.contains(slot) ? 0 : streams.dropped.room(on: slot)
     )
-    guard writer.remaining >= before + 2 + room else { return }
+    let mark: OneHopMark = mark(from: streams[0, on: slot].floor &+ 1, of: 0, on: slot, links)
+    guard writer.remaining >= before + mark.length + 2 + room else { return }
     if before > 0 { streams.dropped.write(slot, to: &writer, now: now) }
     let start = writer.count
+    mark.write(to: &writer)
     writer.write(digests.asks(slot) ? MessageKind.digestAsking : MessageKind.digest)
     writer.write(UInt8(0))
     var count: UInt8 = 0
@@ -31,7 +33,11 @@ extension Broadcasts {
       entry.write(to: &writer)
       count += 1
     }
-    if count == 0 { writer.truncate(to: start) } else { writer.overwrite(at: start + 1, with: count) }
+    if count == 0 {
+      writer.truncate(to: start)
+    } else {
+      writer.overwrite(at: start + mark.length + 1, with: count)
+    }
     let hasRest: Bool = next != nil || streams.answers.has(for: slot) || recovery.polls.pending.contains(slot)
     digests.didWrite(slot, isComplete: !hasRest, links[slot].path, &streams, now: now)
   }
@@ -192,7 +198,9 @@ extension Broadcasts {
     if asking { digests.tell(place, slot, links, now: now) }
     if !isOwn, streams[place].floor < streams[place].knownHigh {
       recovery.didMiss(place, seenBy: slot, links, now: now)
-      if hasRisen, entry.floor > streams[place].floor, tree.isEager(slot), digests.pace.isCalm(now: now) {
+      if hasRisen, entry.floor > streams[place].floor, tree.pushers(of: place, streams, links).contains(slot),
+        digests.pace.isCalm(now: now)
+      {
         recovery.didLosePush(of: place, on: slot, streams, links, now: now)
       }
     }

@@ -4,6 +4,8 @@
 // keep arriving and none gets lost, the next one shows a loss as well as a digest does. Then about ten of them share a
 // digest, and several share an acknowledgement: otherwise these would be most of all datagrams. While such traffic is light, the node is
 // *calm*: digests wait longer still, and a lost frame asks for a digest.
+//
+// Messages that take one hop arrive on different links, so the next message shows no hole. It carries a digest instead.
 
 /// The rhythm of messages, and whether any were lost of late.
 struct DigestPace: BitwiseCopyable {
@@ -21,6 +23,8 @@ struct DigestPace: BitwiseCopyable {
   private(set) var floodUntil = Instant()
   /// Until when the traffic counts as heavy. Senders may then need digests for room in their windows.
   private var heavyUntil = Instant()
+  /// Until when the tree counts as being used.
+  private var treeUntil = Instant()
 
   /// Messages that share a digest, and the longest time that one waits for them. Chosen here.
   private static var messages: UInt64 { 10 }
@@ -50,7 +54,8 @@ struct DigestPace: BitwiseCopyable {
 
   /// Records that a message was received or sent. Those of one step count as one.
   @inline(__always)
-  mutating func didTake(now: Instant) {
+  mutating func didTake(isOneHop: Bool = false, now: Instant) {
+    if !isOneHop { treeUntil = now + Self.longest }
     guard now != lastMessage else { return }
     pause = max(min(now.since(lastMessage), Self.longest), pause / 2)
     lastMessage = now
@@ -70,11 +75,18 @@ struct DigestPace: BitwiseCopyable {
     if time < Self.longest { heavyUntil = now + Self.longest }
   }
 
+  /// Whether messages have filled a portion of the log within a second.
+  func isHeavy(now: Instant) -> Bool { now < heavyUntil }
+
   /// Whether there were messages of late, and too few to fill a window.
-  func isLight(now: Instant) -> Bool { now >= heavyUntil && now.since(lastMessage) <= Self.longest }
+  func isLight(now: Instant) -> Bool { !isHeavy(now: now) && now.since(lastMessage) <= Self.longest }
 
   /// Whether digests are slowed. Rumours leave some members to the digests, so they never are.
   func isCalm(now: Instant) -> Bool { haste > 1 && isLight(now: now) && isSteady(now: now) }
+
+  /// Whether the node is calm, and all messages take one hop. Digests then ride on other frames.
+  @inline(__always)
+  func isRiding(now: Instant) -> Bool { now > treeUntil && isCalm(now: now) }
 
   /// Whether a flood lasts, or has just ended.
   func isFlooded(now: Instant) -> Bool { now < floodUntil }
@@ -107,9 +119,11 @@ struct DigestPace: BitwiseCopyable {
   }
 
   /// The pause after which a calm series counts as ended. No later frame shows the loss of its last push, so a digest must, as a tail
-  /// loss probe does (RFC 8985 §7). It is `max` unless digests wait longer than their rhythm asks.
+  /// loss probe does (RFC 8985 §7). It is `max` unless digests wait longer than their rhythm asks. After one hop, the other receivers announce the message.
   func tailDelay(now: Instant) -> Nanoseconds {
-    guard isCalm(now: now), case let all = usualDelays(now: now).all, all < Self.calmDelays * usual else {
+    guard now <= treeUntil, isCalm(now: now), case let all = usualDelays(now: now).all,
+      all < Self.calmDelays * usual
+    else {
       return .max
     }
     return all / 2
@@ -124,8 +138,10 @@ struct DigestPace: BitwiseCopyable {
     return (usual + 2 * pause, max(usual, min(Self.longest, Self.messages * pause)))
   }
 
-  /// How long an acknowledgement waits. Chosen here: half as long as a digest that is not slowed.
-  func acknowledgeDelay(now: Instant) -> Nanoseconds { max(usual, usualDelays(now: now).all / 2) }
+  /// How long an acknowledgement waits. Chosen here: half as long as a digest that is not slowed, or that may ride.
+  func acknowledgeDelay(now: Instant) -> Nanoseconds {
+    max(usual, (isRiding(now: now) ? delays(now: now) : usualDelays(now: now)).all / 2)
+  }
 
   /// The longest of these delays, which senders wait for.
   static var longestAcknowledgeDelay: Nanoseconds { longest / 2 }

@@ -26,6 +26,8 @@ struct DigestSchedule: ~Copyable {
     var confirmedAt = Instant()
     /// When a hole in the link's frames may next be reported or answered at once.
     var holeAt = Instant()
+    /// When the last digest was written.
+    var writtenAt = Instant()
   }
 
   private let inPlace = InPlace()
@@ -79,11 +81,13 @@ extension DigestSchedule {
   @inline(__always)
   func dueAt(_ slot: Int) -> Instant { states[slot].digestAt }
 
-  /// Whether half of the longest delay of a digest is over.
+  /// Whether a digest is worth adding to a frame: half of its longest delay is over, or the usual delay where digests ride.
   @inline(__always)
   func isHalfDue(_ slot: Int, now: Instant) -> Bool {
     let end = states[slot].digestBy
-    return end != .never && end <= now + pace.delays(now: now).all / 2
+    guard end != .never else { return false }
+    return pace.isRiding(now: now)
+      ? now >= states[slot].writtenAt + pace.usual : end <= now + pace.delays(now: now).all / 2
   }
 
   /// Schedules a digest of a changed stream for every neighbour. Each change delays that digest again, up to `digestBy`.
@@ -154,7 +158,7 @@ extension DigestSchedule {
 
   /// The events from which `DigestPace` derives the delays.
   @inline(__always)
-  mutating func didLog(now: Instant) { pace.didTake(now: now) }
+  mutating func didLog(isOneHop: Bool = false, now: Instant) { pace.didTake(isOneHop: isOneHop, now: now) }
   mutating func didMiss(losesFrames: Bool, now: Instant) { pace.didMiss(losesFrames: losesFrames, now: now) }
   mutating func didComeLate(now: Instant) { pace.didComeLate(now: now) }
 }
@@ -196,7 +200,7 @@ extension DigestSchedule {
       return
     }
     let (tail, hasRidden): (Nanoseconds, Bool) = (pace.tailDelay(now: now), now < states[slot].digestAt)
-    states[slot].asks = false
+    (states[slot].asks, states[slot].writtenAt) = (false, now)
     (states[slot].digestAt, states[slot].digestBy) = (.never, .never)
     // A digest that rides with the last push of a series would be lost with that push, so its streams stay dirty.
     if tail != .max, hasRidden {

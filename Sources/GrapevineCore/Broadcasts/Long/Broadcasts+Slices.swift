@@ -200,12 +200,14 @@ extension Broadcasts {
   ) -> Int? {
     let entry = message.entry
     let (header, age) = (header(of: entry, count: 1), age(of: entry, for: slot, links, now: now))
+    let mark: OneHopMark = mark(from: entry.sequence, of: Int(entry.stream), on: slot, links)
     // A byte stays free for the probe that measures the round trip.
     let room =
-      writer.remaining - Self.length(ofAge: age) - (links[slot].wantsProbe(now: now) ? 1 : 0)
+      writer.remaining - mark.length - Self.length(ofAge: age) - (links[slot].wantsProbe(now: now) ? 1 : 0)
       - Slice.overhead(header, length: Int(entry.length), offset: offset)
     guard room > 0 else { return nil }
     let range = offset..<min(end, offset + room)
+    mark.write(to: &writer)
     Self.write(age: age, to: &writer)
     Slice.write(range, of: message.payload, header, to: &writer)
     if entry.length > links.configuration.payloadLimit { counters.fragmentsSent &+= 1 }

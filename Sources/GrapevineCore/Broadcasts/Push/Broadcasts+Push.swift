@@ -131,7 +131,8 @@ extension Broadcasts {
     let first = store.log[start]
     let head = (first.hops == 0 ? 1 : 9) + variableLength(first.sequence)
     let age = age(of: first, for: slot, links, now: now)
-    var room = writer.remaining - head - Self.length(ofAge: age)
+    let mark: OneHopMark = mark(from: first.sequence, of: Int(first.stream), on: slot, links)
+    var room = writer.remaining - head - mark.length - Self.length(ofAge: age)
     var index = start
     var count = 0
     let end = min(store.log.head, start &+ UInt64(min(limit, 65_536)))
@@ -152,6 +153,7 @@ extension Broadcasts {
       index &+= 1
     }
     guard count > 0 else { return 0 }
+    mark.write(to: &writer)
     Self.write(age: age, to: &writer)
     header(of: first, count: count).write(to: &writer)
     for index in start..<start &+ UInt64(count) {

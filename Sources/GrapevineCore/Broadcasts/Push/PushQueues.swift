@@ -136,11 +136,17 @@ extension PushQueues {
 
   /// Removes a link that has left the tree from the targets of pending reliable messages. Each entry is visited once,
   /// however many PRUNEs arrive.
-  mutating func cancel(_ slot: Int, _ store: inout MessageStore, _ streams: borrowing StreamTable) {
+  ///
+  /// - Parameter spared: Our own messages that do not take the tree.
+  mutating func cancel(
+    _ slot: Int, sparing spared: Range<UInt64> = 0..<0, _ store: inout MessageStore,
+    _ streams: borrowing StreamTable
+  ) {
     defer { states[slot].cancelledUntil = store.log.head }
     unsent.didCancel(slot)
     for index in max(states[slot].cursor, store.log.tail, states[slot].cancelledUntil)..<store.log.head
     where streams[Int(store.log[index].stream)].level == .reliable && !depends(store.log[index], on: slot) {
+      if store.log[index].stream == 0, spared.contains(store.log[index].sequence) { continue }
       store.removeTargets(SlotSet(slot), at: index)
     }
   }

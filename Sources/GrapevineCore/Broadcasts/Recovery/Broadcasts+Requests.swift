@@ -90,7 +90,7 @@ extension Broadcasts {
     return nil
   }
 
-  /// Handles a request, a part of a poll, a PRUNE or a GRAFT.
+  /// Handles a request, a part of a poll, a PRUNE, a GRAFT or ONE_HOP.
   ///
   /// - Parameter isCopying: Whether this node is fetching a copy of the history.
   /// - Returns: Whether it calls for an acknowledgement.
@@ -110,7 +110,11 @@ extension Broadcasts {
       recovery.onAnswer(try PollAnswer(from: &cursor), from: slot, store, streams, digests, links, now: now)
       return true
     case MessageKind.prune: cancelPushes(on: tree.onPrune(slot, isLastWayOut: isLastWayOut(slot), now: now))
-    case MessageKind.graft: cancelPushes(on: tree.onGraft(slot, now: now))
+    case MessageKind.graft:
+      if !tree.isEager(slot) { didChangeTree(links, now: now) }
+      cancelPushes(on: tree.onGraft(slot, now: now))
+    case MessageKind.oneHop where links[slot].level >= .release8:
+      tree.onMark(try OneHopMark(from: &cursor), from: slot)
     default: throw .unknownKind
     }
     return false

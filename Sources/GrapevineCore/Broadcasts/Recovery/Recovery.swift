@@ -261,15 +261,16 @@ extension Recovery {
       }
       if !supply.holders.isEmpty { endSilentQueue(place, streams, tree, digests, links, now: now) }
       let suppliers: SlotSet = suppliers(of: place, supply, streams, tree, links, now: now)
+      let pushers: SlotSet = tree.pushers(of: place, streams, links)
       let end = tree.deadline(
-        suppliers, hopefuls: supply.hopefuls, missingSince: searches[place].missingSince,
+        suppliers, hopefuls: supply.hopefuls, pushers: pushers, missingSince: searches[place].missingSince,
         queueEnd: queueEnd(place, streams, links), digests, links, now: now)
       if now < end {
         // It looks again before that: a near neighbour may have it by then.
         searches[place].requestAt = min(end, now + links.configuration.graftTimeout.asNanoseconds)
       } else {
         ask(
-          suppliers, place, isTreeAlive: !(supply.hopefuls & tree.eager).isEmpty, streams, &tree, &digests,
+          suppliers, place, isTreeAlive: !(supply.hopefuls & pushers).isEmpty, streams, &tree, &digests,
           &generator, links, now: now)
       }
       return nil
@@ -289,7 +290,7 @@ extension Recovery {
     _ links: borrowing Links, now: Instant
   ) -> SlotSet {
     if supply.isForgotten { return supply.hopefuls }
-    let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.eager
+    let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.pushers(of: place, streams, links)
     guard parents.isEmpty || !isQueued(place, streams, tree, links, now: now) else { return parents }
     return supply.holders.isEmpty ? supply.hopefuls : supply.holders
   }
@@ -335,8 +336,9 @@ extension Recovery {
     // Far links are the last choice: their answer crosses an ocean, and others here may be asking too.
     var choices = (suppliers - tree.far(links)).isEmpty ? suppliers : suppliers - tree.far(links)
     let last = Int(searches[place].requestSlot)
+    let pushers: SlotSet = tree.pushers(of: place, streams, links)
     if searches[place].requests.count > 0, isQueued(place, streams, tree, links, now: now),
-      (choices & tree.eager).contains(last)
+      (choices & pushers).contains(last)
     {
       // The message may wait behind others on that link. A second neighbour would send it too.
       choices = SlotSet(last)
@@ -344,8 +346,8 @@ extension Recovery {
       // A neighbour that did not answer is not asked twice in a row, and its announcements count for less.
       if !(choices - SlotSet(last)).isEmpty { choices.remove(last) }
       tree.didTimeOut(on: last)
-    } else if tree.isUsed, !(choices & tree.eager).isEmpty {
-      choices &= tree.eager
+    } else if tree.isUsed, !(choices & pushers).isEmpty {
+      choices &= pushers
     }
     let isFirst = tree.isUsed && searches[place].requests.count == 0
     guard let slot = isFirst ? tree.nearest(of: choices, &generator) : generator.slot(of: choices) else {

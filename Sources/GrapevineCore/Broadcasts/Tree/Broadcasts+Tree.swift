@@ -34,13 +34,21 @@ extension Broadcasts {
 
   @inline(__always)
   mutating func cancelPushes(on pruned: Plumtree.Pruned) {
-    for slot in pruned { pushes.cancel(slot, &store, streams) }
+    for slot in pruned { pushes.cancel(slot, sparing: oneHop.sent, &store, streams) }
   }
 
   mutating func didBringDuplicate(
     _ slot: Int, _ header: GossipHeader, parent: UInt8, _ links: borrowing Links, now: Instant
   ) {
+    guard header.level == .reliable, !tree.mark(of: header, links).contains(header.last) else { return }
+    oneHop.didUseTree()
     cancelPushes(on: tree.didBringDuplicate(slot, header, parent: parent, digests, links, now: now))
+  }
+
+  /// Returns the links of the tree, if messages have used it of late.
+  func busyLinks(now: Instant) -> SlotSet {
+    tree.isUsed && now.since(digests.pace.lastMessage) < DigestPace.caution && !store.log.isEmpty
+      ? tree.eager : []
   }
 
   mutating func leaveLateParents(_ links: borrowing Links, now: Instant) {
@@ -54,7 +62,7 @@ extension Broadcasts {
   /// Adapts the tree to the uplink, while our own messages are under way.
   @inline(__always)
   mutating func spareUplink(_ links: borrowing Links, now: Instant) {
-    guard store[0].needed > 0, strategy == .plumtree else { return }
+    guard store[0].needed > 0, strategy == .plumtree, !oneHop.isActive else { return }
     pruneForUplink(links, now: now)
     if tree.uplink.isThin(now: now) { tree.graftUnserved(streams, pushes, window, links, now: now) }
     followTree(links, now: now)

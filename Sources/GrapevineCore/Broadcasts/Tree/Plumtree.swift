@@ -17,6 +17,7 @@
 // - Where messages get lost, the tree keeps spare links.
 // - A member behind a slow port keeps one parent, and waits for it (`TreeQueue`).
 // - Of messages that travel at the same time, only one prunes (`TreeShaper`).
+// - Messages that their origin pushes to every member neither use nor change the tree (`OneHop`).
 //
 // Invariants:
 // - Only links that are up are eager, or owe a PRUNE or a GRAFT. A quiet link is never eager.
@@ -35,6 +36,10 @@ struct Plumtree: ~Copyable {
     var askedAt = Instant()
     /// When a GRAFT of either end last made it eager.
     var graftedAt = Instant()
+    /// The latest messages that the other end pushes to every member.
+    var mark = OneHopMark()
+    /// The last of its later messages that was requested as if it had that mark.
+    var presumed: UInt64 = 0
   }
 
   /// Where a stream's messages come from.
@@ -57,6 +62,8 @@ struct Plumtree: ~Copyable {
   private(set) var queue = TreeQueue()
   private(set) var uplink = Uplink()
   private var shaper = TreeShaper()
+  /// The links that have a mark.
+  private var marked: SlotSet = []
   /// When to look for late parents next.
   private var checkAt = Instant()
   private let states: FixedTable<Link>
@@ -104,6 +111,7 @@ extension Plumtree {
   ) {
     let wasEager: Bool = isEager(slot)
     states[slot] = Link()
+    marked.remove(slot)
     uplink.set(slot, isUnserved: false)
     sets.linkDown(slot)
     if wasEager { replaceEager(from: others, streams, &generator, links) }
@@ -231,6 +239,49 @@ extension Plumtree {
   }
 }
 
+// Messages of neighbours that take one hop.
+extension Plumtree {
+  /// Handles ONE_HOP.
+  mutating func onMark(_ mark: OneHopMark, from slot: Int) {
+    marked.insert(slot)
+    if mark.last >= states[slot].mark.last { states[slot].mark = mark }
+  }
+
+  /// Returns the mark of a run's origin, whichever neighbour sends the run.
+  @inline(__always)
+  func mark(of header: GossipHeader, _ links: borrowing Links) -> OneHopMark {
+    for slot in marked where links[slot].peer == header.origin && header.level == .reliable {
+      return states[slot].mark.extended(through: states[slot].presumed)
+    }
+    return OneHopMark()
+  }
+
+  mutating func didBringInOneHop(_ slot: Int, sentAt: CoarseTime, now: Instant) {
+    queue.didBring(sentAt: sentAt, on: slot, now: now)
+  }
+
+  /// Returns the neighbours whose announcement shows that the push of a stream's first missing message is lost.
+  func pushers(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> SlotSet {
+    guard let source = oneHopSource(of: place, streams, links) else { return eager }
+    return source.isCertain ? SlotSet(source.slot) : links.up
+  }
+
+  /// Returns the link to a stream's origin, if the first missing message takes one hop.
+  ///
+  /// A mark is lost with its push. So an origin is presumed to keep its way until it shows a message beyond its mark.
+  private func oneHopSource(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> (
+    slot: Int, isCertain: Bool
+  )? {
+    for slot in marked where links[slot].peer == streams[place].origin {
+      let (mark, floor): (OneHopMark, UInt64) = (states[slot].mark, streams[place].floor)
+      if mark.contains(floor &+ 1) { return (slot, true) }
+      let isNext: Bool = floor >= mark.last && floor <= max(mark.last, states[slot].presumed)
+      if isNext, streams[place, on: slot].high <= mark.last { return (slot, false) }
+    }
+    return nil
+  }
+}
+
 // PRUNE and GRAFT.
 extension Plumtree {
   func owes(_ slot: Int) -> Bool { sets.owes(slot) }
@@ -303,7 +354,7 @@ extension Plumtree {
     let (announced, parent): (UInt64, Int) = (sources[place].checkedHigh, Int(sources[place].parent))
     sources[place].checkedHigh = streams[place].knownHigh
     guard streams[place].floor < announced, isEager(parent), streams[place, on: parent].high < announced,
-      links[parent].peer != streams[place].origin
+      links[parent].peer != streams[place].origin, oneHopSource(of: place, streams, links) == nil
     else { return [] }
     var ahead: SlotSet = links.up - eager - far(links)
     for slot in ahead
@@ -325,7 +376,7 @@ extension Plumtree {
   ///   - suppliers: The neighbours to ask for it then.
   ///   - hopefuls: Those that sent later messages.
   func deadline(
-    _ suppliers: SlotSet, hopefuls: SlotSet, missingSince: Instant, queueEnd: Instant,
+    _ suppliers: SlotSet, hopefuls: SlotSet, pushers: SlotSet, missingSince: Instant, queueEnd: Instant,
     _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
   )
     -> Instant
@@ -333,7 +384,7 @@ extension Plumtree {
     guard isUsed else { return now }
     let isFar: Bool = (suppliers - far(links)).isEmpty
     let holders: SlotSet = (suppliers | hopefuls) & (isFar ? far(links) : .all)
-    guard (holders & eager).isEmpty else { return now }
+    guard (holders & pushers).isEmpty else { return now }
     // Before a message crosses an ocean again, the gateway has time to repair it.
     let timeouts: UInt64 = isFar && (holders - sets.quiet).isEmpty ? 2 : 1
     let turn: Instant = queue.turn(missingSince: missingSince)
@@ -361,8 +412,14 @@ extension Plumtree {
     _ place: Int, from slot: Int, isTreeAlive: Bool, _ streams: borrowing StreamTable,
     _ links: borrowing Links, now: Instant
   ) {
+    if let source = oneHopSource(of: place, streams, links) {
+      if !source.isCertain { states[source.slot].presumed = streams[place].knownHigh }
+      return
+    }
     let onlyRepairs: Bool = isSparing(slot, place, streams, links) || queue.isAtOwnPort(now: now)
-    guard isUsed, !isTreeAlive || !onlyRepairs, !links.configuration.ablations.contains(.grafts) else {
+    guard isUsed, !isTreeAlive || !onlyRepairs,
+      !links.configuration.ablations.contains(.grafts)
+    else {
       return
     }
     if !isEager(slot), !isTreeAlive { states[slot].graftedAt = now }

@@ -48,6 +48,7 @@ struct Links: ~Copyable {
   var checkPace = Pace(usual: Links.checkPause)
   /// Which neighbours are near and which far away, where that matters.
   var surroundings = Surroundings()
+  var reach = Reach()
   /// Whether handshakes are begun and answered with ACCEPT.
   var isOpen = false
   /// Whether the node is about to leave: it looks for neighbours that keep its messages, and is nobody's new neighbour.

@@ -64,9 +64,28 @@ extension Links {
 }
 
 extension Node {
+  /// Gives up lazy links instead of links that carry messages. The ends of a cut cannot tell which neighbour lies beyond it, so the
+  /// other side would wait for a digest and the graft timeout. Small clusters trade neighbours often.
+  private mutating func spareTrees(now: Instant) {
+    guard configuration.overlay == .hyParView, links.surroundings.far.isEmpty else { return }
+    let busy: SlotSet = broadcasts.busyLinks(now: now) | lane.broadcasts.busyLinks(now: now)
+    for slot in links.parting.detours.unproven & busy {
+      var kept: SlotSet = busy | links.parting.slots
+      // The newest link has asked for the room, so it is the last choice. Only a detour can close it.
+      for other in links.up where links[other].level < .release6 { kept.insert(other) }
+      let newest: SlotSet = links.youngestNeighbour().map { SlotSet($0) } ?? []
+      guard links.parting.slots.count <= PartingLinks.limit, links.maySplit,
+        let lazy = links.youngestNeighbour(except: kept | newest) ?? links.youngestNeighbour(except: kept)
+      else { return }
+      links.parting.remove(slot)
+      links.displace(lazy)
+    }
+  }
+
   /// Closes the parting links that are drained and have a detour. Beyond their limit, the one with the least backlog is closed too.
   @inline(never)
   mutating func closeDrainedLinks(now: Instant, into effects: inout Effects) {
+    spareTrees(now: now)
     links.searchDetours(now: now, counters: &counters, into: &effects)
     defer { links.parting.awaitSearch() }
     let bypassed: SlotSet = links.parting.slots - links.parting.detours.unproven

@@ -1,0 +1,48 @@
+// Connects `OneHop` with the links, the tree and the queues.
+
+extension Broadcasts {
+  /// Returns whether our next reliable message takes one hop, and prepares the tree otherwise.
+  @inline(__always)
+  mutating func takesOneHop(length: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    guard oneHop.isActive || links.reach.allowsOneHop && !oneHop.isLoaded(at: now) else { return false }
+    return tree.isUsed && chooseWay(length: length, links, now: now)
+  }
+
+  @inline(never)
+  private mutating func chooseWay(length: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    // A single queue may lead to a slow neighbour, which the tree would not help.
+    let isQueueing: Bool = oneHop.isActive && links.up.count(where: { hasQueue($0, links, now: now) }) > 1
+    if isQueueing || digests.pace.isHeavy(now: now) || tree.uplink.isThin(now: now) {
+      oneHop.didMeetLoad(isQueueing: isQueueing, now: now)
+    }
+    let reachesAll: Bool = links.reach.allowsOneHop && links.surroundings.far.isEmpty
+    let way: OneHop.Way = oneHop.choose(for: nextSequence, length: length, reachesAll: reachesAll, now: now)
+    if way == .newTree {
+      for slot in links.up where links[slot].level >= .release8 { tree.graft(slot) }
+    }
+    return way == .oneHop
+  }
+
+  /// Whether pushes wait for a neighbour that answers, and for longer than a light burst does.
+  private func hasQueue(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    guard hasPush(slot, links), !Uplink.isSilent(links[slot], now: now) else { return false }
+    let entry: MessageLog.Entry = store.log[pushes.cursor(slot)]
+    return entry.stream == 0
+      && entry.sentAt.age(at: now) >= Uplink.longWait / 2 + 2 * links[slot].path.roundTrip.least
+  }
+
+  /// Schedules the shaping of the tree. Members have their turns in the order of their ids.
+  mutating func didChangeTree(_ links: borrowing Links, now: Instant) {
+    let rank: Int = links.up.count { links[$0].peer < links.identity }
+    oneHop.didChangeTree(turn: UInt64(rank) * (digests.pace.usual + links.longestRoundTrip), now: now)
+  }
+
+  /// Returns the mark that a neighbour needs for a stream's messages from a number on.
+  @inline(__always)
+  func mark(from sequence: UInt64, of place: Int, on slot: Int, _ links: borrowing Links) -> OneHopMark {
+    guard place == 0, sequence < oneHop.sent.upperBound, links[slot].level >= .release8 else {
+      return OneHopMark()
+    }
+    return OneHopMark(oneHop.sent.clamped(to: window.waits.ownBase(slot) + 1 ..< .max))
+  }
+}

@@ -1,0 +1,61 @@
+// Links with all members of a small cluster.
+//
+// HyParView draws candidates at random, and ever more slowly. A cluster that fits into the view needs no draw: the list of members names
+// the missing neighbours.
+
+/// Whether every living member is a neighbour, and when to greet the others.
+struct Reach {
+  /// Whether each of several members has a link, understands ONE_HOP, and may get its own copy.
+  fileprivate(set) var allowsOneHop: Bool = false
+  fileprivate(set) var greetAt: Instant = .never
+  fileprivate var greetings = Retry()
+  /// The list's count of changes at the last survey.
+  fileprivate var changes: UInt64 = 0
+
+  /// The wait before the first greeting. Chosen here: a newcomer's walks have made their links by then.
+  fileprivate static var pause: Nanoseconds { 250_000_000 }
+}
+
+extension Node {
+  @inline(__always)
+  mutating func advanceReach(now: Instant) {
+    if links.reach.changes != membership.table.changes { surveyReach(now: now) }
+    if now >= links.reach.greetAt { greetMissing(now: now) }
+  }
+
+  /// Compares the links with the list of members. Call it when either has changed.
+  @inline(never)
+  mutating func surveyReach(now: Instant) {
+    let (others, due): (Int, Instant) = (membership.table.livingCount - 1, links.reach.greetAt)
+    links.reach = Reach(changes: membership.table.changes)
+    guard others > 1, others <= links.count, !configuration.ablations.contains(.oneHop) else { return }
+    if links.up.count(where: { membership.table.place(ofRun: links[$0].peer) != nil }) >= others {
+      // A neighbour that keeps no list may have further such members behind it.
+      links.reach.allowsOneHop =
+        !limits.isOn
+        && links.up.allSatisfy {
+          links[$0].level >= .release8 && membership.table.place(ofAnyRun: links[$0].peer) != nil
+        }
+    } else if others <= configuration.viewTarget, configuration.overlay == .hyParView {
+      links.reach.greetAt = min(due, now + Reach.pause)
+    }
+  }
+
+  @inline(never)
+  private mutating func greetMissing(now: Instant) {
+    links.reach.greetAt = .never
+    guard links.isOpen, !links.isLeaving else { return }
+    // Each handshake takes its time, and the overlay goes on asking a member that a firewall hides.
+    links.reach.greetAt = now + links.reach.greetings.next(timeout: 4 * Reach.pause)
+    guard lifecycle == .connected, !links.surroundings.isDivided, let own = membership.own.address else {
+      return
+    }
+    for place in 1..<membership.table.placesUsed where links.neighbourCount < configuration.viewCapacity {
+      let member: MemberEntry = membership.table[place]
+      guard member.isAlive, links.slot(ofMember: member.run) == nil, member.endpoint.isOfUse(to: own),
+        links.pendingCount < Configuration.handshakeSlots
+      else { continue }
+      links.greet(member.endpoint, peer: member.run, need: .low, now: now)
+    }
+  }
+}

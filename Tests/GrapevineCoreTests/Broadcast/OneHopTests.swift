@@ -1,0 +1,195 @@
+// Small clusters: full links, one hop, and the changes between one hop and the tree.
+
+import Testing
+
+@testable import GrapevineCore
+
+@Suite("One hop")
+struct OneHopTests {
+  private let world = World()
+
+  /// Returns members that are 10 ms apart and have talked for a while.
+  private func cluster(_ count: Int, view: Int = 5) throws -> [Member] {
+    var configuration = World.listed
+    (configuration.viewTarget, configuration.viewCapacity) = (view, view)
+    world.latency = 10 * World.millisecond
+    let members = try world.cluster(count, configuration: configuration)
+    try world.talk(80, among: members)
+    return members
+  }
+
+  private func leaf(of members: [Member]) throws -> Member {
+    try #require(members.last { $0.node.broadcasts.tree.eager.count == 1 })
+  }
+
+  private func takesOneHop(_ member: Member) -> Bool { member.node.broadcasts.oneHop.isActive }
+
+  /// The copies and requests that a perfect network does not need.
+  private var waste: UInt64 { world.total(\.duplicates) + world.total(\.requestsSent) }
+
+  private func burst(from sender: Member, to members: [Member]) throws {
+    for _ in 0..<200 { try world.offer(length: 400, from: sender) }
+    #expect(try world.delay(from: sender, to: members) < 150)
+  }
+
+  @Test(arguments: [(3, 5), (6, 5), (10, 9)])
+  func `every message takes the direct way, in one copy`(count: Int, view: Int) throws {
+    let members = try cluster(count, view: view)
+    let before = waste
+    #expect(try world.talk(30, among: members) == 10)
+    for length in [World.listed.payloadLimit, 3_000] {
+      #expect(try world.delay(from: try leaf(of: members), to: members, length: length) < 20)
+    }
+    #expect(waste == before && world.total(\.droppedInvalid) == 0)
+  }
+
+  @Test func `a tuple takes the direct way`() throws {
+    let members = try cluster(5)
+    for round in 0..<15 {
+      try world.publish("key\(round)", [1], by: members[round % 5])
+      world.run(11)
+      #expect(members.allSatisfy { $0.changes.last?.key == Array("key\(round)".utf8) })
+      world.run(200)
+    }
+  }
+
+  @Test(arguments: 0..<5)
+  func `a member that stops delays no message between the others`(index: Int) throws {
+    var members = try cluster(5)
+    world.crash(members.remove(at: index))
+    #expect(try world.talk(15, among: members) == 10)
+    #expect(try world.talk(400, among: members) <= 30)
+    #expect(members.allSatisfy(takesOneHop))
+  }
+
+  @Test func `a burst takes the tree, and neither change of way causes a request or a duplicate`() throws {
+    let members = try cluster(5)
+    let (sender, before) = (try leaf(of: members), waste)
+    try burst(from: sender, to: members)
+    #expect(!takesOneHop(sender))
+    // The first message in one hop overtakes some in the tree.
+    for _ in 0..<600 {
+      try world.broadcast("light", from: sender)
+      world.run(2)
+    }
+    world.run(500)
+    #expect(takesOneHop(sender) && waste == before)
+  }
+
+  @Test(arguments: [false, true])
+  func `a deploy leaves all members linked, and a tree for the first burst`(isKill: Bool) throws {
+    var members = try cluster(6)
+    for index in members.indices {
+      if !isKill { world.leave(members[index]) }
+      world.run(300)
+      world.crash(members[index])
+      members[index] = try world.add(
+        isKill ? index + 1 : index + 11, id: UInt64(100 - index), configuration: World.listed)
+      world.join(members[index], [members[(index + 1) % 6].endpoint])
+      world.run(3_000)
+      #expect(members.allSatisfy { $0.node.links.reach.allowsOneHop }, "after member \(index)")
+      try world.talk(20, among: members)
+    }
+    try world.talk(500, among: members)
+    let before = waste
+    try burst(from: try leaf(of: members), to: members)
+    #expect(waste == before)
+  }
+
+  @Test(arguments: [false, true])
+  func `the next message of any member shows a lost push, and the tree stays`(isOther: Bool) throws {
+    let members = try cluster(5)
+    let sender = try leaf(of: members)
+    let receiver = try leaf(of: members.filter { $0 !== sender })
+    let (before, grafts) = (waste, world.total(\.graftsSent))
+    world.isLost = { $0.destination == receiver.endpoint }
+    try world.broadcast("lost", from: sender)
+    world.isLost = { _ in false }
+    world.run(45)
+    try world.broadcast(
+      "next", from: isOther ? try leaf(of: members.filter { $0 !== sender && $0 !== receiver }) : sender)
+    #expect(world.run(36) { receiver.texts.contains("lost") })
+    #expect(waste == before + 1 && world.total(\.graftsSent) == grafts)
+  }
+
+  @Test(arguments: 1..<5)
+  func `a message reaches everybody when its sender dies after one copy`(index: Int) throws {
+    let members = try cluster(5)
+    world.isLost = { $0.source == members[0].endpoint && $0.destination != members[index].endpoint }
+    try world.broadcast("last", from: members[0])
+    world.crash(members[0])
+    world.run(1_000)
+    #expect(members.dropFirst().allSatisfy { $0.texts.count { $0 == "last" } == 1 })
+  }
+
+  @Test func `two members without a path take the tree, and the others do not`() throws {
+    let members = try cluster(5)
+    world.cut((2, 3))
+    // Each delayed message ends a series, which `DigestPace` announces within half a second.
+    #expect(try world.talk(200, among: members) < 500)
+    #expect(members.map(takesOneHop) == [true, false, false, true, true])
+    #expect(try world.talk(50, among: members) <= 40)
+  }
+
+  @Test(arguments: [3, 4, 6])
+  func `a member that is released, unlisted or beyond the view brings the tree back`(count: Int)
+    throws
+  {
+    let members = try cluster(count)
+    var configuration = count == 4 ? World.small : World.listed
+    if count == 3 { configuration.ablations = .levels }
+    let newcomer = try world.add(9, configuration: configuration)
+    world.join(newcomer, [members[0].endpoint])
+    world.run(2_000)
+    try world.talk(20, among: members + [newcomer])
+    #expect(!members.contains(where: takesOneHop) && world.total(\.droppedInvalid) == 0)
+    world.leave(newcomer)
+    try world.talk(100, among: members)
+    #expect(try world.talk(20, among: members) == 10)
+  }
+
+  @Test func `a large message and a sender with a rate limit take the tree`() throws {
+    let members = try cluster(4)
+    try world.delay(from: members[1], to: members, length: 20_000)
+    try world.offer(length: 300_000, from: members[2])
+    var rules = SendingRules()
+    rules.rate = 1_000_000
+    try members[3].node.setLimits(rules)
+    try world.offer(length: 1, from: members[3])
+    #expect(members.map(takesOneHop) == [true, false, false, false])
+  }
+
+  @Test(arguments: [8, 10, 14])
+  func `a trade of neighbours in a larger cluster delays no message`(count: Int) throws {
+    let members = try cluster(count)
+    world.run(1_000)
+    world.latency = World.millisecond
+    for member in members + members {
+      let strangers = members.filter { $0 !== member && member.node.links.slot(of: $0.endpoint) == nil }
+      let other = try #require(strangers.last)
+      member.node.links.greet(other.endpoint, peer: other.id.value, need: .high, now: world.now)
+      #expect(try world.talk(20, among: members) < 10)
+    }
+    #expect(world.total(\.linksDown) > 2 * count)
+  }
+
+  @Test func `regular bursts end the changes of way, and calm ends the hold`() {
+    var (oneHop, ways) = (OneHop(), [OneHop.Way]())
+    for step: UInt64 in 1...1_000 {
+      let now = Instant(nanoseconds: step * 100 * World.millisecond)
+      if step.isMultiple(of: 30), step < 900 { oneHop.didMeetLoad(now: now) }
+      let way = oneHop.choose(for: step, length: 100, reachesAll: true, now: now)
+      #expect(oneHop.sent.contains(step) == (way == .oneHop))
+      if ways.last != way { ways.append(way) }
+    }
+    #expect(ways == [.oneHop, .tree, .oneHop, .tree, .oneHop, .tree, .oneHop])
+  }
+
+  @Test(arguments: [[0, 1], [1, 0], [2, 3], [5]] as [[UInt8]])
+  func `a mark without valid numbers is refused`(bytes: [UInt8]) {
+    #expect(throws: DecodeError.self) {
+      var cursor = Cursor(bytes.rawSpan)
+      _ = try OneHopMark(from: &cursor)
+    }
+  }
+}
