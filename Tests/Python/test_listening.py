@@ -100,7 +100,7 @@ def test_an_agent_with_data_keeps_the_topic_of_a_listener_that_returns_late(
     with grapevine.connect(first.path) as one:
         with grapevine.connect(second.path) as two, two.listen("news"):
             until((second.home / "data" / "topics").exists)
-            second.stop(number)
+        second.stop(number)
         one.broadcast("news", "missed")
         one.broadcast("", "fetched")
         second.start()

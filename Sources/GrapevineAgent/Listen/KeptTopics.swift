@@ -5,6 +5,7 @@
 
 import Grapevine
 import GrapevineConsole
+import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 import Synchronization
@@ -12,17 +13,27 @@ import Synchronization
 /// Carries the topics of listeners from one run to the next.
 final class KeptTopics: Sendable {
   private struct State {
-    /// The number of listeners by topic.
-    var counts: [String: Int] = [:]
-    var stored: [String]
-    /// The earlier topics whose listeners may still return.
-    var awaited: Set<String>
+    /// The number of listeners of each topic, and when that last changed.
+    var uses: [[UInt8]: (count: Int, at: Instant)]
+    var stored: Set<[UInt8]>
     var isSaving: Bool = false
-    var isClosed: Bool = false
 
-    var present: [String] { Array(awaited.union(counts.keys).sorted().prefix(KeptTopics.limit)) }
+    /// Forgets the topics that nobody has wanted for a while, and returns the others; those with listeners go first.
+    mutating func sweep() -> Set<[UInt8]> {
+      let now: Instant = MonotonicClock.now()
+      let ended: [([UInt8], Instant)] = uses.filter { $1.count == 0 }.map { ($0, $1.at) }.sorted {
+        $0.1 < $1.1
+      }
+      for (topic, time) in ended
+      where uses.count > KeptTopics.limit || now.since(time) >= KeptTopics.grace {
+        uses[topic] = nil
+      }
+      return Set(uses.keys.prefix(KeptTopics.limit))
+    }
   }
 
+  /// How long a topic outlasts its listeners. Chosen here: a program that restarts with its agent is back within a minute.
+  static var grace: Nanoseconds { 60_000_000_000 }
   /// The most topics. Chosen here: topics of listeners that never return must leave room for new subscriptions.
   private static var limit: Int { 64 }
 
@@ -40,34 +51,32 @@ final class KeptTopics: Sendable {
       earlier = names.prefix(Self.limit).compactMap(\.text)
     } else {
       earlier = []
-      if unlink(file) == 0 { complain("the file \(file) was damaged: listeners may get the gap 'earlier'") }
-    }
-    state = Mutex(State(stored: earlier, awaited: Set(earlier)))
-  }
-
-  /// Counts a listener that begins or ends, and stores the topics in the background.
-  func count(_ topics: [String], by step: Int) {
-    change { state in
-      state.awaited.subtract(topics)
-      for topic in topics {
-        let count: Int = state.counts[topic, default: 0] + step
-        state.counts[topic] = count > 0 ? count : nil
+      if access(file, F_OK) == 0 {
+        complain("the file \(file) cannot be read, so listeners may miss messages: remove the file")
       }
     }
+    let topics = Set(earlier.map { Array($0.utf8) })
+    state = Mutex(
+      State(
+        uses: Dictionary(uniqueKeysWithValues: topics.map { ($0, (0, MonotonicClock.now())) }), stored: topics
+      ))
   }
 
-  /// Forgets the earlier topics whose listeners have not returned.
-  func endWait() { change { $0.awaited = [] } }
+  /// Counts a listener that begins or ends.
+  func count(_ topics: [String], by step: Int) {
+    state.withLock { state in
+      for topic in topics.map({ Array($0.utf8) }) {
+        state.uses[topic] = ((state.uses[topic]?.count ?? 0) + step, MonotonicClock.now())
+      }
+    }
+    store()
+  }
 
-  /// Ignores further changes: the listeners of a stopping agent end, and will return.
-  func close() { state.withLock { $0.isClosed = true } }
-
-  private func change(_ body: (inout State) -> Void) {
+  /// Stores the topics in the background, if they have changed.
+  func store() {
     let beginsSaving: Bool = state.withLock { state in
-      guard !state.isClosed else { return false }
-      body(&state)
       guard !state.isSaving else { return false }
-      state.isSaving = state.present != state.stored
+      state.isSaving = state.sweep() != state.stored
       return state.isSaving
     }
     guard beginsSaving else { return }
@@ -89,14 +98,14 @@ final class KeptTopics: Sendable {
 
   private func takeChange() -> [String]? {
     state.withLock { state in
-      let present: [String] = state.present
+      let present: Set<[UInt8]> = state.sweep()
       state.isSaving = exchange(&state.stored, with: present) != present
-      return state.isSaving ? present : nil
+      return state.isSaving ? present.map { String(decoding: $0, as: UTF8.self) } : nil
     }
   }
 
   var isSaved: Bool { state.withLock { !$0.isSaving } }
 
   /// Whether each earlier topic has a listener again.
-  var areListenersBack: Bool { state.withLock { $0.awaited.isEmpty } }
+  var areListenersBack: Bool { state.withLock { $0.uses.values.allSatisfy { $0.count > 0 } } }
 }

@@ -16,6 +16,8 @@ final class Listeners: DeliveryObserver {
   let handlers: Handlers
   private let subscriptions: Subscriptions = Subscriptions()
   private let kept: KeptTopics?
+  /// The topics that are subscribed for the listeners of the last run.
+  private let carried: Mutex<[String]> = Mutex([])
   private let joining = JoiningTime()
   private let sentMessages = Atomic<UInt64>(0)
 
@@ -31,12 +33,8 @@ final class Listeners: DeliveryObserver {
   func awaitReturn() async {
     guard let kept, !kept.earlier.isEmpty else { return }
     // Beyond the limit of topics, a returning listener gets the error itself.
-    let isSubscribed: Bool = (try? await subscriptions.add(kept.earlier, to: node)) != nil
-    Task(executorPreference: node.executor) { [subscriptions, node] in
-      // Chosen here: a program that restarts with its agent is back within a minute.
-      _ = await Task.pause(for: .seconds(60))
-      kept.endWait()
-      if isSubscribed { await subscriptions.remove(kept.earlier, from: node) }
+    for topic in kept.earlier where (try? await subscriptions.add([topic], to: node)) != nil {
+      carried.withLock { $0.append(topic) }
     }
     // Chosen here: our clients retry sooner. A listener that is back gets more messages than `RunStart` holds.
     let end: Instant = MonotonicClock.now() + 250_000_000
@@ -44,7 +42,16 @@ final class Listeners: DeliveryObserver {
   }
 
   /// Notes that the agent has joined.
-  func didJoin() { joining.didJoin() }
+  func didJoin() {
+    joining.didJoin()
+    let topics: [String] = carried.withLock { exchange(&$0, with: []) }
+    guard !topics.isEmpty else { return }
+    Task(executorPreference: node.executor) { [subscriptions, node, kept] in
+      _ = await Task.pause(for: .nanoseconds(KeptTopics.grace))
+      await subscriptions.remove(topics, from: node)
+      kept?.store()
+    }
+  }
 
   /// Begins to listen, and subscribes to the listener's topics.
   ///
@@ -71,7 +78,7 @@ final class Listeners: DeliveryObserver {
   func drain() async {
     // Chosen here: a listener that keeps up needs far less, and one that stands still delays a restart little.
     let end: Instant = MonotonicClock.now() + 1_000_000_000
-    kept?.close()
+    kept?.store()
     while !backlog.isDrained || kept?.isSaved == false, MonotonicClock.now() < end,
       await Task.pause(for: .milliseconds(2))
     {}

@@ -58,7 +58,7 @@ package enum ListenCommand {
       that came before listening began; they may be of any topic. As text, a line on standard error reports both.
 
       An agent keeps the messages since its start for --from and --reconnect until they exceed 1 MiB, some 1,800 short ones.
-      It has those of a topic only while it is subscribed: give it --topic too.
+      It has those of a topic only while it is subscribed: give it --topic too, or --data for a restart.
 
       \(EventVariables.help(EventVariables.ofMessages))
       """,
