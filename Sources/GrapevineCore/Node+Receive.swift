@@ -108,6 +108,10 @@ extension Node {
     let findings = links[slot].onAcknowledge(highest: highest, count: count, sharers: sharers, now: now)
     tuples.follow(links[slot].path, on: slot)
     if findings.isMeasured { didMeasure(slot, now: now) }
+    if findings.hasSample, links.reach.allowsOneHop {
+      broadcasts.oneHop.didMeasure(links[slot].path.roundTrip, on: slot)
+      lane.broadcasts.oneHop.didMeasure(links[slot].path.roundTrip, on: slot)
+    }
     if findings.hasHole {
       broadcasts.didLoseFrame(on: slot, now: now)
       if lane.isAwake, lane.links.contains(slot) { lane.broadcasts.didLoseFrame(on: slot, now: now) }

@@ -112,8 +112,8 @@ extension Broadcasts {
   ///
   /// - Parameter others: The remaining links, of which one may replace it in the tree.
   mutating func linkDown(_ slot: Int, others: SlotSet, _ links: borrowing Links, now: Instant) {
+    if tree.isEager(slot) { didChangeTree(links, now: now) }
     tree.linkDown(slot, others: others, streams, &generator, links)
-    didChangeTree(links, now: now)
     if strategy == .rumour { rumours.forget(partner: slot) }
     window.linkDown(slot, links, now: now)
     past.linkDown(slot)

@@ -17,14 +17,34 @@ extension Broadcasts {
     }
     let reachesAll: Bool = links.reach.allowsOneHop && links.surroundings.far.isEmpty
     let way: OneHop.Way = oneHop.choose(for: nextSequence, length: length, reachesAll: reachesAll, now: now)
-    if way == .newTree {
-      for slot in links.up where links[slot].level >= .release8 { tree.graft(slot) }
-    }
+    if way == .newTree { tree.graftAll(links) }
+    if way == .tree, pushes.urgent.isEmpty { moveBurstToTree(now: now) }
+    if isQueueing { keepOneLink(links, now: now) }
     return way == .oneHop
+  }
+
+  /// Sends the beginning of a burst through the tree too. The windows of the forwarding members would open later otherwise.
+  private mutating func moveBurstToTree(now: Instant) {
+    guard !tree.eager.isEmpty, let sequence = oneHop.takeBack(firstUnsent: pushes.unsent.first, now: now),
+      let first = store.log.find(stream: 0, sequence: sequence)
+    else { return }
+    cancelPushes(on: tree.undoGraftAll())
+    for index in first..<store.log.head where store.log[index].stream == 0 {
+      store.removeTargets(~tree.eager, at: index)
+    }
+  }
+
+  /// Makes this sender a leaf, since the tree would else put as many copies into its uplink.
+  private mutating func keepOneLink(_ links: borrowing Links, now: Instant) {
+    guard tree.eager.count > 1, let kept = tree.eager.max(by: { links[$0].lastHeard < links[$1].lastHeard })
+    else { return }
+    cancelPushes(
+      on: tree.didWaitOnAll(fastest: kept, awaited: window.waits.awaited, &generator, links, now: now))
   }
 
   /// Whether pushes wait for a neighbour that answers, and for longer than a light burst does.
   private func hasQueue(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    if oneHop.delayed.contains(slot) { return true }
     guard hasPush(slot, links), !Uplink.isSilent(links[slot], now: now) else { return false }
     let entry: MessageLog.Entry = store.log[pushes.cursor(slot)]
     return entry.stream == 0

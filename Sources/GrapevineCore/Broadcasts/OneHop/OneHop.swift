@@ -23,6 +23,11 @@ struct OneHop {
   private var since: Instant = .never
   private var heldUntil = Instant()
   private var loadedAt: Instant = .never
+  /// The links whose last round trip of this stay has shown a queue, and whether queues have ended the last stay.
+  private(set) var delayed: SlotSet = []
+  private var hasQueued: Bool = false
+  /// The first message of the last step that began light.
+  private var batch: (at: Instant, first: UInt64) = (.never, 0)
   private var holds = Retry()
   private var volume = LeakyBucket()
   /// When to shape the tree; `never` while a message has used the tree since its last change.
@@ -53,10 +58,14 @@ struct OneHop {
     }
     if !reachesAll { heldUntil = max(heldUntil, now + Self.hold.least) }
     guard now >= heldUntil else {
-      return exchange(&since, with: .never) != .never && shapeAt != .never ? .newTree : .tree
+      // Load must not meet a tree in which its sender has every link.
+      let isCutOff: Bool = exchange(&since, with: .never) != .never && !isLoaded(at: now)
+      return isCutOff && shapeAt != .never ? .newTree : .tree
     }
-    since = min(since, now)
-    guard now < shapeAt else { return .newTree }
+    if !isActive { (since, delayed) = (now, []) }
+    if batch.at != now { batch = (now, sequence) }
+    // The sender that shapes the tree forwards the floods of all others, which a thin uplink cannot.
+    guard now < shapeAt || hasQueued else { return .newTree }
     sent = (sent.upperBound == sequence ? sent.lowerBound : sequence)..<sequence + 1
     return .oneHop
   }
@@ -66,11 +75,26 @@ struct OneHop {
   /// - Parameter isQueueing: Whether the copies wait for the uplink. Each such trial delays messages, so it counts as four.
   mutating func didMeetLoad(isQueueing: Bool = false, now: Instant) {
     if isActive, now >= heldUntil {
-      if now.since(since) >= DigestPace.caution { holds.reset() }
+      if now.since(since) >= (isQueueing ? Self.hold.most : DigestPace.caution) { holds.reset() }
       for _ in 0..<(isQueueing ? 4 : 1) { holds.fail() }
+      (heldUntil, hasQueued) = (now + holds.last(timeout: Self.hold.least, limit: Self.hold.most), isQueueing)
     }
     loadedAt = now
-    heldUntil = now + holds.last(timeout: Self.hold.least, limit: Self.hold.most)
+    heldUntil = max(heldUntil, now + holds.last(timeout: Self.hold.least, limit: DigestPace.caution))
+  }
+
+  /// Records whether a link's copies wait in a router. Chosen here: beyond the noise of radios, and about what a detour costs.
+  mutating func didMeasure(_ roundTrip: RoundTrip, on slot: Int) {
+    let isDelayed: Bool = roundTrip.latest > roundTrip.least * 3 / 2 + 2 * RoundTrip.greatestNoise
+    if isDelayed { delayed.insert(slot) } else { delayed.remove(slot) }
+  }
+
+  /// Takes back the messages of a step that has turned out to be a burst, and returns the first; nil if any has left.
+  mutating func takeBack(firstUnsent: UInt64, now: Instant) -> UInt64? {
+    guard !isActive, isLoaded(at: now), exchange(&batch.at, with: .never) == now, firstUnsent <= batch.first
+    else { return nil }
+    sent = sent.clamped(to: 0..<batch.first)
+    return batch.first
   }
 
   /// Records that the tree may have a cut or a cycle. Shaping waits for as long as a request keeps its link from being pruned.

@@ -64,6 +64,8 @@ struct Plumtree: ~Copyable {
   private var shaper = TreeShaper()
   /// The links that have a mark.
   private var marked: SlotSet = []
+  /// The links that `graftAll` has added last.
+  private var added: SlotSet = []
   /// When to look for late parents next.
   private var checkAt = Instant()
   private let states: FixedTable<Link>
@@ -239,8 +241,22 @@ extension Plumtree {
   }
 }
 
-// Messages of neighbours that take one hop.
+// Messages that take one hop.
 extension Plumtree {
+  /// Grafts all links, so that our next message shapes the tree without a detour.
+  mutating func graftAll(_ links: borrowing Links) {
+    added = links.up - eager
+    for slot in links.up where links[slot].level >= .release8 { graft(slot) }
+  }
+
+  /// Makes those links lazy again whose GRAFT has not left.
+  mutating func undoGraftAll() -> Pruned {
+    let pruned: Pruned = exchange(&added, with: []) & sets.owesGraft
+    guard pruned != eager else { return [] }
+    for slot in pruned { sets.onPrune(slot) }
+    return pruned
+  }
+
   /// Handles ONE_HOP.
   mutating func onMark(_ mark: OneHopMark, from slot: Int) {
     marked.insert(slot)

@@ -22,6 +22,8 @@ struct ReportWatch: BitwiseCopyable {
 struct LinkFindings {
   /// Whether the round trip was measured.
   var isMeasured: Bool = false
+  /// Whether the report had any sample, also one that only the path has asked for.
+  var hasSample: Bool = false
   /// Whether the other end lacks a frame.
   var hasHole: Bool = false
   /// A length of datagrams that the path drops.
@@ -123,6 +125,7 @@ extension Link {
     sent.grant = WindowGrant()
     if let sample = report.sample {
       path.measure(sample, now: now)
+      findings.hasSample = true
       (findings.isMeasured, watch.isSampleWanted) = (watch.isSampleWanted, false)
     }
     path.didResolve(report.outcome, sharers: sharers, now: now)
