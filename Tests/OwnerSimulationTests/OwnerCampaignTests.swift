@@ -250,8 +250,8 @@ struct OwnerCampaignTests {
   @Test func `hosts that read in batches write half as many records when many start, without an overlap`()
     throws
   {
-    let writes = try [0, 500].map { (milliseconds: UInt64) in
-      let world = OwnerWorld(seed: 1, latency: OwnerWorld.millisecond)
+    func count(_ milliseconds: UInt64, seed: UInt64) throws -> Int {
+      let world = OwnerWorld(seed: seed, latency: OwnerWorld.millisecond)
       world.batchTime = milliseconds * OwnerWorld.millisecond
       for _ in 0..<2 { try world.start() }
       world.run(3_000)
@@ -264,6 +264,7 @@ struct OwnerCampaignTests {
       #expect(world.isWhole(hosts: 10) && world.isSettled && world.findings.overlapAt == nil)
       return world.findings.writes
     }
+    let writes = try [0, 500].map { time in try (1...5).map { try count(time, seed: $0) }.reduce(0, +) }
     #expect(2 * writes[1] <= writes[0], "\(writes)")
   }
 

@@ -28,7 +28,7 @@ struct RegionTests {
 
   @Test("members that measure know after a minute which others are near, with few exceptions")
   func measured() throws {
-    let copies = try (1...4 as ClosedRange<UInt64>).map { seed in
+    let copies = try (1...12 as ClosedRange<UInt64>).map { seed in
       var lab = RegionLab(seed: seed)
       (lab.members, lab.messages, lab.nearness, lab.hurriedSettling) = (8, 20, .measured, 60)
       let outcome = try lab.run()
@@ -36,7 +36,7 @@ struct RegionTests {
       return outcome.copies
     }
     // Five are needed. Where only those with an error of a quarter count as located, ten cross.
-    #expect(copies.reduce(0, +) < 4 * 7, "\(copies)")
+    #expect(copies.count { $0 < 7 } >= 9, "\(copies)")
   }
 
   @Test("a region that was cut off for a minute gets all it missed", arguments: [64, 1_200])
