@@ -47,6 +47,7 @@ extension Node {
       links[slot].phase == .up
     else {
       counters.droppedUnlinked &+= 1
+      if links.reach.greetAt != .never { greetReturner(at: source, now: now) }
       return
     }
     guard datagram.byteCount >= Frame.linkHeader,

@@ -9,6 +9,7 @@ struct Reach {
   fileprivate(set) var allowsOneHop: Bool = false
   fileprivate(set) var greetAt: Instant = .never
   fileprivate var greetings = Retry()
+  fileprivate var returners = LeakyBucket()
   /// The list's count of changes at the last survey.
   fileprivate var changes: UInt64 = 0
 
@@ -39,6 +40,20 @@ extension Node {
     } else if others <= configuration.viewTarget, configuration.overlay == .hyParView {
       links.reach.greetAt = min(due, now + Reach.pause)
     }
+  }
+
+  /// Greets a member that still uses a link which has timed out here. Its log waits for that link, and so would its other neighbours.
+  @inline(never)
+  mutating func greetReturner(at source: Endpoint, now: Instant) {
+    guard lifecycle == .connected, links.neighbourCount < configuration.viewCapacity,
+      let index = links.lost.index(of: source), case let run = links.lost[index].id,
+      membership.table.place(ofRun: run) != nil,
+      links.reach.returners.pay(interval: Reach.pause, burst: 1, now: now)
+    else { return }
+    if let slot = links.slot(of: source), links[slot].phase == .greeting {
+      links[slot].handshake.nextAttempt = now
+    }
+    links.greet(source, peer: run, need: .low, now: now)
   }
 
   @inline(never)

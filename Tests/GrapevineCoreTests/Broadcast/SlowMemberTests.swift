@@ -139,14 +139,16 @@ struct SlowMemberTests {
     #expect(members.flatMap(named).isEmpty && members.allSatisfy { $0.gaps.isEmpty })
   }
 
-  @Test(arguments: [2, 8])
-  func `senders do not wait for a member that returns behind the log, and it catches up`(rate: Int) throws {
+  @Test(arguments: [2, 8], [400, 450])
+  func `senders do not wait for a member that returns behind the log, and it catches up`(rate: Int, end: Int)
+    throws
+  {
     let members = try world.cluster(3, configuration: World.tuples)
     var (pause, longest) = (0, 0)
     for step in 0..<1_200 {
-      members[2].isRunning = !(100..<400).contains(step)
+      members[2].isRunning = !(100..<end).contains(step)
       pause = world.fill(members[0], length: 200, limit: rate) > 0 ? 0 : pause + 10
-      if step >= 400 { longest = max(longest, pause) }
+      if step >= end { longest = max(longest, pause) }
       world.run(10)
     }
     let counters = members[2].counters
