@@ -120,7 +120,7 @@ actor Agent {
       let joined = BackPressure()
       let isChild: Bool = options.exitsAtEnd && AgentInput.isPipe
       if isChild { try startInput(node, sendingAfter: joined) }
-      await listeners.awaitReturn()
+      await listeners.resubscribe()
       try await node.join(contacts)
       hasJoined = true
       if let fault = DirectoryCluster(options)?.record() {

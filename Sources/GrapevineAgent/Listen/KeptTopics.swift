@@ -1,7 +1,7 @@
 // The file `topics` of a data directory: the topics of an agent's listeners, as a line of JSON.
 //
-// A restarted agent fetches the messages of its absence within milliseconds. With this file, it subscribes before that, and gives its
-// listeners a moment to return. The file is only a hint: without it, a late listener gets the gap `earlier`.
+// A restarted agent fetches the messages of its absence within milliseconds. With this file, it subscribes before that.
+// The file is only a hint: without it, a late listener gets the gap `earlier`.
 
 import Grapevine
 import GrapevineConsole
@@ -105,7 +105,4 @@ final class KeptTopics: Sendable {
   }
 
   var isSaved: Bool { state.withLock { !$0.isSaving } }
-
-  /// Whether each earlier topic has a listener again.
-  var areListenersBack: Bool { state.withLock { $0.uses.values.allSatisfy { $0.count > 0 } } }
 }

@@ -29,16 +29,13 @@ final class Listeners: DeliveryObserver {
     await node.observeDeliveries(self)
   }
 
-  /// Subscribes for the listeners of the last run, and gives them a moment to return. Call it before the node joins.
-  func awaitReturn() async {
-    guard let kept, !kept.earlier.isEmpty else { return }
+  /// Subscribes for the listeners of the last run. Call it before the node joins.
+  func resubscribe() async {
+    guard let kept else { return }
     // Beyond the limit of topics, a returning listener gets the error itself.
     for topic in kept.earlier where (try? await subscriptions.add([topic], to: node)) != nil {
       carried.withLock { $0.append(topic) }
     }
-    // Chosen here: our clients retry sooner. A listener that is back gets more messages than `RunStart` holds.
-    let end: Instant = MonotonicClock.now() + 250_000_000
-    while !kept.areListenersBack, MonotonicClock.now() < end, await Task.pause(for: .milliseconds(2)) {}
   }
 
   /// Notes that the agent has joined.
