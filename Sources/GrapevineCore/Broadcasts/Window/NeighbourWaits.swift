@@ -193,7 +193,9 @@ extension NeighbourWaits {
 
   /// When the next check cannot wait for a digest; `never` while nobody is late, has large arrears, is left behind or holds up a sender.
   var deadline: Instant {
-    @inline(__always) get { isWatching || !blocking.isEmpty ? checkedAt + Self.period : aloneUntil }
+    @inline(__always) get {
+      isWatching || !(blocking | leftBehind).isEmpty ? checkedAt + Self.period : aloneUntil
+    }
   }
 
   /// Returns the message that ends a neighbour's present round.
