@@ -36,6 +36,7 @@ struct RegionTests {
       return outcome.copies
     }
     // Five are needed. Where only those with an error of a quarter count as located, ten cross.
+    // About one seed in twelve has 8 to 39, so a sum would depend on the choice of seeds.
     #expect(copies.count { $0 < 7 } >= 9, "\(copies)")
   }
 
