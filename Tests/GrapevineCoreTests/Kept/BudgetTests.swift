@@ -232,6 +232,20 @@ struct BudgetTests {
     #expect(members[2].deliveries.count == 4_400 && members[2].gaps.isEmpty)
   }
 
+  @Test func `a sender does not wait while a member catches up whose links have stayed`() throws {
+    let members = try cluster(keeping: 8 << 20)
+    world.throttle(members[2], datagrams: 0)
+    try world.send(4_000, of: [1_000], from: members[0])
+    world.throttle(members[2], datagrams: 5)
+    try #require(world.run(30_000) { !members[2].deliveries.isEmpty })
+    let start = world.now
+    try world.send(400, of: [1_000], from: members[0], every: 20)
+    // The pauses take 8 s. Unlike a new link, this one begins with a full log.
+    #expect(world.now.since(start) < 10 * World.second)
+    heal()
+    #expect(members[2].deliveries.count == 4_400 && members[2].gaps.isEmpty)
+  }
+
   @Test func `a flood cannot outrun a member that catches up`() throws {
     let members = try cluster(keeping: 1 << 20)
     world.isolate(members[2])

@@ -158,12 +158,17 @@ extension NeighbourWaits {
   @inline(__always)
   func isPassed(_ index: UInt64, on slot: Int) -> Bool { index < records[slot].passedUntil }
 
-  /// Lets more entries pass a neighbour that catches up.
+  /// Lets more entries pass a neighbour that catches up. The log may have moved on while that neighbour was not waited for.
   ///
-  /// - Parameter ownFloor: Our last message, if the entries are our own.
-  mutating func pass(_ count: UInt64, on slot: Int, logHead: UInt64, ownFloor: UInt64?) {
-    records[slot].passedUntil = min(logHead, records[slot].passedUntil &+ count)
-    if let ownFloor { records[slot].ownBase = min(ownFloor, records[slot].ownBase &+ count) }
+  /// - Parameters:
+  ///   - needed: The entries that the log has not released.
+  ///   - own: Our last evicted message and our last message, if the entries are our own.
+  mutating func pass(
+    _ count: UInt64, of needed: Range<UInt64>, own: (evicted: UInt64, last: UInt64)?, on slot: Int
+  ) {
+    let record: Record = records[slot]
+    records[slot].passedUntil = min(needed.upperBound, max(needed.lowerBound, record.passedUntil) &+ count)
+    if let own { records[slot].ownBase = min(own.last, max(own.evicted, record.ownBase) &+ count) }
   }
 }
 

@@ -278,8 +278,8 @@ extension SendWindow {
     let index: UInt64? = store.log.find(stream: place, sequence: before &+ 1)
     guard index.map({ waits.isPassed($0, on: slot) }) ?? (before < store[place].evictedHigh) else { return }
     waits.pass(
-      floor / 2 - before / 2, on: slot, logHead: store.log.head, ownFloor: place == 0 ? streams[0].floor : nil
-    )
+      floor / 2 - before / 2, of: store.log.needed..<store.log.head,
+      own: place == 0 ? (store[0].evictedHigh, streams[0].floor) : nil, on: slot)
   }
 
   /// Whether an entry may leave for the archive although a neighbour lacks it.
