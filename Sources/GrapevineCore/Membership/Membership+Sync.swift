@@ -111,6 +111,15 @@ extension Membership {
     let (bits, first) = (sync.bits, Int(sync.next))
     let count = min(1 << Int(bits) - first, Self.partsAtOnce)
     let hashes = hashes(bits: bits, first: first, count: count)
+    // The hash includes this node's announcement. Overtaking that would cost a newcomer a round trip.
+    if bits == 0, sync.isNewcomer, !linkNews.hasTold(sync.slot) {
+      var sent = Counters()
+      links.send(on: sync.slot, now: now, counters: &counters, into: &effects) { _, writer in
+        writeLinkNews(sync.slot, limit: .max, to: &writer, counters: &sent)
+      }
+      counters.newsSent &+= sent.newsSent
+      counters.newsBytesSent &+= sent.newsBytesSent
+    }
     links.send(on: sync.slot, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.compare)
       writer.write(bits)

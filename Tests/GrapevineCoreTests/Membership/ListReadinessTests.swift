@@ -37,6 +37,15 @@ struct ListReadinessTests {
     #expect(world.run(10_000) { isEarly() || newcomers.allSatisfy { $0.node.isReady } } && !isEarly())
   }
 
+  @Test func `the second member is ready after four round trips`() throws {
+    world.latency = 150 * World.millisecond
+    let members = try (1...2).map { try world.add($0, configuration: World.listed, knowsAddress: true) }
+    world.join(members[0], [])
+    world.run(6_000)
+    world.join(members[1], [members[0].endpoint])
+    #expect(world.run(4 * 300 + 50) { members[1].node.isReady })
+  }
+
   @Test func `a member that restarts during a cut knows that it is cut off`() throws {
     let old = try join([20]) { _ in false }[0]
     world.run(5_000)
