@@ -58,8 +58,6 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let lanes: Ablations = Ablations(rawValue: 1 << 25)
   /// Order: the messages of a run do not follow those of its member's earlier runs.
   package static let earlierRuns = Ablations(rawValue: 1 << 26)
-  /// Broadcasts: small clusters find their links by chance, and use the tree as large clusters do.
-  package static let oneHop = Ablations(rawValue: 1 << 27)
 
   /// SWIM with Lifeguard, without later additions.
   package static let plainLifeguard: Ablations = [.measuredTimeouts, .selfDoubt, .surprise, .shortcuts]

@@ -29,7 +29,7 @@ extension Node {
   mutating func surveyReach(now: Instant) {
     let (others, due): (Int, Instant) = (membership.table.livingCount - 1, links.reach.greetAt)
     links.reach = Reach(changes: membership.table.changes)
-    guard others > 1, others <= links.count, !configuration.ablations.contains(.oneHop) else { return }
+    guard others > 1, others <= links.count else { return }
     if links.up.count(where: { membership.table.place(ofRun: links[$0].peer) != nil }) >= others {
       // A neighbour that keeps no list may have further such members behind it.
       links.reach.allowsOneHop =
@@ -48,7 +48,7 @@ extension Node {
     guard lifecycle == .connected, links.neighbourCount < configuration.viewCapacity,
       let index = links.lost.index(of: source), case let run = links.lost[index].id,
       membership.table.place(ofRun: run) != nil,
-      links.reach.returners.pay(interval: Reach.pause, burst: 1, now: now)
+      links.reach.returners.pay(interval: max(Reach.pause, links.longestRoundTrip), burst: 1, now: now)
     else { return }
     if let slot = links.slot(of: source), links[slot].phase == .greeting {
       links[slot].handshake.nextAttempt = now

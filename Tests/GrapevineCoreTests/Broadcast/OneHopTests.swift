@@ -150,6 +150,20 @@ struct OneHopTests {
     #expect(try world.talk(20, among: members) == 10)
   }
 
+  @Test(arguments: [1, 2])
+  func `members take one hop unless they are in several regions`(regions: Int) throws {
+    let members = try (1...4).map { number in
+      var configuration = World.listed
+      configuration.region = "region\(number % regions)"
+      let member = try world.add(number, configuration: configuration)
+      world.join(member, number == 1 ? [] : [World.endpoint(1)])
+      return member
+    }
+    world.run(10_000)
+    try world.talk(80, among: members)
+    #expect(members.allSatisfy { takesOneHop($0) == (regions == 1) })
+  }
+
   @Test func `a large message and a sender with a rate limit take the tree`() throws {
     let members = try cluster(4)
     try world.delay(from: members[1], to: members, length: 20_000)

@@ -429,7 +429,9 @@ extension Plumtree {
     _ links: borrowing Links, now: Instant
   ) {
     if let source = oneHopSource(of: place, streams, links) {
-      if !source.isCertain { states[source.slot].presumed = streams[place].knownHigh }
+      // A false digest must not end the forwarding. Chosen here: two seconds of 500 messages.
+      let last: UInt64 = min(streams[place].knownHigh, streams[place].floor &+ 1_000)
+      if !source.isCertain { states[source.slot].presumed = last }
       return
     }
     let onlyRepairs: Bool = isSparing(slot, place, streams, links) || queue.isAtOwnPort(now: now)
