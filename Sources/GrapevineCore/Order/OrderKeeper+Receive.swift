@@ -76,7 +76,8 @@ extension OrderKeeper {
 
   /// Whether a message would take room from earlier ones that are on their way.
   ///
-  /// Chosen here: messages behind a missing one of their sender get half of the buffer, and the others all but a sixteenth.
+  /// Chosen here: messages behind a missing one of their sender get half of the buffer, and the others all but a sixteenth. The
+  /// first 64 short ones behind the hole get nearly as much: a sender that all others wait for would else advance by one loss a round trip.
   @inline(never)
   private mutating func leavesNoRoom(
     _ name: MessageName, awaiting awaited: MessageName, length: Int, longBytes: Int?,
@@ -84,7 +85,8 @@ extension OrderKeeper {
   ) -> Bool {
     let content = HoldSize(messages: held.count + 1, bytes: held.bytesHeld + length)
     let next: MessageName = (name.origin, streams.floor(of: name.origin) &+ 1)
-    let sixteenths: Int = name.sequence > next.sequence ? 8 : 15
+    let isNear: Bool = longBytes == nil && name.sequence <= next.sequence &+ 64
+    let sixteenths: Int = name.sequence <= next.sequence ? 15 : isNear ? 14 : 8
     guard
       !limits.fits(
         content, longBytes: longBytes.map { $0 + contents.longBytes }, sixteenths: sixteenths, held.size),

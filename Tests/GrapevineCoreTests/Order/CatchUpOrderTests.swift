@@ -30,4 +30,21 @@ struct CatchUpOrderTests {
     #expect(world.run(10_000) { members[2].deliveries.count == 1_600 })
     #expect(members[2].orderGaps.isEmpty && members[2].gaps.isEmpty)
   }
+
+  @Test func `messages that wait for a sender leave room for those just behind its hole`() throws {
+    let world = World()
+    var configuration = World.listed.keeping(32 << 20)
+    configuration.sequenceWindow = 256
+    let members = try world.cluster(3, configuration: configuration)
+    let lost = [UInt8](repeating: 0xa5, count: 100)
+    world.isLost = { $0.destination == members[2].endpoint && $0.bytes.firstRange(of: lost) != nil }
+    for (sender, payload, count) in [(0, lost, 1), (1, [1], 1_200), (0, [2], 20)] {
+      for _ in 0..<count {
+        try world.broadcast(bytes: payload, from: members[sender], order: .causal)
+        world.run(2)
+      }
+    }
+    let held = members[2].node.heldBackCount
+    #expect(held == 1_220)
+  }
 }
