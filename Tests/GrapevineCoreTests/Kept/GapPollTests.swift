@@ -229,6 +229,71 @@ struct GapPollTests {
     world.run(30_000)
     #expect(holder.payloads == [[1], rare, [2]] && late.payloads == holder.payloads)
   }
+
+  @Test func `a message behind a hole is announced again when the first digest is lost`() throws {
+    let members = try chain([World.small, World.small])
+    let lost = [UInt8](repeating: 0xa5, count: 100)
+    world.isLost = { $0.bytes.firstRange(of: lost) != nil }
+    for payload in [lost, [1]] {
+      try world.broadcast(bytes: payload, from: members[0])
+      world.run(100)
+    }
+    world.crash(members[0])
+    let origin = withUnsafeBytes(of: members[0].id.value.bigEndian) { Array($0) }
+    world.isLost = { $0.bytes.first == Frame.link && $0.bytes.firstRange(of: origin) != nil }
+    let newcomer = try world.add(3, configuration: World.small)
+    world.join(newcomer, [members[1].endpoint])
+    world.run(500)
+    world.isLost = { _ in false }
+    world.run(3_000)
+    #expect(newcomer.payloads == [[1]])
+  }
+
+  @Test func `members that wait at the same hole fetch the messages on offer before they ask each other`()
+    throws
+  {
+    world.latency = 50 * World.millisecond
+    let members = try world.cluster(3, configuration: World.small)
+    world.run(5_000)
+    let (lost, late) = ([UInt8](repeating: 0xa5, count: 100), [UInt8](repeating: 0x5a, count: 100))
+    world.isLost = { packet in [lost, late].contains { packet.bytes.firstRange(of: $0) != nil } }
+    for payload in [lost, [1], late] {
+      if payload == late { members[0].node.dropOwnMessages() }
+      try world.broadcast(bytes: payload, from: members[0])
+      world.run(1)
+    }
+    world.run(250)
+    world.isLost = { $0.bytes.firstRange(of: lost) != nil }
+    #expect(world.run(700) { members[1...].allSatisfy { $0.payloads == [[1], late] } })
+  }
+
+  @Test func `a gap ends at a message that a neighbour has found by its own poll`() throws {
+    world.latency = 300 * World.millisecond
+    world.route = { Set([$0.source, $0.destination]) == [World.endpoint(2), World.endpoint(4)] ? nil : $0 }
+    let members = try [20, 20, 5, 7].enumerated().map { index, seconds in
+      var configuration = World.small
+      configuration.gapPatience = .seconds(seconds)
+      let member = try world.add(index + 1, configuration: configuration)
+      world.join(member, index == 0 ? [] : [World.endpoint(1)])
+      return member
+    }
+    world.run(20_000)
+    let (sender, holder, last) = (members[0], members[1], members[3])
+    let (lost, rare) = ([UInt8](repeating: 0xa5, count: 100), [UInt8](repeating: 0x5a, count: 100))
+    // No digest offers the second message, which waits behind a hole. The last member has no path to its holder.
+    world.isLost = { packet in
+      packet.bytes.firstRange(of: lost) != nil
+        || packet.destination != holder.endpoint && last.gaps.isEmpty
+          && packet.bytes.firstRange(of: rare) != nil
+    }
+    for payload in [lost, rare, [1]] {
+      try world.broadcast(bytes: payload, from: sender)
+      world.run(50)
+    }
+    sender.node.dropOwnMessages()
+    world.run(40_000)
+    #expect(members[1...].map(\.payloads) == Array(repeating: [rare, [1]], count: 3))
+  }
 }
 
 extension Node {

@@ -233,7 +233,8 @@ extension DigestSchedule {
     now: Instant
   ) {
     let floor: UInt64 = streams[place, on: slot].floor
-    guard floor < streams[place].floor else { return sets.remove(place, .unsettled, on: slot) }
+    guard streams.isAhead(in: place, of: slot) else { return sets.remove(place, .unsettled, on: slot) }
+    guard floor < streams[place].floor else { return }
     sets.insert(place, .dirty, on: slot)
     // A message that was only just sent is probably on its way there, so the scheduled digest is soon enough.
     if states[slot].digestAt != .never, pace.isCalm(now: now),

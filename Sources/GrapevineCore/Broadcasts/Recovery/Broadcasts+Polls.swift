@@ -74,6 +74,9 @@ extension Broadcasts {
       && now.since(recovery[place].missingSince) < 2 * links.configuration.gapPatience.asNanoseconds
     var first: UInt64?
     for slot in links.up {
+      if let next = recovery.firstFetched(of: place, in: range, from: slot, streams) {
+        first = min(first ?? .max, next)
+      }
       let theirs: LinkProgress = streams[place, on: slot]
       let offered: UInt64 = max(range.first, theirs.low)
       let isCopied: Bool = isCopying && offered <= store[place].departed.unkeptHigh

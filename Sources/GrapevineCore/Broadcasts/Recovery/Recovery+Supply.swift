@@ -75,6 +75,17 @@ extension Recovery {
       != nil
   }
 
+  /// Returns the first message in a range that a neighbour has offered in a poll; nil once the requests have proved fruitless.
+  func firstFetched(of place: Int, in range: SequenceRange, from slot: Int, _ streams: borrowing StreamTable)
+    -> UInt64?
+  {
+    guard let answer = polls.received(for: place, on: slot)?.answer,
+      answer.offers(streams[place].floor &+ 1), self[place].requests.count < Self.fruitlessLimit
+    else { return nil }
+    let next: UInt64 = max(range.first, streams[place].floor &+ 1)
+    return next <= range.last && answer.offers(next) ? next : nil
+  }
+
   /// Whether a neighbour is known to hold a stream's first missing message.
   func hasHolder(
     _ place: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable, _ links: borrowing Links

@@ -227,7 +227,7 @@ extension Recovery {
 // Requests and their repetitions.
 extension Recovery {
   /// Requests in a row without success after which hope for a mere chance ends.
-  private static var fruitlessLimit: UInt8 { 4 }
+  static var fruitlessLimit: UInt8 { 4 }
 
   /// Handles a stream's timeout: waits for the tree, requests the missing messages for the first time or again, or gives them up.
   ///
@@ -260,7 +260,7 @@ extension Recovery {
           now: now)
       }
       if !supply.holders.isEmpty { endSilentQueue(place, streams, tree, digests, links, now: now) }
-      let suppliers: SlotSet = suppliers(of: place, supply, streams, tree, links, now: now)
+      let suppliers: SlotSet = suppliers(of: place, supply, isHasty: isHasty, streams, tree, links, now: now)
       let pushers: SlotSet = tree.pushers(of: place, streams, links)
       let end = tree.deadline(
         suppliers, hopefuls: supply.hopefuls, pushers: pushers, missingSince: searches[place].missingSince,
@@ -286,10 +286,14 @@ extension Recovery {
 
   /// Returns the neighbours to ask. While messages wait in the tree, only its neighbours know which of them are still to come.
   private func suppliers(
-    of place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ tree: borrowing Plumtree,
-    _ links: borrowing Links, now: Instant
+    of place: Int, _ supply: Supply, isHasty: Bool, _ streams: borrowing StreamTable,
+    _ tree: borrowing Plumtree, _ links: borrowing Links, now: Instant
   ) -> SlotSet {
-    if supply.isForgotten { return supply.hopefuls }
+    if supply.isForgotten {
+      // Polls find what the hopefuls have. The later messages that are on offer leave the logs meanwhile.
+      let offers: SlotSet = supply.others & supply.forgetful
+      return offers.isEmpty || isHasty ? supply.hopefuls : offers
+    }
     let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.pushers(of: place, streams, links)
     guard parents.isEmpty || !isQueued(place, streams, tree, links, now: now) else { return parents }
     return supply.holders.isEmpty ? supply.hopefuls : supply.holders
