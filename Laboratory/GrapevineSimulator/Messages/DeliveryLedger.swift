@@ -27,7 +27,7 @@ final class DeliveryLedger {
   ///   - leastRate: Bytes a second that the cluster carries at least; nil when delays are not judged.
   ///   - isHostile: Whether short delays are excused, and every loss that is reported.
   /// - Returns: The failures, and the number of messages that members lack and have reported.
-  func judge(leastRate: Double?, roundTrip: Double = 0, isHostile: Bool = false) -> (
+  func judge(leastRate: Double?, roundTrip: Double = 0, logMessages: Int = .max, isHostile: Bool = false) -> (
     failures: FailureList, reported: Int
   ) {
     var failures = failures
@@ -38,7 +38,9 @@ final class DeliveryLedger {
         "member \(member) got \(history.name(inversion.late)) at \(inversion.time.text), "
           + "after \(history.name(inversion.early))")
     }
-    let reported = MessageVerdict(history, leastRate: leastRate, roundTrip: roundTrip).judge(
+    let reported = MessageVerdict(
+      history, leastRate: leastRate, roundTrip: roundTrip, logMessages: logMessages
+    ).judge(
       isHostile: isHostile, into: &failures)
     return (failures, reported)
   }

@@ -111,7 +111,7 @@ final class MessageRun {
     let hasSlowReader = plan.members.contains { $0.readRate != nil }
     let (failures, reported) = ledger.judge(
       leastRate: hasSlowReader ? nil : plan.leastRate,
-      roundTrip: plan.access.longestRoundTrip,
+      roundTrip: plan.access.longestRoundTrip, logMessages: plan.configuration.logMessages,
       isHostile: plan.isHostile)
     (report.failures, report.broken, report.reportedLosses) = (failures.lines, failures.kinds, reported)
     (report.messages, report.bytes) = (payloads.count, payloads.reduce(0) { $0 + $1.count })

@@ -21,6 +21,8 @@ struct MessageVerdict {
   private let leastRate: Double?
   /// The seconds that a lone message may take.
   private let stallLimit: Double
+  /// The seconds that each message of a backlog takes at least, however short: a log is refilled once in a round trip.
+  private let entryTime: Double
   /// For each message, the bytes of all before it.
   private var sums: [Int] = [0]
   /// For each life, the times in which it was not connected to everybody.
@@ -30,7 +32,8 @@ struct MessageVerdict {
   /// From the first to the last moment at which members have waited for a message that died with its holders.
   private var holes: ClosedRange<Instant>?
 
-  init(_ history: MessageHistory, leastRate: Double?, roundTrip: Double) {
+  init(_ history: MessageHistory, leastRate: Double?, roundTrip: Double, logMessages: Int) {
+    entryTime = roundTrip / Double(logMessages)
     stallLimit = Self.stallLimit + Self.roundTrips * roundTrip
     (self.history, self.leastRate) = (history, leastRate)
     upsets = history.outages.map(\.time)
@@ -41,7 +44,8 @@ struct MessageVerdict {
     for (index, message) in history.messages.enumerated() where message.hasLostHolder {
       for life in history.lives where life[index].reportedAt != .never {
         let known: ClosedRange<Instant> = holes ?? message.sentAt...message.sentAt
-        holes = known.lowerBound...max(known.upperBound, life[index].reportedAt)
+        // A member that has restarted meanwhile follows within the margin, and reports the message later.
+        holes = known.lowerBound...max(known.upperBound, life[index].reportedAt.moved(by: Self.margin))
       }
     }
   }
@@ -205,9 +209,8 @@ extension MessageVerdict {
     let start: Instant = away.reduce(sent.sentAt) { $1.lowerBound <= time ? max($0, $1.upperBound) : $0 }
     let traffic: Range<Int> = messages(in: sent.queuedAt.moved(by: -Self.aftermath)...time)
     let bytes: Int = sums[traffic.upperBound] - sums[traffic.lowerBound] + 32 * traffic.count
-    guard time > start.moved(by: Self.silenceLimit + Double(bytes) / leastRate),
-      !followsTransfer(message, life)
-    else { return }
+    let backlog: Double = max(Double(bytes) / leastRate, Double(traffic.count) * entryTime)
+    guard time > start.moved(by: Self.silenceLimit + backlog), !followsTransfer(message, life) else { return }
     failures.add(
       .unheard,
       "member \(history.lives[life].member) got \(history.name(message)) at \(time.text); both were there from \(start.text)"

@@ -52,6 +52,8 @@ struct OrderWitness {
     var followed: [Int]?
     /// By the sender's run, when a gap first named a message.
     var losses: [Int: Instant] = [:]
+    /// Whether this run or an earlier one with the same data has skipped history.
+    var hasSkipped: Bool = false
   }
 
   private var messages: [Message] = []
@@ -67,7 +69,8 @@ struct OrderWitness {
 
   /// Adds a run. What an earlier run with the same data announced may arrive late in this one.
   mutating func addRun(after earlier: Int?) {
-    runs.append(earlier.map { Run(gaps: runs[$0].gaps, losses: runs[$0].losses) } ?? Run())
+    let last: Run = earlier.map { runs[$0] } ?? Run()
+    runs.append(Run(gaps: last.gaps, losses: last.losses, hasSkipped: last.hasSkipped))
   }
 
   mutating func didLose(from sender: Int, at run: Int, time: Instant) {
@@ -108,6 +111,7 @@ struct OrderWitness {
     _ index: Int, at run: Int, isRepeated: Bool, past: Past? = nil, time: Instant
   ) {
     let message = messages[index]
+    if past?.hasSkipped == true { runs[run].hasSkipped = true }
     guard message.order != .unordered else { return }
     let stream = SIMD2(message.run, message.topic)
     let inStream = firstSuccessor(of: index, in: runs[run].fifo[stream] ?? [])
@@ -133,7 +137,7 @@ struct OrderWitness {
     if let early = runs[run].successors[message.run], past == nil {
       inversions.append(Inversion(run: run, early: early, late: index, time: time))
     }
-    for early in [inStream, inPast == inStream || past?.hasSkipped == true ? nil : inPast] {
+    for early in [inStream, inPast == inStream || past != nil && runs[run].hasSkipped ? nil : inPast] {
       if let early { inversions.append(Inversion(run: run, early: early, late: index, time: time)) }
     }
   }
