@@ -40,6 +40,29 @@ struct HistoryTests {
       newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
   }
 
+  @Test func `a copy of the history repeats no message that has arrived behind a hole`() throws {
+    let members = try world.cluster(2, configuration: Use.redis.configuration)
+    let lost = [UInt8](repeating: 0xa5, count: 100)
+    func isLost(_ packet: Packet) -> Bool { packet.bytes.firstRange(of: lost) != nil }
+    world.isLost = isLost
+    world.route = {
+      Set([$0.source, $0.destination]) == [members[1].endpoint, World.endpoint(9)] ? nil : $0
+    }
+    for payload in [lost + [1], [2], lost + [3], [4]] {
+      try world.broadcast(bytes: payload, from: members[1])
+      world.run(10)
+    }
+    let newcomer = try admit(Use.redis.configuration)
+    try #require(world.run(2_000) { newcomer.payloads == [[2], [4]] })
+    // The copy arrives after their eviction.
+    world.isLost = { $0.destination == newcomer.endpoint && isLost($0) }
+    world.run(2_000)
+    newcomer.node.evict(members[1].id, now: world.now)
+    world.isLost = { _ in false }
+    world.run(20_000)
+    #expect(newcomer.deliveries.map(\.sequence) == [2, 4, 1, 3])
+  }
+
   @Test(arguments: [nil, 64 << 20])
   func `large messages that do not fit into the history leave it to other senders`(budget: Int?) throws {
     let members = try world.cluster(2, configuration: Use.deliver.configuration)
@@ -214,5 +237,14 @@ struct HistoryTests {
     newcomer.node.limitHistory(of: place, after: entry, now: world.now, into: &newcomer.effects)
     #expect(newcomer.node.broadcasts.streams.floor(of: sender.id.value) == 40)
     #expect(kept(of: sender, at: newcomer) == Array(1...10))
+  }
+}
+
+extension Node {
+  fileprivate mutating func evict(_ origin: MemberID, now: Instant) {
+    guard let place = broadcasts.streams.find(origin.value, .reliable) else { return }
+    _ = broadcasts.window.clearLog(
+      of: place, isForced: true, &broadcasts.store, broadcasts.streams, broadcasts.pushes, links)
+    broadcasts.store.dropArchive(broadcasts.streams, now: now)
   }
 }

@@ -17,11 +17,15 @@ extension Node {
     let last: UInt64 = isCopied ? entry.floor : min(cut, entry.floor)
     // All that a newcomer hears of before it has joined will be history.
     if broadcasts.past.isNewcomer { broadcasts.streams.raiseStart(of: place, to: last) }
+    // An earlier run may have delivered any of the skipped messages, and this run those behind a hole.
+    let replays: Bool = isCopied && configuration.deliversHistory && !broadcasts.past.isReturning
+    let held: [ClosedRange<UInt64>] =
+      replays ? broadcasts.ranges(of: broadcasts.streams[place], at: place) : []
     guard let skipped = broadcasts.skipHistory(through: last, of: place, links, now: now)
     else { return }
-    // An earlier run may have delivered some of them.
-    if isCopied, configuration.deliversHistory, !broadcasts.past.isReturning {
-      history.replay.didSkip(skipped.range, of: entry.origin)
+    for range in RangeSet(Range(skipped.range)).subtracting(RangeSet(held.map { Range($0) })).ranges
+    where replays {
+      history.replay.didSkip(ClosedRange(range), of: entry.origin)
     }
     order.didGiveUp(
       skipped, broadcasts.streams, incomplete: broadcasts.recovery.places, counters: &counters, into: &effects
