@@ -46,6 +46,17 @@ struct ListReadinessTests {
     #expect(world.run(4 * 300 + 50) { members[1].node.isReady })
   }
 
+  @Test func `a newcomer does not wait for the verdict on suspected members`() throws {
+    let members = try world.cluster(5, configuration: World.listed)
+    world.run(10_000)
+    members[3...].forEach(world.crash)
+    try #require(world.run(10_000) { members[0].node.membership.table.counts.suspect == 2 })
+    world.run(20)
+    let newcomer = try world.add(9, configuration: World.listed)
+    world.join(newcomer, [members[0].endpoint])
+    #expect(world.run(300) { newcomer.node.isReady })
+  }
+
   @Test func `a member that restarts during a cut knows that it is cut off`() throws {
     let old = try join([20]) { _ in false }[0]
     world.run(5_000)

@@ -52,6 +52,8 @@ struct NameClaimTests {
     let route = world.route
     world.route = { $0.source == newcomer.endpoint && $0.bytes.first == Frame.member ? nil : route($0) }
     world.join(newcomer, [founder.endpoint])
+    // A newcomer's first comparison would announce it at once.
+    newcomer.node.membership.sync.isNewcomer = false
     #expect(world.run(1_000) { newcomer.node.lifecycle == .connected })
     world.leave(newcomer)
     world.run(3_000)
