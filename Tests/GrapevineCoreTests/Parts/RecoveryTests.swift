@@ -84,6 +84,8 @@ final class RecoveryTests {
     }
     #expect(seconds(passedAt: .never) == [120, 120, 120, 60, 5])
     #expect(seconds(passedAt: parts.now) == [120, 0, 0, 0, 0])
+    // A neighbour that has given the message up first prolongs no wait.
+    #expect(seconds(passedAt: parts.now + 9_000_000_000).last == 5)
   }
 
   @Test func `a stream leaves the list when its messages have arrived`() {

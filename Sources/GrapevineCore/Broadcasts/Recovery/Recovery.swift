@@ -492,8 +492,7 @@ extension Recovery {
         case .unknown: passedAt
         case .present: max(passedAt, sender.since + times.gap)
         case .left: passedAt != .never ? passedAt : max(stalledAt, sender.since) + times.absence / 2
-        case .replaced:
-          max(passedAt != .never ? passedAt : stalledAt + times.gap, sender.since + times.gap / 5 * 2)
+        case .replaced: max(min(passedAt, stalledAt + times.gap), sender.since + times.gap / 5 * 2)
         }
       return min(end, max(stalledAt + times.absence, passedAt != .never ? passedAt : stalledAt))
     }
