@@ -426,13 +426,6 @@ extension StreamTable {
     return floor &+ UInt64(bitPattern: distance)
   }
 
-  /// Whether a neighbour has a lower floor, or has shown nothing behind the hole at which this node waits. That hole may stay for minutes.
-  @inline(__always)
-  func isAhead(in place: Int, of slot: Int) -> Bool {
-    self[place, on: slot].floor < self[place].floor
-      || self[place].ahead > 0 && self[place, on: slot].high <= self[place].floor
-  }
-
   /// Whether a neighbour is known to have a message and all before it.
   func isShown(_ name: MessageName) -> Bool {
     guard let place = place(of: name.origin, .reliable) else { return false }

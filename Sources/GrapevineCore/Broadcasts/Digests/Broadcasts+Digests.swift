@@ -131,7 +131,7 @@ extension Broadcasts {
   /// A released member may never confirm messages that have left the logs. It hears once of a stream that has long been idle.
   private func awaitsConfirmation(_ place: Int, on slot: Int, _ links: borrowing Links, now: Instant) -> Bool
   {
-    guard streams.isAhead(in: place, of: slot) else { return false }
+    guard digests.isUnconfirmed(place, on: slot, streams, now: now) else { return false }
     return links[slot].level >= .release5 || store[place].logged > 0
       || now < streams[place].lastActive + StreamTable.retention
   }

@@ -227,13 +227,23 @@ extension DigestSchedule {
 
 // Confirmations and retransmissions.
 extension DigestSchedule {
+  /// Whether a neighbour has a lower floor, or has shown nothing behind the hole at which this node waits. That hole may stay for
+  /// minutes. Heavy traffic has holes all the time, and digests too.
+  @inline(__always)
+  func isUnconfirmed(_ place: Int, on slot: Int, _ streams: borrowing StreamTable, now: Instant) -> Bool {
+    let (theirs, floor): (LinkProgress, UInt64) = (streams[place, on: slot], streams[place].floor)
+    return theirs.floor < floor || streams[place].ahead > 0 && theirs.high <= floor && !pace.isHeavy(now: now)
+  }
+
   /// Handles a neighbour's floor of a stream, which either confirms the stream or calls for an answer.
   func didRead(
     _ place: Int, from slot: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable,
     now: Instant
   ) {
     let floor: UInt64 = streams[place, on: slot].floor
-    guard streams.isAhead(in: place, of: slot) else { return sets.remove(place, .unsettled, on: slot) }
+    guard isUnconfirmed(place, on: slot, streams, now: now) else {
+      return sets.remove(place, .unsettled, on: slot)
+    }
     guard floor < streams[place].floor else { return }
     sets.insert(place, .dirty, on: slot)
     // A message that was only just sent is probably on its way there, so the scheduled digest is soon enough.
