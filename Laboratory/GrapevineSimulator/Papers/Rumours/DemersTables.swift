@@ -76,8 +76,7 @@ enum DemersTables {
 
   private static let pushBlindly = table(
     2, "push, blind, coin", RumourRules(.push, feedback: false, removal: .coin(1)), curveCycles: 60,
-    note: " For k = 3 the independent simulation missed 0.064 at 2.80 updates, which its own other rows and "
-      + "e^-2.80 = 0.061 contradict; ours agrees with these and with the remembered figure, and not with it.",
+    note: " For k = 3 the sites missed are judged by the solution of s = e^-3(1 - s).",
     [
       Figures(
         k: 1, paper: ("0.96", "0.04", "19", "38"),
@@ -90,7 +89,7 @@ enum DemersTables {
         last: mean(32.5, digit: 0.1, runs: 200, spread: 4.1)),
       Figures(
         k: 3, paper: ("0.060", "2.8", "15", "32"),
-        residue: mean(0.064, digit: 0.001, runs: 200, spread: 0.011),
+        residue: .reference(0.0595, rounding: 0.000_05),
         traffic: mean(2.80, digit: 0.01, runs: 200, spread: 0.083), average: .shown,
         last: mean(31.6, digit: 0.1, runs: 200, spread: 4.2)),
       Figures(
