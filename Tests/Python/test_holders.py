@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import select
 import signal
 import socket
 import subprocess
@@ -56,6 +57,15 @@ def test_reports_reach_each_holder_that_has_asked_for_them(bed: PythonBed) -> No
     assert "end" in plain.ask("health") and "end" in one.hold("%ff")
     agent.request("tuple-remove %ff")
     one.expect_report(keyHex="ff", reason="removed")
+
+
+def test_a_report_has_left_when_the_removal_is_confirmed(bed: PythonBed) -> None:
+    agent = bed.agent()
+    holder, remover = Client(bed, agent), Client(bed, agent)
+    for _ in range(200):
+        assert "end" in holder.hold("k") and "end" in remover.ask("tuple-remove k")
+        assert select.select([holder.socket], [], [], 0)[0]
+        holder.expect_report(key="k", reason="removed")
 
 
 def test_reports_are_in_order_with_answers(bed: PythonBed) -> None:

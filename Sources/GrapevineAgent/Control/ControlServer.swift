@@ -7,6 +7,7 @@ import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
+import Synchronization
 
 /// Serves the clients of one control socket.
 actor ControlServer {
@@ -62,6 +63,8 @@ actor ControlServer {
   /// Until when no client is accepted, because the process has no descriptors left; nil while clients are accepted.
   private var acceptsFrom: Instant?
   private var scratch = [UInt8](repeating: 0, count: 64 << 10)
+  /// The calls of `interject` that the loop has not seen, by client.
+  private let interjections = Mutex<[Int: @Sendable () -> [UInt8]]>([:])
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
@@ -123,6 +126,7 @@ extension ControlServer: EventLoopClient {
   nonisolated func step(readable: Bool, writable: Bool) -> EventLoopWait {
     assumeIsolated { server in
       guard server.running != nil else { return EventLoopWait() }
+      server.takeInterjections()
       if readable { server.serveReady() }
       if server.socketCheckAt <= server.now { server.checkSocket() }
       if server.timeoutsAt <= server.now { server.handleTimeouts() }
@@ -482,6 +486,7 @@ extension ControlServer {
 
   /// Queues bytes for a client, or drops it when more than the limit would wait then.
   func post(_ bytes: [UInt8], to id: Int, limit: Int? = outputLimit) throws {
+    takeInterjections()
     guard let client = clients[id] else { throw CancellationError() }
     let waiting = client.pages == nil ? client.backlog : client.later.count
     if let limit, waiting + bytes.count > limit {
@@ -503,18 +508,24 @@ extension ControlServer {
   }
 
   /// Sends the result of `take` between two answers, when the client has room. It replaces an earlier call that still waits.
+  ///
+  /// The result precedes later answers to all clients, so it has left when the request that caused it is confirmed.
   nonisolated func interject(_ take: @escaping @Sendable () -> [UInt8], to id: Int) {
-    Task(executorPreference: loop) { await self.queue(take, for: id) }
+    interjections.withLock { $0[id] = take }
+    loop.wake()
   }
 
-  private func queue(_ take: @escaping @Sendable () -> [UInt8], for id: Int) {
-    clients[id]?.reports = take
-    takeReports(id)
+  private func takeInterjections() {
+    for (id, take) in interjections.withLock({ exchange(&$0, with: [:]) }) {
+      clients[id]?.reports = take
+      takeReports(id)
+    }
   }
 
   private func takeReports(_ id: Int) {
     guard let client = clients[id], client.takesLine, let take = client.reports.take() else { return }
-    try? post(take(), to: id, limit: nil)
+    client.append(take())
+    try? kick(id)
   }
 
   /// Waits until little is left for the client to read. Only its answer may wait, so at most one does.
