@@ -71,14 +71,19 @@ struct CongestionWindow: BitwiseCopyable {
   /// The bytes in flight that need no pacing: the first window, and later two datagrams (RFC 9002 §7.7).
   var burst: Int { isStarting && size == Self.initial ? Self.initial : 2 * Self.datagram }
 
+  /// Returns the least size. Paths that share a queue also share the floor of four datagrams, but each keeps one.
+  private static func floor(sharers: Int) -> Int { max(datagram, 4 * datagram / sharers) }
+
+  /// Whether one cut would reach the floor.
+  func isAtFloor(sharers: Int) -> Bool { size * 7 / 10 <= Self.floor(sharers: sharers) }
+
   /// Handles datagrams that have left the path.
   ///
   /// - Parameter sharers: The paths of this node whose queues are probably one, this one included.
   mutating func didResolve(
     _ outcome: Path.Outcome, sharers: Int, _ roundTrip: RoundTrip, now: Instant
   ) {
-    // Paths that share a queue also share the floor of four datagrams, but each keeps one.
-    let floor = max(Self.datagram, 4 * Self.datagram / sharers)
+    let floor: Int = Self.floor(sharers: sharers)
     // Frames count as lost only with a later report. After a pause, that may be long after the cut that they caused.
     if outcome.lost > 0, outcome.missedAt < recoveryEnd, now >= recoveryEnd { return }
     guard outcome.lost == 0 || !hasQueue(roundTrip) else {

@@ -63,7 +63,7 @@ extension Path {
     if !window.hasQueue(roundTrip) { route = RouteWatch() }
     let isTooLong: Bool =
       window.size <= 2 * CongestionWindow.initial && roundTrip.queueing > Self.longestOwnQueue
-    if isTooLong || window.hasQueue(roundTrip) && route.add(sample, window: window.size, now: now) {
+    if isTooLong || window.hasQueue(roundTrip) && route.add(roundTrip, window: window.size, now: now) {
       roundTrip.forgetLeast()
     }
   }
@@ -124,6 +124,7 @@ extension Path {
   /// - Parameter sharers: The paths of this node whose queues are probably one, this one included.
   mutating func didResolve(_ outcome: Outcome, sharers: Int = 1, now: Instant) {
     forget(bytes: outcome.bytes)
+    route.didResolve(outcome, isAtFloor: window.isAtFloor(sharers: sharers))
     window.didResolve(outcome, sharers: sharers, roundTrip, now: now)
   }
 

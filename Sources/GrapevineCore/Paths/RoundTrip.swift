@@ -13,7 +13,7 @@ struct RoundTrip: BitwiseCopyable {
   private var periodEnd: Instant = Instant()
   /// The smoothed amount by which a sample is below the one before. A queue that fills only raises samples; noise lowers
   /// them as often.
-  private var noise: Nanoseconds = 0
+  private(set) var noise: Nanoseconds = 0
 
   /// The shortest timeout. Chosen here: most schedulers run a member by then.
   static var leastTimeout: Nanoseconds { 15_000_000 }

@@ -69,6 +69,32 @@ struct CongestionTests {
     #expect(sender.datagrams >= 1_000)
   }
 
+  @Test(arguments: [1, 2, 4])
+  func `a longer route with jitter and 3 % loss counts as a queue for seconds, not minutes`(sharers: Int) {
+    var (sender, generator, sent) = (Sender(), Generator(seed: 1), 0)
+    sender.path.measure(200_000, now: sender.now)
+    for _ in 0..<200 where sender.datagrams < 32 {
+      sender.round(milliseconds: 80 + UInt64(generator.below(6)), sharers: sharers) { count in
+        sent += count
+        return sent / 33 - (sent - count) / 33
+      }
+    }
+    #expect(sender.datagrams >= 32 && sender.path.roundTrip.least >= 80_000_000)
+  }
+
+  @Test(arguments: [(200, 10), (120, 20)] as [(UInt64, Int)])
+  func `a full queue is not taken for a longer route`(milliseconds: UInt64, lossInterval: Int) {
+    var (sender, sent) = (Sender(), 0)
+    sender.round()
+    for _ in 0..<250 {
+      sender.round(milliseconds: milliseconds) { count in
+        sent += count
+        return sent / lossInterval - (sent - count) / lossInterval
+      }
+    }
+    #expect(sender.datagrams == 4 && sender.path.roundTrip.least == 40_000_000)
+  }
+
   @Test func `where a third is lost at any rate, the window stays modest`() {
     var (sender, generator, sum) = (Sender(), Generator(seed: 1), 0)
     for _ in 0..<400 {
