@@ -110,8 +110,9 @@ extension Node {
     tuples.follow(links[slot].path, on: slot)
     if findings.isMeasured { didMeasure(slot, now: now) }
     if findings.hasSample, links.reach.allowsOneHop {
-      broadcasts.oneHop.didMeasure(links[slot].path.roundTrip, on: slot)
-      lane.broadcasts.oneHop.didMeasure(links[slot].path.roundTrip, on: slot)
+      let roundTrip: RoundTrip = links[slot].path.roundTrip
+      if broadcasts.oneHop.didMeasure(roundTrip, on: slot, now: now) { links[slot].watch.wantSample() }
+      if lane.broadcasts.oneHop.didMeasure(roundTrip, on: slot, now: now) { links[slot].watch.wantSample() }
     }
     if findings.hasHole {
       broadcasts.didLoseFrame(on: slot, now: now)

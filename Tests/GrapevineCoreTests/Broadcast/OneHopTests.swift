@@ -63,6 +63,24 @@ struct OneHopTests {
     #expect(members.allSatisfy(takesOneHop))
   }
 
+  @Test(arguments: [0, 1, 3])
+  func `members that pause in turn keep one hop, also with probes in flight`(probes: Int) throws {
+    let members = try cluster(5)
+    for member in members {
+      for _ in 0..<probes {
+        for slot in member.node.links.up { member.node.links[slot].watch.needsProbe = true }
+        try world.broadcast("probed", from: member)
+        world.run(1)
+      }
+      (member.isRunning, world.strayed) = (false, [])
+      #expect(try world.talk(15, among: members.filter { $0 !== member }) == 10)
+      member.isRunning = true
+      for packet in world.strayed { world.inject(packet.bytes, into: member, from: packet.source) }
+      #expect(try world.talk(10, among: members) == 10)
+      #expect(members.allSatisfy(takesOneHop))
+    }
+  }
+
   @Test func `a burst takes the tree, and neither change of way causes a request or a duplicate`() throws {
     let members = try cluster(5)
     let (sender, before) = (try leaf(of: members), waste)

@@ -23,7 +23,9 @@ struct OneHop {
   private var since: Instant = .never
   private var heldUntil = Instant()
   private var loadedAt: Instant = .never
-  /// The links whose last round trip of this stay has shown a queue, and whether queues have ended the last stay.
+  /// The links whose last round trip of this stay was long, and when the last of those links was added.
+  private var late: (slots: SlotSet, at: Instant) = ([], Instant())
+  /// The late links on which a later probe has confirmed a queue, and whether queues have ended the last stay.
   private(set) var delayed: SlotSet = []
   private var hasQueued: Bool = false
   /// The first message of the last step that began light.
@@ -62,7 +64,7 @@ struct OneHop {
       let isCutOff: Bool = exchange(&since, with: .never) != .never && !isLoaded(at: now)
       return isCutOff && shapeAt != .never ? .newTree : .tree
     }
-    if !isActive { (since, delayed) = (now, []) }
+    if !isActive { (since, late.slots, delayed) = (now, [], []) }
     if batch.at != now { batch = (now, sequence) }
     // The sender that shapes the tree forwards the floods of all others, which a thin uplink cannot.
     guard now < shapeAt || hasQueued else { return .newTree }
@@ -83,10 +85,20 @@ struct OneHop {
     heldUntil = max(heldUntil, now + holds.last(timeout: Self.hold.least, limit: DigestPace.caution))
   }
 
-  /// Records whether a link's copies wait in a router. Chosen here: beyond the noise of radios, and about what a detour costs.
-  mutating func didMeasure(_ roundTrip: RoundTrip, on slot: Int) {
-    let isDelayed: Bool = roundTrip.latest > roundTrip.least * 3 / 2 + 2 * RoundTrip.greatestNoise
-    if isDelayed { delayed.insert(slot) } else { delayed.remove(slot) }
+  /// Records whether a link's copies wait in a router, and returns whether that takes another sample.
+  ///
+  /// A pause of either end delays the probes in flight too. Only a queue also delays a probe that is sent after a late answer.
+  mutating func didMeasure(_ roundTrip: RoundTrip, on slot: Int, now: Instant) -> Bool {
+    // Chosen here: beyond the noise of radios, and about what a detour costs.
+    if roundTrip.latest <= roundTrip.least * 3 / 2 + 2 * RoundTrip.greatestNoise {
+      late.slots.remove(slot)
+      delayed.remove(slot)
+    } else if !late.slots.contains(slot) {
+      late = (late.slots | SlotSet(slot), now)
+    } else if now >= late.at + roundTrip.latest {
+      delayed.insert(slot)
+    }
+    return isActive && (late.slots - delayed).contains(slot)
   }
 
   /// Takes back the messages of a step that has turned out to be a burst, and returns the first; nil if any has left.

@@ -16,6 +16,9 @@ struct ReportWatch: BitwiseCopyable {
 
   /// Begins the wait anew.
   mutating func restart(now: Instant) { since = now }
+
+  /// Adds a probe to the next frame that elicits a report.
+  mutating func wantSample() { wantedAt = Instant() }
 }
 
 /// What the node's other parts learn from a report.
