@@ -78,7 +78,12 @@ extension Membership {
 
   /// Whether a member needs no probe, because it has a link that keepalives monitor.
   func isNeighbour(_ place: Int, now: Instant) -> Bool {
-    table.isHeard(place, within: prober.hasFrequentKeepalives && !isPlain ? .max : period / 2 &* 3, now: now)
+    isHeard(place, within: prober.hasFrequentKeepalives ? .max : period / 2 &* 3, now: now)
+  }
+
+  /// Whether a datagram on a member's link replaces a probe.
+  private func isHeard(_ place: Int, within time: Nanoseconds, now: Instant) -> Bool {
+    !isPlain && table.isHeard(place, within: time, now: now)
   }
 
   /// Whether links have no influence on verdicts, as in the papers.
@@ -212,7 +217,7 @@ extension Membership {
     }
     // Reply at once if the target was heard since the requester's probe began. Not so for the holder of a
     // name, which may have been replaced since.
-    guard place != MemberTable.own, isNewcomer || !table.isHeard(place, within: period / 2, now: now) else {
+    guard place != MemberTable.own, isNewcomer || !isHeard(place, within: period / 2, now: now) else {
       return send(
         MessageKind.pingAnswer, number: number, to: sender.endpoint, run: sender.run, counters: &counters,
         into: &effects)

@@ -61,6 +61,14 @@ struct MembershipLabTests {
     #expect(sample.histograms["periods"]?.keys.allSatisfy { $0 >= 1 } ?? false)
   }
 
+  @Test func `plain SWIM probes in every period, whatever its links have heard`() throws {
+    var lab = MembershipLab(nodes: 10, seed: 1)
+    (lab.ablations, lab.rules.startsInStep) = (.plainSWIM, true)
+    let simulation = try lab.start()
+    simulation.run(until: Instant(nanoseconds: 5_500_000_000))
+    #expect(simulation.running.allSatisfy { simulation.counters(of: $0).probes == 5 })
+  }
+
   @Test("a large cluster that broadcasts during churn: everything is delivered")
   func crowd() throws {
     let talk = try EnduranceTables.talk(nodes: 30, rate: 50, length: 6, seed: 1, hasMembers: true) { _ in }
