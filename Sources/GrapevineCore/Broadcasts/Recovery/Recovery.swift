@@ -117,8 +117,8 @@ extension Recovery {
 
   /// Schedules requests after a slice that left its message incomplete.
   ///
-  /// The message counts as missing only after its last slice. New bytes of the first missing message are progress, as a
-  /// new message is: on a slow link they take longer than any timeout.
+  /// The message counts as missing only after its last slice. New bytes of the first missing message or of a requested one are
+  /// progress, as a new message is: on a slow link they take longer than any timeout.
   @inline(__always)
   mutating func expect(
     after slice: Slice, isNew: Bool, of place: Int, from slot: Int, _ streams: inout StreamTable,
@@ -127,12 +127,15 @@ extension Recovery {
     let sequence = slice.header.first
     streams.raiseKnownHigh(of: place, to: slice.isLast ? sequence : sequence &- 1)
     guard streams[place].floor < streams[place].knownHigh else { return }
-    if !searches[place].isIncomplete {
-      didMiss(place, seenBy: slot, links, now: now)
-    } else if isNew, sequence == streams[place].floor &+ 1 {
-      let isAnswered = slice.isLast && sequence >= searches[place].lastRequest.through
-      didProgress(place, passing: nil, isAnswered: isAnswered, from: slot, digests, links, now: now)
-    }
+    guard searches[place].isIncomplete else { return didMiss(place, seenBy: slot, links, now: now) }
+    let (through, isFirst): (UInt64, Bool) = (
+      searches[place].lastRequest.through, sequence == streams[place].floor &+ 1
+    )
+    guard isNew, isFirst || sequence <= through else { return }
+    // The rest of this message is on its way, so only earlier messages have holes.
+    didProgress(
+      place, passing: isFirst ? nil : sequence &- 1, isAnswered: slice.isLast && sequence >= through,
+      from: slot, digests, links, now: now)
   }
 
   /// Postpones the next request, because requested messages arrive. They are sent in order, so after the last of them, the
