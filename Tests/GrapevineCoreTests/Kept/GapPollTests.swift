@@ -267,6 +267,20 @@ struct GapPollTests {
     #expect(world.run(700) { members[1...].allSatisfy { $0.payloads == [[1], late] } })
   }
 
+  @Test(arguments: [2, 4] as [UInt64])
+  func `a member expects a message that may lie behind a neighbour's earlier hole`(floor: UInt64) throws {
+    var stage = try Stage()
+    try stage.add(2)
+    for slot in stage.member.node.links.up { stage.member.node.links[slot].handshake.level = .release6 }
+    stage.send(0, .digest(asking: false, [.init(9, floor: 4, available: 4)]))
+    let behind = SequenceRange(first: 6, last: 7)
+    stage.send(1, .digest(asking: false, [.init(9, floor: floor, available: floor, ranges: [behind])]))
+    let mark = stage.mark
+    stage.send(0, .question(origin: 9, floor: 4, [SequenceRange(first: 5, last: 5)]))
+    // A neighbour whose floor is 4 is known to lack the fifth message.
+    #expect(stage.heard(0, since: mark).contains(.answer(PollAnswer(origin: 9, lacked: floor < 4 ? 4 : 5))))
+  }
+
   @Test func `a gap ends at a message that a neighbour has found by its own poll`() throws {
     world.latency = 300 * World.millisecond
     world.route = { Set([$0.source, $0.destination]) == [World.endpoint(2), World.endpoint(4)] ? nil : $0 }

@@ -82,7 +82,10 @@ extension Broadcasts {
       let isCopied: Bool = isCopying && offered <= store[place].departed.unkeptHigh
       guard isCopied || isFetching else { continue }
       let next: UInt64 = isCopied ? offered : max(offered, stream.floor &+ 1, store[place].droppedHigh &+ 1)
-      if next <= min(range.last, theirs.floor) { first = min(first ?? .max, next) }
+      // A neighbour with an earlier hole may have the message behind that hole. Only our requests will show that.
+      let isHopeful: Bool =
+        !isCopied && theirs.floor &+ 1 < next && recovery[place].requests.count < Recovery.fruitlessLimit
+      if next <= min(range.last, isHopeful ? theirs.high : theirs.floor) { first = min(first ?? .max, next) }
     }
     return first
   }
