@@ -64,6 +64,9 @@ struct DigestPace: BitwiseCopyable {
   /// Records a hole in the frames of a link, in either direction.
   mutating func didSeeHole(now: Instant) { holeUntil = now + Self.longest }
 
+  /// Whether a link has lost a frame of late.
+  func hasHole(now: Instant) -> Bool { now < holeUntil }
+
   /// Records that a message was missing, here or at a neighbour. It only counts as lost where frames get lost, or it is not late.
   mutating func didMiss(losesFrames: Bool, now: Instant) {
     if losesFrames || !isLate(now: now) { missedAt = now }
@@ -98,7 +101,7 @@ struct DigestPace: BitwiseCopyable {
   ///
   /// A calm node learns of a loss from its hole. Without a hole, a member has paused, or later messages have taken a new branch of the tree.
   private func isLate(now: Instant) -> Bool {
-    if isCalm(now: now), now >= holeUntil { return true }
+    if isCalm(now: now), !hasHole(now: now) { return true }
     return !isLossy(now: now) && lateAt.map { now.since($0) <= Self.caution } ?? false
   }
 

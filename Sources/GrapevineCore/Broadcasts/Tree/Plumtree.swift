@@ -235,9 +235,11 @@ extension Plumtree {
   /// copies.
   private static var spareLinks: Int { 4 }
 
-  /// Whether messages are lost, and the tree has no more links than it keeps for that.
+  /// Whether links lose messages, and the tree has no more links than it keeps for that. A failed parent leaves messages missing too,
+  /// but no hole in the frames of a link.
   private func needsSpareLinks(_ digests: borrowing DigestSchedule, now: Instant) -> Bool {
-    digests.pace.isLossy(now: now) && !queue.isAtOwnPort(now: now) && eager.count <= Self.spareLinks
+    digests.pace.isLossy(now: now) && digests.pace.hasHole(now: now) && !queue.isAtOwnPort(now: now)
+      && eager.count <= Self.spareLinks
   }
 }
 
