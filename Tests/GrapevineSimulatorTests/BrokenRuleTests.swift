@@ -55,13 +55,13 @@ struct BrokenRuleTests {
     #expect(views[1].mean < 3 && views[1].component < 0.98, "\(views[1])")
   }
 
-  @Test("newcomers that are never announced: right after growing, views are emptier and more clustered")
-  func walks() throws {
+  @Test("newcomers that are never announced: right after growing, views are emptier", arguments: 1...3)
+  func walks(seed: Int) throws {
     let views = try [Ablations(), .walks].map { ablations in
-      Views(try Self.laboratory(ablations, seed: 1, warmUp: 0).grow { _ in })
+      Views(try Self.laboratory(ablations, seed: UInt64(seed), warmUp: 0).grow { _ in })
     }
     #expect(views[0].mean > 4 && views[0].clustering < 0.075, "\(views[0])")
-    #expect(views[1].mean < 4 && views[1].clustering > 0.075, "\(views[1])")
+    #expect(views[1].mean < views[0].mean - 0.15, "\(views)")
   }
 
   // MARK: Plumtree

@@ -121,6 +121,21 @@ struct HyParViewTests {
     #expect(stage.linked == [0, 1, 2, 3, 4])
   }
 
+  @Test(arguments: [8, 24])
+  func `a refusal in a large cluster begins with the member that was refused before`(known: Int) throws {
+    var stage = try Stage()
+    try stage.add(5)
+    for first in stride(from: 60, to: 60 + known, by: 8) {
+      stage.send(0, .sample((first..<first + 8).map(Stage.stranger)))
+    }
+    let named = try [50, 51, 51, 52].map { number -> PeerRecord? in
+      guard case .refuse(_, let records) = try stage.ask(number, .low) else { return nil }
+      #expect(records.count == PeerRecord.countLimit)
+      return records.first.flatMap { $0.id < 60 ? $0 : nil }
+    }
+    #expect(named.map { $0?.id } == (known > 8 ? [nil, 50, nil, 51] : [nil, nil, nil, nil]))
+  }
+
   @Test("who refuses while neighbours are silent checks them, and has room for a second try")
   func checking() throws {
     var stage = try Stage()

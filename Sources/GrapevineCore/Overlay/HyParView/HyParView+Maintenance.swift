@@ -53,6 +53,10 @@ extension HyParView {
       links.greet(peer.endpoint, peer: peer.id, need: need, now: now)
       return
     }
+    if links.neighbourCount + 1 >= target, let peer = links.takeReferral() {
+      links.greet(peer.endpoint, peer: peer.id, need: need, now: now)
+      return
+    }
     if let peer = links.passive.pick(now: now, using: &links.generator) {
       links.greet(peer.endpoint, peer: peer.id, need: need, now: now)
       return

@@ -10,6 +10,7 @@
 // - Links are watched by probes. A member without room checks its own neighbours before it refuses.
 // - Several candidates are asked at once. When both views are dead, the contacts are asked again.
 // - Lost members are tried again, so that a healed partition becomes one cluster again.
+// - In a large cluster, a refusal names another member with a free slot: `Referrals.swift`.
 // - Members now and then trade a neighbour.
 // - A member that loses most neighbours at once asks a contact for a random walk to another member.
 // - The records of a shuffle displace random ones, not those that were sent.

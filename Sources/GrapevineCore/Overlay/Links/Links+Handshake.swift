@@ -225,12 +225,16 @@ extension Links {
     into effects: inout Effects
   ) {
     let answer = Answer(nonce: connect.nonce, sender: identity, detail: UInt64(reason.rawValue))
-    sendAnswer(answer, MessageKind.refuse, to: source, counters: &counters, into: &effects)
+    let referral: PeerRecord? =
+      connect.need == .low && !maySplit
+      ? referrals.didRefuse(PeerRecord(id: connect.sender, endpoint: source)) : nil
+    sendAnswer(
+      answer, MessageKind.refuse, referral: referral, to: source, counters: &counters, into: &effects)
   }
 
   private mutating func sendAnswer(
-    _ answer: Answer, _ kind: UInt8, _ extensions: Extensions = [], to endpoint: Endpoint,
-    counters: inout Counters, into effects: inout Effects
+    _ answer: Answer, _ kind: UInt8, _ extensions: Extensions = [], referral: PeerRecord? = nil,
+    to endpoint: Endpoint, counters: inout Counters, into effects: inout Effects
   ) {
     guard effects.datagrams.hasRoom else {
       counters.droppedAnswers &+= 1
@@ -239,7 +243,7 @@ extension Links {
     var writer = Writer(effects.datagrams.nextDatagram())
     Frame.begin(Frame.open, in: &writer)
     answer.write(kind, to: &writer)
-    writeSample(excluding: endpoint, to: &writer)
+    writeSample(referral: referral, excluding: endpoint, to: &writer)
     extensions.write(slicedLimit: slicedLimit, level: configuration.level, to: &writer)
     Frame.finish(&writer, key: openKey)
     effects.datagrams.commit(length: writer.count, to: endpoint)
@@ -326,7 +330,9 @@ extension Links {
     learn(PeerRecord(id: answer.sender, endpoint: source), now: now)
     let isChecking = answer.detail == UInt64(RefusalReason.checking.rawValue)
     passive.delay(source, until: now + (isChecking ? Self.checkingPause : Self.refusalPause))
+    var ahead: Cursor = cursor
     try readSample(from: &cursor, now: now)
+    if try ahead.read(UInt8.self) > 0 { referrals.didRead(try PeerRecord(from: &ahead)) }
     return true
   }
 }

@@ -19,6 +19,7 @@ struct Links: ~Copyable {
   /// Members that were lost, to be tried again in case it was the network.
   var lost: PeerTable
   var contacts: Contacts = Contacts()
+  var referrals = Referrals()
   var generator: Generator
   /// The key of cookies.
   let secret: SecretKey
@@ -274,10 +275,13 @@ extension Links {
 
   /// Remembers members that a peer named, except ourselves, neighbours and unusable addresses.
   mutating func learn(_ record: PeerRecord, now: Instant) {
-    guard record.id != identity, record.endpoint.isUsable, slot(of: record.endpoint) == nil,
-      !isNeighbour(record.id)
-    else { return }
-    passive.insert(record, notBefore: now, using: &generator)
+    if isCandidate(record) { passive.insert(record, notBefore: now, using: &generator) }
+  }
+
+  /// Whether a record names another member without a link or a handshake.
+  func isCandidate(_ record: PeerRecord) -> Bool {
+    record.id != identity && record.endpoint.isUsable && slot(of: record.endpoint) == nil
+      && !isNeighbour(record.id)
   }
 
   /// A time around `interval`: 3/4 to 5/4 of it, so that nodes started together do not stay in step.
@@ -289,14 +293,19 @@ extension Links {
 // Samples of known members.
 extension Links {
   /// Writes up to `neighbours` neighbours and then known members up to `limit` in all, not `excluded`, as a
-  /// count and records.
+  /// count and records. A `referral` goes before them.
   mutating func writeSample(
-    neighbours: Int = PeerRecord.countLimit / 2, limit: Int = PeerRecord.countLimit,
+    referral: PeerRecord? = nil, neighbours: Int = PeerRecord.countLimit / 2,
+    limit: Int = PeerRecord.countLimit,
     excluding excluded: Endpoint, to writer: inout Writer
   ) {
     let countAt = writer.count
     writer.write(UInt8(0))
     var written: UInt8 = 0
+    if let referral, writer.remaining >= referral.length {
+      referral.write(to: &writer)
+      written += 1
+    }
     let first = generator.below(viewSlots)
     for step in 0..<links.count where Int(written) < neighbours {
       let link = links[(first + step) % links.count]
