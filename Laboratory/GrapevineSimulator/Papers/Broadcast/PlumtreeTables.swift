@@ -24,8 +24,11 @@ enum PlumtreeTables {
         reach: .atMost(0.01)),
       PaperRow(
         "one sender: last hop", experiment: "plumtree-tree", value: "one.hop", paper: "flood 8.30 [R]",
-        limit: "7",
-        reach: .atMost(9)),
+        limit: "7", reach: .shown),
+      // A tree cannot be shorter than its overlay. The limit is that of 9 hops beside a flood of 8.30.
+      PaperRow(
+        "one sender: last hop beyond the farthest member's distance", experiment: "plumtree-tree",
+        value: "one.detour", limit: "0", reach: .atMost(0.7)),
       PaperRow(
         "one sender: delivered, %", experiment: "plumtree-tree", value: "one.delivered", limit: "100",
         reach: .atLeast(100)),
@@ -100,8 +103,10 @@ enum PlumtreeTables {
 
     var quiet = TreeRun(simulation, senders: [sender])
     quiet.shape()
+    let farthest: Int = simulation.graph().pathLength(from: [sender]).longest
     quiet.broadcast(10, apart: 500_000_000, progress: { progress(0.6 + 0.1 * $0) })
     quiet.report(as: "one", into: &sample)
+    sample.values["one.detour"] = sample.values["one.hop"].map { $0 - Double(farthest) }
 
     simulation.model.loss = 0.05
     var lossy = TreeRun(simulation, senders: [sender])

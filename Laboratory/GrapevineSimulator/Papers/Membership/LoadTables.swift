@@ -15,8 +15,8 @@ enum LoadTables {
     setup: """
       Whole nodes with every default, HyParView's links from the start and all members known; after 30 s, what nodes \
       send is counted for 60 s in which nothing happens. Among ten, HyParView looks for neighbours that are not to be had, \
-      so the slope of the whole node is from 100 on. The share of the list of members is what is sent less what \
-      the same cluster sends without such lists. The slopes are by least squares through all runs over log10 n. L* is \
+      so the slopes are from 100 on. The share of the list of members is what is sent less what \
+      the same cluster sends without such lists; it is negative, since a list replaces most shuffles. The slopes are by least squares through all runs over log10 n. L* is \
       the least load of any detector with the same detection time and the same mistakes at 5 % loss: \
       log(PM)/(log(0.05) T) for T = e/(e-1) periods of 1 s and SWIM's PM at 5 % loss with three helpers (Gupta, \
       Chandra, Goldszmidt, PODC 2001).
@@ -42,15 +42,16 @@ enum LoadTables {
         "slope per decade of n from 100 on, bytes per node and second, whole node", experiment: "load-slope",
         value: PaperTrend.slope, paper: "flat [M]", limit: "0", reach: .reference(0, rounding: 0)),
       PaperRow(
-        "slope per decade of n, bytes per node and second, list of members", experiment: "load-share-slope",
+        "slope per decade of n from 100 on, bytes per node and second, list of members",
+        experiment: "load-share-slope",
         value: PaperTrend.slope, paper: "flat [M]", limit: "0", reach: .reference(0, rounding: 0)),
       PaperRow(
-        "slope per decade of n, datagrams per node and second, list of members",
+        "slope per decade of n from 100 on, datagrams per node and second, list of members",
         experiment: "load-datagram-slope", value: PaperTrend.slope, paper: "flat [M]", limit: "0",
         reach: .reference(0, rounding: 0)),
     ],
     trends: [
-      trend("load-slope", "bytes", from: 1), trend("load-share-slope", "share"),
+      trend("load-slope", "bytes"), trend("load-share-slope", "share"),
       trend("load-datagram-slope", "datagramShare"),
     ],
     plots: [
@@ -62,10 +63,10 @@ enum LoadTables {
         ], isLogarithmicX: true)
     ])
 
-  private static func trend(_ id: String, _ value: String, from first: Int = 0) -> PaperTrend {
+  private static func trend(_ id: String, _ value: String) -> PaperTrend {
     PaperTrend(
       id: id, value: value,
-      places: zip(1..., sizes).dropFirst(first).map { PaperPlace(Double($0), "load-\($1)") })
+      places: zip(1..., sizes).dropFirst().map { PaperPlace(Double($0), "load-\($1)") })
   }
 
   private static let places = sizes.map { PaperPlace(Double($0), "load-\($0)") }

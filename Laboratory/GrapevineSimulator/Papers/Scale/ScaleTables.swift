@@ -25,7 +25,7 @@ enum ScaleTables {
     } + [
       PaperRow(
         "slope per decade of n, bytes per node and second", experiment: "cost-slope",
-        value: PaperTrend.slope, limit: "0", reach: .reference(0, rounding: 0))
+        value: PaperTrend.slope, limit: "0", reach: .atMost(0))
     ],
     trends: [
       PaperTrend(
