@@ -207,6 +207,31 @@ struct OneHopTests {
     #expect(world.total(\.linksDown) > 2 * count)
   }
 
+  @Test func `a trade in a cluster without detour searches leaves the tree whole`() throws {
+    var configuration = World.listed
+    configuration.membership?.capacity = 128
+    let members = try world.cluster(DetourSearch.memberLimit + 6, configuration: configuration)
+    world.run(10_000)
+    try world.talk(80, among: members)
+    for _ in 0..<15 {
+      let able = members.filter {
+        $0.node.broadcasts.tree.eager.count < 4 && $0.node.links.neighbourCount == 5
+      }
+      let member = try #require(able.first { !$0.node.links.maySplit })
+      let other = try #require(able.last { $0 !== member && member.node.links.slot(of: $0.endpoint) == nil })
+      let trees = [member, other].map { end in
+        end.node.broadcasts.tree.eager.map { end.node.links[$0].endpoint }
+      }
+      let before = world.total(\.linksDown)
+      member.node.links.greet(other.endpoint, peer: other.id.value, need: .high, now: world.now)
+      #expect(try world.talk(20, among: members) < 30)
+      for (end, tree) in zip([member, other], trees) {
+        #expect(tree.allSatisfy { end.node.links.slot(of: $0) != nil })
+      }
+      #expect(world.total(\.linksDown) >= before + 4)
+    }
+  }
+
   @Test(arguments: [(400, 400), (1, 60_000)])
   func `the first burst after a join leaves its sender once`(count: Int, length: Int) throws {
     let members = try cluster(5)

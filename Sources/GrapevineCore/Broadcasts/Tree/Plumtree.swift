@@ -350,8 +350,9 @@ extension Plumtree {
     let parent = Int(sources[place].parent)
     let isShorter: Bool =
       Int(store.log[index].hops) - Int(entry.hops) > links.configuration.optimisationThreshold
-    let wasJustPruned: Bool = now < states[slot].prunedAt + requestSettles(slot, links)
-    guard isShorter, isEager(parent), !wasJustPruned else { return [] }
+    // Both ends of a new link announce their old messages at once. If both replaced a parent, the members between would be cut off.
+    let lazySince: Instant = max(states[slot].prunedAt, links[slot].upSince)
+    guard isShorter, isEager(parent), now >= lazySince + requestSettles(slot, links) else { return [] }
     graft(slot)
     return prune(parent, now: now)
   }

@@ -65,17 +65,18 @@ extension Links {
 
 extension Node {
   /// Gives up lazy links instead of links that carry messages. The ends of a cut cannot tell which neighbour lies beyond it, so the
-  /// other side would wait for a digest and the graft timeout. Small clusters trade neighbours often.
+  /// other side would wait for a digest and the graft timeout, and then hang from a deeper branch.
   private mutating func spareTrees(now: Instant) {
     guard configuration.overlay == .hyParView, links.surroundings.far.isEmpty else { return }
     let busy: SlotSet = broadcasts.busyLinks(now: now) | lane.broadcasts.busyLinks(now: now)
-    for slot in links.parting.detours.unproven & busy {
+    for slot in (links.maySplit ? links.parting.detours.unproven : links.parting.slots) & busy {
       var kept: SlotSet = busy | links.parting.slots
-      // The newest link has asked for the room, so it is the last choice. Only a detour can close it.
       for other in links.up where links[other].level < .release6 { kept.insert(other) }
+      // The newest link has asked for the room, so it is the last choice. Only a detour can close it.
       let newest: SlotSet = links.youngestNeighbour().map { SlotSet($0) } ?? []
-      guard links.parting.slots.count <= PartingLinks.limit, links.maySplit,
-        let lazy = links.youngestNeighbour(except: kept | newest) ?? links.youngestNeighbour(except: kept)
+      guard links.parting.slots.count <= PartingLinks.limit,
+        let lazy = links.youngestNeighbour(except: kept | newest)
+          ?? (links.maySplit ? links.youngestNeighbour(except: kept) : nil)
       else { return }
       links.parting.remove(slot)
       links.displace(lazy)
