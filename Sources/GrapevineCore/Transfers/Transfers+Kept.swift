@@ -16,6 +16,15 @@ extension Transfers {
   /// The complete messages of the table, and those that have just left it.
   var completeContents: [KeptContent] { (retired ?? []) + places.compactMap { $0?.keptContent } }
 
+  /// Whether a message of at most `limit` bytes began before `start`, and its fragments are still arriving.
+  func isReceiving(atMost limit: Int, from start: Instant, now: Instant) -> Bool {
+    places.contains { place in
+      guard let transfer = place, transfer.isAwaited, transfer.startedAt <= start else { return false }
+      // Chosen here: two waits for lost fragments. A stalled message must not withhold all other history.
+      return Int(transfer.head.length) <= limit && now < transfer.lastNew + 2 * Path.longestWait
+    }
+  }
+
   /// The memory of the messages that nobody but late neighbours would miss.
   var onlyKeptBytes: Int {
     guard used > 0 else { return 0 }

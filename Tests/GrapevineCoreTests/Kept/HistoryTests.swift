@@ -63,6 +63,27 @@ struct HistoryTests {
     #expect(newcomer.deliveries.map(\.sequence) == [2, 4, 1, 3])
   }
 
+  @Test(arguments: [true, false])
+  func `a copy waits for a large message that its supplier is receiving, unless that stalls`(arrives: Bool)
+    throws
+  {
+    let members = try world.cluster(2, configuration: Use.skip.configuration)
+    let (sender, late) = (members[1], [UInt8](repeating: 0xa5, count: 200_000))
+    world.route = { Set([$0.source, $0.destination]) == [sender.endpoint, World.endpoint(9)] ? nil : $0 }
+    world.isLost = { $0.bytes.firstRange(of: late.prefix(100)) != nil }
+    try world.send(1, of: [100], from: members[0])
+    try world.broadcast(bytes: [UInt8](repeating: 1, count: 200_000) + late, from: sender)
+    world.run(100)
+    let newcomer = try admit(Use.skip.configuration)
+    world.run(1_000)
+    let isLost = world.isLost
+    // The history passes, with whatever content it has.
+    world.isLost = { !arrives && $0.source == sender.endpoint && isLost($0) }
+    world.run(15_000)
+    #expect(kept(of: members[0], at: newcomer) == [1])
+    #expect(newcomer.node.keeps(MessageID(origin: sender.id, sequence: 1), isLarge: true) == arrives)
+  }
+
   @Test(arguments: [nil, 64 << 20])
   func `large messages that do not fit into the history leave it to other senders`(budget: Int?) throws {
     let members = try world.cluster(2, configuration: Use.deliver.configuration)

@@ -79,7 +79,10 @@ extension Node {
   }
 
   private mutating func copyHistory(limit: Int, for slot: Int, now: Instant) {
-    guard let copy = LargeContent(count: HistoryPiece.lengthLimit) else { return }
+    // The copy would lack that content for good. The neighbour repeats its request, or asks another member.
+    let isEarly: Bool =
+      lifecycle != .leaving && transfers.isReceiving(atMost: limit, from: links[slot].upSince, now: now)
+    guard !isEarly, let copy = LargeContent(count: HistoryPiece.lengthLimit) else { return }
     let contents: [KeptContent] = keptContents
     let cuts: [HistoryCut] = broadcasts.cuts(limit: min(limit, copyRoom), contents: contents)
     var length: Int = 0
