@@ -15,6 +15,24 @@ struct LongMessageTests {
     return (world, members)
   }
 
+  @Test(arguments: [(2, true), (60, false)] as [(UInt64, Bool)])
+  func `a request covers a partial message behind a hole only while the log has room for it`(
+    last: UInt64, hasRoom: Bool
+  ) throws {
+    var stage = try Stage()
+    try stage.add(2)
+    for slot in stage.member.node.links.up { stage.member.node.links[slot].slicedLimit = 4_096 }
+    for sequence in 2...last {
+      stage.send(0, .forwarded(9, sequence, String(repeating: "x", count: 1_000), hops: 1))
+    }
+    _ = stage.member.node.broadcasts.partials.add((9, 200), length: 3_000, now: stage.world.now)
+    stage.send(0, .digest(asking: false, [.init(9, floor: 200, available: 200, hops: 1)]))
+    stage.pass(100)
+    let found = stage.member.node.broadcasts.streams.place(of: 9, .reliable)
+    let through = stage.member.node.broadcasts.recovery[try #require(found)].lastRequest.through
+    #expect(through > 0 && (through == 200) == hasRoom)
+  }
+
   @Test(
     "every length arrives whole and once, and only one beyond 256 KiB is a transfer",
     arguments: [short - 16, short, short + 1, 1_500, 16_384, 262_144, 262_145], MessageOrder.allCases)

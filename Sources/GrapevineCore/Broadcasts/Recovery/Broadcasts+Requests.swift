@@ -20,7 +20,10 @@ extension Broadcasts {
       let limit = min(room, tree.requestLimit(place, store, streams, links))
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
       let end: UInt64 = repeated ?? streams[place].knownHigh
-      let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: end, to: &writer) : 0
+      // A message beyond the room would be deferred again, and the next request would wait for the timeout of this one.
+      let reach: UInt64 = streams[place].floor &+ UInt64(streams[place].ahead) &+ min(room, end)
+      let fitting: UInt64 = store.hasRoomBehindHole(in: place) ? end : min(end, reach)
+      let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: fitting, to: &writer) : 0
       let start: UInt64 = streams[place].settled.start
       let isHistory: Bool =
         store.budget != nil && streams[place].floor < start && links[slot].level >= .release6
