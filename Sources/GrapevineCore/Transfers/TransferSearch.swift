@@ -8,6 +8,8 @@ struct TransferSearch {
   var tried: SlotSet = []
   /// Whether a link has ended to a neighbour that had more of it. The other neighbours' answers do not speak for that one.
   private(set) var hasLostSource: Bool = false
+  /// Whether such a neighbour had all of it.
+  private(set) var hasLostHolder: Bool = false
   /// The address of the last such neighbour, until it is asked for a new link.
   private var lostSource: Endpoint?
 
@@ -24,7 +26,9 @@ struct TransferSearch {
     return lacks && polledAt != nil && !lacking.contains(slot)
   }
 
-  mutating func didLoseSource(at endpoint: Endpoint) { (hasLostSource, lostSource) = (true, endpoint) }
+  mutating func didLoseSource(at endpoint: Endpoint, hadAll: Bool) {
+    (hasLostSource, hasLostHolder, lostSource) = (true, hasLostHolder || hadAll, endpoint)
+  }
 
   /// Returns the former neighbour to link to, once, when asking the present ones has brought nothing.
   mutating func takeLostSource() -> Endpoint? { turns.count > 1 ? lostSource.take() : nil }

@@ -63,8 +63,10 @@ extension Transfers {
     // A sender that has just been killed is still listed, so the neighbours' word counts no sooner than for a short message.
     let grace: Nanoseconds = rule.hasBudget && rule.sender.kind == .present ? times.gap : 0
     let stalledAt: Instant = max(transfer.lastNew, transfer.queuedAt)
-    // Members that have learned of the message late would wait for each other.
-    let isPassed: Bool = rule.isOutwaited(times) && !transfer.gone.isEmpty && !transfer.search.hasLostSource
+    // Members that have learned of the message late would wait for each other. They do not know a sender that was replaced before.
+    let isLate: Bool =
+      rule.isOutwaited(times) || rule.hasBudget && rule.sender.kind == .unknown && transfer.isLate
+    let isPassed: Bool = isLate && !transfer.gone.isEmpty && !transfer.search.hasLostHolder
     return rule.deadline(
       stalledAt: stalledAt,
       passedAt: isGoneEverywhere(transfer, routes)

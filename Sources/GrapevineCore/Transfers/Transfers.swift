@@ -390,7 +390,7 @@ extension Transfers {
     for case let transfer? in places {
       let wasParent = transfer.parent == slot
       if !transfer.gone.contains(slot), Int(transfer.links[slot].held) > transfer.received {
-        transfer.search.didLoseSource(at: peer)
+        transfer.search.didLoseSource(at: peer, hadAll: transfer.satisfied.contains(slot))
       }
       transfer.forget(slot)
       if wasParent, transfer.phase == .receiving {

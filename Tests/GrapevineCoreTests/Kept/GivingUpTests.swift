@@ -54,6 +54,23 @@ struct GivingUpTests {
     expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
   }
 
+  @Test func `newcomers with parts of a replaced sender's message do not wait for each other`() throws {
+    let members = try (1...2).map { try start($0) }
+    world.run(10_000)
+    let lost = [UInt8](repeating: 0xa5, count: 10_000)
+    world.isLost = { $0.bytes.firstRange(of: lost.prefix(100)) != nil }
+    try world.broadcast(bytes: [UInt8](repeating: 1, count: 10_000) + lost, from: members[1])
+    world.run(200)
+    world.crash(members[1])
+    _ = try start(2, run: 1_000)
+    let newcomers = try [8, 9].map { try start($0) }
+    func parts(of member: Member) -> Int? {
+      member.node.transfers.places.compactMap { $0 }.first(where: \.isAwaited)?.received
+    }
+    try #require(world.run(3_000) { newcomers.allSatisfy { parts(of: $0) ?? 0 > 0 } })
+    #expect(world.run(20_000) { newcomers.allSatisfy { parts(of: $0) == nil } })
+  }
+
   @Test func `a successor that recalls the numbers of a killed sender has evicted nothing`() throws {
     let members = try interrupt(900)
     world.crash(members[1])
