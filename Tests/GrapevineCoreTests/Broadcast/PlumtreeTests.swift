@@ -226,6 +226,24 @@ struct PlumtreeStageTests {
     #expect(stage.member.texts == ["1", "2"])
   }
 
+  @Test(arguments: [false, true])
+  func `a missing message keeps a spare link only while frames get lost`(losesFrame: Bool) throws {
+    var stage = try staged()
+    stage.pass(1_200)
+    stage.send(0, .digest(asking: false, [.init(Self.origin, floor: 2, available: 2, hops: 2)]))
+    stage.pass(30)
+    stage.send(0, message(2))
+    stage.pass(1_200)
+    let (mark, isLossy) = (
+      stage.mark, stage.member.node.broadcasts.digests.pace.isLossy(now: stage.world.now)
+    )
+    if losesFrame { stage.loseFrame(of: 0) }
+    stage.send(0, message(3))
+    stage.send(2, message(3))
+    stage.pass(100)
+    #expect(isLossy && prunes(stage, 2, since: mark) == (losesFrame ? 0 : 1))
+  }
+
   @Test("an eager neighbour that announces what did not come is asked soon, and told once more to push")
   func askEager() throws {
     var stage = try staged()

@@ -44,6 +44,9 @@ struct Intruder {
     send(bytes(of: messages), in: world)
   }
 
+  /// Leaves a hole in the numbers of its frames.
+  mutating func loseFrame() { number &+= 1 }
+
   /// Lets time pass, showing a sign of life every second.
   mutating func linger(seconds: Int, in world: World) {
     for _ in 0..<seconds {

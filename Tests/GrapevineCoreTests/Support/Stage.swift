@@ -65,6 +65,8 @@ struct Stage {
 
   mutating func send(_ neighbour: Int, body: [UInt8]) { neighbours[neighbour].send(body, in: world) }
 
+  mutating func loseFrame(of neighbour: Int) { neighbours[neighbour].loseFrame() }
+
   /// Lets time pass, in which all neighbours but some show that they live.
   mutating func pass(_ milliseconds: Int, silent: Set<Int> = []) {
     var left = milliseconds
