@@ -15,9 +15,9 @@ enum PlumtreeTables {
       apart; then 10 more while 5 % of all datagrams are lost; then half of the nodes crash at once and 8 more follow, \
       one a second, the first at once. RMR is copies sent / (n - 1) - 1, with \
       copies sent again after a loss and copies that were lost counted. 1,000 senders broadcast one message each, 10 ms \
-      apart.
+      apart. Members trade a neighbour about once a second in all; the paper's views are stable, as in one further experiment here.
       """,
-    experiments: [tree, fewer, many, flood],
+    experiments: [tree, stable, fewer, many, flood],
     rows: [
       PaperRow(
         "one sender: RMR", experiment: "plumtree-tree", value: "one.rmr", paper: "about 0 [M]", limit: "0",
@@ -27,8 +27,12 @@ enum PlumtreeTables {
         limit: "7", reach: .shown),
       // A tree cannot be shorter than its overlay. The limit is that of 9 hops beside a flood of 8.30.
       PaperRow(
+        "one sender, stable views: last hop beyond the farthest member's distance",
+        experiment: "plumtree-stable", value: "one.detour", limit: "0", reach: .atMost(0.7)),
+      // A trade cuts the tree at a member without a lazy link. Plumtree shortens only detours beyond its threshold (§3.8).
+      PaperRow(
         "one sender: last hop beyond the farthest member's distance", experiment: "plumtree-tree",
-        value: "one.detour", limit: "0", reach: .atMost(0.7)),
+        value: "one.detour", limit: "0", reach: .atMost(Double(Configuration().optimisationThreshold))),
       PaperRow(
         "one sender: delivered, %", experiment: "plumtree-tree", value: "one.delivered", limit: "100",
         reach: .atLeast(100)),
@@ -100,13 +104,7 @@ enum PlumtreeTables {
     var generator = Generator(seed: seed ^ 0x6861_6c66)
     let sender = generator.below(laboratory.seeds)
     var sample = PaperSample()
-
-    var quiet = TreeRun(simulation, senders: [sender])
-    quiet.shape()
-    let farthest: Int = simulation.graph().pathLength(from: [sender]).longest
-    quiet.broadcast(10, apart: 500_000_000, progress: { progress(0.6 + 0.1 * $0) })
-    quiet.report(as: "one", into: &sample)
-    sample.values["one.detour"] = sample.values["one.hop"].map { $0 - Double(farthest) }
+    measureQuiet(simulation, sender: sender, into: &sample, progress: { progress(0.6 + 0.1 * $0) })
 
     simulation.model.loss = 0.05
     var lossy = TreeRun(simulation, senders: [sender])
@@ -123,6 +121,30 @@ enum PlumtreeTables {
     halved.report(as: "crashed", into: &sample)
     simulation.observer = nil
     return sample
+  }
+
+  static let stable = PaperExperiment(
+    id: "plumtree-stable", title: "Plumtree, 10,000 nodes, stable views", seeds: 5
+  ) { seed, progress in
+    var laboratory = Laboratory(nodes: 10_000, seed: seed)
+    (laboratory.warmUp, laboratory.seeds, laboratory.trades) = (10, 5, false)
+    let simulation: Simulation = try laboratory.grow(progress: { progress(0.8 * $0) })
+    var sample = PaperSample()
+    measureQuiet(simulation, sender: 0, into: &sample, progress: { progress(0.8 + 0.2 * $0) })
+    simulation.observer = nil
+    return sample
+  }
+
+  /// Shapes the tree, and measures ten messages without losses.
+  private static func measureQuiet(
+    _ simulation: Simulation, sender: Int, into sample: inout PaperSample, progress: (Double) -> Void
+  ) {
+    var quiet = TreeRun(simulation, senders: [sender])
+    quiet.shape()
+    let farthest: Int = simulation.graph().pathLength(from: [sender]).longest
+    quiet.broadcast(10, apart: 500_000_000, progress: progress)
+    quiet.report(as: "one", into: &sample)
+    sample.values["one.detour"] = sample.values["one.hop"].map { $0 - Double(farthest) }
   }
 
   static let flood = PaperExperiment(id: "plumtree-flood", title: "Flooding, 10,000 nodes", seeds: 5) {

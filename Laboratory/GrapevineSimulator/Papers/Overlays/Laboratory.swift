@@ -16,6 +16,8 @@ struct Laboratory {
   var warmUp = 50
   /// The silence after which a link says that it lives: long where nothing is to be found dead.
   var keepalive = Duration.seconds(10)
+  /// Whether members trade a neighbour now and then. In the papers, only joins and failures change a view.
+  var trades: Bool = true
   /// Processes that everyone knows as contacts, besides a random one; they never crash.
   var seeds = 0
   /// Members that will broadcast.
@@ -40,6 +42,7 @@ struct Laboratory {
     configuration.membership = nil
     configuration.tuples = nil
     configuration.shuffleInterval = cycle
+    if !trades { configuration.exploreInterval = .seconds(3_600) }
     configuration.keepaliveInterval = keepalive
     configuration.linkTimeout = keepalive * 5
     configuration.streamCapacity = max(8, senders + 2)
