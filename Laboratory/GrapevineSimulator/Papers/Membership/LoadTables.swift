@@ -125,10 +125,16 @@ enum LoadTables {
     var expected: Double {
       MembershipFormulas.falsePositive(alive: 1, delivery: 1 - Double(percent) / 100, helpers: helpers)
     }
+
+    /// Two or three mistakes in a run are too few for Student's t. The limits are then three standard deviations of a Poisson count of 75.
+    var reach: PaperReach {
+      let rate: Double = millionths(expected)
+      return rate < 10 ? .within(0.65 * rate...1.35 * rate) : .reference(rate, rounding: 0)
+    }
   }
 
   private static let losses = [
-    Loss(percent: 1, helpers: 1, seconds: 300), Loss(percent: 1, helpers: 3, seconds: 4_000),
+    Loss(percent: 1, helpers: 1, seconds: 300), Loss(percent: 1, helpers: 3, seconds: 16_000),
     Loss(percent: 5, helpers: 3, seconds: 600), Loss(percent: 10, helpers: 3, seconds: 300),
     Loss(percent: 20, helpers: 3, seconds: 300),
   ]
@@ -142,7 +148,7 @@ enum LoadTables {
       nor any of k helpers answered, for each member and period, times e/(e-1), the periods of a detection: the paper \
       has the probability of a mistake within the time of a detection, \
       q (1 - p^2)(1 - q p^4)^k e^q/(e^q - 1) with q = 1 and p the share of datagrams that arrive. At 1 % loss three \
-      helpers leave two mistakes in a million, about 15 in all runs; one helper shows it with many.
+      helpers leave two mistakes in a million, about 75 in all runs; one helper shows it with many.
       """,
     experiments: losses.map(mistakes),
     rows: losses.flatMap { loss in
@@ -150,7 +156,7 @@ enum LoadTables {
         PaperRow(
           "\(loss.percent) % loss, k = \(loss.helpers): false positives per member and detection, in a million",
           experiment: loss.id, value: "rate", paper: "\(millionths(loss.expected)) [M]",
-          limit: "\(millionths(loss.expected))", reach: .reference(millionths(loss.expected), rounding: 0)),
+          limit: "\(millionths(loss.expected))", reach: loss.reach),
         PaperRow(
           "\(loss.percent) % loss, k = \(loss.helpers): probes that failed in a run", experiment: loss.id,
           value: "count", reach: .shown),
