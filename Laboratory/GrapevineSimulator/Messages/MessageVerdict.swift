@@ -211,6 +211,12 @@ extension MessageVerdict {
     let bytes: Int = sums[traffic.upperBound] - sums[traffic.lowerBound] + 32 * traffic.count
     let backlog: Double = max(Double(bytes) / leastRate, Double(traffic.count) * entryTime)
     guard time > start.moved(by: Self.silenceLimit + backlog), !followsTransfer(message, life) else { return }
+    // The receiver's link has also carried the older messages that it still lacked.
+    let older: Int = (0..<traffic.lowerBound).reduce(0) { sum, index in
+      let arrival: Instant = history.lives[life][index].deliveredAt
+      return sum + (arrival > start && arrival <= time ? history.messages[index].shape.length : 0)
+    }
+    guard time > start.moved(by: Self.silenceLimit + backlog + Double(older) / leastRate) else { return }
     failures.add(
       .unheard,
       "member \(history.lives[life].member) got \(history.name(message)) at \(time.text); both were there from \(start.text)"
