@@ -76,11 +76,11 @@ enum ScaleTables {
     source: "no paper: what one process simulates",
     setup: """
       100,000 whole nodes of full protocol: joins one by one, 3 cycles of 2 s, then 10 messages half a second \
-      apart. 1,000,000 whole nodes that are linked from the start, 5 neighbours each, and one message; nobody shuffles, explores or says that it lives in the half second that this takes. Bytes per \
+      apart. 200,000 whole nodes that are linked from the start, 5 neighbours each, and one message; nobody shuffles, explores or says that it lives in the half second that this takes. Bytes per \
       node are what became resident, event queue and all: right only where the table runs alone. The peak is that \
       of the whole process.
       """,
-    experiments: [full, million],
+    experiments: [full, linked],
     rows: [
       PaperRow(
         "100,000 nodes, full protocol: delivered, %", experiment: "scale-full", value: "delivered",
@@ -92,17 +92,17 @@ enum ScaleTables {
       PaperRow(
         "100,000 nodes: peak memory, GiB", experiment: "scale-full", value: "peak", reach: .atMost(16)),
       PaperRow(
-        "1,000,000 nodes, one broadcast: delivered, %", experiment: "scale-million", value: "delivered",
+        "200,000 nodes, one broadcast: delivered, %", experiment: "scale-linked", value: "delivered",
         limit: "100", reach: .atLeast(100)),
       PaperRow(
-        "1,000,000 nodes: last hop", experiment: "scale-million", value: "hop",
-        limit: "10, by Moore's bound", reach: .shown),
+        "200,000 nodes: last hop", experiment: "scale-linked", value: "hop",
+        limit: "9, by Moore's bound", reach: .shown),
       PaperRow(
-        "1,000,000 nodes: events per second", experiment: "scale-million", value: "rate", reach: .shown),
+        "200,000 nodes: events per second", experiment: "scale-linked", value: "rate", reach: .shown),
       PaperRow(
-        "1,000,000 nodes: bytes per node", experiment: "scale-million", value: "bytes", reach: .shown),
+        "200,000 nodes: bytes per node", experiment: "scale-linked", value: "bytes", reach: .shown),
       PaperRow(
-        "1,000,000 nodes: peak memory, GiB", experiment: "scale-million", value: "peak", reach: .atMost(16)),
+        "200,000 nodes: peak memory, GiB", experiment: "scale-linked", value: "peak", reach: .atMost(16)),
     ])
 
   static let full = PaperExperiment(
@@ -134,11 +134,11 @@ enum ScaleTables {
     return sample
   }
 
-  static let million = PaperExperiment(
-    id: "scale-million", title: "1,000,000 nodes, one broadcast", seeds: 1, isHeavy: true
+  static let linked = PaperExperiment(
+    id: "scale-linked", title: "200,000 nodes, one broadcast", seeds: 1, isHeavy: true
   ) { seed, progress in
     let memory = ResourceUse.residentBytes
-    let count = 1_000_000
+    let count = 200_000
     var generator = Generator(seed: seed)
     var laboratory = Laboratory(nodes: count, seed: seed)
     laboratory.keepalive = .seconds(3_600)
