@@ -16,8 +16,9 @@ extension EnduranceTables {
     title: "2,000 members and 1,000 messages a second",
     source: "no paper: whether news of members and messages of users are in each other's way",
     setup: """
-      2,000 whole nodes with every default but larger logs, all members known. Ten of them broadcast 1,000 messages of \
-      64 bytes a second together, for 60 s; every three seconds one other member crashes and a new one joins. Delivered is \
+      2,000 whole nodes with logs of 8,192 messages, all members known. Ten of them broadcast 1,000 messages of \
+      64 bytes a second together, for 60 s; every three seconds one other member crashes and a new one joins. A sender waits \
+      for room, as in the library: a full log has none until a new neighbour has fetched its oldest messages. Delivered is \
       the share over all messages and all members that were there from before the first message to the end. What the list \
       of members sends is found by running the same without messages, with the list and without it: where messages \
       flow, news travel with them and cost no more.
@@ -29,6 +30,9 @@ extension EnduranceTables {
       PaperRow(
         "messages that senders could not take", experiment: "crowd-all", value: "refused", limit: "0",
         reach: .atMost(0)),
+      // A wait for a crashed neighbour would last a keepalive interval at least.
+      PaperRow(
+        "longest wait of a sender for room, s", experiment: "crowd-all", value: "wait", reach: .atMost(1)),
       PaperRow(
         "seconds until everybody knows who is there, after the last change", experiment: "crowd-all",
         value: "seconds", reach: .shown),
@@ -52,6 +56,7 @@ extension EnduranceTables {
     let without = try talk(rate: 0, seed: seed, hasMembers: false, progress: { progress(0.95 + 0.05 * $0) })
     sample.values["delivered"] = 100 * with.delivered
     sample.values["refused"] = Double(with.refused)
+    sample.values["wait"] = with.longestWait
     sample.values["flaps"] = Double(with.flaps)
     sample.values["seconds"] = with.seconds
     sample.values["bytes"] = with.bytes
@@ -64,8 +69,10 @@ extension EnduranceTables {
   struct DirectRequests {
     /// The share of the deliveries to members that were there all the time.
     var delivered = 0.0
-    /// Messages that no sender could take.
+    /// Messages that their senders had not taken at the end.
     var refused = 0
+    /// Seconds that a message waited for room at most.
+    var longestWait: Double = 0
     var flaps = 0
     /// Bytes sent per node and second.
     var bytes = 0.0
@@ -117,13 +124,20 @@ extension EnduranceTables {
     for number in 0..<rate * length {
       simulation.run(until: start + UInt64(number) * 1_000_000_000 / UInt64(rate))
       let sender = senders[number % senders.count]
-      if simulation.broadcast(payload, from: sender) == nil { talk.refused += 1 }
+      let offered: Instant = simulation.now
+      let message = OutgoingMessage(payload[...]) { [unowned simulation] _ in
+        talk.refused -= 1
+        talk.longestWait = max(talk.longestWait, Double(simulation.now.since(offered)) / 1e9)
+      }
+      talk.refused += 1
+      simulation.enqueue(message, from: sender)
       if number % rate == 0 { progress(0.9 * Double(number) / Double(rate * length)) }
     }
     simulation.run(until: start + UInt64(length) * 1_000_000_000)
     talk.bytes =
       Double(simulation.traffic.bytesSent &- before) / Double(nodes) / Double(length)
-    settle(simulation, hasMembers: hasMembers, &talk, progress: { progress(0.9 + 0.1 * $0) })
+    let seconds: Double? = settle(simulation, hasMembers: hasMembers, progress: { progress(0.9 + 0.1 * $0) })
+    talk.seconds = seconds
     let gone = Set(leaving)
     let stable = (0..<nodes).filter { !gone.contains($0) }
     let sent = rate * length - talk.refused
@@ -133,15 +147,17 @@ extension EnduranceTables {
     return talk
   }
 
-  /// Waits for repair, and until all know each other.
-  private static func settle(
-    _ simulation: Simulation, hasMembers: Bool, _ talk: inout DirectRequests, progress: (Double) -> Void
-  ) {
+  /// Waits for repair, and returns the seconds until all knew each other.
+  private static func settle(_ simulation: Simulation, hasMembers: Bool, progress: (Double) -> Void)
+    -> Double?
+  {
+    var seconds: Double?
     for second in 1...60 {
       simulation.run(seconds: 1, progress: { _ in })
       progress(Double(second) / 60)
-      if hasMembers, talk.seconds == nil, simulation.isMembershipComplete() { talk.seconds = Double(second) }
-      if second >= 15, !hasMembers || talk.seconds != nil { return }
+      if hasMembers, seconds == nil, simulation.isMembershipComplete() { seconds = Double(second) }
+      if second >= 15, !hasMembers || seconds != nil { break }
     }
+    return seconds
   }
 }
