@@ -7,6 +7,9 @@ extension Node {
   public mutating func flush(now: Instant, into effects: inout Effects) -> Bool {
     guard lifecycle != .destroyed else { return false }
     let first = takeTurn()
+    if broadcasts.oneHop.queue.takeProbes() || lane.isAwake && lane.broadcasts.oneHop.queue.takeProbes() {
+      for slot in links.up { links[slot].watch.wantSample() }
+    }
     if !broadcasts.pushes.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
     guard !limits.isOn else { return flushByKind(from: first, now: now, into: &effects) }
     guard !flushLinks(from: first, now: now, into: &effects) else { return true }

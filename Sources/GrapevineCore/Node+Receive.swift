@@ -111,8 +111,8 @@ extension Node {
     if findings.isMeasured { didMeasure(slot, now: now) }
     if findings.hasSample, links.reach.allowsOneHop {
       let roundTrip: RoundTrip = links[slot].path.roundTrip
-      if broadcasts.oneHop.didMeasure(roundTrip, on: slot, now: now) { links[slot].watch.wantSample() }
-      if lane.broadcasts.oneHop.didMeasure(roundTrip, on: slot, now: now) { links[slot].watch.wantSample() }
+      broadcasts.oneHop.queue.didMeasure(roundTrip, on: slot, now: now)
+      lane.broadcasts.oneHop.queue.didMeasure(roundTrip, on: slot, now: now)
     }
     if findings.hasHole {
       broadcasts.didLoseFrame(on: slot, now: now)

@@ -50,6 +50,15 @@ struct PathScenarioTests {
       (0.98...1.01).contains(load.goodput * load.overhead / 125_000) && load.overhead > 1.028, "\(load)")
   }
 
+  @Test(arguments: [1, 2, 7])
+  func `short bursts leave a thin uplink once, although it is idle between them`(pause: Int) throws {
+    // A copy of a burst takes 58 ms.
+    let bursts = (0..<60).map { "at \(10 + $0 * pause)s broadcast 7 from 1 size 1000\n" }
+    let cluster = "nodes 6\nlatency fixed 50us\naccess 1 up 1Mbit/s delay 10ms\nat 0s join 1\nat 1s join\n"
+    let report = try report(cluster + bursts.joined() + "expect reach 85% within 100ms\n")
+    #expect(report.holds, "\(report.verdicts)")
+  }
+
   @Test func `other broadcasts do not count as the load`() throws {
     let text =
       "nodes 2\naccess 1 up 1Mbit/s\nat 0s join 1\nat 1s join\nat 3s broadcast 6 from 1\nat 5s send 1 size 1MB\n"

@@ -10,8 +10,8 @@ extension Broadcasts {
 
   @inline(never)
   private mutating func chooseWay(length: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    // A single queue may lead to a slow neighbour, which the tree would not help.
-    let isQueueing: Bool = oneHop.isActive && links.up.count(where: { hasQueue($0, links, now: now) }) > 1
+    let isQueueing: Bool =
+      oneHop.isActive && (oneHop.queue.hasQueue || links.up.count { hasQueue($0, links, now: now) } > 1)
     if isQueueing || digests.pace.isHeavy(now: now) || tree.uplink.isThin(now: now) {
       oneHop.didMeetLoad(isQueueing: isQueueing, now: now)
     }
@@ -44,7 +44,6 @@ extension Broadcasts {
 
   /// Whether pushes wait for a neighbour that answers, and for longer than a light burst does.
   private func hasQueue(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    if oneHop.delayed.contains(slot) { return true }
     guard hasPush(slot, links), !Uplink.isSilent(links[slot], now: now) else { return false }
     let entry: MessageLog.Entry = store.log[pushes.cursor(slot)]
     return entry.stream == 0

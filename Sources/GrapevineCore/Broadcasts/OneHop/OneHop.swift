@@ -23,10 +23,8 @@ struct OneHop {
   private var since: Instant = .never
   private var heldUntil = Instant()
   private var loadedAt: Instant = .never
-  /// The links whose last round trip of this stay was long, and when the last of those links was added.
-  private var late: (slots: SlotSet, at: Instant) = ([], Instant())
-  /// The late links on which a later probe has confirmed a queue, and whether queues have ended the last stay.
-  private(set) var delayed: SlotSet = []
+  var queue = QueueCheck()
+  /// Whether a queue has ended the last stay.
   private var hasQueued: Bool = false
   /// The first message of the last step that began light.
   private var batch: (at: Instant, first: UInt64) = (.never, 0)
@@ -38,6 +36,8 @@ struct OneHop {
   /// The longest message, and the bytes at once and in a second that count as light. Chosen here: a link's first window takes such a
   /// message, two round trips take the burst, and the rate exceeds what `DigestPace` calls heavy with the default log.
   private static var light: (length: Int, burst: UInt64, rate: UInt64) { (8 << 10, 32 << 10, 512 << 10) }
+  /// The bytes at once whose copies may wait on a thin uplink. Chosen here: the fifth copy waits for 66 ms at 1 Mbit/s.
+  private static var leastBurst: UInt64 { 2 << 10 }
   /// The first hold, and the longest. Chosen here: a thin uplink is tried every few minutes.
   private static var hold: (least: Nanoseconds, most: Nanoseconds) { (1_000_000_000, 256_000_000_000) }
 
@@ -51,9 +51,7 @@ struct OneHop {
   ///
   /// - Parameter reachesAll: Whether every member is a neighbour that may get its own copy.
   mutating func choose(for sequence: UInt64, length: Int, reachesAll: Bool, now: Instant) -> Way {
-    if length <= Self.light.length,
-      volume.hasRoom(depth: Self.light.burst * 1_000_000_000 / Self.light.rate, now: now)
-    {
+    if length <= Self.light.length, hasRoom(bytes: Self.light.burst, now: now) {
       volume.charge(bytes: UInt64(length + Path.headers), rate: Self.light.rate, now: now)
     } else {
       didMeetLoad(now: now)
@@ -64,12 +62,17 @@ struct OneHop {
       let isCutOff: Bool = exchange(&since, with: .never) != .never && !isLoaded(at: now)
       return isCutOff && shapeAt != .never ? .newTree : .tree
     }
-    if !isActive { (since, late.slots, delayed) = (now, [], []) }
+    if !isActive { (since, queue) = (now, QueueCheck()) }
     if batch.at != now { batch = (now, sequence) }
     // The sender that shapes the tree forwards the floods of all others, which a thin uplink cannot.
     guard now < shapeAt || hasQueued else { return .newTree }
     sent = (sent.upperBound == sequence ? sent.lowerBound : sequence)..<sequence + 1
+    queue.willSend(isBurst: !hasRoom(bytes: Self.leastBurst, now: now), now: now)
     return .oneHop
+  }
+
+  private func hasRoom(bytes: UInt64, now: Instant) -> Bool {
+    volume.hasRoom(depth: bytes * 1_000_000_000 / Self.light.rate, now: now)
   }
 
   /// Begins or prolongs a hold, because traffic is heavy.
@@ -83,22 +86,6 @@ struct OneHop {
     }
     loadedAt = now
     heldUntil = max(heldUntil, now + holds.last(timeout: Self.hold.least, limit: DigestPace.caution))
-  }
-
-  /// Records whether a link's copies wait in a router, and returns whether that takes another sample.
-  ///
-  /// A pause of either end delays the probes in flight too. Only a queue also delays a probe that is sent after a late answer.
-  mutating func didMeasure(_ roundTrip: RoundTrip, on slot: Int, now: Instant) -> Bool {
-    // Chosen here: beyond the noise of radios, and about what a detour costs.
-    if roundTrip.latest <= roundTrip.least * 3 / 2 + 2 * RoundTrip.greatestNoise {
-      late.slots.remove(slot)
-      delayed.remove(slot)
-    } else if !late.slots.contains(slot) {
-      late = (late.slots | SlotSet(slot), now)
-    } else if now >= late.at + roundTrip.latest {
-      delayed.insert(slot)
-    }
-    return isActive && (late.slots - delayed).contains(slot)
   }
 
   /// Takes back the messages of a step that has turned out to be a burst, and returns the first; nil if any has left.
