@@ -20,7 +20,7 @@ final class MessageRun {
   }()
 
   @exclusivity(unchecked) private var plan: MessagePlan
-  private let simulation: Simulation
+  let simulation: Simulation
   private let ledger: DeliveryLedger = DeliveryLedger()
   private let members: MessageMembers
   private let operations: MessageOperator

@@ -287,6 +287,13 @@ struct OneHopTests {
     #expect(ways == [.oneHop, .tree, .oneHop, .tree, .oneHop, .tree, .oneHop])
   }
 
+  @Test func `the documented mark is written and read`() throws {
+    let mark = OneHopMark(298..<301)
+    let bytes = written { mark.write(to: &$0) }
+    #expect(documentedVectors("vectors marks") == ["one-hop": bytes])
+    #expect(try read(Array(bytes.dropFirst())) { try OneHopMark(from: &$0) } == mark)
+  }
+
   @Test(arguments: [[0, 1], [1, 0], [2, 3], [5]] as [[UInt8]])
   func `a mark without valid numbers is refused`(bytes: [UInt8]) {
     #expect(throws: DecodeError.self) {
