@@ -171,7 +171,8 @@ struct MessagePlan {
     let names = orders.map { "\($0)" }.joined(separator: ", ")
     return ["network: delay \(delay), loss \(network.loss), links \(link); orders \(names)"]
       + [
-        "\(neighbours) neighbours" + (relay.map { "; member \($0.sender) reaches only \($0.through)" } ?? "")
+        "logs of \(configuration.logMessages) messages, \(neighbours) neighbours"
+          + (relay.map { "; member \($0.sender) reaches only \($0.through)" } ?? "")
       ]
       + members.enumerated().map { index, member in
         "member \(index): \(member.text)"

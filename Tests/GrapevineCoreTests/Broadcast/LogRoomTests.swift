@@ -65,6 +65,51 @@ struct LogRoomTests {
     #expect(requested.first == 200)
   }
 
+  /// A member whose log of 256 messages is full, apart from its reserve, of messages that its second neighbour lacks.
+  private func crowded() throws -> Stage {
+    var configuration = World.small
+    (configuration.logMessages, configuration.logBytes) = (256, 1 << 20)
+    var stage = try Stage(configuration)
+    try stage.add(2)
+    stage.pass(300)
+    for sequence in 1...60 as ClosedRange<UInt64> {
+      for origin in 70...73 as ClosedRange<UInt64> {
+        stage.send(0, .forwarded(origin, sequence, "unconfirmed", hops: 1))
+      }
+    }
+    #expect(stage.member.counters.deferred > 0)
+    return stage
+  }
+
+  @Test("a stream that has nothing in a crowded log gets a thirty-second of the log in a round trip")
+  func lagging() throws {
+    var stage = try crowded()
+    let (mark, before) = (stage.mark, stage.member.deliveries.count)
+    stage.send(0, Self.digest(floor: 100))
+    stage.pass(20)
+    let requested = stage.heard(0, since: mark).compactMap { message in
+      if case .request(Self.origin, _, let ranges) = message { ranges.last?.last } else { nil }
+    }
+    #expect(requested.first == 8)
+    for sequence in 1...8 as ClosedRange<UInt64> {
+      stage.send(0, .forwarded(Self.origin, sequence, "fetched", hops: 1))
+    }
+    #expect(stage.member.deliveries.count - before == 8)
+  }
+
+  @Test("streams that use the reserve of a crowded log leave room for a message of sixteen others")
+  func reserve() throws {
+    var stage = try crowded()
+    for origin in 80...83 as ClosedRange<UInt64> {
+      for sequence in 1...20 as ClosedRange<UInt64> {
+        stage.send(0, .forwarded(origin, sequence, "more", hops: 1))
+      }
+    }
+    let before = stage.member.deliveries.count
+    for origin in 200..<216 as Range<UInt64> { stage.send(0, .forwarded(origin, 1, "first", hops: 1)) }
+    #expect(stage.member.deliveries.count - before == 16)
+  }
+
   @Test("a sender passes a message that a neighbour lacks, and evicts nothing while the log has room")
   func history() throws {
     var stage = try Stage.withTwoNeighbours(logMessages: 64)

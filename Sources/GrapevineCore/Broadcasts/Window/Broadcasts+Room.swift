@@ -45,9 +45,8 @@ extension Broadcasts {
       let near = UInt64(min(store.log.messageCount, store.log.byteCount / max(1, length)) / 32)
       return sequence &- streams[place].floor <= near ? .others : .behindHole
     }
-    // Whether all that the log has of the stream are later ones.
-    let isAwaited = store[place].needed <= streams[place].ahead
-    return isAwaited ? LogPart(halves: .max, reserve: 0) : .others
+    let reserved: UInt64 = store.reservedRoom(for: UInt64(length), of: place, ahead: streams[place].ahead)
+    return reserved > 0 ? LogPart(halves: .max, reserve: 0) : .others
   }
 
   /// Frees room in the log, and returns how many missing messages of a stream fit, at least one. More would be sent in vain.
@@ -67,7 +66,8 @@ extension Broadcasts {
     let room = min(
       room(free.messages, of: messages, used: stream.needed),
       room(free.bytes, of: bytes, used: stream.neededBytes) / size)
-    return max(1, room / UInt64(max(1, recovery.incompleteCount)))
+    let reserved: UInt64 = store.reservedRoom(for: size, of: place, ahead: streams[place].ahead)
+    return max(1, reserved, room / UInt64(max(1, recovery.incompleteCount)))
   }
 
   /// Moves the first needed messages to the end of the log, to reach those behind them.

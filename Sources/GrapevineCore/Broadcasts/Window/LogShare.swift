@@ -80,6 +80,25 @@ extension MessageStore {
       && UInt64(self[place].neededBytes) &* 2 <= part.halves &* free.bytes
   }
 
+  /// Returns how many next messages of a stream may use the eighth of the log that `LogPart.others` leaves free.
+  ///
+  /// Half of that reserve is for streams of which neighbours lack few messages, since full logs elsewhere wait for these streams.
+  /// With a single message each, they would advance by one in a round trip, whatever the size of the log. The other half keeps room
+  /// for one message of each stream.
+  ///
+  /// - Parameter ahead: The stream's messages behind a missing one.
+  @inline(__always)
+  func reservedRoom(for length: UInt64, of place: Int, ahead: UInt32) -> UInt64 {
+    func spare(_ free: UInt64, of all: Int) -> UInt64 {
+      min(free, UInt64(all) / 8) - min(free, UInt64(all) / 16)
+    }
+    let messages: UInt64 = spare(log.free.messages, of: log.messageCount)
+    let share: UInt64 = max(1, min(messages, spare(log.free.bytes, of: log.byteCount) / max(1, length)))
+    let unconfirmed: UInt32 = self[place].needed - min(self[place].needed, ahead)
+    // Each message counts against the share, and also makes the share smaller.
+    return (share - min(share, UInt64(unconfirmed)) + 1) / 2
+  }
+
   /// Whether the log accepts messages behind a stream's first missing one.
   func hasRoomBehindHole(in place: Int) -> Bool { hasShare(of: place, .behindHole) }
 }
