@@ -7,12 +7,13 @@ extension Node {
   public mutating func flush(now: Instant, into effects: inout Effects) -> Bool {
     guard lifecycle != .destroyed else { return false }
     let first = takeTurn()
-    if broadcasts.oneHop.queue.takeProbes() || lane.isAwake && lane.broadcasts.oneHop.queue.takeProbes() {
-      for slot in links.up { links[slot].watch.wantSample() }
-    }
     if !broadcasts.pushes.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
     guard !limits.isOn else { return flushByKind(from: first, now: now, into: &effects) }
     guard !flushLinks(from: first, now: now, into: &effects) else { return true }
+    if broadcasts.oneHop.queue.takeProbes() || lane.isAwake && lane.broadcasts.oneHop.queue.takeProbes() {
+      for slot in links.up { links[slot].watch.needsProbe = true }
+      guard !flushLinks(from: first, now: now, into: &effects) else { return true }
+    }
     membership.didFlush(links.up, now: now)
     guard direct.hasFrames(now: now) else { return false }
     return direct.flush(ownID: membership.own.id, now: now, counters: &counters, into: &effects)

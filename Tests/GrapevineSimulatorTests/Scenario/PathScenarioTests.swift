@@ -50,12 +50,15 @@ struct PathScenarioTests {
       (0.98...1.01).contains(load.goodput * load.overhead / 125_000) && load.overhead > 1.028, "\(load)")
   }
 
-  @Test(arguments: [1, 2, 7])
-  func `short bursts leave a thin uplink once, although it is idle between them`(pause: Int) throws {
-    // A copy of a burst takes 58 ms.
-    let bursts = (0..<60).map { "at \(10 + $0 * pause)s broadcast 7 from 1 size 1000\n" }
-    let cluster = "nodes 6\nlatency fixed 50us\naccess 1 up 1Mbit/s delay 10ms\nat 0s join 1\nat 1s join\n"
-    let report = try report(cluster + bursts.joined() + "expect reach 85% within 100ms\n")
+  @Test(arguments: [(nodes: 6, burst: 7, limit: 100), (nodes: 3, burst: 5, limit: 60)], [1, 2, 7])
+  func `short bursts leave a thin uplink once, although it is idle between them`(
+    _ load: (nodes: Int, burst: Int, limit: Int), pause: Int
+  ) throws {
+    // A copy of a message takes 8.3 ms.
+    let bursts = (0..<60).map { "at \(10 + $0 * pause)s broadcast \(load.burst) from 1 size 1000\n" }
+    let cluster = "nodes \(load.nodes)\nlatency fixed 50us\naccess 1 up 1Mbit/s delay 10ms\n"
+    let joins = "at 0s join 1\nat 1s join\n"
+    let report = try report(cluster + joins + bursts.joined() + "expect reach 85% within \(load.limit)ms\n")
     #expect(report.holds, "\(report.verdicts)")
   }
 

@@ -4,7 +4,7 @@
 struct ReportWatch: BitwiseCopyable {
   /// Whether the other end may delay reports for long, because it expects more frames.
   var expectsLateReports: Bool = false
-  /// Whether the next frame must carry a probe, because a report is overdue.
+  /// Whether the next frame must carry a probe: a report is overdue, or `QueueCheck` asks.
   var needsProbe: Bool = false
   /// Whether the next sample is passed on to the node's other parts.
   fileprivate var isSampleWanted: Bool = false
@@ -16,9 +16,6 @@ struct ReportWatch: BitwiseCopyable {
 
   /// Begins the wait anew.
   mutating func restart(now: Instant) { since = now }
-
-  /// Adds a probe to the next frame that elicits a report.
-  mutating func wantSample() { wantedAt = Instant() }
 }
 
 /// What the node's other parts learn from a report.
