@@ -39,7 +39,7 @@ struct LatenessTests {
   @Test func `a member behind a slow port gets few second copies of the floods of others`() throws {
     var port = AccessLink()
     port.down = Bandwidth(bytesPerSecond: 2_500_000, queueBytes: 32_000)
-    let duplicates = try (1...3 as ClosedRange<UInt64>).map { seed in
+    let duplicates = try (1...16 as ClosedRange<UInt64>).map { seed in
       let simulation = try cluster(9, seed: seed, Self.near)
       simulation.place(8, at: Site(port))
       for sender in 0..<8 { flood(2_000, bytes: 1_000, from: sender, in: simulation) }
@@ -47,8 +47,8 @@ struct LatenessTests {
       #expect(simulation.counters(of: 8).deliveries == 16_000)
       return simulation.counters(of: 8).duplicates
     }
-    // Most of them arrive while it is not yet a leaf of the tree.
-    let share = Double(duplicates.reduce(0, +)) / 48_000
+    // Most of them arrive while it is not yet a leaf of the tree. Single runs differ widely.
+    let share = Double(duplicates.reduce(0, +)) / Double(16_000 * duplicates.count)
     #expect(share < 0.3)
   }
 
