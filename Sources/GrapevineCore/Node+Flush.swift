@@ -10,8 +10,10 @@ extension Node {
     if !broadcasts.pushes.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
     guard !limits.isOn else { return flushByKind(from: first, now: now, into: &effects) }
     guard !flushLinks(from: first, now: now, into: &effects) else { return true }
-    if broadcasts.oneHop.queue.takeProbes() || lane.isAwake && lane.broadcasts.oneHop.queue.takeProbes() {
-      for slot in links.up { links[slot].watch.needsProbe = true }
+    let probed: SlotSet =
+      broadcasts.takeProbes(links) | (lane.isAwake ? lane.broadcasts.takeProbes(links) : [])
+    if !probed.isEmpty {
+      for slot in probed { links[slot].watch.needsProbe = true }
       guard !flushLinks(from: first, now: now, into: &effects) else { return true }
     }
     membership.didFlush(links.up, now: now)

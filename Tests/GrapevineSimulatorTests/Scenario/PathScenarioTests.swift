@@ -50,7 +50,10 @@ struct PathScenarioTests {
       (0.98...1.01).contains(load.goodput * load.overhead / 125_000) && load.overhead > 1.028, "\(load)")
   }
 
-  @Test(arguments: [(nodes: 6, burst: 7, limit: 100), (nodes: 3, burst: 5, limit: 60)], [1, 2, 7])
+  @Test(
+    arguments: [
+      (nodes: 6, burst: 7, limit: 100), (nodes: 3, burst: 5, limit: 60), (nodes: 3, burst: 9, limit: 100),
+    ], [1, 2, 7])
   func `short bursts leave a thin uplink once, although it is idle between them`(
     _ load: (nodes: Int, burst: Int, limit: Int), pause: Int
   ) throws {

@@ -50,6 +50,15 @@ extension Broadcasts {
       && entry.sentAt.age(at: now) >= Uplink.longWait / 2 + 2 * links[slot].path.roundTrip.least
   }
 
+  /// Returns the links whose copies have left, and that need a probe behind them.
+  @inline(__always)
+  mutating func takeProbes(_ links: borrowing Links) -> SlotSet {
+    guard !oneHop.queue.owed.isEmpty else { return [] }
+    var waiting: SlotSet = []
+    for slot in oneHop.queue.owed & links.up where hasPush(slot, links) { waiting.insert(slot) }
+    return oneHop.queue.takeProbes(waiting: waiting) & links.up
+  }
+
   /// Schedules the shaping of the tree. Members have their turns in the order of their ids.
   mutating func didChangeTree(_ links: borrowing Links, now: Instant) {
     let rank: Int = links.up.count { links[$0].peer < links.identity }

@@ -5,14 +5,15 @@
 
 /// The evidence of a queue at a sender's uplink.
 struct QueueCheck {
-  /// The links with a late answer since `confirmingAt`, and those of them whose probe left at that time.
+  /// The links with a late answer since `confirmingAt`, and those of them whose probe followed the copies of that time.
   private var late: SlotSet = []
   private var confirmed: SlotSet = []
   /// When late answers last asked for probes.
   private var confirmingAt = Instant()
   /// The messages that were part of a burst, and the end of the interval in which they count.
   private var burst: (count: UInt32, until: Instant) = (0, Instant())
-  private var owesProbes: Bool = false
+  /// The links that need a probe behind their copies.
+  private(set) var owed: SlotSet = []
 
   /// The delay that shows no queue. Chosen here: beyond the noise of radios, and about what a detour costs.
   private static var tolerance: Nanoseconds { 2 * RoundTrip.greatestNoise }
@@ -25,23 +26,25 @@ struct QueueCheck {
   /// Records that copies are about to leave on all links.
   mutating func willSend(isBurst: Bool, now: Instant) {
     // The first copies of a burst may leave before it shows, so the burst gets probes too.
-    if late.count > 1 { (late, confirmed, confirmingAt, burst.until, owesProbes) = ([], [], now, now, true) }
+    if late.count > 1 { (late, confirmed, confirmingAt, burst.until, owed) = ([], [], now, now, ~[]) }
     guard isBurst else { return }
     if now >= burst.until { burst = (0, now + Self.interval) }
     burst.count &+= 1
     // The end of a burst is unknown. Probes at each doubling follow half of it at least.
-    if burst.count.nonzeroBitCount == 1 { owesProbes = true }
+    if burst.count.nonzeroBitCount == 1 { owed = ~[] }
   }
 
-  /// Returns whether each link needs a probe, now that the copies have left.
-  @inline(__always)
-  mutating func takeProbes() -> Bool { exchange(&owesProbes, with: false) }
+  /// Returns the links that need a probe now.
+  ///
+  /// - Parameter waiting: The links with copies that have not left. A probe is not paced, and would overtake them.
+  mutating func takeProbes(waiting: SlotSet) -> SlotSet { exchange(&owed, with: owed & waiting) - waiting }
 
   /// Records the last sample of a link.
   mutating func didMeasure(_ roundTrip: RoundTrip, on slot: Int, now: Instant) {
     let earliest: Instant = confirmingAt + roundTrip.latest
     guard now >= earliest, roundTrip.latest > roundTrip.least * 3 / 2 + Self.tolerance else { return }
     late.insert(slot)
-    if now < earliest + Self.tolerance { confirmed.insert(slot) }
+    // Pacing spreads a window over four least round trips at most.
+    if now < earliest + Self.tolerance + 4 * roundTrip.least { confirmed.insert(slot) }
   }
 }
