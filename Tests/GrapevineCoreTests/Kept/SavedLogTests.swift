@@ -85,6 +85,35 @@ struct SavedLogTests {
       found == [.absent: [7, 7, 0, 1], .ofOthers: [7, 0, 7, 0], Memory.ofTheSender: [6, 0, 0, 0]][memory])
   }
 
+  @Test(arguments: [nil, 10_000])
+  func `dropped messages keep their age over a reboot, and are no loss to a later founder`(newest: Int?)
+    throws
+  {
+    let members = try world.cluster(2, configuration: World.small)
+    try world.send(5, of: [20], from: members[0])
+    world.run(200_000)
+    // These displace all messages of the first sender.
+    try world.send(200, of: [1_000], from: members[1])
+    let ended = try world.end(members[1])
+    world.crash(members[0])
+    var log: [UInt8] = []
+    let isSaved = members[1].node.saveLog(run: 1, newest: newest, now: world.now) { bytes in
+      log += bytes
+      return true
+    }
+    let founder = try world.add(3, id: 103, configuration: World.small)
+    world.join(founder, [])
+    world.run(30_000)
+    let keeper = try world.add(2, id: 102, configuration: World.small)
+    keeper.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: world.now)
+    let age = LogAge(least: 2 * World.second, isExact: false)
+    try #require(isSaved && keeper.restore(log, age: age, now: world.now) == .restored)
+    world.join(keeper, [founder.endpoint])
+    world.run(30_000)
+    let floor = founder.node.broadcasts.streams.floor(of: members[0].id.value)
+    #expect(floor == 5 && founder.settled(of: members[0]) == 0)
+  }
+
   @Test func `a smaller budget keeps the newest messages of a saved log`() throws {
     let members = try world.cluster(3, configuration: World.small.keeping(8 << 20))
     let away = try world.end(members[2])

@@ -93,6 +93,8 @@ extension Broadcasts {
     else { return nil }
     let (low, dropped): (UInt64, UInt64) = (record.name.sequence, store[place].droppedHigh)
     let end: UInt64 = min(store[place].departed.unkeptHigh, high.loadUnaligned(as: UInt64.self).bigEndian)
+    // After a reboot, only this age shows others that the dropped messages are history.
+    if low == dropped { store.didLearnAge(of: low, in: place, sentAt: sentAt) }
     guard low < end else { return nil }
     if low < dropped { store.reopen(after: low, of: place, sentAt: sentAt) }
     digests.announce(place, streams, links, now: now)

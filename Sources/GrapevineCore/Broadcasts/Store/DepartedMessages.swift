@@ -18,6 +18,12 @@ struct DepartedMessages: BitwiseCopyable {
   @inline(__always)
   mutating func date(_ high: UInt64, _ sentAt: CoarseTime) { if high > dated.high { dated = (high, sentAt) } }
 
+  /// Records the word of a neighbour or an earlier run, which may know an earlier time for the same messages.
+  mutating func didLearn(_ high: UInt64, sentAt: CoarseTime) {
+    if high > dated.high || high == dated.high && sentAt.isBefore(dated.sentAt) { dated = (high, sentAt) }
+    if high == dropped.high, sentAt.isBefore(dropped.sentAt) { dropped.sentAt = sentAt }
+  }
+
   /// Records that a message has moved from the log to the archive.
   @inline(__always)
   mutating func didArchive(_ sequence: UInt64, sentAt: CoarseTime) {

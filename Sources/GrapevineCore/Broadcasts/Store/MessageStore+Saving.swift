@@ -40,7 +40,8 @@ extension MessageStore {
     var lows: [UInt64: UInt64] = [:]
     for place in 0..<streams.placesUsed where streams[place].level == .reliable {
       let low: UInt64 = max(self[place].droppedHigh, place < cuts.count ? cuts[place].ofBudget : 0)
-      guard low < streams[place].floor else { continue }
+      // The next run also needs the age of a stream without messages.
+      guard low < streams[place].floor || run != nil && low > 0 else { continue }
       lows[streams[place].origin] = low
       let high: UInt64 = run == nil ? streams[place].floor : .max
       guard writeStream(place, (low, high), with: &writer, streams, now: now, to: output) else {

@@ -354,9 +354,9 @@ extension MessageStore {
     addGaps(gaps, of: place)
   }
 
-  /// Records a neighbour's word that the messages up to a number were sent by a time.
+  /// Records the word of a neighbour or an earlier run that the messages up to a number were sent by a time.
   mutating func didLearnAge(of sequence: UInt64, in place: Int, sentAt: CoarseTime) {
-    shares[place].departed.date(sequence, sentAt)
+    shares[place].departed.didLearn(sequence, sentAt: sentAt)
   }
 
   /// Returns a number, or the end of the gap that contains it.
