@@ -281,6 +281,25 @@ struct GapPollTests {
     #expect(stage.heard(0, since: mark).contains(.answer(PollAnswer(origin: 9, lacked: floor < 4 ? 4 : 5))))
   }
 
+  @Test func `a member that has stalled expects the messages of a new neighbour`() throws {
+    var stage = try Stage()
+    func answers(lacked: UInt64) -> Bool {
+      for slot in stage.member.node.links.up { stage.member.node.links[slot].handshake.level = .release6 }
+      let mark = stage.mark
+      stage.send(1, .question(origin: 9, floor: 0, [SequenceRange(first: 1, last: 4)]))
+      return stage.heard(1, since: mark).contains(.answer(PollAnswer(origin: 9, lacked: lacked)))
+    }
+    try stage.add(2)
+    stage.send(0, .digest(asking: false, [.init(9, floor: 4, available: 4)]))
+    stage.pass(11_000)
+    #expect(answers(lacked: 4))
+    try stage.add()
+    stage.send(2, .digest(asking: false, [.init(9, floor: 4, available: 4)]))
+    #expect(answers(lacked: 0))
+    stage.pass(11_000)
+    #expect(answers(lacked: 4))
+  }
+
   @Test func `a gap ends at a message that a neighbour has found by its own poll`() throws {
     world.latency = 300 * World.millisecond
     world.route = { Set([$0.source, $0.destination]) == [World.endpoint(2), World.endpoint(4)] ? nil : $0 }

@@ -69,11 +69,12 @@ extension Broadcasts {
   ) -> UInt64? {
     let stream: Stream = streams[place]
     // A member that has stalled holds nobody up. Chosen here: time for a gap of its own, and as long for the messages behind that.
-    let isFetching: Bool =
-      recovery[place].isIncomplete
-      && now.since(recovery[place].missingSince) < 2 * links.configuration.gapPatience.asNanoseconds
+    let patience: Nanoseconds = 2 * links.configuration.gapPatience.asNanoseconds
     var first: UInt64?
     for slot in links.up {
+      // The time without this link, as in a partition, is no stall.
+      let since: Instant = max(recovery[place].missingSince, links[slot].upSince)
+      let isFetching: Bool = recovery[place].isIncomplete && now.since(since) < patience
       if let next = recovery.firstFetched(of: place, in: range, from: slot, streams) {
         first = min(first ?? .max, next)
       }
