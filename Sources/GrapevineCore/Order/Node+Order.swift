@@ -127,7 +127,12 @@ extension Node {
     order.advance(
       broadcasts.streams, incomplete: broadcasts.recovery.places, now: now, counters: &counters,
       into: &effects, isAlone: links.up.isEmpty
-    ) { name in
+    ) { sender in
+      let place: Int? = broadcasts.streams.place(of: sender, .reliable)
+      return max(
+        place.map { broadcasts.streams[$0].lastActive } ?? Instant(),
+        links.slot(ofMember: sender).map { links[$0].lastHeard } ?? Instant())
+    } stalledSince: { name in
       let sender: RunStatus.Kind = membership.status(ofRun: name.origin).kind
       guard sender != .present else { return .never }
       guard name != OrderKeeper.content(of: name) else { return transfers.stalledSince(name, on: links.up) }

@@ -169,7 +169,8 @@ extension OrderKeeper {
   /// Handles the retries and timeouts of held-back messages.
   mutating func advance(
     _ streams: borrowing StreamTable, incomplete: StreamPlaces, now: Instant, counters: inout Counters,
-    into effects: inout Effects, isAlone: Bool, stalledSince: (MessageName) -> Instant
+    into effects: inout Effects, isAlone: Bool, heardAt: (UInt64) -> Instant,
+    stalledSince: (MessageName) -> Instant
   ) {
     looksBefore = looks
     if now >= limits.shrinkAt, held.ready == nil { shrink(now: now) }
@@ -182,7 +183,8 @@ extension OrderKeeper {
     while retryAt == .never, held.ready == nil, let oldest = held.oldest,
       now >= patience.deadline(heldAt: held[oldest].heldAt)
     {
-      patience.endWaits(in: &held, streams, isAlone: isAlone, now: now, stalledSince: stalledSince)
+      patience.endWaits(
+        in: &held, streams, isAlone: isAlone, now: now, heardAt: heardAt, stalledSince: stalledSince)
       releaseReady(streams, counters: &counters, into: &effects)
     }
     if retryAt != .never { retryAt = now + Self.retryDelay }

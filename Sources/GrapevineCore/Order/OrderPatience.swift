@@ -6,7 +6,8 @@
 // - No neighbour has announced the missing message. Order waits as long as recovery would.
 // - This node has no neighbour to ask. Order waits as long as others keep messages.
 // - Another sender has gone on without the missing message, and its own messages wait for those behind the hole. Members with a
-//   timeout do that, and so does a new run. The sign of this case is that its traffic arrives while the hole stays.
+//   timeout do that, and so do a new run and a member without the topic of a large message. The sign of this case is that the sender
+//   is heard while the hole stays.
 
 /// Decides which held messages go on without their dependencies.
 struct OrderPatience {
@@ -31,10 +32,12 @@ struct OrderPatience {
 
   /// Moves the messages whose wait is over to the ready queue, which must be empty.
   ///
-  /// - Parameter stalledSince: Returns since when nobody supplies a message whose sender is gone; otherwise `never`.
+  /// - Parameters:
+  ///   - heardAt: Returns when a sender's last message arrived, or the last frame of its link.
+  ///   - stalledSince: Returns since when nobody supplies a message whose sender is gone; otherwise `never`.
   mutating func endWaits(
     in held: inout HoldBack, _ streams: borrowing StreamTable, isAlone: Bool, now: Instant,
-    stalledSince: (MessageName) -> Instant
+    heardAt: (UInt64) -> Instant, stalledSince: (MessageName) -> Instant
   ) {
     guard let oldest = held.oldest else { return }
     guard followsRecovery else { return held.force(oldest) }
@@ -61,9 +64,7 @@ struct OrderPatience {
       var (seen, open): (Set<UInt64>, [UInt64]) = ([origin], time <= now ? [origin] : [])
       while let last = open.popLast() {
         for sender in followers[last] ?? [] where seen.insert(sender).inserted {
-          if let place = streams.place(of: sender, .reliable), streams[place].lastActive >= time {
-            return true
-          }
+          if heardAt(sender) >= time { return true }
           open.append(sender)
         }
       }

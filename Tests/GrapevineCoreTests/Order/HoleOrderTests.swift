@@ -122,6 +122,22 @@ struct HoleOrderTests {
     #expect((1...12).contains(try longestDelay(from: next, to: reader, seconds: 30)))
   }
 
+  @Test func `a neighbour's only message does not wait for a large one that the neighbour has passed over`()
+    throws
+  {
+    let (reader, quiet, dead) = (try start(1), try start(2), try start(3))
+    try Array("films".utf8).withUnsafeBytes { try reader.node.subscribe($0) }
+    world.run(10_000)
+    world.isLost = { $0.source == dead.endpoint && $0.bytes.count > 500 }
+    try world.send(1, of: [2_000_000], from: dead, every: 20, topic: "films", order: .causal)
+    try world.send(1, of: [20], from: dead, every: 200, order: .causal)
+    world.crash(dead)
+    try #require(quiet.deliveries.count == 1 && reader.deliveries.isEmpty)
+    try world.send(1, of: [20], from: quiet, order: .causal)
+    #expect(world.run(20_000) { reader.deliveries.count == 2 })
+    expect(reader.effects.missingContents?.first?.id.sequence == 1)
+  }
+
   @Test func `a lone survivor goes on when nobody can keep the message any more`() throws {
     let reader = try start(1)
     try leaveHole(900, from: try start(2))
