@@ -72,10 +72,14 @@ struct RequestRing<Element: BitwiseCopyable>: ~Copyable {
 
   /// Removes the matching requests of a link, and keeps the order of the others.
   func removeAll(on slot: Int, where matches: (Element) -> Bool) {
+    replaceAll(on: slot) { matches($0) ? nil : $0 }
+  }
+
+  /// Replaces each request of a link, and removes those without a replacement.
+  func replaceAll(on slot: Int, with replacement: (Element) -> Element?) {
     var kept = 0
     for step in 0..<Int(extents[slot].count) {
-      let element = elements[index(step, on: slot)]
-      guard !matches(element) else { continue }
+      guard let element = replacement(elements[index(step, on: slot)]) else { continue }
       elements[index(kept, on: slot)] = element
       kept += 1
     }

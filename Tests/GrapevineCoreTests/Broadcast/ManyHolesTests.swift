@@ -43,6 +43,24 @@ struct ManyHolesTests {
     #expect(newcomer.texts.sorted() == second.texts.sorted())
   }
 
+  @Test func `requested messages are not sent once the neighbour's floor has passed them`() throws {
+    var stage = try Stage(World.roomy)
+    try stage.world.send(200, of: [1_000], from: stage.member)
+    try stage.add()
+    let (origin, slot) = (stage.member.id.value, try #require(stage.member.node.links.up.first))
+    // The congestion window holds most of them back.
+    for last in [100, 150, 200] as [UInt64] {
+      stage.send(0, .request(origin: origin, floor: 0, [SequenceRange(first: 1, last: last)]))
+    }
+    stage.send(0, .digest(asking: false, [.init(origin, floor: 197, available: 197)]))
+    var queued: [UInt64] = []
+    while stage.member.node.broadcasts.pushes.hasRepairs(slot) {
+      queued.append(stage.member.node.broadcasts.pushes.firstRepair(on: slot).next)
+      stage.member.node.broadcasts.pushes.didRepair(on: slot)
+    }
+    #expect(queued == [198, 199, 200])
+  }
+
   @Test func `requests for many messages that nobody has back off`() throws {
     let (second, _) = try survivors(thirdGetsUpTo: 200)
     world.run(20_000)

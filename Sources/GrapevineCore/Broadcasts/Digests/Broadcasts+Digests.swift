@@ -184,6 +184,7 @@ extension Broadcasts {
         window.passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor, store, streams)
       }
       window.raiseFloor(of: place, on: slot, to: entry.floor, store, &streams, digests, links, now: now)
+      if pushes.hasRepairs(slot) { pushes.dropRepairs(of: place, through: entry.floor, on: slot) }
       if place == 0 { digests.didConfirmOwn(on: slot, now: now) }
     }
     window.reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, &store, &streams, links)

@@ -252,6 +252,15 @@ extension PushQueues {
     repairs[first: slot].offset = UInt32(truncatingIfNeeded: end)
   }
 
+  /// Drops the requested messages that a neighbour's floor has passed. Others have supplied them, or an overlapping request.
+  func dropRepairs(of place: Int, through floor: UInt64, on slot: Int) {
+    repairs.replaceAll(on: slot) { repair in
+      guard repair.stream == place, repair.next <= floor else { return repair }
+      return repair.last <= floor
+        ? nil : Repair(stream: repair.stream, next: floor + 1, last: repair.last, isHistory: repair.isHistory)
+    }
+  }
+
   /// Drops a neighbour's requests, which it repeats if it still lacks the messages.
   func dropRepairs(on slot: Int) { repairs.removeAll(on: slot) }
 }
