@@ -211,16 +211,25 @@ extension MessageVerdict {
     let bytes: Int = sums[traffic.upperBound] - sums[traffic.lowerBound] + 32 * traffic.count
     let backlog: Double = max(Double(bytes) / leastRate, Double(traffic.count) * entryTime)
     guard time > start.moved(by: Self.silenceLimit + backlog), !followsTransfer(message, life) else { return }
-    // The receiver's link has also carried the older messages that it still lacked.
-    let older: Int = (0..<traffic.lowerBound).reduce(0) { sum, index in
-      let arrival: Instant = history.lives[life][index].deliveredAt
-      return sum + (arrival > start && arrival <= time ? history.messages[index].shape.length : 0)
-    }
-    guard time > start.moved(by: Self.silenceLimit + backlog + Double(older) / leastRate) else { return }
+    let older: Double = olderBacklog(before: message, life, since: start)
+    guard time > start.moved(by: Self.silenceLimit + backlog + older) else { return }
     failures.add(
       .unheard,
       "member \(history.lives[life].member) got \(history.name(message)) at \(time.text); both were there from \(start.text)"
     )
+  }
+
+  /// Returns the seconds for the messages from before the aftermath that a member still lacked, and got ahead of a message.
+  private func olderBacklog(before message: Int, _ life: Int, since start: Instant) -> Double {
+    let (queuedAt, time): (Instant, Instant) = (
+      history.messages[message].queuedAt, history.lives[life][message].deliveredAt
+    )
+    let recent: Int = messages(in: queuedAt.moved(by: -Self.aftermath)...time).lowerBound
+    let bytes: Int = (0..<recent).reduce(0) { sum, index in
+      let arrival: Instant = history.lives[life][index].deliveredAt
+      return sum + (arrival > start && arrival <= time ? history.messages[index].shape.length : 0)
+    }
+    return Double(bytes) / (leastRate ?? .infinity)
   }
 
   /// Whether an ordered message came in the same second as an earlier one that had needed its time for its length.
@@ -245,7 +254,8 @@ extension MessageVerdict {
   {
     let (queuedAt, time) = (history.messages[message].queuedAt, history.lives[life][message].deliveredAt)
     guard time != .never, isPresent(life, during: queuedAt.moved(by: -Self.aftermath)...deadline),
-      !followsTransfer(message, life)
+      !followsTransfer(message, life),
+      time > deadline.moved(by: olderBacklog(before: message, life, since: queuedAt))
     else {
       return
     }
