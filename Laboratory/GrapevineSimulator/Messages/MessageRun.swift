@@ -62,8 +62,12 @@ final class MessageRun {
     let limit = Self.patience + Double(bytes) / plan.leastRate + readingTime
     // Repair gets a chance in the end.
     if plan.isHostile { simulation.at(end) { $0.model = .hostile(loss: 0.02) } }
-    while simulation.now <= end || !isComplete && simulation.now < end.moved(by: limit) { run(for: 1) }
-    run(for: Self.epilogue)
+    var isOpen: Bool { simulation.now <= end || !isComplete && simulation.now < end.moved(by: limit) }
+    // A delivery in the epilogue can make a message owed to the others.
+    repeat {
+      while isOpen { run(for: 1) }
+      run(for: Self.epilogue)
+    } while isOpen
     return report()
   }
 
