@@ -125,6 +125,22 @@ struct LeftBehindTests {
     #expect(members.map { isNamed($0, at: members[0]) } == members.map { $0 === sick })
   }
 
+  @Test func `a sender waits for its last neighbour while its messages queue for that link`() throws {
+    let members = try cluster(count: 3)
+    let (sender, last, sick) = (members[0], members[1], members[2])
+    sick.takesDeliveries = false
+    sick.effects.deliveries = DeliveryBuffer(messages: 2)
+    _ = send([1_000], from: sender, milliseconds: 8_000)
+    try #require(isNamed(sick, at: sender))
+    world.throttle(last, bytesPerSecond: 30_000)
+    let waits = send([1_000], from: sender, milliseconds: 20_000) { _ in
+      // As if the sick member waited for a further one, so that the sender does not count as the bottleneck.
+      guard let slot = sender.node.links.slot(ofMember: sick.id.value) else { return }
+      sender.node.broadcasts.window.onWaiting(slot, now: world.now)
+    }
+    #expect(!waits.isEmpty && !isNamed(last, at: sender))
+  }
+
   @Test func `members that are equally busy leave nobody behind`() throws {
     let members = try cluster(count: 5)
     for member in members.dropFirst() {

@@ -232,15 +232,15 @@ extension NeighbourWaits {
   ///
   /// - Parameters:
   ///   - isBehind: Whether this node lacks many messages itself.
-  ///   - isQueueing: Whether output waits for a neighbour that still answers.
+  ///   - queues: The neighbours that still answer, and for which output waits.
   /// - Returns: The neighbours that are slow.
-  mutating func judge(isBehind: Bool, isQueueing: Bool, _ links: borrowing Links, now: Instant) -> SlotSet {
+  mutating func judge(isBehind: Bool, queues: SlotSet, _ links: borrowing Links, now: Instant) -> SlotSet {
     let waiting: SlotSet = linked.reduce([]) { isWaiting($1, links, now: now) ? $0 | SlotSet($1) : $0 }
     let isBusy: Bool = isBehind && blockingOthers.isEmpty
     let wasPaused: Bool = isWatching && now.since(checkedAt) > 3 * Self.period
     let isBottleneck: Bool =
       isBusy || wasPaused
-      || isQueueing && waiting.isEmpty && linked.allSatisfy { records[$0].rounds.lateness > 0 }
+      || !queues.isEmpty && waiting.isEmpty && linked.allSatisfy { records[$0].rounds.lateness > 0 }
     var (slow, delaying): (SlotSet, SlotSet) = ([], [])
     for slot in linked {
       let rounds: ConfirmationRounds = records[slot].rounds
@@ -252,10 +252,12 @@ extension NeighbourWaits {
       if isLate && isForwarded || isStuck(slot, now: now) && blockingOthers.contains(slot) {
         delaying.insert(slot)
       }
+      // Without this neighbour, the log would drop messages that have not left this node.
+      let isLastWayOut: Bool = awaited == SlotSet(slot) && queues.contains(slot)
       if !rounds.isOverdue || isExcused || isAmongEquals(slot, besides: waiting) {
         records[slot].rounds.credit()
         if records[slot].rounds.overdue == 0 { leftBehind.remove(slot) }
-      } else if !isBottleneck, !waiting.contains(slot), blame(slot) {
+      } else if !isBottleneck, !isLastWayOut, !waiting.contains(slot), blame(slot) {
         slow.insert(slot)
       }
     }

@@ -69,15 +69,15 @@ extension Node {
   mutating func checkSlowNeighbours(now: Instant, into effects: inout Effects) {
     broadcasts.leaveLateParents(links, now: now)
     broadcasts.spareUplink(links, now: now)
-    var isQueueing: Bool = false
+    var queues: SlotSet = []
     for slot in links.up {
       measureWait(for: slot, now: now)
-      guard !isQueueing, !Uplink.isSilent(links[slot], now: now) else { continue }
-      isQueueing = broadcasts.hasPush(slot, links) || transfers.hasFragments(slot)
+      guard !Uplink.isSilent(links[slot], now: now) else { continue }
+      if broadcasts.hasPush(slot, links) || transfers.hasFragments(slot) { queues.insert(slot) }
     }
     let leftBehind: SlotSet = broadcasts.window.waits.leftBehind
     let slow: SlotSet = broadcasts.window.judge(
-      isBehind: broadcasts.lacksBacklog, isQueueing: isQueueing, &broadcasts.store, broadcasts.streams, links,
+      isBehind: broadcasts.lacksBacklog, queues: queues, &broadcasts.store, broadcasts.streams, links,
       now: now)
     if !(broadcasts.window.waits.leftBehind - leftBehind).isEmpty { transfers.leaveBehind(routes, now: now) }
     report(slow, now: now, into: &effects)

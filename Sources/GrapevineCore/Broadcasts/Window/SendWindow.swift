@@ -325,11 +325,11 @@ extension SendWindow {
 
   /// Returns the slow neighbours. A neighbour that has recovered may need any entry of the log.
   mutating func judge(
-    isBehind: Bool, isQueueing: Bool, _ store: inout MessageStore, _ streams: borrowing StreamTable,
+    isBehind: Bool, queues: SlotSet, _ store: inout MessageStore, _ streams: borrowing StreamTable,
     _ links: borrowing Links, now: Instant
   ) -> SlotSet {
     let awaited: SlotSet = waits.awaited
-    let slow: SlotSet = waits.judge(isBehind: isBehind, isQueueing: isQueueing, links, now: now)
+    let slow: SlotSet = waits.judge(isBehind: isBehind, queues: queues, links, now: now)
     if !(waits.awaited - awaited).isEmpty { forgetHeld(&store, streams) }
     return slow
   }
