@@ -281,6 +281,21 @@ struct GapPollTests {
     #expect(stage.heard(0, since: mark).contains(.answer(PollAnswer(origin: 9, lacked: floor < 4 ? 4 : 5))))
   }
 
+  @Test func `a killed member offers the messages that it has fetched again`() throws {
+    let members = try chain([World.small, World.small, World.small])
+    let away = try world.end(members[2])
+    try world.send(4, of: [30], from: members[0], every: 100)
+    let unread = [2, 3].map { MessageID(origin: members[0].id, sequence: $0) }
+    let taken = members[1].node.takenMessages(without: unread)
+    world.crash(members[1])
+    let next = try world.resume(EndedRun(number: 2, configuration: World.small, taken: taken), at: members[0])
+    world.run(2_000)
+    world.crash(members[0])
+    let back = try world.resume(away, at: next)
+    world.run(60_000)
+    #expect(back.deliveries.map(\.sequence).sorted() == [2, 3] && back.counters.messagesLost == 2)
+  }
+
   @Test func `a member that has stalled expects the messages of a new neighbour`() throws {
     var stage = try Stage()
     func answers(lacked: UInt64) -> Bool {

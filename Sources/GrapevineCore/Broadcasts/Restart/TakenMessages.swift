@@ -154,10 +154,10 @@ extension Broadcasts {
       guard streams.find(record.origin, .reliable) == nil,
         let place = streams.add(record.origin, .reliable, recalled: record, now: now)
       else { continue }
-      // None of it is in the log.
-      let high: UInt64 = max(origin.floor, origin.ranges.last?.upperBound ?? 0)
-      streams.raiseKnownHigh(of: place, to: high)
-      store.didPass(through: high, of: place, sentAt: recordedAt)
+      streams.raiseKnownHigh(of: place, to: max(origin.floor, origin.ranges.last?.upperBound ?? 0))
+      // None of it is in the log. The messages between the ranges will be, and neighbours may need them.
+      store.didPass(through: origin.floor, of: place, sentAt: recordedAt)
+      for range in origin.ranges { store.didSkip(range, except: [], of: place, sentAt: recordedAt) }
       streams.recalled.add(origin.ranges, of: record.origin)
       streams.absorbRecalled(place)
     }
