@@ -65,27 +65,6 @@ struct PathScenarioTests {
     #expect(report.holds, "\(report.verdicts)")
   }
 
-  @Test(arguments: [12, 50], 1...6 as ClosedRange<UInt64>)
-  func `a sender that fills half of its thin uplink recovers from trying one hop`(queue: Int, seed: UInt64)
-    throws
-  {
-    // `send` selects the default log, with which this traffic is light.
-    let text = """
-      nodes 5
-      latency fixed 50us
-      access 1 up 1Mbit/s queue \(queue)kB delay 10ms
-      access 4 delay 10ms
-      at 0s join 1
-      at 1s join
-      at 3s send 1
-      at 4s broadcast 250 from 5 over 5s
-      at 10s broadcast 3600 from 1 over 60s size 1000
-      expect reach 75% within 150ms
-      """
-    let report = try Shipped.read(Array(text.utf8)).run(seed: seed)
-    #expect(report.holds, "\(report.verdicts)")
-  }
-
   @Test func `other broadcasts do not count as the load`() throws {
     let text =
       "nodes 2\naccess 1 up 1Mbit/s\nat 0s join 1\nat 1s join\nat 3s broadcast 6 from 1\nat 5s send 1 size 1MB\n"

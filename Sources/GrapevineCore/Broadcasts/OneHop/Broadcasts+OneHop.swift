@@ -34,10 +34,12 @@ extension Broadcasts {
     }
   }
 
-  /// Makes this sender a leaf, and keeps it one. The neighbours that miss its late copies would else graft it.
+  /// Makes this sender a leaf, since the tree would else put as many copies into its uplink.
   private mutating func keepOneLink(_ links: borrowing Links, now: Instant) {
-    guard let kept = tree.eager.max(by: { links[$0].lastHeard < links[$1].lastHeard }) else { return }
-    cancelPushes(on: tree.didMeetThinUplink(keeping: kept, links, now: now))
+    guard tree.eager.count > 1, let kept = tree.eager.max(by: { links[$0].lastHeard < links[$1].lastHeard })
+    else { return }
+    cancelPushes(
+      on: tree.didWaitOnAll(fastest: kept, awaited: window.waits.awaited, &generator, links, now: now))
   }
 
   /// Whether pushes wait for a neighbour that answers, and for longer than a light burst does.

@@ -477,22 +477,11 @@ extension Plumtree {
       graft(other)
       return []
     }
-    return didMeetThinUplink(keeping: fastest, links, now: now)
-  }
-
-  /// Prunes all links but one, and refuses further links while the uplink counts as thin.
-  mutating func didMeetThinUplink(keeping kept: Int, _ links: borrowing Links, now: Instant) -> Pruned {
     uplink.didWait(now: now)
     guard uplink.unserved.isEmpty else { return [] }
     var pruned: Pruned = []
-    for slot in eager - links.surroundings.bridges where slot != kept { pruned |= prune(slot, now: now) }
+    for slot in eager - links.surroundings.bridges where slot != fastest { pruned |= prune(slot, now: now) }
     return pruned
-  }
-
-  /// Repeats the PRUNE of a spared neighbour that requests our messages. The answer would otherwise make the link eager at its end
-  /// alone. The neighbour would take every later message for a lost push, and request it here too.
-  mutating func willRepairOwn(on slot: Int, now: Instant) {
-    if uplink.spares(slot, now: now), !isEager(slot) { _ = prune(slot, now: now) }
   }
 
   /// Grafts the neighbours that have not got as far as we had sent a while ago.
@@ -518,17 +507,13 @@ extension Plumtree {
     links[slot].peer == streams[place].origin && states[slot].hops == GossipHeader.hopsLimit
   }
 
-  /// Returns the link to a stream's origin, while that origin is sparing.
-  func sparingOrigin(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> Int? {
-    links.up.first { isSparing($0, place, streams, links) }
-  }
-
   /// Returns the messages of a stream that one request may name. While its origin is sparing, that is few: a request cannot be
   /// withdrawn, and the origin may turn out to be faster. Chosen here: half a second of datagrams at 1 Mbit/s.
   func requestLimit(
     _ place: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable, _ links: borrowing Links
   ) -> UInt64 {
     let bytes: UInt64 = 64 << 10
-    return sparingOrigin(of: place, streams, links) != nil ? max(1, bytes / store.log.meanSize) : .max
+    return links.up.contains { isSparing($0, place, streams, links) }
+      ? max(1, bytes / store.log.meanSize) : .max
   }
 }

@@ -10,8 +10,6 @@ struct Uplink {
   /// The neighbours that get their own copy.
   private(set) var unserved: SlotSet = []
   private var thinUntil: Instant = Instant()
-  /// Whether pushes waited again soon after the uplink had stopped counting as thin.
-  private var isConfirmed: Bool = false
   /// When the neighbours are checked next, and the last message that had left at the check before.
   private var checkAt: Instant = Instant()
   private var sent: UInt64 = 0
@@ -42,13 +40,8 @@ struct Uplink {
 
   /// Records that pushes wait on all links of the tree.
   mutating func didWait(now: Instant) {
-    if !isThin(now: now) {
-      let isSoon: Bool = thinUntil != Instant() && now < thinUntil + 2 * DigestPace.caution
-      self = Uplink()
-      isConfirmed = isSoon
-    }
-    // A single copy does not wait, so only a trial shows that the uplink is still thin. Chosen here: one in a few minutes.
-    thinUntil = now + (isConfirmed && unserved.isEmpty ? 16 : 1) * DigestPace.caution
+    if !isThin(now: now) { self = Uplink() }
+    thinUntil = now + DigestPace.caution
   }
 
   /// Returns the last message that had left a period ago; nil before that period is over.
