@@ -315,6 +315,21 @@ struct GapPollTests {
     #expect(answers(lacked: 4))
   }
 
+  @Test func `a member that is slowly fetching the messages behind a hole expects the rest`() throws {
+    var stage = try Stage()
+    try stage.add(2)
+    for slot in stage.member.node.links.up { stage.member.node.links[slot].handshake.level = .release6 }
+    stage.send(0, .digest(asking: false, [.init(9, floor: 20, available: 19)]))
+    for sequence: UInt64 in 2...13 {
+      stage.pass(1_000)
+      stage.send(0, .forwarded(9, sequence, "slow", hops: 1))
+    }
+    let mark = stage.mark
+    stage.send(1, .question(origin: 9, floor: 13, [SequenceRange(first: 14, last: 20)]))
+    #expect(stage.member.gaps.isEmpty)
+    #expect(stage.heard(1, since: mark).contains(.answer(PollAnswer(origin: 9, lacked: 13))))
+  }
+
   @Test func `a gap ends at a message that a neighbour has found by its own poll`() throws {
     world.latency = 300 * World.millisecond
     world.route = { Set([$0.source, $0.destination]) == [World.endpoint(2), World.endpoint(4)] ? nil : $0 }

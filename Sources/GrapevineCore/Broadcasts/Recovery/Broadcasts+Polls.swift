@@ -70,10 +70,12 @@ extension Broadcasts {
     let stream: Stream = streams[place]
     // A member that has stalled holds nobody up. Chosen here: time for a gap of its own, and as long for the messages behind that.
     let patience: Nanoseconds = 2 * links.configuration.gapPatience.asNanoseconds
+    // A slow link may take longer than that for the requested messages behind a hole.
+    let progressAt: Instant = max(recovery[place].missingSince, recovery[place].lastRequest.answeredAt)
     var first: UInt64?
     for slot in links.up {
       // The time without this link, as in a partition, is no stall.
-      let since: Instant = max(recovery[place].missingSince, links[slot].upSince)
+      let since: Instant = max(progressAt, links[slot].upSince)
       let isFetching: Bool = recovery[place].isIncomplete && now.since(since) < patience
       if let next = recovery.firstFetched(of: place, in: range, from: slot, streams) {
         first = min(first ?? .max, next)

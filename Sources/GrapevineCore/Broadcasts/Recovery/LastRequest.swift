@@ -4,6 +4,8 @@
 struct LastRequest: BitwiseCopyable {
   /// The last number requested.
   private(set) var through: UInt64 = 0
+  /// When a requested message last arrived.
+  private(set) var answeredAt = Instant()
   /// When the first missing message counts as lost, if later ones of the answer still arrive.
   private var lostAt: Instant = Instant()
   /// The number up to which the answer has left holes that are to be requested again; 0 for none.
@@ -27,6 +29,7 @@ struct LastRequest: BitwiseCopyable {
   /// - Parameter passing: Its number, if it has passed the first missing one and the answer is not complete.
   /// - Returns: Whether the holes before it are to be requested now.
   mutating func didArrive(passing: UInt64?, now: Instant) -> Bool {
+    answeredAt = now
     lostThrough = isCut || now < lostAt ? 0 : passing ?? 0
     return lostThrough > 0
   }
