@@ -110,9 +110,8 @@ extension Node {
     tuples.follow(links[slot].path, on: slot)
     if findings.isMeasured { didMeasure(slot, now: now) }
     if findings.hasSample, links.reach.allowsOneHop {
-      let roundTrip: RoundTrip = links[slot].path.roundTrip
-      broadcasts.oneHop.queue.didMeasure(roundTrip, on: slot, now: now)
-      lane.broadcasts.oneHop.queue.didMeasure(roundTrip, on: slot, now: now)
+      broadcasts.oneHop.queue.didMeasure(links[slot].path, on: slot, now: now)
+      lane.broadcasts.oneHop.queue.didMeasure(links[slot].path, on: slot, now: now)
     }
     if findings.hasHole {
       broadcasts.didLoseFrame(on: slot, now: now)

@@ -11,6 +11,8 @@ struct RoundTrip: BitwiseCopyable {
   /// The least samples of this period and of the one before, and when this one ends.
   private var leasts: (now: Nanoseconds, before: Nanoseconds) = (.max, .max)
   private var periodEnd: Instant = Instant()
+  /// The least round trip before the route seemed to change in this period.
+  private var forgotten: Nanoseconds = .max
   /// The smoothed amount by which a sample is below the one before. A queue that fills only raises samples; noise lowers
   /// them as often.
   private(set) var noise: Nanoseconds = 0
@@ -31,6 +33,9 @@ struct RoundTrip: BitwiseCopyable {
 
   /// The round trip of the empty path.
   var least: Nanoseconds { isMeasured ? min(leasts.now, leasts.before) : mean }
+
+  /// The same without recent changes of the route. A queue that fills at once looks like such a change.
+  var formerLeast: Nanoseconds { min(least, forgotten) }
 
   /// The time after which a datagram that the other end answers at once counts as lost (RFC 9002 §6.2.1).
   var timeout: Nanoseconds { max(Self.leastTimeout, mean &+ margin) }
@@ -66,7 +71,7 @@ struct RoundTrip: BitwiseCopyable {
   }
 
   /// Makes the last samples the least round trip, because the route has changed.
-  mutating func forgetLeast() { leasts = (min(latest, previous), .max) }
+  mutating func forgetLeast() { (forgotten, leasts) = (formerLeast, (min(latest, previous), .max)) }
 
   /// Adds a sample.
   mutating func add(_ time: Nanoseconds, now: Instant) {
@@ -80,7 +85,7 @@ struct RoundTrip: BitwiseCopyable {
       latest = sample
     }
     (previous, latest) = (latest, sample)
-    if now >= periodEnd { (leasts, periodEnd) = ((sample, leasts.now), now + Self.period) }
+    if now >= periodEnd { (leasts, periodEnd, forgotten) = ((sample, leasts.now), now + Self.period, .max) }
     leasts.now = min(leasts.now, sample)
   }
 }

@@ -65,6 +65,51 @@ struct PathScenarioTests {
     #expect(report.holds, "\(report.verdicts)")
   }
 
+  /// The last queue fills so fast that it looks like a longer route.
+  @Test(arguments: [(1_000, 12), (1_000, 50), (250, 20)], 1...4 as ClosedRange<UInt64>)
+  func `a sender that fills half of its thin uplink recovers from trying one hop`(
+    uplink: (kilobits: Int, queue: Int), seed: UInt64
+  ) throws {
+    // `send` selects the default log, with which this traffic is light. With odd seeds, the others keep talking.
+    let text = """
+      nodes 5
+      latency fixed 50us
+      access 1 up \(uplink.kilobits)kbit/s queue \(uplink.queue)kB delay 10ms
+      access 4 delay 10ms
+      at 0s join 1
+      at 1s join
+      at 3s send 1
+      at 4s broadcast \(seed.isMultiple(of: 2) ? "50 from 5 over 5s" : "330 from 5 over 66s")
+      at 10s broadcast \(uplink.kilobits * 18 / 5) from 1 over 60s size 1000
+      expect reach 75% within 200ms
+      """
+    let report = try Shipped.read(Array(text.utf8)).run(seed: seed)
+    #expect(report.holds, "\(report.verdicts)")
+  }
+
+  @Test(arguments: [
+    """
+    latency fixed 50us
+    access 1 up 10Mbit/s delay 10ms
+    access 4 delay 10ms
+    at 5s broadcast 1000 from 1 size 1000
+    at 25s broadcast 1000 from 1 size 1000
+    at 50s broadcast 4000 from 1 over 40s size 100
+    expect reach 60% within 25ms
+    """,
+    """
+    latency fixed 5ms
+    at 4s broadcast 800 from 5 over 40s size 400
+    at 15s latency fixed 150ms
+    expect reach 90% within 160ms
+    """,
+  ])
+  func `bursts, and a longer route under light traffic, keep no sender on the tree`(events: String) throws {
+    let text = "nodes 5\nat 0s join 1\nat 1s join\nat 3s send 1\n" + events
+    let report = try Shipped.read(Array(text.utf8)).run(seed: 1)
+    #expect(report.holds, "\(report.verdicts)")
+  }
+
   @Test func `other broadcasts do not count as the load`() throws {
     let text =
       "nodes 2\naccess 1 up 1Mbit/s\nat 0s join 1\nat 1s join\nat 3s broadcast 6 from 1\nat 5s send 1 size 1MB\n"

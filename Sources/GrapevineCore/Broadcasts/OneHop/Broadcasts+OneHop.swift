@@ -34,12 +34,14 @@ extension Broadcasts {
     }
   }
 
-  /// Makes this sender a leaf, since the tree would else put as many copies into its uplink.
+  /// Makes this sender a leaf, since the tree would else put as many copies into its uplink. After an overload it stays a leaf,
+  /// although the neighbours that miss its late copies graft it.
   private mutating func keepOneLink(_ links: borrowing Links, now: Instant) {
-    guard tree.eager.count > 1, let kept = tree.eager.max(by: { links[$0].lastHeard < links[$1].lastHeard })
+    let isOverloaded: Bool = links.up.count { QueueCheck.isBusy(links[$0].path) } > 1
+    guard isOverloaded || tree.eager.count > 1,
+      let kept = tree.eager.max(by: { links[$0].lastHeard < links[$1].lastHeard })
     else { return }
-    cancelPushes(
-      on: tree.didWaitOnAll(fastest: kept, awaited: window.waits.awaited, &generator, links, now: now))
+    cancelPushes(on: tree.didMeetThinUplink(keeping: kept, isOverloaded: isOverloaded, links, now: now))
   }
 
   /// Whether pushes wait for a neighbour that answers, and for longer than a light burst does.

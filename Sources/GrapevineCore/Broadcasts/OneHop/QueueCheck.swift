@@ -20,6 +20,10 @@ struct QueueCheck {
   /// The time after which a burst counts as new. Chosen here: a few answers in a second cost a link next to nothing.
   private static var interval: Nanoseconds { 1_000_000_000 }
 
+  /// Whether a link has enough bytes in flight to explain a queue. Chosen here: four links need a quarter of a second for
+  /// them at 250 kbit/s.
+  static func isBusy(_ path: borrowing Path) -> Bool { path.inFlight >= 2 << 10 }
+
   /// Whether the copies wait. A single queue may lead to a slow neighbour, which the tree would not help.
   var hasQueue: Bool { confirmed.count > 1 }
 
@@ -40,9 +44,11 @@ struct QueueCheck {
   mutating func takeProbes(waiting: SlotSet) -> SlotSet { exchange(&owed, with: owed & waiting) - waiting }
 
   /// Records the last sample of a link.
-  mutating func didMeasure(_ roundTrip: RoundTrip, on slot: Int, now: Instant) {
+  mutating func didMeasure(_ path: borrowing Path, on slot: Int, now: Instant) {
+    let roundTrip: RoundTrip = path.roundTrip
     let earliest: Instant = confirmingAt + roundTrip.latest
-    guard now >= earliest, roundTrip.latest > roundTrip.least * 3 / 2 + Self.tolerance else { return }
+    let least: Nanoseconds = Self.isBusy(path) ? roundTrip.formerLeast : roundTrip.least
+    guard now >= earliest, roundTrip.latest > least * 3 / 2 + Self.tolerance else { return }
     late.insert(slot)
     // Pacing spreads a window over four least round trips at most.
     if now < earliest + Self.tolerance + 4 * roundTrip.least { confirmed.insert(slot) }

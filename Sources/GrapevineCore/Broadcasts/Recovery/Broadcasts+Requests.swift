@@ -131,6 +131,7 @@ extension Broadcasts {
     let head: RequestHead = try RequestHead(from: &cursor)
     var position: UInt64 = head.floor
     let place = requestedStream(head.origin, from: slot, links, now: now, counters: &counters)
+    if place == 0 { tree.willRepairOwn(on: slot, now: now) }
     for _ in 0..<head.ranges {
       let range = try SequenceRange(after: &position, from: &cursor)
       guard let place else { continue }

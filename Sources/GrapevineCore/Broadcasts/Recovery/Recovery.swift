@@ -297,6 +297,13 @@ extension Recovery {
       let offers: SlotSet = supply.others & supply.forgetful
       return offers.isEmpty || isHasty ? supply.hopefuls : offers
     }
+    // An origin with a thin uplink is asked last, even as a parent: its answers would fill its queue.
+    if let origin = tree.sparingOrigin(of: place, streams, links),
+      case let others = supply.holders - SlotSet(origin) - tree.far(links),
+      !others.isEmpty, searches[place].requests.count < Self.fruitlessLimit
+    {
+      return others
+    }
     let parents: SlotSet = (supply.holders | supply.hopefuls) & tree.pushers(of: place, streams, links)
     guard parents.isEmpty || !isQueued(place, streams, tree, links, now: now) else { return parents }
     return supply.holders.isEmpty ? supply.hopefuls : supply.holders

@@ -64,7 +64,7 @@ extension Broadcasts {
   mutating func spareUplink(_ links: borrowing Links, now: Instant) {
     guard store[0].needed > 0, strategy == .plumtree, !oneHop.isActive else { return }
     pruneForUplink(links, now: now)
-    if tree.uplink.isThin(now: now) { tree.graftUnserved(streams, pushes, window, links, now: now) }
+    if tree.uplink.isThin(now: now) { tree.graftUnserved(streams, window, links, now: now) }
     followTree(links, now: now)
   }
 

@@ -31,6 +31,8 @@ struct Plumtree: ~Copyable {
   struct Link: BitwiseCopyable {
     /// The hops that the other end last announced a message with: how far it is from their origins.
     var hops: UInt8 = GossipHeader.hopsLimit
+    /// Whether the other end has a thin uplink, and wants others to be asked for its own messages.
+    var isSparing: Bool = false
     /// When a PRUNE was last sent or received, and when we last sent a request.
     var prunedAt = Instant()
     var askedAt = Instant()
@@ -344,6 +346,9 @@ extension Plumtree {
     _ links: borrowing Links, now: Instant
   ) -> Pruned {
     states[slot].hops = entry.hops
+    if entry.origin == links[slot].peer {
+      states[slot].isSparing = entry.hops == GossipHeader.hopsLimit && entry.available > 0
+    }
     guard isUsed, !(eager | sets.quiet).contains(slot),
       let index = store.log.find(stream: place, sequence: entry.floor)
     else { return [] }
@@ -477,34 +482,57 @@ extension Plumtree {
       graft(other)
       return []
     }
-    uplink.didWait(now: now)
-    guard uplink.unserved.isEmpty else { return [] }
+    return didMeetThinUplink(keeping: fastest, isOverloaded: false, links, now: now)
+  }
+
+  /// Prunes all links but one, and refuses further links while the uplink counts as thin.
+  mutating func didMeetThinUplink(
+    keeping kept: Int, isOverloaded: Bool, _ links: borrowing Links, now: Instant
+  ) -> Pruned {
+    uplink.didWait(isOverloaded: isOverloaded, now: now)
+    return uplink.unserved.isEmpty ? pruneAll(but: kept, links, now: now) : []
+  }
+
+  /// Makes this node a leaf, apart from its bridges to other regions.
+  mutating func pruneAll(but kept: Int, _ links: borrowing Links, now: Instant) -> Pruned {
     var pruned: Pruned = []
-    for slot in eager - links.surroundings.bridges where slot != fastest { pruned |= prune(slot, now: now) }
+    for slot in eager - links.surroundings.bridges where slot != kept { pruned |= prune(slot, now: now) }
     return pruned
   }
 
-  /// Grafts the neighbours that have not got as far as we had sent a while ago.
+  /// Repeats the PRUNE of a spared neighbour that requests our messages. The answer would otherwise make the link eager at its end
+  /// alone. The neighbour would take every later message for a lost push, and request it here too.
+  mutating func willRepairOwn(on slot: Int, now: Instant) {
+    if uplink.spares(slot, now: now), !isEager(slot) { _ = prune(slot, now: now) }
+  }
+
+  /// Grafts the neighbours that have not got as far as the tree's neighbours had a while ago. Messages that have left this node
+  /// are no measure: they may still wait in its router, where further copies would only delay them.
   mutating func graftUnserved(
-    _ streams: borrowing StreamTable, _ pushes: borrowing PushQueues, _ window: borrowing SendWindow,
-    _ links: borrowing Links, now: Instant
+    _ streams: borrowing StreamTable, _ window: borrowing SendWindow, _ links: borrowing Links, now: Instant
   ) {
-    guard let sent = uplink.check(sent: pushes.unsent.first - 1, period: Uplink.period(links), now: now)
-    else {
-      return
-    }
+    var highest: UInt64 = 0
+    for slot in eager { highest = max(highest, streams[0, on: slot].high) }
+    guard let arrived = uplink.check(arrived: highest, period: Uplink.period(links), now: now) else { return }
     for slot in links.up - eager
-    where streams[0, on: slot].high < sent && window.isWaitedFor(slot, in: 0, streams) {
+    where streams[0, on: slot].high < arrived && window.isWaitedFor(slot, in: 0, streams) {
       uplink.set(slot, isUnserved: true)
       graft(slot)
     }
+    // Members that all stay leaves would cut the tree.
+    if links.up.count(where: { !states[$0].isSparing }) > links.up.count / 2 { uplink.prolong(now: now) }
   }
 
   /// Whether a neighbour is a stream's origin, and wants others to be asked for its messages.
   func isSparing(_ slot: Int, _ place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links)
     -> Bool
   {
-    links[slot].peer == streams[place].origin && states[slot].hops == GossipHeader.hopsLimit
+    links[slot].peer == streams[place].origin && states[slot].isSparing
+  }
+
+  /// Returns the link to a stream's origin, while that origin is sparing.
+  func sparingOrigin(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> Int? {
+    links.up.first { isSparing($0, place, streams, links) }
   }
 
   /// Returns the messages of a stream that one request may name. While its origin is sparing, that is few: a request cannot be
@@ -513,7 +541,6 @@ extension Plumtree {
     _ place: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable, _ links: borrowing Links
   ) -> UInt64 {
     let bytes: UInt64 = 64 << 10
-    return links.up.contains { isSparing($0, place, streams, links) }
-      ? max(1, bytes / store.log.meanSize) : .max
+    return sparingOrigin(of: place, streams, links) != nil ? max(1, bytes / store.log.meanSize) : .max
   }
 }

@@ -10,15 +10,20 @@ struct Uplink {
   /// The neighbours that get their own copy.
   private(set) var unserved: SlotSet = []
   private var thinUntil: Instant = Instant()
-  /// When the neighbours are checked next, and the last message that had left at the check before.
+  /// Until when it stays thin while messages flow, because our copies have overloaded it.
+  private var overloadedUntil: Instant?
+  /// When the neighbours are checked next, and the last message that had reached the tree at the check before.
   private var checkAt: Instant = Instant()
-  private var sent: UInt64 = 0
+  private var arrived: UInt64 = 0
   /// Until when a second link is tried.
   private var trialUntil: Instant?
 
   /// The wait of a push that shows a bottleneck, besides the round trips in which a window opens. Chosen here: five times the
   /// queue at which a window stops growing.
   static var longWait: Nanoseconds { 250_000_000 }
+
+  /// A single copy does not wait, so only a trial shows that an overload is over. Chosen here: each trial delays messages.
+  private static var overloadTime: Nanoseconds { 240_000_000_000 }
 
   /// Whether a neighbour has stopped answering. One behind a thin uplink acknowledges all the time.
   static func isSilent(_ link: borrowing Link, now: Instant) -> Bool {
@@ -39,16 +44,25 @@ struct Uplink {
   func spares(_ slot: Int, now: Instant) -> Bool { isThin(now: now) && !unserved.contains(slot) }
 
   /// Records that pushes wait on all links of the tree.
-  mutating func didWait(now: Instant) {
+  ///
+  /// - Parameter isOverloaded: Whether light traffic causes the wait. It will return with the copies, unlike that of a burst.
+  mutating func didWait(isOverloaded: Bool, now: Instant) {
+    let hasReturned: Bool = overloadedUntil.map { now >= $0 && now < $0 + 3 * DigestPace.caution } ?? false
     if !isThin(now: now) { self = Uplink() }
     thinUntil = now + DigestPace.caution
+    if isOverloaded || hasReturned { overloadedUntil = now + Self.overloadTime }
   }
 
-  /// Returns the last message that had left a period ago; nil before that period is over.
-  mutating func check(sent last: UInt64, period: Nanoseconds, now: Instant) -> UInt64? {
+  /// Keeps an overloaded uplink thin, as long as others supply all neighbours.
+  mutating func prolong(now: Instant) {
+    if let overloadedUntil, now < overloadedUntil, unserved.isEmpty { thinUntil = now + DigestPace.caution }
+  }
+
+  /// Returns the last message that had reached the tree a period ago; nil before that period is over.
+  mutating func check(arrived last: UInt64, period: Nanoseconds, now: Instant) -> UInt64? {
     guard isThin(now: now), now >= checkAt else { return nil }
-    defer { (sent, checkAt) = (last, now + period) }
-    return sent
+    defer { (arrived, checkAt) = (last, now + period) }
+    return arrived
   }
 
   mutating func set(_ slot: Int, isUnserved: Bool) {
