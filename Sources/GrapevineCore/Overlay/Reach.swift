@@ -7,6 +7,8 @@
 struct Reach {
   /// Whether each of several members has a link, understands ONE_HOP, and may get its own copy.
   fileprivate(set) var allowsOneHop: Bool = false
+  /// Whether only this node's rate limit forbids one hop.
+  fileprivate(set) var isLimited: Bool = false
   fileprivate(set) var greetAt: Instant = .never
   fileprivate var greetings = Retry()
   fileprivate var returners = LeakyBucket()
@@ -32,11 +34,11 @@ extension Node {
     guard others > 1, others <= links.count else { return }
     if links.up.count(where: { membership.table.place(ofRun: links[$0].peer) != nil }) >= others {
       // A neighbour that keeps no list may have further such members behind it.
-      links.reach.allowsOneHop =
-        !limits.isOn
-        && links.up.allSatisfy {
-          links[$0].level >= .release8 && membership.table.place(ofAnyRun: links[$0].peer) != nil
-        }
+      let reachesAll: Bool = links.up.allSatisfy {
+        links[$0].level >= .release8 && membership.table.place(ofAnyRun: links[$0].peer) != nil
+      }
+      links.reach.allowsOneHop = reachesAll && !limits.isOn
+      links.reach.isLimited = reachesAll && limits.isOn
     } else if others <= configuration.viewTarget, configuration.overlay == .hyParView {
       links.reach.greetAt = min(due, now + Reach.pause)
     }

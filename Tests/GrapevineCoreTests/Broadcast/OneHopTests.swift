@@ -193,6 +193,17 @@ struct OneHopTests {
     #expect(members.map(takesOneHop) == [true, false, false, false])
   }
 
+  @Test func `a sender with a rate limit does not become the centre of a new tree`() throws {
+    world.latency = 10 * World.millisecond
+    let members = try world.cluster(5, configuration: World.listed)
+    world.run(5_000)
+    var rules = SendingRules()
+    rules.rate = 1_000_000
+    try members[2].node.setLimits(rules)
+    for _ in 0..<3 { #expect(try world.delay(from: members[2], to: members) < 25) }
+    #expect(members[2].node.broadcasts.tree.eager.count == 1)
+  }
+
   @Test(arguments: [8, 10, 14])
   func `a trade of neighbours in a larger cluster delays no message`(count: Int) throws {
     let members = try cluster(count)

@@ -57,7 +57,8 @@ struct LimitTests {
       #expect(most(world, from: member) <= rate)
       #expect(member.gaps.isEmpty && member.counters.linksDown == 0 && member.counters.suspicions == 0)
     }
-    #expect(most(world, from: members[0]) > rate * 3 / 4)
+    // The member with the most copies to send sets the pace.
+    #expect(members.contains { most(world, from: $0) > rate * 3 / 4 })
   }
 
   @Test func `a link has no more than its own limit, and others go on`() throws {

@@ -4,6 +4,7 @@ extension Broadcasts {
   /// Returns whether our next reliable message takes one hop, and prepares the tree otherwise.
   @inline(__always)
   mutating func takesOneHop(length: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    if links.reach.isLimited, oneHop.awaitsShaping { leaveShapingToNeighbour(links, now: now) }
     guard oneHop.isActive || links.reach.allowsOneHop && !oneHop.isLoaded(at: now) else { return false }
     return tree.isUsed && chooseWay(length: length, links, now: now)
   }
@@ -21,6 +22,15 @@ extension Broadcasts {
     if way == .tree, pushes.urgent.isEmpty { moveBurstToTree(now: now) }
     if isQueueing { keepOneLink(links, now: now) }
     return way == .oneHop
+  }
+
+  /// Keeps a sender with a rate limit from the centre of a new tree. Its message would shape that, while the others take one hop.
+  @inline(never)
+  private mutating func leaveShapingToNeighbour(_ links: borrowing Links, now: Instant) {
+    guard tree.isUsed, tree.eager == links.up,
+      let kept = links.up.min(by: { links[$0].path.roundTrip.least < links[$1].path.roundTrip.least })
+    else { return }
+    cancelPushes(on: tree.pruneAll(but: kept, links, now: now))
   }
 
   /// Sends the beginning of a burst through the tree too. The windows of the forwarding members would open later otherwise.

@@ -43,6 +43,9 @@ struct OneHop {
 
   var isActive: Bool { since != .never }
 
+  /// Whether no message has used the tree since its last change.
+  var awaitsShaping: Bool { shapeAt != .never }
+
   /// Whether load was met in this step. Further messages of a flood then need no choice.
   @inline(__always)
   func isLoaded(at now: Instant) -> Bool { loadedAt == now }
@@ -60,7 +63,7 @@ struct OneHop {
     guard now >= heldUntil else {
       // Load must not meet a tree in which its sender has every link.
       let isCutOff: Bool = exchange(&since, with: .never) != .never && !isLoaded(at: now)
-      return isCutOff && shapeAt != .never ? .newTree : .tree
+      return isCutOff && awaitsShaping ? .newTree : .tree
     }
     if !isActive { (since, queue) = (now, QueueCheck()) }
     if batch.at != now { batch = (now, sequence) }
