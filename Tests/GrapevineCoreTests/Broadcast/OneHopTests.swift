@@ -255,6 +255,31 @@ struct OneHopTests {
     #expect(sender.counters.bytesSent - before < count * length * 11 / 10)
   }
 
+  @Test(arguments: [400, 3_000, 7_000])
+  func `a burst that begins in one hop ends as early as in the tree alone`(length: Int) throws {
+    func duration(beginsInTree: Bool) throws -> UInt64 {
+      let fresh = OneHopTests()
+      let (world, members) = (fresh.world, try fresh.cluster(5))
+      let (sender, before, start) = (try fresh.leaf(of: members), fresh.waste, world.now)
+      if beginsInTree { sender.node.broadcasts.oneHop.didMeetLoad(now: start) }
+      // Each message has its own step, so the first window has left before the burst shows.
+      for _ in 0..<140_000 / length {
+        try world.offer(length: length, from: sender)
+        world.settle(sender)
+        world.run(until: world.now + UInt64(length) * 25)
+      }
+      let isDelivered = world.run(1_000) {
+        members.allSatisfy {
+          $0 === sender || $0.deliveries.count { $0.payload.count == length } == 140_000 / length
+        }
+      }
+      #expect(isDelivered)
+      if !beginsInTree { #expect(fresh.waste == before) }
+      return world.now.since(start) / World.millisecond
+    }
+    #expect(try duration(beginsInTree: false) <= duration(beginsInTree: true) + 3)
+  }
+
   @Test func `a sender whose copies wait on several links takes the tree`() throws {
     let members = try cluster(5)
     let (sender, world) = (try leaf(of: members), world)

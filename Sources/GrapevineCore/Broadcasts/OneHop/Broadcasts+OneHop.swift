@@ -11,15 +11,19 @@ extension Broadcasts {
 
   @inline(never)
   private mutating func chooseWay(length: Int, _ links: borrowing Links, now: Instant) -> Bool {
+    let wasActive: Bool = oneHop.isActive
     let isQueueing: Bool =
-      oneHop.isActive && (oneHop.queue.hasQueue || links.up.count { hasQueue($0, links, now: now) } > 1)
+      wasActive && (oneHop.queue.hasQueue || links.up.count { hasQueue($0, links, now: now) } > 1)
     if isQueueing || digests.pace.isHeavy(now: now) || tree.uplink.isThin(now: now) {
       oneHop.didMeetLoad(isQueueing: isQueueing, now: now)
     }
     let reachesAll: Bool = links.reach.allowsOneHop && links.surroundings.far.isEmpty
     let way: OneHop.Way = oneHop.choose(for: nextSequence, length: length, reachesAll: reachesAll, now: now)
     if way == .newTree { tree.graftAll(links) }
-    if way == .tree, pushes.urgent.isEmpty { moveBurstToTree(now: now) }
+    if wasActive, oneHop.isLoaded(at: now) {
+      moveUnsentToTree(links)
+      if !isQueueing, tree.eager != links.up { oneHop.didHandOver() }
+    }
     if isQueueing { keepOneLink(links, now: now) }
     return way == .oneHop
   }
@@ -33,13 +37,16 @@ extension Broadcasts {
     cancelPushes(on: tree.pruneAll(but: kept, links, now: now))
   }
 
-  /// Sends the beginning of a burst through the tree too. The windows of the forwarding members would open later otherwise.
-  private mutating func moveBurstToTree(now: Instant) {
-    guard !tree.eager.isEmpty, let sequence = oneHop.takeBack(firstUnsent: pushes.unsent.first, now: now),
-      let first = store.log.find(stream: 0, sequence: sequence)
+  /// Sends the messages that still wait through the tree too. The windows of the forwarding members would open later otherwise.
+  private mutating func moveUnsentToTree(_ links: borrowing Links) {
+    guard !tree.eager.isEmpty, pushes.urgent.isEmpty,
+      let next = store.log.find(stream: 0, sequence: pushes.unsent.first)
     else { return }
+    let begun: UInt64 = links.up.contains { pushes.isCut(next, on: $0, store) } ? 1 : 0
+    oneHop.takeBack(from: pushes.unsent.first + begun)
     cancelPushes(on: tree.undoGraftAll())
-    for index in first..<store.log.head where store.log[index].stream == 0 {
+    for index in next + begun..<store.log.head where store.log[index].stream == 0 {
+      guard tree.eager.contains(where: { pushes.isPending(index, on: $0, store) }) else { continue }
       store.removeTargets(~tree.eager, at: index)
     }
   }
@@ -78,11 +85,16 @@ extension Broadcasts {
   }
 
   /// Returns the mark that a neighbour needs for a stream's messages from a number on.
+  ///
+  /// - Parameter last: The last message that leaves with the mark; 0 for none.
   @inline(__always)
-  func mark(from sequence: UInt64, of place: Int, on slot: Int, _ links: borrowing Links) -> OneHopMark {
+  func mark(
+    from sequence: UInt64, through last: UInt64 = 0, of place: Int, on slot: Int, _ links: borrowing Links
+  ) -> OneHopMark {
     guard place == 0, sequence < oneHop.sent.upperBound, links[slot].level >= .release8 else {
       return OneHopMark()
     }
-    return OneHopMark(oneHop.sent.clamped(to: window.waits.ownBase(slot) + 1 ..< .max))
+    let begun: Range<UInt64> = oneHop.sent.clamped(to: 0..<max(pushes.unsent.first, last + 1))
+    return OneHopMark(begun.clamped(to: window.waits.ownBase(slot) + 1 ..< .max))
   }
 }

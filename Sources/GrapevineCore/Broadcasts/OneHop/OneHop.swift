@@ -8,6 +8,7 @@
 // - The way decides only who pushes. Digests and repairs cover every message, so a wrong choice costs time, and never a message.
 // - A sender leaves one hop at once, and returns after a hold. The hold doubles whenever load ends a short stay.
 // - `sent` holds consecutive messages, and each was queued on all links that were up then.
+// - A mark names only messages that have begun to leave, so the others can still change their way.
 
 /// The way of a sender's messages.
 struct OneHop {
@@ -26,8 +27,8 @@ struct OneHop {
   var queue = QueueCheck()
   /// Whether a queue has ended the last stay.
   private var hasQueued: Bool = false
-  /// The first message of the last step that began light.
-  private var batch: (at: Instant, first: UInt64) = (.never, 0)
+  /// Whether neighbours forward the rest of a burst whose beginning took one hop.
+  private var isHandedOver: Bool = false
   private var holds = Retry()
   private var volume = LeakyBucket()
   /// When to shape the tree; `never` while a message has used the tree since its last change.
@@ -66,7 +67,6 @@ struct OneHop {
       return isCutOff && awaitsShaping ? .newTree : .tree
     }
     if !isActive { (since, queue) = (now, QueueCheck()) }
-    if batch.at != now { batch = (now, sequence) }
     // The sender that shapes the tree forwards the floods of all others, which a thin uplink cannot.
     guard now < shapeAt || hasQueued else { return .newTree }
     sent = (sent.upperBound == sequence ? sent.lowerBound : sequence)..<sequence + 1
@@ -91,13 +91,16 @@ struct OneHop {
     heldUntil = max(heldUntil, now + holds.last(timeout: Self.hold.least, limit: DigestPace.caution))
   }
 
-  /// Takes back the messages of a step that has turned out to be a burst, and returns the first; nil if any has left.
-  mutating func takeBack(firstUnsent: UInt64, now: Instant) -> UInt64? {
-    guard !isActive, isLoaded(at: now), exchange(&batch.at, with: .never) == now, firstUnsent <= batch.first
-    else { return nil }
-    sent = sent.clamped(to: 0..<batch.first)
-    return batch.first
-  }
+  /// Takes back the messages from a number on, which no mark has named.
+  mutating func takeBack(from first: UInt64) { sent = sent.clamped(to: 0..<first) }
+
+  /// Records that neighbours forward the rest of a burst.
+  mutating func didHandOver() { isHandedOver = true }
+
+  /// Returns whether the links get their second window early. The first is full of copies that nobody forwards, so forwarding would
+  /// begin a round trip late. Links outside the tree only finish the copies that have begun, before later messages overtake them.
+  @inline(__always)
+  mutating func takeHandOver() -> Bool { exchange(&isHandedOver, with: false) }
 
   /// Records that the tree may have a cut or a cycle. Shaping waits for as long as a request keeps its link from being pruned.
   ///

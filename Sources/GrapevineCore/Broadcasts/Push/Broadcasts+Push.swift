@@ -131,8 +131,9 @@ extension Broadcasts {
     let first = store.log[start]
     let head = (first.hops == 0 ? 1 : 9) + variableLength(first.sequence)
     let age = age(of: first, for: slot, links, now: now)
-    let mark: OneHopMark = mark(from: first.sequence, of: Int(first.stream), on: slot, links)
-    var room = writer.remaining - head - mark.length - Self.length(ofAge: age)
+    let place = Int(first.stream)
+    let widest: OneHopMark = mark(from: first.sequence, through: nextSequence, of: place, on: slot, links)
+    var room = writer.remaining - head - widest.length - Self.length(ofAge: age)
     var index = start
     var count = 0
     let end = min(store.log.head, start &+ UInt64(min(limit, 65_536)))
@@ -153,7 +154,8 @@ extension Broadcasts {
       index &+= 1
     }
     guard count > 0 else { return 0 }
-    mark.write(to: &writer)
+    let last: UInt64 = first.sequence &+ UInt64(count - 1)
+    mark(from: first.sequence, through: last, of: place, on: slot, links).write(to: &writer)
     Self.write(age: age, to: &writer)
     header(of: first, count: count).write(to: &writer)
     for index in start..<start &+ UInt64(count) {
