@@ -119,7 +119,8 @@ extension Path {
     pacer.charge(window.isStarting ? time / 2 : time - time / 5, now: now)
   }
 
-  /// Allows the second window before the first is acknowledged. This exceeds RFC 9002 §7.2, so the owner must spare as much on other paths.
+  /// Allows the second window before the first is acknowledged. This exceeds RFC 9002 §7.2, and is only for a burst that
+  /// has just been taken from other paths.
   mutating func openSecondWindow(now: Instant) { window.openSecond(roundTrip, now: now) }
 
   /// Records datagrams that have arrived or were lost.

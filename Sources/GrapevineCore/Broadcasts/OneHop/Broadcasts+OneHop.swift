@@ -20,10 +20,8 @@ extension Broadcasts {
     let reachesAll: Bool = links.reach.allowsOneHop && links.surroundings.far.isEmpty
     let way: OneHop.Way = oneHop.choose(for: nextSequence, length: length, reachesAll: reachesAll, now: now)
     if way == .newTree { tree.graftAll(links) }
-    if wasActive, oneHop.isLoaded(at: now) {
-      moveUnsentToTree(links)
-      if !isQueueing, tree.eager != links.up { oneHop.didHandOver() }
-    }
+    let hasMoved: Bool = wasActive && oneHop.isLoaded(at: now) && moveUnsentToTree(links)
+    if hasMoved, !isQueueing, tree.eager != links.up { oneHop.didHandOver() }
     if isQueueing { keepOneLink(links, now: now) }
     return way == .oneHop
   }
@@ -38,17 +36,23 @@ extension Broadcasts {
   }
 
   /// Sends the messages that still wait through the tree too. The windows of the forwarding members would open later otherwise.
-  private mutating func moveUnsentToTree(_ links: borrowing Links) {
-    guard !tree.eager.isEmpty, pushes.urgent.isEmpty,
-      let next = store.log.find(stream: 0, sequence: pushes.unsent.first)
-    else { return }
-    let begun: UInt64 = links.up.contains { pushes.isCut(next, on: $0, store) } ? 1 : 0
-    oneHop.takeBack(from: pushes.unsent.first + begun)
+  ///
+  /// - Returns: Whether there were any.
+  private mutating func moveUnsentToTree(_ links: borrowing Links) -> Bool {
+    var first: UInt64 = pushes.unsent.first
+    for slot in links.up where hasPush(slot, links) && pushes.sliceOffset(on: slot) > 0 {
+      let begun: MessageLog.Entry = store.log[pushes.cursor(slot)]
+      if begun.stream == 0 { first = max(first, begun.sequence + 1) }
+    }
+    guard !tree.eager.isEmpty, pushes.urgent.isEmpty, let start = store.log.find(stream: 0, sequence: first)
+    else { return false }
+    oneHop.takeBack(from: first)
     cancelPushes(on: tree.undoGraftAll())
-    for index in next + begun..<store.log.head where store.log[index].stream == 0 {
+    for index in start..<store.log.head where store.log[index].stream == 0 {
       guard tree.eager.contains(where: { pushes.isPending(index, on: $0, store) }) else { continue }
       store.removeTargets(~tree.eager, at: index)
     }
+    return true
   }
 
   /// Makes this sender a leaf, since the tree would else put as many copies into its uplink. After an overload it stays a leaf,
