@@ -22,6 +22,11 @@ extension Links {
   /// learns the round trip from CONNECT. They wrap around after 68 s, beyond the cookie's lifetime.
   private static func stamp(_ now: Instant) -> UInt16 { UInt16(truncatingIfNeeded: now.nanoseconds >> 20) }
 
+  /// Returns an upper bound of the time since the CHALLENGE that a CONNECT answers.
+  private static func age(of connect: Connect, now: Instant) -> Nanoseconds {
+    (Nanoseconds(stamp(now) &- UInt16(truncatingIfNeeded: connect.cookie)) + 1) << 20
+  }
+
   private func cookie(for endpoint: Endpoint, peer: UInt64, nonce: UInt64, period: UInt64, stamp: UInt16)
     -> UInt64
   {
@@ -147,6 +152,8 @@ extension Links {
       } else {
         // The same run of the member begins anew: whether we hold it is for us to decide.
         if link.peer == connect.sender {
+          // The member dropped an older handshake when it accepted ours, so it lacks the keys of that one.
+          if link.handshake.isOurs, Self.age(of: connect, now: now) > now.since(link.upSince) { return false }
           arcs.yielded = YieldedHandshake(isOut: link.arc.isOut, leaseUntil: link.arc.leaseUntil)
         }
         didReplace = true
@@ -189,8 +196,7 @@ extension Links {
     (link.extensions, link.slicedLimit) = (connect.extensions, connect.slicedLimit)
     link.handshake.level = min(connect.level, configuration.level)
     // An upper bound: CONNECT may have been sent several times.
-    link.path.bound(
-      by: (Nanoseconds(Self.stamp(now) &- UInt16(truncatingIfNeeded: connect.cookie)) + 1) << 20)
+    link.path.bound(by: Self.age(of: connect, now: now))
     link.establish(peerWindow: connect.window, now: now)
     links.occupy(slot, with: link)
     didComeUp(slot, counters: &counters, into: &effects)
