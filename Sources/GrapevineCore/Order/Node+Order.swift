@@ -104,6 +104,7 @@ extension Node {
         order.writeBarrier(following: ends), level: .reliable, isTagged: true, links, now: now,
         counters: &counters)
       order.tails.begin(after: barrier)
+      order.passed.add((identity.value, barrier), after: counters.deliveries)
     }
     order.ownRuns.close()
   }
@@ -116,6 +117,7 @@ extension Node {
       now: now,
       counters: &counters)
     order.didSend(message, as: sequence)
+    if message.order == .causal { order.passed.add((identity.value, sequence), after: counters.deliveries) }
     counters.orderBytesSent &+= UInt64(message.overhead)
     return sequence
   }

@@ -25,10 +25,10 @@ extension OrderKeeper {
     _ message: OrderedMessage, _ payload: UnsafeRawBufferPointer, _ source: MessageSource,
     _ streams: borrowing StreamTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) -> Bool {
-    let isWanted = isWanted(message) && isWanted(source.arrival)
+    let isWanted = isWanted(message, source)
     // The content of a large message arrives later, and the application waits for it.
     let awaitsContent = message.isLarge && isWanted
-    if !isWanted { missed?.note(message.topic, source.arrival) }
+    if !isWanted, !ownRuns.isKnown(source.name.origin) { missed?.note(message.topic, source.arrival) }
     var scan = OrderScan(message)
     while message.order != .unordered, !isIgnored,
       let awaited = obstacle(of: source.name, payload, &scan, streams)
@@ -108,9 +108,16 @@ extension OrderKeeper {
 
   func isWanted(_ arrival: Arrival) -> Bool { deliversHistory || !arrival.traits.contains(.history) }
 
+  /// Whether a received message is for the application. Its own causal messages return only to carry the order.
+  @inline(always)
+  private func isWanted(_ message: OrderedMessage, _ source: MessageSource) -> Bool {
+    isWanted(message) && isWanted(source.arrival)
+      && (message.order != .causal || !ownRuns.isKnown(source.name.origin))
+  }
+
   /// Whether a received message is ordered, but unwanted here.
   func isPassedOver(_ message: OrderedMessage, _ source: MessageSource) -> Bool {
-    message.order != .unordered && !(isWanted(message) && isWanted(source.arrival))
+    message.order != .unordered && !isWanted(message, source)
   }
 
   /// Delivers a message, or drops it when it is not wanted.

@@ -5,7 +5,7 @@
 // without a hole, so it does not wait for a message that died with its sender. Only for the content of a large message must
 // members first find that out.
 
-/// The earlier runs of this member, until this run has sent an ordered message.
+/// The earlier runs of this member.
 struct OwnRuns {
   /// Whether the next ordered message is the first.
   private(set) var isOpen: Bool = true
@@ -24,7 +24,10 @@ struct OwnRuns {
     runs.append((origin, hasSavedLog))
   }
 
-  mutating func close() { (isOpen, runs) = (false, []) }
+  mutating func close() { isOpen = false }
+
+  /// Whether the application has sent all messages of an origin, and no kill can have made it forget them.
+  func isKnown(_ origin: UInt64) -> Bool { runs.contains { $0.origin == origin && $0.hasSavedLog } }
 
   /// Returns the last message of each run that this node or a neighbour offers.
   ///

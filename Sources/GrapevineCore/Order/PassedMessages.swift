@@ -1,4 +1,4 @@
-// Ordered messages that were passed over, because their topic has no subscription here.
+// Ordered messages that were passed over: those of a topic without a subscription here, and the causal messages of this node.
 //
 // Such a message carries the order between those before and after it. While an earlier one is unread, the record for the next run
 // omits it too. Otherwise that run would deliver a later message without waiting for the unread one.

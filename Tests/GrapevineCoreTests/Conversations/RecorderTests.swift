@@ -198,6 +198,32 @@ struct RecorderTests {
     #expect(reader.record?.taken.origins.first { $0.member == sender.id }?.floor == 2)
   }
 
+  @Test(arguments: [false, true])
+  func `the answer to a member's own message follows the unread ones after a restart`(isKill: Bool) throws {
+    let other = try world.add(2)
+    world.join(other, [sender.endpoint])
+    for member in [sender, other] { try world.subscribe("wanted", by: member) }
+    try reader.start()
+    reader.run(5_000)
+    try world.broadcast("unread", from: sender, topic: "wanted", order: .causal)
+    reader.unread = [MessageID(origin: sender.id, sequence: 1)]
+    reader.run(100)
+    try world.broadcast("own", from: try #require(reader.member), topic: "wanted", order: .causal)
+    reader.run(1_000)
+    reader.stop(isKill: isKill)
+    try world.broadcast("answer", from: other, topic: "wanted", order: .causal)
+    world.run(100)
+    // The unread message is the last to return.
+    let unread = Array("unread".utf8)
+    world.isLost = { $0.bytes.contains(unread) }
+    try reader.start()
+    reader.run(1_000)
+    #expect(reader.texts.isEmpty)
+    world.isLost = { _ in false }
+    reader.run(5_000)
+    #expect(reader.texts == (isKill ? ["*unread", "*own", "answer"] : ["unread", "answer"]))
+  }
+
   @Test(arguments: [false, true], [false, true])
   func `a gap is reported again after a restart, unless the program had handled it`(
     wasHandled: Bool, isKill: Bool
