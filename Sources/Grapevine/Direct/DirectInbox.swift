@@ -105,6 +105,11 @@ final class DirectInbox {
     var kept: [Int] = []
     for index in 0..<effects.direct.count where !handOut(index, of: effects.direct) { kept.append(index) }
     effects.removeDirect(except: kept)
+    if !kept.isEmpty {
+      messages.reopen()
+      questions.reopen()
+      inquiries.reopen()
+    }
     for outcome in effects.outcomes { report(outcome) }
     effects.removeOutcomes()
     guard isCalling else { return }
@@ -126,16 +131,16 @@ final class DirectInbox {
     let isInline: Bool =
       responder != nil && record.kind == .question && !record.isInquiry
       && !questions.isClaimed(buffer.payload(index), isTagged: record.isTagged)
-    guard isInline || hasRoom(for: record, buffer.payload(index)) else { return false }
+    guard isInline || admits(record, buffer.payload(index)) else { return false }
     put(record, buffer.body(index) ?? Array(buffer.payload(index)), isInline: isInline)
     return true
   }
 
-  private func hasRoom(for record: DirectBuffer.Record, _ payload: UnsafeRawBufferPointer) -> Bool {
+  private func admits(_ record: DirectBuffer.Record, _ payload: UnsafeRawBufferPointer) -> Bool {
     switch record.kind {
-    case .message: messages.hasRoom(for: payload, isTagged: record.isTagged)
+    case .message: messages.admits(payload, isTagged: record.isTagged)
     case .question:
-      (record.isInquiry ? inquiries : questions).hasRoom(for: payload, isTagged: record.isTagged)
+      (record.isInquiry ? inquiries : questions).admits(payload, isTagged: record.isTagged)
     case .answer: true
     }
   }

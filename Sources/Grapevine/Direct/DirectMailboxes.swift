@@ -11,8 +11,15 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
 
   private struct State {
     var claims: [Claim] = []
+    /// The queues for which an element waits outside. A later element must not overtake it when a reader makes room.
+    var closed: Set<ObjectIdentifier> = []
     var onRoom: (@Sendable () -> Void)?
     var isFinished = false
+
+    /// Closes the queue that takes over the elements of a closed queue.
+    mutating func handOver(from old: Mailbox<Element>, to new: Mailbox<Element>) {
+      if closed.contains(ObjectIdentifier(old)) { closed.insert(ObjectIdentifier(new)) }
+    }
   }
 
   /// The elements that no typed sequence claims.
@@ -34,10 +41,17 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     general.setOnRoom(onRoom)
   }
 
-  /// Returns whether the queue for a payload has room.
-  func hasRoom(for payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
-    state.withLock { !mailbox(for: payload, isTagged: isTagged, in: $0).isFull }
+  /// Returns whether the queue for a payload accepts it. A queue that has refused a payload refuses all until `reopen`.
+  func admits(_ payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
+    state.withLock { state in
+      let queue: Mailbox<Element> = mailbox(for: payload, isTagged: isTagged, in: state)
+      if queue.isFull { state.closed.insert(ObjectIdentifier(queue)) }
+      return !state.closed.contains(ObjectIdentifier(queue))
+    }
   }
+
+  /// Opens the closed queues. The refused payloads must then be offered again, oldest first.
+  func reopen() { state.withLock { $0.closed.removeAll(keepingCapacity: true) } }
 
   /// Returns whether a reader of a type asks for a payload.
   func isClaimed(_ payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
@@ -76,6 +90,7 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     let mailbox = Self.makeMailbox()
     if let onRoom = state.onRoom { mailbox.setOnRoom(onRoom) }
     state.claims.append(Claim(tag: Array(tag.utf8), mailbox: mailbox))
+    state.handOver(from: general, to: mailbox)
     if state.isFinished {
       mailbox.finish()
     } else if !general.isRead {
@@ -90,6 +105,7 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
       mailbox.removeReader()
       guard !mailbox.isRead else { return }
       state.claims.removeAll { $0.mailbox === mailbox }
+      state.handOver(from: mailbox, to: general)
       reroute(mailbox, in: state)
     }
   }
