@@ -110,6 +110,33 @@ struct LogRoomTests {
     #expect(stage.member.deliveries.count - before == 16)
   }
 
+  @Test(
+    "messages behind a hole leave a stream its share of the free log for the missing ones",
+    arguments: [1, 1_000])
+  func behindHole(length: Int) throws {
+    // Short messages fill the entries of the log, and long ones its bytes.
+    var configuration = World.small
+    (configuration.logMessages, configuration.logBytes) = length == 1 ? (256, 1 << 20) : (4_096, 256 << 10)
+    var stage = try Stage(configuration)
+    try stage.add(2)
+    stage.pass(300)
+    let (mark, text) = (stage.mark, String(repeating: "x", count: length))
+    for sequence in 129...248 as ClosedRange<UInt64> {
+      stage.send(0, .forwarded(Self.origin, sequence, text, hops: 1))
+    }
+    stage.send(0, Self.digest(floor: 248))
+    stage.pass(100)
+    let requested = stage.heard(0, since: mark).compactMap { message in
+      if case .request(Self.origin, _, let ranges) = message { ranges.last?.last } else { nil }
+    }
+    // Two thirds of the room of 136 messages or more.
+    #expect(try #require(requested.first) >= 90)
+    for sequence in 1...90 as ClosedRange<UInt64> {
+      stage.send(0, .forwarded(Self.origin, sequence, text, hops: 1))
+    }
+    #expect(stage.member.deliveries.count == 120 + 90 && stage.member.counters.deferred == 0)
+  }
+
   @Test("a sender passes a message that a neighbour lacks, and evicts nothing while the log has room")
   func history() throws {
     var stage = try Stage.withTwoNeighbours(logMessages: 64)

@@ -46,7 +46,7 @@ extension Broadcasts {
       return sequence &- streams[place].floor <= near ? .others : .behindHole
     }
     let reserved: UInt64 = store.reservedRoom(for: UInt64(length), of: place, ahead: streams[place].ahead)
-    return reserved > 0 ? LogPart(halves: .max, reserve: 0) : .others
+    return reserved > 0 ? LogPart(halves: .max, reserve: 0) : .next(ahead: streams[place].ahead)
   }
 
   /// Frees room in the log, and returns how many missing messages of a stream fit, at least one. More would be sent in vain.
@@ -60,12 +60,13 @@ extension Broadcasts {
     let size =
       stream.needed > 0
       ? UInt64(stream.neededBytes / stream.needed) + 1 : UInt64(links.configuration.payloadLimit)
-    func room(_ free: UInt64, of all: UInt64, used: UInt32) -> UInt64 {
-      min((2 * free - min(2 * free, UInt64(used))) / 3, free - min(free, all / 8))
+    func room(_ free: UInt64, of all: UInt64, used: UInt64) -> UInt64 {
+      min((2 * free - min(2 * free, used)) / 3, free - min(free, all / 8))
     }
+    let used: (messages: UInt64, bytes: UInt64) = store.use(of: place, without: streams[place].ahead)
     let room = min(
-      room(free.messages, of: messages, used: stream.needed),
-      room(free.bytes, of: bytes, used: stream.neededBytes) / size)
+      room(free.messages, of: messages, used: used.messages),
+      room(free.bytes, of: bytes, used: used.bytes) / size)
     let reserved: UInt64 = store.reservedRoom(for: size, of: place, ahead: streams[place].ahead)
     return max(1, reserved, room / UInt64(max(1, recovery.incompleteCount)))
   }

@@ -56,11 +56,20 @@ struct LogPart {
   var halves: UInt64
   /// Eighths of the log that stay free for others.
   var reserve: UInt64
+  /// The stream's messages that do not count against its share.
+  var exempt: UInt32 = 0
 
-  /// The part for our own messages, for the next one of others, and for those behind a missing one.
+  /// The part for our own messages, for those of others, and for those behind a missing one.
   static var own: LogPart { LogPart(halves: 1, reserve: 2) }
   static var others: LogPart { LogPart(halves: 4, reserve: 1) }
   static var behindHole: LogPart { LogPart(halves: 2, reserve: 2) }
+
+  /// Returns the part for the next message of another member's stream.
+  ///
+  /// The stream's messages behind a missing one do not count, since they stay in the log until the missing ones have come.
+  static func next(ahead: UInt32) -> LogPart {
+    LogPart(halves: others.halves, reserve: others.reserve, exempt: ahead)
+  }
 }
 
 extension MessageStore {
@@ -76,8 +85,17 @@ extension MessageStore {
     guard free.messages &* 8 >= part.reserve &* UInt64(log.messageCount),
       free.bytes &* 8 >= part.reserve &* UInt64(log.byteCount)
     else { return false }
-    return UInt64(self[place].needed) &* 2 <= part.halves &* free.messages
-      && UInt64(self[place].neededBytes) &* 2 <= part.halves &* free.bytes
+    let used: (messages: UInt64, bytes: UInt64) = use(of: place, without: part.exempt)
+    return used.messages &* 2 <= part.halves &* free.messages && used.bytes &* 2 <= part.halves &* free.bytes
+  }
+
+  /// Returns the needed messages of a stream, and their bytes, without some messages of its mean length.
+  @inline(__always)
+  func use(of place: Int, without exempt: UInt32) -> (messages: UInt64, bytes: UInt64) {
+    let (messages, bytes): (UInt64, UInt64) = (UInt64(self[place].needed), UInt64(self[place].neededBytes))
+    guard exempt > 0, messages > 0 else { return (messages, bytes) }
+    let rest: UInt64 = messages - min(messages, UInt64(exempt))
+    return (rest, bytes * rest / messages)
   }
 
   /// Returns how many next messages of a stream may use the eighth of the log that `LogPart.others` leaves free.
@@ -94,9 +112,9 @@ extension MessageStore {
     }
     let messages: UInt64 = spare(log.free.messages, of: log.messageCount)
     let share: UInt64 = max(1, min(messages, spare(log.free.bytes, of: log.byteCount) / max(1, length)))
-    let unconfirmed: UInt32 = self[place].needed - min(self[place].needed, ahead)
+    let unconfirmed: UInt64 = use(of: place, without: ahead).messages
     // Each message counts against the share, and also makes the share smaller.
-    return (share - min(share, UInt64(unconfirmed)) + 1) / 2
+    return (share - min(share, unconfirmed) + 1) / 2
   }
 
   /// Whether the log accepts messages behind a stream's first missing one.
