@@ -53,9 +53,13 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
   /// Opens the closed queues. The refused payloads must then be offered again, oldest first.
   func reopen() { state.withLock { $0.closed.removeAll(keepingCapacity: true) } }
 
-  /// Returns whether a reader of a type asks for a payload.
+  /// Returns whether a reader of a type asks for a payload, or has just ended while an earlier payload waited for it.
   func isClaimed(_ payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
-    isTagged && state.withLock { mailbox(for: payload, isTagged: true, in: $0) !== general }
+    guard isTagged else { return false }
+    return state.withLock { state in
+      mailbox(for: payload, isTagged: true, in: state) !== general
+        || state.closed.contains(ObjectIdentifier(general))
+    }
   }
 
   func push(_ element: Element) { state.withLock { push(element, in: $0) } }
