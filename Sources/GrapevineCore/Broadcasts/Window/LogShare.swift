@@ -66,7 +66,7 @@ struct LogPart {
 
   /// Returns the part for the next message of another member's stream.
   ///
-  /// The stream's messages behind a missing one do not count, since they stay in the log until the missing ones have come.
+  /// The stream's messages behind a missing one do not count, since neighbours with the same hole cannot confirm them.
   static func next(ahead: UInt32) -> LogPart {
     LogPart(halves: others.halves, reserve: others.reserve, exempt: ahead)
   }
