@@ -105,11 +105,16 @@ extension Node {
     broadcasts.recovery.beginChecks()
     var position = 0
     while position < broadcasts.recovery.incompleteCount {
+      var gaps: [Event] = []
       guard
         let lost = broadcasts.repair(
-          &position, links, now: now, into: &effects.events, sender: { membership.status(ofRun: $0) })
+          &position, links, now: now, into: &gaps, sender: { membership.status(ofRun: $0) })
       else { continue }
-      if !lost.isHistory { counters.messagesLost &+= lost.missing }
+      let first: MessageName = (broadcasts.streams[lost.place].origin, lost.range.lowerBound)
+      if !lost.isHistory, !order.ownRuns.isKnown(first) {
+        effects.events += gaps
+        counters.messagesLost &+= lost.missing
+      }
       order.didGiveUp(
         lost, broadcasts.streams, incomplete: broadcasts.recovery.places, counters: &counters, into: &effects)
     }

@@ -97,7 +97,7 @@ extension Node {
   private mutating func followEarlierRuns(now: Instant) throws(BroadcastError) {
     order.ownRuns.add(membership.leads.formerRun)
     let ends: [MessageName] = order.ownRuns.ends(broadcasts.streams, on: links.up) {
-      broadcasts.message(broadcasts.streams[$0].floor, of: $0) != nil
+      broadcasts.lastKept(of: $0)
     }
     if !ends.isEmpty, !configuration.ablations.contains(.earlierRuns) {
       let barrier: UInt64 = try broadcasts.broadcast(

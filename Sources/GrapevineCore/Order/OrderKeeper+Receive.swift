@@ -28,7 +28,7 @@ extension OrderKeeper {
     let isWanted = isWanted(message, source)
     // The content of a large message arrives later, and the application waits for it.
     let awaitsContent = message.isLarge && isWanted
-    if !isWanted, !ownRuns.isKnown(source.name.origin) { missed?.note(message.topic, source.arrival) }
+    if !isWanted, !ownRuns.isKnown(source.name) { missed?.note(message.topic, source.arrival) }
     var scan = OrderScan(message)
     while message.order != .unordered, !isIgnored,
       let awaited = obstacle(of: source.name, payload, &scan, streams)
@@ -112,7 +112,7 @@ extension OrderKeeper {
   @inline(always)
   private func isWanted(_ message: OrderedMessage, _ source: MessageSource) -> Bool {
     isWanted(message) && isWanted(source.arrival)
-      && (message.order != .causal || !ownRuns.isKnown(source.name.origin))
+      && (message.order != .causal || !ownRuns.isKnown(source.name))
   }
 
   /// Whether a received message is ordered, but unwanted here.

@@ -9,7 +9,7 @@
 struct OwnRuns {
   /// Whether the next ordered message is the first.
   private(set) var isOpen: Bool = true
-  private var runs: [(origin: UInt64, hasSavedLog: Bool)] = []
+  private var runs: [(origin: UInt64, hasSavedLog: Bool, lastUnread: UInt64)] = []
 
   /// The runs that a data directory remembers, since some may have sent nothing. Chosen here: more than the restarts in the five
   /// minutes for which messages are kept, at the backoff of Kubernetes.
@@ -17,26 +17,30 @@ struct OwnRuns {
 
   /// Adds a run.
   ///
-  /// - Parameter hasSavedLog: Whether all runs have since ended in order. After a kill, this node recalls numbers without their messages.
-  mutating func add(_ origin: UInt64, hasSavedLog: Bool = false) {
+  /// - Parameters:
+  ///   - hasSavedLog: Whether all runs have since ended in order. After a kill, this node recalls numbers without their messages.
+  ///   - lastUnread: The highest number that a reader of the member's own messages has left unread.
+  mutating func add(_ origin: UInt64, hasSavedLog: Bool = false, lastUnread: UInt64 = 0) {
     guard isOpen, origin != 0, runs.count <= Self.limit, !runs.contains(where: { $0.origin == origin })
     else { return }
-    runs.append((origin, hasSavedLog))
+    runs.append((origin, hasSavedLog, lastUnread))
   }
 
   mutating func close() { isOpen = false }
 
-  /// Whether the application has sent all messages of an origin, and no kill can have made it forget them.
-  func isKnown(_ origin: UInt64) -> Bool { runs.contains { $0.origin == origin && $0.hasSavedLog } }
+  /// Whether the application has sent a message, no reader waits for it, and no kill can have made the application forget it.
+  func isKnown(_ name: MessageName) -> Bool {
+    runs.contains { $0.origin == name.origin && $0.hasSavedLog && name.sequence > $0.lastUnread }
+  }
 
   /// Returns the last message of each run that this node or a neighbour offers.
   ///
-  /// - Parameter keepsLast: Whether this node has the message at the floor of the stream at an index.
-  func ends(_ streams: borrowing StreamTable, on slots: SlotSet, keepsLast: (Int) -> Bool) -> [MessageName] {
+  /// - Parameter lastKept: Returns the last message that this node has of the stream at an index; 0 for none.
+  func ends(_ streams: borrowing StreamTable, on slots: SlotSet, lastKept: (Int) -> UInt64) -> [MessageName] {
     var ends: [MessageName] = []
     for run in runs {
       guard let place = streams.place(of: run.origin, .reliable), place >= 2 else { continue }
-      var last: UInt64 = run.hasSavedLog && keepsLast(place) ? streams[place].floor : 0
+      var last: UInt64 = run.hasSavedLog ? lastKept(place) : 0
       for slot in slots where streams[place, on: slot].low <= streams[place, on: slot].floor {
         last = max(last, streams[place, on: slot].floor)
       }

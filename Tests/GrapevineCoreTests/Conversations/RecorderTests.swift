@@ -11,6 +11,9 @@ private final class RecordedMember {
   var isWriting = true
   var unread: [MessageID] = []
   var readsEvents = true
+  /// Whether an orderly end saves the log.
+  var savesLog = false
+  private var log: [UInt8]?
   /// The texts of this run, with `*` before those that may be repeated and `<` before history.
   private(set) var texts: [String] = []
   private(set) var member: Member?
@@ -25,7 +28,8 @@ private final class RecordedMember {
     return MachineTime(timeOfDay: UInt64(Int64(86_400_000 + uptime) + clockError), uptime: uptime)
   }
 
-  func start(clockError: Int64 = 0, configuration: Configuration = World.small) throws {
+  func start(clockError: Int64 = 0, configuration: Configuration = World.small, isAlone: Bool = false) throws
+  {
     let id = UInt64(100 + world.members.count)
     let member = try world.add(9, id: id, configuration: configuration)
     (self.member, self.clockError, member.clockError, texts) = (member, clockError, clockError, [])
@@ -34,9 +38,17 @@ private final class RecordedMember {
     let first = recorder.takeFirstFiles()
     (marks, record) = (first.marks, isWriting ? first.record : record)
     recorder.recall(into: &member.node, at: time, now: world.now)
+    if var rest = log.take()?[...] {
+      _ = recorder.restoreLog(into: &member.node, now: world.now) { bytes in
+        guard rest.count >= bytes.count else { return false }
+        bytes.copyBytes(from: rest.prefix(bytes.count))
+        rest = rest.dropFirst(bytes.count)
+        return true
+      }
+    }
     self.recorder = recorder
     try world.subscribe("wanted", by: member)
-    world.join(member, [World.endpoint(1)])
+    world.join(member, isAlone ? [] : [World.endpoint(1)])
   }
 
   func run(_ milliseconds: UInt64) {
@@ -77,6 +89,12 @@ private final class RecordedMember {
     if !isKill {
       record = recorder?.last(&member.node, unhandled: unhandled(by: member), at: time, now: world.now)
       marks = recorder?.takeFirstFiles().marks
+      var saved: [UInt8] = []
+      _ = recorder?.saveLog(of: member.node, now: world.now) { bytes in
+        saved += bytes
+        return true
+      }
+      log = savesLog ? saved : nil
     }
     world.crash(member)
     (self.member, unread) = (nil, [])
@@ -222,6 +240,80 @@ struct RecorderTests {
     world.isLost = { _ in false }
     reader.run(5_000)
     #expect(reader.texts == (isKill ? ["*unread", "*own", "answer"] : ["unread", "answer"]))
+  }
+
+  /// Lets the reader broadcast two causal messages while one of the sender is unread, and returns the names of all three.
+  private func sendBehindUnread() throws -> [MessageID] {
+    try world.subscribe("wanted", by: sender)
+    try reader.start()
+    reader.run(5_000)
+    let member = try #require(reader.member)
+    try world.broadcast("unread", from: sender, topic: "wanted", order: .causal)
+    reader.unread = [MessageID(origin: sender.id, sequence: 1)]
+    reader.run(100)
+    let own = try ["first", "second"].map {
+      MessageID(
+        origin: member.id, sequence: try world.broadcast($0, from: member, topic: "wanted", order: .causal))
+    }
+    reader.run(100)
+    return reader.unread + own
+  }
+
+  @Test(arguments: [0, 1, 2])
+  func `own causal messages that a reader has left unread return after a restart`(read: Int) throws {
+    let messages = try sendBehindUnread()
+    reader.unread += messages.dropFirst(1 + read)
+    reader.stop(isKill: false)
+    try reader.start()
+    reader.run(5_000)
+    #expect(
+      reader.texts == [["unread", "first", "second"], ["unread", "*first", "second"], ["unread"]][read])
+  }
+
+  @Test func `own messages behind one that stays unread for many restarts never return unmarked`() throws {
+    let unread = try sendBehindUnread()[0]
+    for _ in 0...OwnRuns.limit + 1 {
+      reader.stop(isKill: false)
+      reader.unread = [unread]
+      try reader.start()
+      reader.run(1_000)
+      #expect(reader.texts.filter { !$0.hasPrefix("*") } == ["unread"])
+    }
+  }
+
+  @Test func `own messages that nobody has any more are no loss after a restart`() throws {
+    let messages = try sendBehindUnread()
+    reader.stop(isKill: false)
+    world.run(10_000)
+    world.overrun(from: sender)
+    try reader.start()
+    reader.run(60_000)
+    let member = try #require(reader.member)
+    let origins = member.gaps.compactMap { if case .gap(let origin, _, _, _) = $0 { origin } else { nil } }
+    #expect(Set(origins) == [sender.id])
+    #expect(member.node.broadcasts.streams.floor(of: messages[2].origin.value) == messages[2].sequence)
+  }
+
+  @Test func `a member that restarts alone lets its next message follow those behind an unread one`() throws {
+    let other = try world.add(2)
+    world.join(other, [sender.endpoint])
+    try world.subscribe("wanted", by: other)
+    reader.savesLog = true
+    _ = try sendBehindUnread()
+    world.isLost = { _ in true }
+    try world.broadcast("last", from: try #require(reader.member), topic: "wanted", order: .fifo)
+    reader.stop(isKill: false)
+    try reader.start(isAlone: true)
+    let member = try #require(reader.member)
+    try world.broadcast("next", from: member, topic: "wanted", order: .fifo)
+    // The earlier message is the last to arrive.
+    let last = Array("last".utf8)
+    world.isLost = { $0.bytes.contains(last) }
+    world.join(member, [other.endpoint])
+    reader.run(2_000)
+    world.isLost = { _ in false }
+    reader.run(10_000)
+    #expect(other.texts == ["unread", "first", "second", "last", "next"])
   }
 
   @Test(arguments: [false, true], [false, true])

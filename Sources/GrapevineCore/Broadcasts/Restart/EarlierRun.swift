@@ -47,7 +47,7 @@ struct EarlierRun {
     next.repeated = max(row.repeated, hasEnded ? 0 : row.handedOver)
     if next.repeated > .max / 2 {
       next.repeated = next.repeated > .max - ownRuns ? next.repeated - 1 : 0
-    } else {
+    } else if next.handedOver == 0 {
       next.received = max(row.received, next.repeated)
     }
     return next
@@ -74,7 +74,7 @@ struct EarlierRun {
     node.recall(record.taken, age: age, memberFor: memberFor(at: time), killedFor: killedFor, now: now)
     for row in rows { node.broadcasts.recall(row, now: now) }
     for row in rows where row.handedOver > 0 {
-      node.order.ownRuns.add(row.origin, hasSavedLog: row.repeated < .max / 2)
+      node.order.ownRuns.add(row.origin, hasSavedLog: row.repeated < .max / 2, lastUnread: row.received)
     }
   }
 }

@@ -202,6 +202,9 @@ package struct MessageRecorder {
     -> StoredMessages
   {
     _ = update(&node, without: unhandled, at: time, now: now)
+    // Own messages that return only to carry the order reach readers when later ones are unread, or after many restarts.
+    let own: [MessageID] = node.carriers(after: unhandled).filter { $0.origin == node.identity }
+    markRepeated(Array(Set(own).subtracting(unhandled.messages)))
     var last: StoredMessages = record
     (last.isComplete, last.isDurable, hasEnded) = (true, true, true)
     renewAt = .never

@@ -25,9 +25,14 @@ extension Node {
 
   /// Returns the same for the next run. That needs the messages again that carry the order after unread ones.
   mutating func messagesToRecord(without unhandled: Unhandled) -> TakenMessages {
-    let unread: [MessageID] = unhandled.messages
-    let read: UInt64 = counters.deliveries - min(counters.deliveries, UInt64(unread.count))
-    return takenMessages(without: unread + order.passed.following(read: read), gaps: unhandled.gaps)
+    let passed: [MessageID] = carriers(after: unhandled)
+    return takenMessages(without: unhandled.messages + passed, gaps: unhandled.gaps)
+  }
+
+  /// Returns the messages that were passed over after the first unread one.
+  mutating func carriers(after unhandled: Unhandled) -> [MessageID] {
+    let unread: UInt64 = UInt64(unhandled.messages.count)
+    return order.passed.following(read: counters.deliveries - min(counters.deliveries, unread))
   }
 
   /// Returns the highest number of each origin among the messages that are left to the next run.

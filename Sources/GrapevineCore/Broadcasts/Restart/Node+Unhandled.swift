@@ -48,3 +48,18 @@ extension Node {
     return true
   }
 }
+
+extension Broadcasts {
+  /// Returns the last message before a stream's first hole, or 0 when it is not here. The queued messages fill holes.
+  func lastKept(of place: Int) -> UInt64 {
+    let (origin, floor): (UInt64, UInt64) = (streams[place].origin, streams[place].floor)
+    var queued: Set<UInt64> = []
+    _ = store.forEachUnhandled { record, _ in
+      if record.origin == origin { queued.insert(record.sequence) }
+      return true
+    }
+    var last: UInt64 = floor
+    while queued.contains(last &+ 1) || streams.hasTaken((origin, last &+ 1)) { last &+= 1 }
+    return queued.contains(last) || message(last, of: place) != nil ? last : 0
+  }
+}
