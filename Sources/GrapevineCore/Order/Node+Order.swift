@@ -180,7 +180,10 @@ extension Node {
       order.take(
         message, payload, source, broadcasts.streams, now: now, counters: &counters, into: &effects)
     else { return false }
-    takeAnnouncement(announcement, now: now, into: &effects)
+    // A message of this member that returns only to carry the order needs no content.
+    if !announcement.isPassedOver || !order.ownRuns.isKnown(source.name) {
+      takeAnnouncement(announcement, now: now, into: &effects)
+    }
     return true
   }
 }
