@@ -11,12 +11,15 @@ struct Routes {
   let leftBehind: SlotSet
   /// Whether this node's messages stay in the table while it has no neighbour, so that a leave can wait for them.
   let keepsUnconfirmed: Bool
+  /// Since when this node has had a link without a break.
+  let linkedSince: Instant
   private let table: UnsafeMutablePointer<Link>
 
   @inline(__always)
   init(_ links: borrowing Links, eager: SlotSet, leftBehind: SlotSet) {
     (self.leftBehind, keepsUnconfirmed) = (leftBehind, links.configuration.insistsOnHandover)
     (up, self.eager, quiet) = (links.up, eager & links.up, links.surroundings.quiet)
+    linkedSince = links.linkedSince
     table = links.links.pointer(to: 0)
   }
 

@@ -36,7 +36,9 @@ extension Transfers {
   /// Returns whether to give a message up. At the rule's deadline it polls the neighbours, and their answers decide.
   func isLost(_ transfer: Transfer, _ routes: Routes, now: Instant) -> Bool {
     guard now < limit(of: transfer, routes) else { return true }
-    guard transfer.isAwaited, !routes.up.isEmpty else { return false }
+    guard transfer.isAwaited, !routes.up.isEmpty, now >= firstVerdict(on: transfer, routes) else {
+      return false
+    }
     let isGone: Bool = isGoneEverywhere(transfer, routes)
     if transfer.isEvicted,
       isGone || now >= transfer.lastNew + stallTime(transfer, routes) && isHopeless(transfer, routes)
@@ -54,8 +56,16 @@ extension Transfers {
 
   /// Returns when `isLost` may change without a word from a neighbour.
   func nextVerdict(on transfer: Transfer, _ routes: Routes, now: Instant) -> Instant {
-    let end: Instant = deadline(of: transfer, routes)
+    let first: Instant = firstVerdict(on: transfer, routes)
+    let end: Instant = now < first ? first : deadline(of: transfer, routes)
     return min(now < end ? end : .never, limit(of: transfer, routes))
+  }
+
+  /// Returns from when the neighbours' answers count. After a restart or a cut, the first neighbour does not speak for those that
+  /// are about to link. History is not owed, and does not wait.
+  private func firstVerdict(on transfer: Transfer, _ routes: Routes) -> Instant {
+    transfer.announcement?.arrival.traits.contains(.history) == true
+      ? Instant() : routes.linkedSince + times.gap
   }
 
   private func deadline(of transfer: Transfer, _ routes: Routes) -> Instant {

@@ -294,6 +294,41 @@ struct RecorderTests {
     #expect(member.node.broadcasts.streams.floor(of: messages[2].origin.value) == messages[2].sequence)
   }
 
+  @Test func `an own large message whose content has expired is no loss after a restart`() throws {
+    _ = try sendBehindUnread()
+    let content = [UInt8](repeating: 7, count: 100_000)
+    _ = try world.broadcast(
+      large: content, from: try #require(reader.member), topic: "wanted", order: .causal)
+    reader.run(1_000)
+    reader.stop(isKill: false)
+    world.run(100_000)
+    try reader.start()
+    reader.run(60_000)
+    #expect(reader.texts == ["unread"] && reader.member?.gaps == [])
+  }
+
+  @Test func `the first neighbour after a restart does not decide that a large message is lost`() throws {
+    var configuration = World.small
+    configuration.transfers?.linger = .seconds(300)
+    let holder = try world.add(2, configuration: configuration)
+    world.join(holder, [sender.endpoint])
+    try reader.start()
+    reader.run(1_000)
+    reader.stop(isKill: false)
+    world.run(10_000)
+    let text = String(repeating: "x", count: 100_000)
+    _ = try world.broadcast(large: Array(text.utf8), from: sender)
+    // The sender drops the content meanwhile.
+    world.run(40_000)
+    world.cut((2, 9))
+    try reader.start()
+    reader.run(1_000)
+    world.isLost = { _ in false }
+    world.join(try #require(reader.member), [holder.endpoint])
+    reader.run(10_000)
+    #expect(reader.texts.map(\.count) == [text.count] && reader.member?.gaps == [])
+  }
+
   @Test func `a member that restarts alone lets its next message follow those behind an unread one`() throws {
     let other = try world.add(2)
     world.join(other, [sender.endpoint])
