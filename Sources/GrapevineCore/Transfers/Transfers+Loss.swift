@@ -62,10 +62,11 @@ extension Transfers {
   }
 
   /// Returns from when the neighbours' answers count. After a restart or a cut, the first neighbour does not speak for those that
-  /// are about to link. History is not owed, and does not wait.
+  /// are about to link. History is not owed, and does not wait. Neighbours do not keep later messages for long, so the wait is a
+  /// third while announcements find no room, as for short messages.
   private func firstVerdict(on transfer: Transfer, _ routes: Routes) -> Instant {
-    transfer.announcement?.arrival.traits.contains(.history) == true
-      ? Instant() : routes.linkedSince + times.gap
+    guard transfer.announcement?.arrival.traits.contains(.history) != true else { return Instant() }
+    return routes.linkedSince + (waiting.isEmpty ? times.gap : times.gap / 3)
   }
 
   private func deadline(of transfer: Transfer, _ routes: Routes) -> Instant {
