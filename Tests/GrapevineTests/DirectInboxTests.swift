@@ -56,4 +56,18 @@ struct DirectInboxTests {
 
     #expect(reader.withLock { $0.waiting.map(\.payload.last) } == [1, 2])
   }
+
+  @Test("a question bypasses no earlier one that the full queue of an ended reader has refused")
+  func inline() {
+    let queues = DirectMailboxes<DirectMessage>()
+    let full = queues.claim("a")
+    while !full.isFull { queues.push(Self.message(0)) }
+    Self.message(1).payload.withUnsafeBytes { payload in
+      #expect(!queues.admits(payload, isTagged: true))
+      queues.release(full)
+      #expect(queues.isClaimed(payload, isTagged: true) && !queues.admits(payload, isTagged: true))
+      queues.reopen()
+      #expect(!queues.isClaimed(payload, isTagged: true))
+    }
+  }
 }
