@@ -39,8 +39,18 @@ struct PassedMessages {
   }
 
   /// Drops those that follow only messages that were read, and returns the first of the others, as many as readers queue.
-  mutating func following(read deliveries: UInt64) -> [MessageID] {
-    runs?.removeAll { $0.deliveries <= deliveries }
+  ///
+  /// - Parameter own: The first unread message of this node, which is no delivery.
+  mutating func following(read deliveries: UInt64, unread own: MessageName?) -> [MessageID] {
+    let first: Int? = runs?.firstIndex { run in
+      run.deliveries > deliveries
+        || run.origin == own?.origin && run.numbers.upperBound >= own?.sequence ?? .max
+    }
+    let count: Int = runs?.count ?? 0
+    runs?.removeFirst(first ?? count)
+    if let run = runs?.first, let own, run.deliveries <= deliveries {
+      runs?[0].numbers = max(run.numbers.lowerBound, own.sequence)...run.numbers.upperBound
+    }
     let names = (runs ?? []).lazy.flatMap { run in
       run.numbers.lazy.map { MessageID(origin: MemberID(run.origin), sequence: $0) }
     }

@@ -270,6 +270,38 @@ struct RecorderTests {
       reader.texts == [["unread", "first", "second"], ["unread", "*first", "second"], ["unread"]][read])
   }
 
+  @Test func `own messages that a reader has handled in order do not return after a restart`() throws {
+    try reader.start()
+    reader.run(5_000)
+    let member = try #require(reader.member)
+    try world.broadcast("handled", from: sender, topic: "wanted", order: .causal)
+    reader.run(100)
+    let numbers = try ["first", "second", "unread"].map {
+      try world.broadcast($0, from: member, topic: "wanted", order: .causal)
+    }
+    reader.unread = [MessageID(origin: member.id, sequence: numbers[2])]
+    reader.run(1_000)
+    reader.stop(isKill: false)
+    try reader.start()
+    reader.run(5_000)
+    #expect(reader.texts == ["unread"])
+  }
+
+  @Test func `own messages that still wait for an unread one at the next end stay passed over`() throws {
+    _ = try sendBehindUnread()
+    reader.stop(isKill: false)
+    let unread = Array("unread".utf8)
+    world.isLost = { $0.bytes.contains(unread) }
+    try reader.start()
+    reader.run(2_000)
+    try #require(reader.member?.node.order.held.count == 2)
+    reader.stop(isKill: false)
+    world.isLost = { _ in false }
+    try reader.start()
+    reader.run(5_000)
+    #expect(reader.texts == ["unread"])
+  }
+
   @Test func `own messages behind one that stays unread for many restarts never return unmarked`() throws {
     let unread = try sendBehindUnread()[0]
     for _ in 0...OwnRuns.limit + 1 {

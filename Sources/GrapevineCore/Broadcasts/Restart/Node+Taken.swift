@@ -31,13 +31,19 @@ extension Node {
 
   /// Returns the messages that were passed over after the first unread one.
   mutating func carriers(after unhandled: Unhandled) -> [MessageID] {
-    let unread: UInt64 = UInt64(unhandled.messages.count)
-    return order.passed.following(read: counters.deliveries - min(counters.deliveries, unread))
+    let own: [UInt64] = unhandled.messages.filter { $0.origin == identity }.map(\.sequence)
+    let unread: UInt64 = UInt64(unhandled.messages.count - own.count)
+    return order.passed.following(
+      read: counters.deliveries - min(counters.deliveries, unread),
+      unread: own.min().map { (identity.value, $0) })
   }
 
   /// Returns the highest number of each origin among the messages that are left to the next run.
   func highestNumbers(of unhandled: Unhandled) -> [MemberID: UInt64] {
-    let messages: [MessageID] = unhandled.messages + order.undelivered + transfers.undelivered
+    let held: [MessageID] = order.undelivered.filter {
+      !order.ownRuns.isKnown(($0.origin.value, $0.sequence))
+    }
+    let messages: [MessageID] = unhandled.messages + held + transfers.undelivered
     return Dictionary(
       messages.map { ($0.origin, $0.sequence) } + unhandled.gaps.map { ($0.origin, $0.numbers.upperBound) },
       uniquingKeysWith: max)
