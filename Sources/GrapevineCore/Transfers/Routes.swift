@@ -25,6 +25,8 @@ struct Routes {
 
   func endpoint(_ slot: Int) -> Endpoint { table[slot].endpoint }
 
+  func isLinked(to run: UInt64) -> Bool { up.contains { table[$0].peer == run } }
+
   func upSince(_ slot: Int) -> Instant { table[slot].upSince }
 
   /// Returns the path of a link.

@@ -62,11 +62,12 @@ extension Transfers {
   }
 
   /// Returns from when the neighbours' answers count. After a restart or a cut, the first neighbour does not speak for those that
-  /// are about to link. History is not owed, and does not wait. Neighbours do not keep later messages for long, so the wait is a
-  /// third while announcements find no room, as for short messages.
+  /// are about to link, unless it is the sender. History is not owed, and a full table cannot wait: it would hold the senders up.
   private func firstVerdict(on transfer: Transfer, _ routes: Routes) -> Instant {
-    guard transfer.announcement?.arrival.traits.contains(.history) != true else { return Instant() }
-    return routes.linkedSince + (waiting.isEmpty ? times.gap : times.gap / 3)
+    let mayWait: Bool =
+      waiting.isEmpty && transfer.announcement?.arrival.traits.contains(.history) != true
+      && !routes.isLinked(to: transfer.head.origin)
+    return mayWait ? routes.linkedSince + times.gap : Instant()
   }
 
   private func deadline(of transfer: Transfer, _ routes: Routes) -> Instant {

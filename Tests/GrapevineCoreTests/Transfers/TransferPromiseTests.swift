@@ -70,8 +70,11 @@ struct TransferPromiseTests {
       return member
     }
     world.run(500)
+    let start = world.now
     let later = try world.broadcast(bytes: World.bytes(5_000), from: members[0])
     #expect(world.run(200) { members[1].deliveries.last?.sequence == later })
+    // The broadcast itself waits while the sender has no room.
+    #expect(world.now.since(start) < World.second)
     #expect(world.run(3_000) { back.allSatisfy { $0.deliveries.count + $0.gaps.count == 201 } })
     for member in back {
       #expect(member.deliveries.count >= 60 && member.deliveries.contains { $0.sequence == later })
