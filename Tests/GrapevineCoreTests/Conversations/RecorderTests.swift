@@ -339,7 +339,7 @@ struct RecorderTests {
     #expect(reader.texts == ["unread"] && reader.member?.gaps == [])
   }
 
-  @Test func `the first neighbour after a restart does not decide that a large message is lost`() throws {
+  @Test func `a first neighbour other than the sender does not decide that a large message is lost`() throws {
     var configuration = World.small
     configuration.transfers?.linger = .seconds(300)
     let holder = try world.add(2, configuration: configuration)
