@@ -84,6 +84,11 @@ extension DeliveryLedger {
     history.lives[life].joinedAt = min(history.lives[life].joinedAt, time)
   }
 
+  func didLeaveBehind(_ member: Int, at time: Instant) {
+    guard let life = latest[member].map({ history.runs[$0].life }) else { return }
+    history.lives[life].leftBehindAt = min(history.lives[life].leftBehindAt, time)
+  }
+
   /// Ends a run.
   ///
   /// - Parameters:

@@ -56,6 +56,8 @@ struct MemberLife {
   var runs: [Int] = []
   /// When it first became a member.
   var joinedAt: Instant = .never
+  /// When it first got the notice that it is left behind. No notice marks the end of that.
+  var leftBehindAt: Instant = .never
   private var fates: [Fate] = []
 
   init(member: Int, topics: Set<Int>) {

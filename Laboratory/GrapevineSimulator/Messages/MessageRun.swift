@@ -206,6 +206,9 @@ extension MessageRun {
     simulation.noticeObserver = { [unowned self] member, notice in
       log?("member \(member): \(notice)")
       if notice.kind == .messagesNotHandedOver { members.didWarn(member) }
+      if notice.kind == .memberLeftBehind, notice.member == nil {
+        ledger.didLeaveBehind(member, at: simulation.now)
+      }
     }
   }
 

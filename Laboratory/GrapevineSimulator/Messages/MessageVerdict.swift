@@ -23,6 +23,8 @@ struct MessageVerdict {
   private let stallLimit: Double
   /// The seconds that each message of a backlog takes at least, however short: a log is refilled once in a round trip.
   private let entryTime: Double
+  /// Whether a member may be slower than the others, by its link or its reader.
+  private let hasUnequalMembers: Bool
   /// For each message, the bytes of all before it.
   private var sums: [Int] = [0]
   /// For each life, the times in which it was not connected to everybody.
@@ -35,6 +37,7 @@ struct MessageVerdict {
   init(_ history: MessageHistory, leastRate: Double?, roundTrip: Double, logMessages: Int) {
     entryTime = roundTrip / Double(logMessages)
     stallLimit = Self.stallLimit + Self.roundTrips * roundTrip
+    hasUnequalMembers = roundTrip > 0 || leastRate == nil
     (self.history, self.leastRate) = (history, leastRate)
     upsets = history.outages.map(\.time)
     upsets += history.runs.filter { $0.ending == .killed || $0.ending == .warned }.map { $0.stop...$0.end }
@@ -164,6 +167,14 @@ extension MessageVerdict {
     }
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
     guard !absences[life].contains(where: { $0.overlaps(time) }) else { return }
+    // A slow member that is left behind "catches up from the kept messages, and has gaps beyond those". That must have served another member.
+    if hasUnequalMembers, history.lives[life].leftBehindAt <= fate.reportedAt,
+      history.lives.indices.contains(where: {
+        history.isDue(message, to: $0) && history.lives[$0][message].isHad
+      })
+    {
+      return
+    }
     // All members that had the message have ended or are away, and one has ended without handing it over.
     let holders: [MemberRun] =
       [history.runs[sent.run]] + history.lives.compactMap { $0[message].run.map { history.runs[$0] } }

@@ -175,6 +175,8 @@ private struct TwoMessages {
 
   var broken: Set<MessageFailure> { ledger.judge(leastRate: 1e6).failures.kinds }
 
+  var brokenWithFarLinks: Set<MessageFailure> { ledger.judge(leastRate: 1e6, roundTrip: 1.2).failures.kinds }
+
   private func id(_ message: Int) -> MessageID {
     MessageID(origin: MemberID(7), sequence: UInt64(message + 1))
   }
@@ -198,6 +200,16 @@ private struct TwoMessages {
   func reportGap(_ numbers: ClosedRange<UInt64>, of origin: UInt64 = 7, fault: String? = nil) {
     ledger.didLose(numbers, of: MemberID(origin), at: 1, time: Instant(second: 20)) { _ in
       GapFinding(fault: fault)
+    }
+  }
+
+  func leaveBehind(at second: Double) { ledger.didLeaveBehind(1, at: Instant(second: second)) }
+
+  /// Adds a member that gets the first messages in time.
+  func addBystander(withMessages count: Int) {
+    start(2, at: 0)
+    for message in 0..<count {
+      ledger.didDeliver(message, to: 2, isIntact: true, traits: [], at: Instant(second: 11))
     }
   }
 
@@ -244,11 +256,37 @@ struct MessageOracleTests {
     #expect(history.broken == [.silentLoss])
   }
 
-  @Test("a gap at a member that was never away is a failure, whatever the logs show")
+  @Test("a gap at a member that was never away or left behind is a failure, whatever the logs show")
   func needlessGap() {
     history.deliver([0])
     history.reportGap(2...2)
     #expect(history.broken == [.lossWhileHealthy])
+  }
+
+  @Test func `a gap at a member that was left behind is allowed only where members are unequal`() {
+    history.addBystander(withMessages: 2)
+    history.deliver([0])
+    history.reportGap(2...2)
+    history.leaveBehind(at: 21)
+    #expect(history.brokenWithFarLinks == [.lossWhileHealthy])
+    history.leaveBehind(at: 15)
+    #expect(history.brokenWithFarLinks.isEmpty && history.broken == [.lossWhileHealthy])
+  }
+
+  @Test func `a member that was left behind may not lose a message that nobody got`() {
+    history.addBystander(withMessages: 1)
+    history.deliver([0])
+    history.leaveBehind(at: 15)
+    history.reportGap(2...2)
+    #expect(history.brokenWithFarLinks.contains(.lossWhileHealthy))
+  }
+
+  @Test func `a member that was left behind may not lose a message that a neighbour has`() {
+    history.addBystander(withMessages: 2)
+    history.deliver([0])
+    history.leaveBehind(at: 15)
+    history.reportGap(2...2, fault: "its neighbour 2 had it")
+    #expect(history.brokenWithFarLinks == [.needlessLoss])
   }
 
   @Test("a gap after an absence is allowed where no log could have had the message")
