@@ -85,8 +85,7 @@ extension DeliveryLedger {
   }
 
   func didLeaveBehind(_ member: Int, at time: Instant) {
-    guard let life = latest[member].map({ history.runs[$0].life }) else { return }
-    history.lives[life].leftBehindAt = min(history.lives[life].leftBehindAt, time)
+    if let run = latest[member] { history.runs[run].leftBehindAt = min(history.runs[run].leftBehindAt, time) }
   }
 
   /// Ends a run.

@@ -28,6 +28,8 @@ struct MemberRun {
   var life: Int
   var start: Instant
   var connectedAt: Instant = .never
+  /// When it first got the notice that it is left behind. No notice marks the end of that.
+  var leftBehindAt: Instant = .never
   /// When it began to leave or was killed, and when it was gone.
   var stop: Instant = .never
   var end: Instant = .never
@@ -56,8 +58,6 @@ struct MemberLife {
   var runs: [Int] = []
   /// When it first became a member.
   var joinedAt: Instant = .never
-  /// When it first got the notice that it is left behind. No notice marks the end of that.
-  var leftBehindAt: Instant = .never
   private var fates: [Fate] = []
 
   init(member: Int, topics: Set<Int>) {

@@ -23,7 +23,7 @@ struct MessageVerdict {
   private let stallLimit: Double
   /// The seconds that each message of a backlog takes at least, however short: a log is refilled once in a round trip.
   private let entryTime: Double
-  /// Whether a member may be slower than the others, by its link or its reader.
+  /// Whether a member may be slower than the others: the seed has drawn access links, or a slow reader.
   private let hasUnequalMembers: Bool
   /// For each message, the bytes of all before it.
   private var sums: [Int] = [0]
@@ -168,7 +168,10 @@ extension MessageVerdict {
     let time = sent.sentAt.moved(by: -Self.margin)...fate.reportedAt
     guard !absences[life].contains(where: { $0.overlaps(time) }) else { return }
     // A slow member that is left behind "catches up from the kept messages, and has gaps beyond those". That must have served another member.
-    if hasUnequalMembers, history.lives[life].leftBehindAt <= fate.reportedAt,
+    let isLeftBehind: Bool = history.lives[life].runs.contains {
+      history.runs[$0].leftBehindAt <= fate.reportedAt && fate.reportedAt <= history.runs[$0].end
+    }
+    if hasUnequalMembers, isLeftBehind,
       history.lives.indices.contains(where: {
         history.isDue(message, to: $0) && history.lives[$0][message].isHad
       })

@@ -169,8 +169,12 @@ private struct TwoMessages {
 
   init() {
     for member in 0...1 { start(member, at: 0) }
-    let (shape, time) = (Burst.Message(length: 100, topic: 0, order: .fifo), Instant(second: 10))
-    for message in 0...1 { ledger.didSend(id(message), shape, from: 0, waiting: time...time) }
+    for message in 0...1 { send(message, at: 10) }
+  }
+
+  func send(_ message: Int, at second: Double) {
+    let (shape, time) = (Burst.Message(length: 100, topic: 0, order: .fifo), Instant(second: second))
+    ledger.didSend(id(message), shape, from: 0, waiting: time...time)
   }
 
   var broken: Set<MessageFailure> { ledger.judge(leastRate: 1e6).failures.kinds }
@@ -190,15 +194,21 @@ private struct TwoMessages {
     ledger.didEnd(member, ending, during: Instant(second: second)...Instant(second: second), unread: unread)
   }
 
-  func deliver(_ messages: [Int], at second: Double = 11, isIntact: Bool = true, isMarked: Bool = false) {
+  func deliver(
+    _ messages: [Int], to member: Int = 1, at second: Double = 11, isIntact: Bool = true,
+    isMarked: Bool = false
+  ) {
     for message in messages {
       ledger.didDeliver(
-        message, to: 1, isIntact: isIntact, traits: isMarked ? .repeated : [], at: Instant(second: second))
+        message, to: member, isIntact: isIntact, traits: isMarked ? .repeated : [],
+        at: Instant(second: second))
     }
   }
 
-  func reportGap(_ numbers: ClosedRange<UInt64>, of origin: UInt64 = 7, fault: String? = nil) {
-    ledger.didLose(numbers, of: MemberID(origin), at: 1, time: Instant(second: 20)) { _ in
+  func reportGap(
+    _ numbers: ClosedRange<UInt64>, of origin: UInt64 = 7, at second: Double = 20, fault: String? = nil
+  ) {
+    ledger.didLose(numbers, of: MemberID(origin), at: 1, time: Instant(second: second)) { _ in
       GapFinding(fault: fault)
     }
   }
@@ -208,9 +218,7 @@ private struct TwoMessages {
   /// Adds a member that gets the first messages in time.
   func addBystander(withMessages count: Int) {
     start(2, at: 0)
-    for message in 0..<count {
-      ledger.didDeliver(message, to: 2, isIntact: true, traits: [], at: Instant(second: 11))
-    }
+    deliver(Array(0..<count), to: 2)
   }
 
   func reportOrderGap(at second: Double) {
@@ -271,6 +279,18 @@ struct MessageOracleTests {
     #expect(history.brokenWithFarLinks == [.lossWhileHealthy])
     history.leaveBehind(at: 15)
     #expect(history.brokenWithFarLinks.isEmpty && history.broken == [.lossWhileHealthy])
+  }
+
+  @Test func `a restart ends the excuse of a member that was left behind`() {
+    history.addBystander(withMessages: 2)
+    history.send(2, at: 40)
+    history.leaveBehind(at: 15)
+    history.deliver([0, 1])
+    history.end(1, .left, at: 16)
+    history.start(1, at: 17)
+    history.deliver([2], to: 2, at: 41)
+    history.reportGap(3...3, at: 50)
+    #expect(history.brokenWithFarLinks == [.lossWhileHealthy])
   }
 
   @Test func `a member that was left behind may not lose a message that nobody got`() {
