@@ -20,7 +20,7 @@ __all__ = [
     "Stream", "Unavailable", "Unconfirmed", "connect", "start",
 ]
 
-__version__: str = "0.8.0"
+__version__: str = "0.9.0"
 
 
 class Stream(Generic[Event]):
