@@ -1,10 +1,12 @@
 // The files of Tests/Released, for tests that open them.
 
 import Foundation
-import Grapevine
 import GrapevineCore
 import GrapevineStore
 import TestSupport
+import Testing
+
+@testable import Grapevine
 
 /// A copy of the files of all releases, as private as the agents left them.
 struct ReleasedCopy {
@@ -26,6 +28,14 @@ struct ReleasedCopy {
   }
 
   func file(_ name: String) -> String { directory.file(name) }
+
+  /// Dates the stop of a directory's agent to this moment, as in an upgrade.
+  func redate(_ name: String) throws {
+    let directory = try SnapshotDirectory(file(name))
+    var record = try #require(try directory.loadMessages().stored)
+    record.date(.now)
+    try directory.write(record)
+  }
 
   /// The content of the store of a data directory, in the order of the keys.
   func store(_ directory: String) throws -> LoadedTuples {

@@ -16,18 +16,10 @@ struct ReleasedKeptTests {
 
   private func file(_ name: String) -> String { copy.file("5f673166/" + name) }
 
-  /// Dates the stop of a directory's agent to this moment, as in an upgrade.
-  private func redate(_ path: String) throws {
-    let directory = try SnapshotDirectory(path)
-    var record = try #require(try directory.loadMessages().stored)
-    record.date(.now)
-    try directory.write(record)
-  }
-
-  @Test(arguments: ["5f673166", "d53d2a3e"])
+  @Test(arguments: ["5f673166", "d53d2a3e", "bedf0b7a"])
   func `a newcomer gets the saved messages of every kind`(commit: String) throws {
     let saved: String = copy.file(commit + "/saved")
-    try redate(saved)
+    try copy.redate(commit + "/saved")
     let keeper = try WatchedAgent(["--data", saved, "--join-timeout", "1"])
     try #require(keeper.connects())
     let newcomer = try WatchedAgent(["--topic", "jobs"], join: try keeper.address())

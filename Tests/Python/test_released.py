@@ -1,5 +1,6 @@
 """The package and `tuples hold` beside releases. `make upgrade` runs this file, and names their agents."""
 
+import json
 import shutil
 import signal
 import subprocess
@@ -35,13 +36,15 @@ class Release(NamedTuple):
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Runs a test for each `release` that has a package, or for the last one `without_package`."""
+    """Runs a test for each `release` that has a package, for each `sharing_release` whose `start` shares
+    an agent, or for the last release `without_package`."""
     releases: list[Release] = []
     for program in metafunc.config.getoption("released"):
         version: str = subprocess.check_output([program, "--version"], text=True).split()[1]
         releases.append(Release(Path(program).absolute(), tuple(map(int, version.split(".")))))
     for name, chosen in {
         "release": [release for release in releases if release.version >= (0, 7, 0)],
+        "sharing_release": [release for release in releases if release.version >= (0, 8, 0)],
         "without_package": [release for release in releases if release.version == (0, 6, 0)],
     }.items():
         if name in metafunc.fixturenames:
@@ -143,6 +146,59 @@ def test_new_holders_continue_through_a_restart_and_an_upgrade_of_a_released_age
         agent.request(f"tuple-remove {holder.key}")
         until(lambda: holder.has_ended("removed"))
     until(lambda: witness.tuples() == {holder.key: "up" for holder in replaced})
+
+
+def test_start_writes_the_record_that_released_packages_compare(bed: PythonBed) -> None:
+    recorded = json.loads((ROOT / "Tests/Released/bedf0b7a/start.json").read_text())
+    with grapevine.start(
+        bind="127.77.0.26:7946", tag={"größe": "groß"}, topic=["a", "b"], compress=True
+    ) as node:
+        written = json.loads(Path(node.path).with_suffix(".json").read_text())
+    assert written["options"] == recorded["options"] and written.keys() >= recorded.keys()
+
+
+@pytest.mark.parametrize("order", [("old", "new"), ("new", "old")], ids="-then-".join)
+def test_a_released_package_and_this_one_share_an_agent(
+    bed: PythonBed, sharing_release: Release, order: tuple[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sharing_release.unpack(bed.home)
+    address: str = f"{host()}:7946"
+    programs: list[subprocess.Popen[str]] = []
+    paths: set[str] = set()
+    for age in order:
+        tree, agent = (bed.home, sharing_release.program) if age == "old" else (ROOT, bed.program)
+        monkeypatch.setenv("PYTHONPATH", str(tree / "Python"))
+        programs.append(bed.python("""
+            with grapevine.start(program=sys.argv[1], bind=sys.argv[2], tag={"a": "b"}, timeout=None) as node:
+                node.put(grapevine.__file__, "", ephemeral=True)
+                print(node.path)
+                input()
+            """, str(agent), address))
+        paths.add(programs[-1].stdout.readline().strip())
+    path, = paths
+    with grapevine.connect(path) as node:
+        for count, program in zip((2, 1), programs):
+            until(lambda: len(node.entries()) == count)
+            program.communicate("\n", PATIENCE)
+            assert program.returncode == 0
+    until(lambda: not Path(path).exists())
+
+
+def test_a_running_health_check_continues_through_an_upgrade_of_its_agent(
+    bed: PythonBed, sharing_release: Release
+) -> None:
+    witness, agent = bed.agent(), bed.agent(program=sharing_release.program)
+    (healthy := bed.home / "healthy").touch()
+    bed.spawn(
+        sharing_release.program, "tuples", "hold", "--agent", agent.path, "web/1", "up",
+        "--check", f"test -e {healthy}", "--interval", "100ms", "--timeout", "30s")
+    until(lambda: witness.tuples() == {"web/1": "up"})
+    agent.stop()
+    agent.program = bed.program
+    agent.start()
+    until(lambda: is_written_by(agent, "web/1"))
+    healthy.unlink()
+    until(lambda: witness.tuples() == {})
 
 
 def test_a_call_works_or_names_the_version(bed, without_package):
