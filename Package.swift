@@ -275,11 +275,15 @@ let package = Package(
     .executableTarget(name: "OwnLoop", dependencies: library, path: "Examples/OwnLoop"),
 
     // What the tests of several modules share; part of no product.
+    // The core's tests use only TestBasics, so they compile while the library is still being optimized.
+    .target(name: "CTestSetup", path: "Tests/CTestSetup"),
     .target(
-      name: "TestSupport", dependencies: ["Grapevine", "GrapevineTransport", "GrapevineCore"],
+      name: "TestBasics", dependencies: ["CTestSetup"], path: "Tests/TestBasics", swiftSettings: settings),
+    .target(
+      name: "TestSupport", dependencies: ["TestBasics", "Grapevine", "GrapevineTransport", "GrapevineCore"],
       path: "Tests/TestSupport", swiftSettings: settings),
     .testTarget(
-      name: "GrapevineCoreTests", dependencies: ["TestSupport", "GrapevineCore"], swiftSettings: settings),
+      name: "GrapevineCoreTests", dependencies: ["TestBasics", "GrapevineCore"], swiftSettings: settings),
     .testTarget(
       name: "GrapevineTransportTests",
       dependencies: ["GrapevinePlatform", "TestSupport", "GrapevineTransport", "GrapevineCore"],
@@ -437,7 +441,7 @@ if let edited = words(of: "GRAPEVINE_TEST") {
   // Tests spend more time in these than the optimizer does. They keep their assertions.
   let hot: [String] = [
     "Grapevine", "GrapevineTransport", "GrapevineConsole", "GrapevineRedis", "GossipPython", "TestSupport",
-    "TidyTests", "OwnerSimulationTests",
+    "TestBasics", "TidyTests", "OwnerSimulationTests",
   ]
   let checked: [String] = ["-O", "-disable-cmo", "-assert-config", "Debug"]
   for target in package.targets where hot.contains(target.name) {
@@ -453,7 +457,7 @@ if let edited = words(of: "GRAPEVINE_TEST") {
   }
 }
 
-/// `make test ONLY=` and `make race` name the modules of tests that they run. The package then has only what those need.
+/// `make test` and `make race` name the modules of tests that they run. The package then has only what those need.
 if var pending = words(of: "GRAPEVINE_ONLY") {
   // What tests start or compile against, beyond their dependencies.
   let used: [String: [String]] = [

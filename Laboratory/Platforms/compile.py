@@ -17,7 +17,7 @@ from target_system import TARGETS, TOOLCHAIN, TOOLS, System, Word
 ROOT = Path(__file__).resolve().parents[2]
 LIBRARIES = "GrapevineServer GrapevineActors GrapevineSecurity GrapevineStore GrapevineCompression".split()
 # Package.swift leaves the benchmarks out on other systems. The support of tests needs Foundation.
-LEFT_OUT = "GrapevineBenchmarks CGrapevineAllocations TestSupport DialectTestSupport".split()
+LEFT_OUT = "GrapevineBenchmarks CGrapevineAllocations TestBasics TestSupport DialectTestSupport".split()
 # Code is generated only for these files. The others are the same on every system, and are type-checked.
 SEES_SYSTEM = re.compile(r"#if |import (GrapevinePlatform|CGrapevine|Foundation)")
 

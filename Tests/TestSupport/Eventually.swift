@@ -24,3 +24,16 @@ public func eventually(_ condition: () async throws -> Bool) async rethrows -> B
   }
   return try await condition()
 }
+
+/// Runs `body`, and cancels it after a minute. A loop over messages then ends, so a lost message fails the test instead of hanging it.
+public func withTimeout<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws
+  -> Result
+{
+  let work = Task { try await body() }
+  let timer = Task {
+    try await Task.sleep(for: patience)
+    work.cancel()
+  }
+  defer { timer.cancel() }
+  return try await work.value
+}

@@ -1,6 +1,6 @@
 // Small clusters: full links, one hop, and the changes between one hop and the tree.
 
-import TestSupport
+import TestBasics
 import Testing
 
 @testable import GrapevineCore

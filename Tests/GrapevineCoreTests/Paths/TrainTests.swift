@@ -1,6 +1,6 @@
 // Floods in frames that the system gets in few pieces, and the receive buffer that busy links share.
 
-import TestSupport
+import TestBasics
 import Testing
 
 @testable import GrapevineCore

@@ -1,6 +1,6 @@
 // The examples that Docs/wire.md shows.
 
-import TestSupport
+import TestBasics
 
 /// The bytes of the blocks of `Docs/wire.md` that are marked so, by name; empty when there are none.
 func documentedVectors(_ kind: String) -> [String: [UInt8]] {

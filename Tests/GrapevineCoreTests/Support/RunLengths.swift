@@ -1,6 +1,6 @@
 // A compression that anybody can follow: pairs of a count and a byte.
 
-import TestSupport
+import TestBasics
 import Synchronization
 
 @testable import GrapevineCore

@@ -1,6 +1,6 @@
 // Large messages in tests.
 
-import TestSupport
+import TestBasics
 @testable import GrapevineCore
 
 extension World {

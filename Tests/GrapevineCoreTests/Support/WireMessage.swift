@@ -1,6 +1,6 @@
 // Messages as values, so that tests can compare them with the wire, and forge messages that no node would send.
 
-import TestSupport
+import TestBasics
 
 @testable import GrapevineCore
 

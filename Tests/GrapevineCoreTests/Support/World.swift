@@ -1,6 +1,6 @@
 // A wire between nodes, small enough to see through: virtual time, one delay for all, and loss on demand.
 
-import TestSupport
+import TestBasics
 import Testing
 
 @testable import GrapevineCore

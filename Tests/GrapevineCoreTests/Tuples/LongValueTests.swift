@@ -1,6 +1,6 @@
 // Values longer than a datagram: many at once, over a bad link, and to members that leave.
 
-import TestSupport
+import TestBasics
 import Testing
 
 @testable import GrapevineCore

@@ -1,6 +1,6 @@
 // The table of tuples, its arena and its timers against models that are easy to be sure of.
 
-import TestSupport
+import TestBasics
 import Testing
 
 @testable import GrapevineCore

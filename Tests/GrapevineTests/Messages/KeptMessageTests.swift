@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineTransport
+import TestSupport
 import Testing
 
 @testable import Grapevine
@@ -56,12 +57,14 @@ struct LongNodeTests {
     // Longer than a busy machine stops the receiver.
     core.leaveTimeout = .seconds(30)
     let (first, second) = try await pair(first: core)
-    var messages = second.messages.makeAsyncIterator()
     let lengths = (0..<200).map { [10, 1_168, 1_169, 1_500, 20_000][$0 % 5] } + [262_144, 262_145, 10]
-    for length in lengths { try await first.broadcast([UInt8](repeating: 7, count: length), order: .fifo) }
-    async let left: Void = first.leave()
-    for length in lengths { #expect(await messages.next()?.payload.count == length) }
-    await left
+    try await withTimeout {
+      var messages = second.messages.makeAsyncIterator()
+      for length in lengths { try await first.broadcast([UInt8](repeating: 7, count: length), order: .fifo) }
+      async let left: Void = first.leave()
+      for length in lengths { try #require(await messages.next()?.payload.count == length) }
+      await left
+    }
     #expect(await first.statistics.core.transfersSent == 1)
     await second.leave()
   }

@@ -65,9 +65,12 @@ struct SubscriptionTests {
 
   @Test func `a flood of own messages waits for its reader, and loses none`() async throws {
     let own = try await node.subscription("room", includesOwn: true)
-    async let sum = own.prefix(20_000).reduce(0) { $0 + (Int($1.text) ?? 0) }
-    for number in 1...20_000 { try await node.broadcast("\(number)", topic: "room") }
-    #expect(await sum == 20_000 * 20_001 / 2)
+    let sum = try await withTimeout {
+      async let sum = own.prefix(20_000).reduce(0) { $0 + (Int($1.text) ?? 0) }
+      for number in 1...20_000 { try await node.broadcast("\(number)", topic: "room") }
+      return await sum
+    }
+    #expect(sum == 20_000 * 20_001 / 2)
   }
 
   @Test func `a node has far more rooms than subscribe allows`() async throws {

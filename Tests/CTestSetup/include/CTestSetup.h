@@ -1,0 +1,1 @@
+// This module declares nothing: its code runs when the test program starts.

@@ -1,0 +1,3 @@
+// Tests that import this module also see TestBasics.
+
+@_exported import TestBasics
