@@ -30,7 +30,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The agent of the newest release: see Scripts/released-agent.
       - id: agent
-        run: echo "key=$({ sed -n '/^RELEASED :=/,/^RELEASED_AGENTS/p' Makefile; swiftc -version 2>&1; } | cksum | cut -d ' ' -f 1)" >>"$GITHUB_OUTPUT"
+        run: echo "key=$({ sed -n '/^RELEASED :=/,/^RELEASED_AGENTS/p' Make/releases.mk; swiftc -version 2>&1; } | cksum | cut -d ' ' -f 1)" >>"$GITHUB_OUTPUT"
       - uses: actions/cache@v5
         with:
           path: ~/.cache/grapevine
@@ -48,6 +48,6 @@ jobs:
       - run: brew install libsodium openssl@3 zstd libmicrohttpd zeromq libpq
       - run: make demo
       - run: make run
-      - run: make test
+      - run: make test-all
       - name: Build the library for iOS
         run: xcodebuild -scheme Grapevine -destination generic/platform=iOS build

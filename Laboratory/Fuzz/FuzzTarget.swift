@@ -13,7 +13,7 @@ protocol FuzzTarget: AnyObject {
 
 /// Feeds one kind of target, and replaces each that is worn.
 struct FuzzRun {
-  /// The kinds, by their names in `FUZZ_TARGETS` of the Makefile.
+  /// The kinds, by their names in `FUZZ_TARGETS` of Make/tests.mk.
   static var kinds: [String: any FuzzTarget.Type] {
     [
       "node": NodeTarget.self, "members": MembersTarget.self, "cbor": CBORTarget.self,

@@ -41,7 +41,7 @@ struct SeededInputTests {
   }
 
   @Test func `make fuzz runs every target`() throws {
-    let text = try String(contentsOf: Repository.root.appending(path: "Makefile"), encoding: .utf8)
+    let text = try String(contentsOf: Repository.root.appending(path: "Make/tests.mk"), encoding: .utf8)
     let names = try #require(text.firstMatch(of: #/\nFUZZ_TARGETS := (.*)/#)).1.split(separator: " ")
     #expect(names.map(String.init).sorted() == FuzzRun.kinds.keys.sorted())
   }

@@ -1,6 +1,6 @@
 // Drives the whole of libpittacus from C, as a program that was written for the original does.
 //
-// Compiled and run by `make test` against the built library; `rate MESSAGES` and `memory` measure instead.
+// Compiled and run by `make test-all` against the built library; `rate MESSAGES` and `memory` measure instead.
 
 #include <pittacus/config.h>
 #include <pittacus/errors.h>

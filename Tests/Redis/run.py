@@ -1,4 +1,4 @@
-"""Runs one check of `grapevine agent --redis`. `make test` runs them all.
+"""Runs one check of `grapevine agent --redis`. `make test-all` runs them all.
 
 Usage: PYTHONPATH=Tests run.py GRAPEVINE CHECK [SEED]
 """

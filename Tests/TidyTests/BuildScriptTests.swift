@@ -58,12 +58,35 @@ import Testing
       #expect(try shop.run(#""$scripts/test-names" --modules '\#(pattern)'"#).output == modules)
     }
 
-    @Test func `the benchmarks are installed only when PARTS names them`() throws {
-      func builds(_ parts: String) throws -> Bool {
-        let plan = try shop.run(#"make -n -C "$scripts/.." install MAKE=true \#(parts)"#)
-        try #require(plan.code == 0, "\(plan)")
-        return plan.output.contains("grapevine-bench")
+    /// Returns the commands that a target would run.
+    private func plan(_ arguments: String) throws -> String {
+      let end = try shop.run(#"env -u ONLY -u MAKEFLAGS make -n -C "$scripts/.." MAKE=true \#(arguments)"#)
+      try #require(end.code == 0, "\(end)")
+      return end.output
+    }
+
+    @Test func `continuous integration runs each module of tests once`() throws {
+      let lists = try plan("test test-rest").matches(of: #/TEST_MODULES="([^"]*)"/#).map(\.1)
+      let modules = try shop.run(#""$scripts/test-names" --modules ."#).output.split(separator: "\n")
+      #expect(lists.count == 2 && lists.flatMap { $0.split(separator: " ") }.sorted() == modules.sorted())
+    }
+
+    @Test func `make test installs only the packages that the library's tests link against`() throws {
+      let packages = try plan("test").matches(of: #/Scripts/need (.*)/#).flatMap {
+        $0.1.split(separator: " ")
       }
+      #expect(packages.sorted() == ["g++", "libc6-dev", "libsodium-dev", "libssl-dev"])
+    }
+
+    @Test func `make help lists a few targets, and all of them exist`() throws {
+      let listed = try shop.run(#"make -s -C "$scripts/.." help"#).output.matches(of: #/(?m)^  make /#)
+      let makefile = try #require(TidyTests.files.first { $0.path == "Makefile" }).text
+      let everyday = try #require(makefile.firstMatch(of: #/\nEVERYDAY := (.*)/#)).1.split(separator: " ")
+      #expect(listed.count == everyday.count && listed.count <= 12)
+    }
+
+    @Test func `the benchmarks are installed only when PARTS names them`() throws {
+      func builds(_ parts: String) throws -> Bool { try plan("install " + parts).contains("grapevine-bench") }
       #expect(try !builds("") && builds("PARTS=grapevine-bench"))
     }
   }

@@ -152,12 +152,12 @@ import Testing
       #expect(end.output.contains("make later: passed"), "\(end)")
     }
 
-    @Test("check-long runs each target of `make help`, or says why not")
+    @Test("check-long runs each target of `make help-all`, or says why not")
     func complete() throws {
       func targets(_ line: String) throws -> [Substring] {
         try shop.run(line).output.matches(of: #/(?m)^ *make ([a-z0-9-]+)/#).map(\.1).sorted()
       }
-      let listed = try targets(#"make -s -C "$scripts/.." help"#)
+      let listed = try targets(#"make -s -C "$scripts/.." help-all"#)
       #expect(try listed.count > 30 && targets(#""$scripts/check-long" --list"#) == listed)
     }
 
@@ -167,7 +167,7 @@ import Testing
       try shop.folder.write(
         """
         note = echo $@ $(DESTDIR) >>$$work/ran
-        help:
+        help-all:
         \t@printf '  make %s\\n' clean format 'wall (Linux, as root)' novel install release check-long
         novel:
         \t$(note); test -e new && grep -q changed file && test -z "$$BROKEN"
@@ -221,10 +221,11 @@ import Testing
 @Suite("Tidy: targets and scripts")
 struct TargetTests {
   private let files = TidyTests.files
+  private var makefiles: [File] { files.filter { $0.path == "Makefile" || $0.path.hasPrefix("Make/") } }
 
   @Test("each target and script that the manual names exists")
-  func named() throws {
-    let makefile = try #require(files.first { $0.path == "Makefile" }).text
+  func named() {
+    let makefile = makefiles.map(\.text).joined()
     for page in files where page.path.hasSuffix(".md") && page.path != "CHANGELOG.md" {
       // Commands are in backticks, behind a prompt, or at the start of a line in a block.
       let blocks = page.text.components(separatedBy: "```").enumerated().filter { $0.offset % 2 == 1 }
@@ -241,7 +242,7 @@ struct TargetTests {
   @Test("each script is run by the Makefile, by continuous integration or by another script")
   func used() {
     let scripts = files.filter { $0.path.hasPrefix("Scripts/") }
-    let callers = (scripts + files.filter { ["Makefile", ".ci/run"].contains($0.path) }).map { file in
+    let callers = (scripts + makefiles + files.filter { $0.path == ".ci/run" }).map { file in
       (path: file.path, lines: lines(of: file.text).filter { !$0.hasPrefix("#") })
     }
     for script in scripts {

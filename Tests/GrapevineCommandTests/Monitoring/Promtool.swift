@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The program `promtool`: of the installed package, or unpacked from it by `make test`.
+/// The program `promtool`: of the installed package, or unpacked from it by `make test-all`.
 enum Promtool {
   static let path = [
     "/usr/bin/promtool", Repository.root.appending(path: ".build/prometheus/usr/bin/promtool").path,

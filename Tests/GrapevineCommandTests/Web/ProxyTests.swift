@@ -10,7 +10,7 @@ import Testing
 struct ProxyTests {
   private static let secret = "0123456789abcdef"
   private static let names = ["nginx", "caddy", "haproxy"]
-  /// Where `make test` unpacks their packages.
+  /// Where `make test-all` unpacks their packages.
   private static let unpacked = Repository.root.appending(path: ".build/proxies").path
 
   private static func program(_ name: String) -> String? {
