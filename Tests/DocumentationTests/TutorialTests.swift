@@ -1,11 +1,11 @@
-// The commands of the tutorial must print what it shows.
+// The commands of the quickstart must print what it shows.
 
 import Foundation
 import TestSupport
 import Testing
 
 #if os(Linux)
-  @Suite("Documentation: tutorial", .timeLimit(.minutes(5)))
+  @Suite("Documentation: quickstart", .timeLimit(.minutes(5)))
   struct TutorialTests {
     /// The lines that begin with a prompt, each with the output below it.
     private func steps(of text: String) -> [(command: String, output: [String])] {
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `three members share a message and a setting, and one returns after a kill`() async throws {
-      var text = try #require(Page.all.first { $0.path == "Docs/swift-tutorial.md" }).text
+      var text = try #require(Page.all.first { $0.path == "Docs/quickstart.md" }).text
       for port in ["7946", "7947", "7948"] { text = text.replacing(port, with: "PORT\(port)") }
       for port in ["7946", "7947", "7948"] { text = text.replacing("PORT\(port)", with: "\(reservedPort())") }
       let (folder, steps) = (try TemporaryDirectory(), steps(of: text))
