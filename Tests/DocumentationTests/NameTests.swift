@@ -39,9 +39,11 @@ import Testing
     @Test func `the samples of entities and the sum of a time and a duration compile with GrapevineServer`()
       throws
     {
-      let page = try #require(Page.all.first { $0.path == "Docs/entities-and-jobs.md" })
-      #expect(
-        try Compiler.errors(in: [#require(page.program(named: "page", importing: "GrapevineServer"))]) == [])
+      for path in ["Docs/entities-and-jobs.md", "Docs/stored-state.md"] {
+        let page = try #require(Page.all.first { $0.path == path })
+        let program = try #require(page.program(named: "page", importing: "GrapevineServer"))
+        #expect(try Compiler.errors(in: [program]) == [])
+      }
       let both = "import Grapevine\nimport GrapevineServer\nlet later: AlarmTime? = .now + .seconds(1)"
       #expect(try Compiler.errors(in: [both]) == [])
     }

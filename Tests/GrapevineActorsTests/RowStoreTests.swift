@@ -127,7 +127,7 @@ struct RowStoreTests {
     }
     try #require(await saves.gets("", times: 5))
     let line = try #require(
-      Repository.blocks("sh", in: "entities-and-jobs.md").first { $0.hasPrefix("sqlite3") })
+      Repository.blocks("sh", in: "stored-state.md").first { $0.hasPrefix("sqlite3") })
     let backup = try RunningProgram(
       ["-c", "cd \(folder.path) && \(line)"], program: URL(filePath: "/bin/sh")
     ).finish()
