@@ -39,7 +39,8 @@ def test_the_group_may_send_only_the_requests_that_the_manual_lists(bed):
     bed.home.chmod(0o755)
     agent = bed.agent("--admit-group", str(GROUP))
     page = (ROOT / "Docs/security.md").read_text()
-    allowed = set(re.findall(r"`(.*?)`", re.search(r"The group may send(.*?)All others", page, re.S)[1]))
+    listed: str = re.search(r"The group may send(.*?)All other requests", page, re.S)[1]
+    allowed = set(re.findall(r"`(.*?)`", listed))
     usages = agent.ask("nonsense")[0]["error"].split("allowed are ")[1]
     names = {usage.split()[0] for usage in usages.split(", ")}
     assert allowed < names and {"leave", "keys", "tuple-backup"} <= names - allowed
