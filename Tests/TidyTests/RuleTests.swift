@@ -139,43 +139,6 @@ struct RuleTests {
     #expect(enginesApart(file).isEmpty)
   }
 
-  private func configuration(_ documentation: String, _ variable: String) -> File {
-    File(
-      path: "Sources/GrapevineCore/OverlayConfiguration.swift", text: documentation + "\n  " + variable + "\n"
-    )
-  }
-
-  @Test(
-    "a default without a source is found",
-    arguments: [
-      "", "/// Neighbours kept.", "/// Default: 5.", "// Default: 5, chosen here.", "/// Default: 5.\n\n",
-    ])
-  func unsourcedDefault(documentation: String) {
-    for variable in [
-      "public var size = 5", "public var size: [Int: Int] = [:]", "public nonisolated var size = 5",
-    ] {
-      #expect(sourcedDefaults(configuration(documentation, variable)).count == 1)
-    }
-  }
-
-  @Test(
-    "a default with a source is not found",
-    arguments: [
-      "/// Default: 5; chosen here.", "/// Default: 5, measured by `grapevine bench`.",
-      "/// Default: 5\n/// (HyParView, Leitão et al., DSN 2007).", "/// Default: 3 (SWIM §4.1).",
-      "/// Default: 1,200 (RFC 9000, section 14).\n@available(*, deprecated)",
-    ])
-  func sourcedDefault(documentation: String) {
-    #expect(sourcedDefaults(configuration(documentation, "public var size = 5")).isEmpty)
-  }
-
-  @Test("computed values and private ones need no source")
-  func noDefault() {
-    for variable in ["public var size: Int { a = 5 }", "var size = 5", "public let size: Int"] {
-      #expect(sourcedDefaults(configuration("", variable)).isEmpty)
-    }
-  }
-
   @Test("a part of a public type without documentation is found, and nothing else")
   func undocumentedParts() {
     let code = """

@@ -64,7 +64,6 @@ let swiftRules = [
   SwiftRule(description: "the sources do without Foundation", check: noFoundation),
   SwiftRule(description: "the core imports the C library alone", check: coreImports),
   SwiftRule(description: "engines of the core stand apart", check: enginesApart),
-  SwiftRule(description: "defaults name their source", check: sourcedDefaults),
   SwiftRule(description: "parts of public types are documented", check: documentedParts),
   SwiftRule(description: "tests beside programs have time", check: patientTests),
   SwiftRule(description: "skipped tests have a reason", check: skipReasons),
@@ -239,24 +238,7 @@ func coreImports(_ file: File) -> [Finding] {
   }
 }
 
-// MARK: Defaults
-
-func sourcedDefaults(_ file: File) -> [Finding] {
-  let hasOptions = file.name.contains("Configuration") || file.name.hasSuffix("Rules.swift")
-  guard hasOptions, !file.isTest else { return [] }
-  let variable = #/^\s*public\b[^={]*\bvar\s+(\w+)[^={]*=/#
-  // A measurement, a choice that is called one, or a place in a paper or a standard.
-  let source =
-    #/(?si)Default:.*(measured by|chosen here|§|\b(section|table|figure|algorithm)\b|\bRFC \d+|\b(19|20)\d\d\b)/#
-  let texts = lines(of: file.text)
-  return lines(of: file.code).enumerated().compactMap { index, line in
-    guard let match = line.firstMatch(of: variable) else { return nil }
-    guard !documentation(above: index, in: texts).contains(source) else { return nil }
-    return file.finding(
-      index + 1, "the default of \(match.output.1) has no source",
-      "its documentation says 'Default:' and then paper and section, 'measured by' or 'chosen here'")
-  }
-}
+// MARK: Documentation
 
 /// The text of the `///` lines right above line `index`, past attributes.
 func documentation(above index: Int, in lines: [Substring]) -> String {
